@@ -1,7 +1,7 @@
 /** Writes the tables of docs/config.md anew from the schema. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { configTable } from '../src/node/config-text.ts';
+import { configTable } from '../src/node/config/template.ts';
 
 const MARK = '<!-- options -->\n';
 const page = join(import.meta.dirname, '../docs/config.md');

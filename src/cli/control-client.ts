@@ -2,9 +2,9 @@
 import { z } from 'zod';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import type { ControlEvent } from '../node/control-api.ts';
-import { readSecretFile } from '../node/files.ts';
-import { homePaths } from '../node/home.ts';
+import type { ControlEvent } from '../node/control/api.ts';
+import { readSecretFile } from '../node/home/files.ts';
+import { homePaths } from '../node/home/home.ts';
 
 const ControlFileShape = z.object({ url: z.url(), token: z.string().min(1), pid: z.int() });
 /** What makes an answer to GET /status that of the node that wrote control.json. */

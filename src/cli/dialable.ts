@@ -1,5 +1,5 @@
 /** Addresses given on the command line: one without a peer id is of no use, since nodes dial identities. */
-import { isDialable } from '../node/dialable.ts';
+import { isDialable } from '../node/config/dialable.ts';
 import { usageError } from './exit.ts';
 
 /** Throws `usage`. */

@@ -5,8 +5,8 @@ import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
-import { isParameterSource } from '../node/config-schema.ts';
-import { defaultHome } from '../node/home.ts';
+import { isParameterSource } from '../node/config/schema.ts';
+import { defaultHome } from '../node/home/home.ts';
 
 /** Of deadlines, partitions and ports. */
 export const MAX_INDEX = 0xffff;

@@ -3,7 +3,7 @@
  * it is asked for.
  */
 import { Command } from 'commander';
-import { programVersion } from '../node/version.ts';
+import { programVersion } from '../node/runtime/version.ts';
 import { homeOption, jsonOption } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';

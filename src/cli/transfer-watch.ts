@@ -1,5 +1,5 @@
 /** Turns the steps of a transfer into one line of progress, with the rate of the last seconds. */
-import type { ParamsStep } from '../node/params.ts';
+import type { ParamsStep } from '../node/params/params.ts';
 import type { ProgressLine } from './progress-line.ts';
 import { renderTransfer, shareOf } from './render/transfer.ts';
 

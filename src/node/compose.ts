@@ -1,7 +1,8 @@
 /** Entry of the composed node: opens what it needs, runs it, and closes everything again whatever happens. */
-import { openOutside } from './outside.ts';
+
 import { runNode } from './run-node.ts';
-import type { RunningNode, StartOptions } from './start-options.ts';
+import { openOutside } from './runtime/services.ts';
+import type { RunningNode, StartOptions } from './runtime/start-options.ts';
 
 /** Rejects with the code of whatever is missing or in use; everything opened until then is closed again. */
 export async function startNode(options: StartOptions): Promise<RunningNode> {

@@ -1,17 +1,17 @@
 /** One running node: the core in its loop, and the parts that carry out its decisions. */
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { buildParts } from './build-parts.ts';
 import { buildChain } from './chain/build-chain.ts';
-import { Ending } from './ending.ts';
-import { HoldingsWatch } from './holdings-watch.ts';
-import type { ManifestExchange } from './manifest-exchange.ts';
-import type { Context } from './node-context.ts';
-import { openContext } from './open-context.ts';
-import { openControl } from './open-control.ts';
-import type { Outside } from './outside.ts';
-import { servedMiners } from './served-miners.ts';
-import type { RunningNode, StartOptions } from './start-options.ts';
+import type { ManifestExchange } from './chain/manifest-exchange.ts';
+import { servedMiners } from './config/served-miners.ts';
+import { openControl } from './control/open-control.ts';
+import { buildParts } from './runtime/build-parts.ts';
+import type { Context } from './runtime/context.ts';
+import { openContext } from './runtime/open-context.ts';
+import type { Outside } from './runtime/services.ts';
+import { Ending } from './runtime/shutdown.ts';
+import type { RunningNode, StartOptions } from './runtime/start-options.ts';
+import { HoldingsWatch } from './storage/holdings-watch.ts';
 
 export async function runNode(
 	options: StartOptions,

@@ -3,10 +3,10 @@
  * own. The victim's work is to pull partitions of vanilla proofs from the honest one. Arguments: `victim` or `honest`,
  * the folder of its home, addresses to dial first.
  */
-import '../../src/node/young-generation.ts';
+import '../../src/node/runtime/young-generation.ts';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type NodeId, nodeId } from '../../src/domain/ids.ts';
-import { openHome } from '../../src/node/home.ts';
+import { openHome } from '../../src/node/home/home.ts';
 import { startServingNode } from '../support/serving-node.ts';
 import { until } from '../support/until.ts';
 

@@ -11,7 +11,7 @@ import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
-import type { Home } from '../../src/node/home.ts';
+import type { Home } from '../../src/node/home/home.ts';
 import { MINER } from '../support/devnet-bench.ts';
 import type { NodeAnswer, NodeCommand } from './flood-node.ts';
 import type { FlooderAnswer } from './flooder.ts';

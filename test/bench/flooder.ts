@@ -2,8 +2,8 @@
  * The flooding member of the flood benchmark: floods in one way until it is cut, comes back and goes on, as fast as it
  * can. Arguments: its home, the other member's home, the victim's address, the kind; `list` tells the kinds.
  */
-import { openHome } from '../../src/node/home.ts';
-import { loadRoster } from '../../src/node/roster-file.ts';
+import { openHome } from '../../src/node/home/home.ts';
+import { loadRoster } from '../../src/node/membership/roster-file.ts';
 import { HostilePeer } from '../fakes/hostile-peer.ts';
 import { immediately } from '../support/flooding.ts';
 import { floodKinds } from './flood-kinds.ts';

@@ -1,11 +1,11 @@
 /** The sending process of the streams benchmark: the same frames over libp2p and over plain http. */
-import '../../src/node/young-generation.ts';
+import '../../src/node/runtime/young-generation.ts';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { nodeId } from '../../src/domain/ids.ts';
-import { VanillaServer } from '../../src/node/vanilla-server/vanilla-server.ts';
+import { VanillaServer } from '../../src/node/storage/vanilla-server.ts';
 import { createNode, LOOPBACK } from '../support/libp2p-nodes.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { workOf } from '../support/work-items.ts';

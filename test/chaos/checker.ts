@@ -5,7 +5,7 @@ import type { AlarmCode } from '../../src/core/api.ts';
 import type { PartitionStatistics } from '../../src/devnet/statistics.ts';
 import { actorId, deadlineIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
-import type { ClaimRow } from '../../src/node/control-api.ts';
+import type { ClaimRow } from '../../src/node/control/api.ts';
 import type { Fault } from './faults.ts';
 import type { ChaosMesh, NodeShape } from './mesh.ts';
 import type { Observer } from './observer.ts';

@@ -1,5 +1,5 @@
 /** The figures of a run, from what the nodes told. */
-import type { ClaimRow } from '../../src/node/control-api.ts';
+import type { ClaimRow } from '../../src/node/control/api.ts';
 import { DEATHS, type Fault, SILENCES } from './faults.ts';
 import type { SeenEvent } from './mesh.ts';
 import { CLAIMS, type Takeover } from './takeovers.ts';

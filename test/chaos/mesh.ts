@@ -8,7 +8,7 @@ import { Cluster } from '../../src/cli/demo/cluster.ts';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan, MeshPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import type { ControlEvent } from '../../src/node/control-api.ts';
+import type { ControlEvent } from '../../src/node/control/api.ts';
 import { Random } from '../sim/random.ts';
 import { freePort } from '../support/free-port.ts';
 import { LinkProxy } from './link-proxy.ts';

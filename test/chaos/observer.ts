@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { createLibp2pMesh, type Libp2pMeshParts } from '../../src/adapters/libp2p/create-mesh.ts';
 import { decodeEnvelope } from '../../src/codec/envelope.ts';
-import type { Home } from '../../src/node/home.ts';
-import { loadRoster } from '../../src/node/roster-file.ts';
+import type { Home } from '../../src/node/home/home.ts';
+import { loadRoster } from '../../src/node/membership/roster-file.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';

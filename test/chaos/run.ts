@@ -1,7 +1,7 @@
 /** One chaos run from start to judgement. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { ClaimRow } from '../../src/node/control-api.ts';
+import type { ClaimRow } from '../../src/node/control/api.ts';
 import { Random } from '../sim/random.ts';
 import { type Judgement, judge } from './checker.ts';
 import { FAULT_KINDS, type Fault, type FaultKind } from './faults.ts';

@@ -3,7 +3,7 @@
  * they are asked all through the run.
  */
 import { isPosterError } from '../../src/domain/errors.ts';
-import type { ClaimRow, ClaimsReport } from '../../src/node/control-api.ts';
+import type { ClaimRow, ClaimsReport } from '../../src/node/control/api.ts';
 import { pause } from './nemesis.ts';
 
 /** A partition is shown for its 80 epochs of a second. */

@@ -10,7 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
-import { COMPUTE_STEPS, type ComputeState } from '../../src/node/control-api.ts';
+import { COMPUTE_STEPS, type ComputeState } from '../../src/node/control/api.ts';
 import { FullNodeProxy } from '../fakes/full-node-proxy.ts';
 import { type CliResult, cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, SETTLE_EPOCHS, type SeenEvent } from '../support/mesh-bench.ts';

@@ -11,9 +11,9 @@ import type {
 	ControlSource,
 	NodeFacts,
 	StepMs,
-} from '../../src/node/control-api.ts';
-import type { PeerFile } from '../../src/node/params-exchange.ts';
-import { type SignedRoster, supersedes, verifyRoster } from '../../src/node/roster-file.ts';
+} from '../../src/node/control/api.ts';
+import { type SignedRoster, supersedes, verifyRoster } from '../../src/node/membership/roster-file.ts';
+import type { PeerFile } from '../../src/node/params/exchange.ts';
 import type { WinningProof } from '../../src/node/winning/winning-requests.ts';
 import type { Ban } from '../../src/ports/mesh.ts';
 import { viewOf } from '../support/views.ts';

@@ -3,9 +3,9 @@ import { createLibp2pMesh, type Libp2pMeshParts } from '../../src/adapters/libp2
 import { sealEnvelope } from '../../src/codec/envelope.ts';
 import type { EnvelopeBody } from '../../src/domain/envelope.ts';
 import { epoch } from '../../src/domain/ids.ts';
-import type { Home } from '../../src/node/home.ts';
-import { loadRoster } from '../../src/node/roster-file.ts';
-import { VanillaServer } from '../../src/node/vanilla-server/vanilla-server.ts';
+import type { Home } from '../../src/node/home/home.ts';
+import { loadRoster } from '../../src/node/membership/roster-file.ts';
+import { VanillaServer } from '../../src/node/storage/vanilla-server.ts';
 import type { VanillaSource } from '../../src/ports/vanilla.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';

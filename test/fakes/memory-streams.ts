@@ -1,5 +1,5 @@
 /** The streams port in memory, with the same bounds and the same backpressure as over a connection. */
-import { StreamSlots } from '../../src/adapters/libp2p/stream-slots.ts';
+import { StreamSlots } from '../../src/adapters/libp2p/streams/stream-slots.ts';
 import { assert, PosterError } from '../../src/domain/errors.ts';
 import type { NodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';

@@ -12,14 +12,14 @@ import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../s
 import type { EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { ManifestExchange } from '../../src/node/chain/manifest-exchange.ts';
+import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/gather/spool-folder.ts';
 import { pullVanilla } from '../../src/node/gather/vanilla-stream.ts';
 import type { GatherEvent } from '../../src/node/gather/work-gather.ts';
-import { ManifestBook } from '../../src/node/manifest-book.ts';
-import { ManifestExchange } from '../../src/node/manifest-exchange.ts';
-import { StepTimes } from '../../src/node/step-times.ts';
-import { VanillaServer } from '../../src/node/vanilla-server/vanilla-server.ts';
+import { StepTimes } from '../../src/node/runtime/step-times.ts';
+import { VanillaServer } from '../../src/node/storage/vanilla-server.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { MINER } from '../support/core.ts';
 import { connectAll, createNode, stopAll, type TestNode } from '../support/libp2p-nodes.ts';

@@ -1,7 +1,7 @@
 /** Homes and nodes as an operator makes them: by the command line. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
-import { homePaths } from '../../src/node/home.ts';
+import { homePaths } from '../../src/node/home/home.ts';
 import { cli } from './cli.ts';
 
 /** Any key address: nothing is signed by it. */

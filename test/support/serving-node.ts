@@ -4,11 +4,11 @@
  */
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
-import { loadConfig } from '../../src/node/config.ts';
-import type { Home } from '../../src/node/home.ts';
-import { openOutside } from '../../src/node/outside.ts';
-import { loadRoster } from '../../src/node/roster-file.ts';
+import { loadConfig } from '../../src/node/config/config.ts';
+import type { Home } from '../../src/node/home/home.ts';
+import { loadRoster } from '../../src/node/membership/roster-file.ts';
 import { runNode } from '../../src/node/run-node.ts';
+import { openOutside } from '../../src/node/runtime/services.ts';
 import { FakeChecker } from '../fakes/fake-vanilla.ts';
 import { TagVerifier } from '../fakes/tag-verifier.ts';
 import { BENCH_MINER, SHORT_POLICY } from './devnet-bench.ts';

@@ -1,5 +1,5 @@
 /** `bans`: whom the running node refuses for breaking the rules of the network, and the end of such a ban. */
-import type { BanRow } from '../../node/control-api.ts';
+import type { BanRow } from '../../node/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
 import { renderBans } from '../render/bans.ts';

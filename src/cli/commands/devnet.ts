@@ -5,7 +5,7 @@ import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
-import { makeWritableFolder } from '../../node/files.ts';
+import { makeWritableFolder } from '../../node/home/files.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
 import { type PreparationProgress, prepareNative, prepareParameters, prepareSectors } from '../demo/preparation.ts';
 import { progressText } from '../demo/progress-text.ts';

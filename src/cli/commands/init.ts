@@ -6,11 +6,11 @@ import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Roster } from '../../domain/roster.ts';
-import { commentedConfig } from '../../node/config-text.ts';
-import { readSmallFile, writeFileAtomic } from '../../node/files.ts';
-import { createHome, defaultHome, type Home } from '../../node/home.ts';
-import { readInvite } from '../../node/invite.ts';
-import { saveRoster, signRoster } from '../../node/roster-file.ts';
+import { commentedConfig } from '../../node/config/template.ts';
+import { readSmallFile, writeFileAtomic } from '../../node/home/files.ts';
+import { createHome, defaultHome, type Home } from '../../node/home/home.ts';
+import { readInvite } from '../../node/membership/invite.ts';
+import { saveRoster, signRoster } from '../../node/membership/roster-file.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printText } from '../output.ts';
 

@@ -7,11 +7,11 @@ import { folderSource, gatewaySource, httpSource, type ParameterSource } from '.
 import type { PeerView } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
-import { bytesText } from '../../node/bytes-text.ts';
-import { type Config, defaultParams, isUrl, loadConfig, MESH_SOURCE, parseConfig } from '../../node/config.ts';
-import { homePaths } from '../../node/home.ts';
-import { fetchParameters, type ParamsFinding, type ParamsOptions, verifyParameters } from '../../node/params.ts';
-import { wantedParameters } from '../../node/wanted-parameters.ts';
+import { type Config, defaultParams, isUrl, loadConfig, MESH_SOURCE, parseConfig } from '../../node/config/config.ts';
+import { homePaths } from '../../node/home/home.ts';
+import { fetchParameters, type ParamsFinding, type ParamsOptions, verifyParameters } from '../../node/params/params.ts';
+import { wantedParameters } from '../../node/params/required.ts';
+import { bytesText } from '../../node/runtime/bytes-text.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { connectControl } from '../control-client.ts';
 import { onEnd } from '../end-signals.ts';

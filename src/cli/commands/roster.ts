@@ -6,9 +6,9 @@ import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, nodeId } from '../../domain/ids.ts';
 import type { Role, Roster } from '../../domain/roster.ts';
-import type { StatusReport } from '../../node/control-api.ts';
-import { type Home, openHome, readOperatorKey } from '../../node/home.ts';
-import { writeInvite } from '../../node/invite.ts';
+import type { StatusReport } from '../../node/control/api.ts';
+import { type Home, openHome, readOperatorKey } from '../../node/home/home.ts';
+import { writeInvite } from '../../node/membership/invite.ts';
 import {
 	type PeerChange,
 	requireHeard,
@@ -19,7 +19,7 @@ import {
 	withoutPeer,
 	withPeer,
 	withSender,
-} from '../../node/roster-changes.ts';
+} from '../../node/membership/roster-changes.ts';
 import {
 	loadRoster,
 	type SignedRoster,
@@ -27,7 +27,7 @@ import {
 	signRoster,
 	supersedes,
 	verifyRoster,
-} from '../../node/roster-file.ts';
+} from '../../node/membership/roster-file.ts';
 import { type ControlClient, findControl } from '../control-client.ts';
 import { checkDialable } from '../dialable.ts';
 import { printJson, printText } from '../output.ts';

@@ -1,14 +1,14 @@
 /** `start`: runs the node of a home until it is told to end. */
-import '../../node/young-generation.ts';
+import '../../node/runtime/young-generation.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { readAddresses } from '../../node/address-file.ts';
-import { checkNetwork, loadConfig } from '../../node/config.ts';
-import { isDialable } from '../../node/dialable.ts';
-import { openHome } from '../../node/home.ts';
-import { loadRoster, ownEntry } from '../../node/roster-file.ts';
-import type { StartOptions } from '../../node/start-options.ts';
-import { programVersion } from '../../node/version.ts';
+import { checkNetwork, loadConfig } from '../../node/config/config.ts';
+import { isDialable } from '../../node/config/dialable.ts';
+import { readAddresses } from '../../node/home/address-file.ts';
+import { openHome } from '../../node/home/home.ts';
+import { loadRoster, ownEntry } from '../../node/membership/roster-file.ts';
+import type { StartOptions } from '../../node/runtime/start-options.ts';
+import { programVersion } from '../../node/runtime/version.ts';
 import { checkDialable } from '../dialable.ts';
 import { untilEnd } from '../end-signals.ts';
 import { outliveReader, printJson, printRemark, printText } from '../output.ts';

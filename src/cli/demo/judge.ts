@@ -1,7 +1,7 @@
 /** Judges a demo by what stands on the chain, and gathers what the nodes measured. */
 import { minerAddress } from '../../codec/address.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
-import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/control-api.ts';
+import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/control/api.ts';
 import type { Disputes, Receipt } from './chain-desk.ts';
 import type { Cluster } from './cluster.ts';
 import type { Observer } from './observer.ts';

@@ -1,5 +1,5 @@
 /** What the nodes told during the demo, put in order: who claimed what and when, when results and messages arrived. */
-import type { ControlEvent } from '../../node/control-api.ts';
+import type { ControlEvent } from '../../node/control/api.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];

@@ -8,7 +8,7 @@ import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog } from '../../adapters/observe/log.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ClaimsReport } from '../../node/control-api.ts';
+import type { ClaimsReport } from '../../node/control/api.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { duration } from '../render/duration.ts';
 import { openScratch } from '../scratch.ts';

@@ -1,6 +1,6 @@
 /** What the demo shows: notes that stay, and below them a table that is painted anew; without a terminal only changes. */
 import { createLogUpdate } from 'log-update';
-import type { ClaimsReport } from '../../node/control-api.ts';
+import type { ClaimsReport } from '../../node/control/api.ts';
 import { renderClaims } from '../render/claims.ts';
 import type { PreparationProgress } from './preparation.ts';
 import { progressText } from './progress-text.ts';

@@ -1,5 +1,5 @@
 /** The outcome of a demo: what was counted on the chain and measured in the nodes. What is not known is null. */
-import { COMPUTE_STEPS, type ComputeStep } from '../../node/control-api.ts';
+import { COMPUTE_STEPS, type ComputeStep } from '../../node/control/api.ts';
 import { duration } from '../render/duration.ts';
 
 export type DemoStep = ComputeStep | 'submit';

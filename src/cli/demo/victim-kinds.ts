@@ -1,5 +1,5 @@
 /** Kinds of victims of the demo: their keys, and the moment at which the death of one hurts most. */
-import type { ControlEvent } from '../../node/control-api.ts';
+import type { ControlEvent } from '../../node/control/api.ts';
 
 export const VICTIM_KINDS = ['prover', 'submitter', 'storage', 'full-node'] as const;
 export type VictimKind = (typeof VICTIM_KINDS)[number];

@@ -3,7 +3,7 @@
  * chosen until then, and after the first kill each key kills one more, as long as the mesh can do without.
  */
 import { limits } from '../../domain/limits.ts';
-import type { ControlEvent } from '../../node/control-api.ts';
+import type { ControlEvent } from '../../node/control/api.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { duration } from '../render/duration.ts';
 import type { Cluster } from './cluster.ts';

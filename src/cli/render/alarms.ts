@@ -1,6 +1,6 @@
 /** The alarms in the text of `status` and `claims`: what is wrong, with what, and what is known of it. */
 import { styleText } from 'node:util';
-import type { StatusReport } from '../../node/control-api.ts';
+import type { StatusReport } from '../../node/control/api.ts';
 
 type Alarm = StatusReport['alarms'][number];
 

@@ -1,8 +1,8 @@
 /** The table of `bench prove`: what one partition takes in each slot, phase by phase. */
 import type { SelfTested } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
-import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/bench-prove.ts';
-import type { Spread } from '../../node/proof-times.ts';
+import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/prover/bench-prove.ts';
+import type { Spread } from '../../node/prover/proof-times.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 

@@ -1,5 +1,5 @@
 /** The table of `poster-node claims`: every open partition, who works on it, and why this node does not. */
-import type { ClaimRow, ClaimsReport } from '../../node/control-api.ts';
+import type { ClaimRow, ClaimsReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
 import { duration, epochText } from './duration.ts';
 import { ignorance } from './state.ts';

@@ -1,5 +1,5 @@
 /** The table of `poster-node compute`: one line per partition with the time of each step. */
-import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/control-api.ts';
+import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/control/api.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 

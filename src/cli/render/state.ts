@@ -1,5 +1,5 @@
 /** Whether a node knows what goes on: until it does, that it shows nothing as due means nothing. */
-import type { StatusReport } from '../../node/control-api.ts';
+import type { StatusReport } from '../../node/control/api.ts';
 
 /** Why it does not; null when it does. */
 export function ignorance({

@@ -1,5 +1,5 @@
 /** The text of `poster-node status`. */
-import type { StatusReport } from '../../node/control-api.ts';
+import type { StatusReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
 import { duration, epochText } from './duration.ts';
 import { ignorance } from './state.ts';

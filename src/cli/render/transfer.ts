@@ -1,7 +1,7 @@
 /** How far a parameter file is, on one line: bar, bytes, rate, time left. */
 import { circuitName } from '../../domain/parameters.ts';
-import { bytesText } from '../../node/bytes-text.ts';
-import type { ParamsStep } from '../../node/params.ts';
+import type { ParamsStep } from '../../node/params/params.ts';
+import { bytesText } from '../../node/runtime/bytes-text.ts';
 import { duration } from './duration.ts';
 
 const BAR_CELLS = 24;

@@ -2,8 +2,8 @@
 import { challengeKey } from '../../codec/work-id.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Challenge } from '../../domain/work.ts';
-import type { ChainParts, Context } from '../node-context.ts';
-import { servedMiners } from '../served-miners.ts';
+import { servedMiners } from '../config/served-miners.ts';
+import type { ChainParts, Context } from '../runtime/context.ts';
 import { type DryRun, type DryRunRequest, makeDryRun } from './dry-run.ts';
 import { DuePartitions } from './due-partitions.ts';
 import { ChainFollower } from './follower.ts';

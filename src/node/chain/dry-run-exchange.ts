@@ -12,7 +12,7 @@ import { actorId, deadlineIndex, type NodeId, partitionIndex } from '../../domai
 import { limits } from '../../domain/limits.ts';
 import type { Challenge } from '../../domain/work.ts';
 import type { Streams } from '../../ports/streams.ts';
-import { asRequest } from '../as-request.ts';
+import { asRequest } from '../runtime/as-request.ts';
 import type { DryRun, DryRunRequest } from './dry-run.ts';
 
 export const DRY_RUN_PROTOCOL = '/poster/dry-run/1';

@@ -17,7 +17,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
 import type { DuePartition } from '../../domain/work.ts';
 import type { Chain } from '../../ports/chain.ts';
-import type { ManifestBook } from '../manifest-book.ts';
+import type { ManifestBook } from './manifest-store.ts';
 
 export interface DueQuery {
 	readonly miner: ActorId;

@@ -9,9 +9,9 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Verifier } from '../../ports/verifier.ts';
-import { readSecretFile } from '../files.ts';
-import type { StartOptions } from '../start-options.ts';
-import { openWallets, type RosterWallet } from '../wallets.ts';
+import { readSecretFile } from '../home/files.ts';
+import type { StartOptions } from '../runtime/start-options.ts';
+import { openWallets, type RosterWallet } from './wallets.ts';
 
 /** The longest token of a full node is some hundred bytes. */
 const TOKEN_BYTES = 4096;

@@ -1,6 +1,6 @@
 /** What a node needs to take sectors from others, by its roles: gathers of a prover, questions of a submitter. */
 import { join } from 'node:path';
-import type { Context } from '../node-context.ts';
+import type { Context } from '../runtime/context.ts';
 import { Gatherer } from './gatherer.ts';
 import { HolderQuestions } from './holder-questions.ts';
 import { SpoolFolder } from './spool-folder.ts';

@@ -7,7 +7,7 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
-import type { ManifestBook } from '../manifest-book.ts';
+import type { ManifestBook } from '../chain/manifest-store.ts';
 import { SpoolFolder } from './spool-folder.ts';
 import { type GatherPorts, WorkGather } from './work-gather.ts';
 

@@ -8,7 +8,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { type WorkId, workIdOf } from '../../domain/ids.ts';
 import { type Manifest, manifestIndex } from '../../domain/manifest.ts';
 import type { Spool } from '../../ports/vanilla.ts';
-import { makeFolder } from '../files.ts';
+import { makeFolder } from '../home/files.ts';
 
 const NAME = /^([0-9a-f]{64})\.vanilla$/;
 

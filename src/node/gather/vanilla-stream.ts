@@ -13,7 +13,7 @@ import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { OpenRequest } from '../../domain/vanilla.ts';
 import type { Streams } from '../../ports/streams.ts';
-import { framesOf } from '../frames-of.ts';
+import { framesOf } from '../runtime/frames-of.ts';
 
 /** Groups of records as they arrive. Rejects with the stream's error or `bad-vanilla-stream`. */
 export async function* pullVanilla(

@@ -17,7 +17,7 @@ import type { Metrics } from '../../ports/metrics.ts';
 import type { Semaphore } from '../../ports/semaphore.ts';
 import type { Streams } from '../../ports/streams.ts';
 import type { SpoolSession, VanillaChecker } from '../../ports/vanilla.ts';
-import { SectorBatch } from '../sector-batch.ts';
+import { SectorBatch } from './sector-batch.ts';
 import type { SpoolFolder } from './spool-folder.ts';
 import { pullVanilla } from './vanilla-stream.ts';
 

@@ -10,7 +10,7 @@ import { step } from '../../core/poster.ts';
 import { type RecordedStep, saidBy } from '../../core/recording.ts';
 import type { State } from '../../core/state.ts';
 import { hasCode, PosterError } from '../../domain/errors.ts';
-import { fileError } from '../files.ts';
+import { fileError } from '../home/files.ts';
 import { coreVersion } from './core-version.ts';
 import { RunningDigest } from './digest.ts';
 import { SEGMENT_SUFFIX, type SegmentHeader } from './format.ts';

@@ -2,7 +2,7 @@
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../domain/limits.ts';
-import { unlessMissing } from '../files.ts';
+import { unlessMissing } from '../home/files.ts';
 import { SEGMENT_SUFFIX } from './format.ts';
 
 /** One file that is being written. */

@@ -9,7 +9,7 @@ import type { State } from '../../core/state.ts';
 import { Unpacker } from '../../core/unpacker.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { fileError } from '../files.ts';
+import { fileError } from '../home/files.ts';
 import { decodeFrame, decodeHeader, FRAME_HEAD_BYTES, type Frame, MAGIC, type SegmentHeader } from './format.ts';
 
 /** An open segment, to be read once and in this order: header, state, steps. */

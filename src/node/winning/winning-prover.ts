@@ -15,10 +15,10 @@ import type { ProofJob, ProofMade, ProverSlot } from '../../ports/prover.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { VanillaChecker } from '../../ports/vanilla.ts';
-import { dropJob } from '../drop-job.ts';
-import { PhaseWatch } from '../phase-watch.ts';
-import type { ProofTimes } from '../proof-times.ts';
-import { engineEvents } from '../proving.ts';
+import { dropJob } from '../prover/drop-job.ts';
+import { PhaseWatch } from '../prover/phase-watch.ts';
+import type { ProofTimes } from '../prover/proof-times.ts';
+import { engineEvents } from '../prover/proving.ts';
 import { withChecked } from './checked-spool.ts';
 import type { WindowPause } from './window-pause.ts';
 

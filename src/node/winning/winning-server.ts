@@ -15,8 +15,8 @@ import type { WinningAsk, WinningChallenge } from '../../domain/winning.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { Streams } from '../../ports/streams.ts';
-import { asRequest } from '../as-request.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
+import { asRequest } from '../runtime/as-request.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import type { WinningProver } from './winning-prover.ts';
 

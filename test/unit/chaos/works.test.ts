@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PosterError } from '../../../src/domain/errors.ts';
-import { claimsReport } from '../../../src/node/control-views.ts';
+import { claimsReport } from '../../../src/node/control/views.ts';
 import { type Witness, Works } from '../../chaos/works.ts';
 import { item, view } from '../../support/views.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Outside } from '../../../src/node/outside.ts';
 import { runNode } from '../../../src/node/run-node.ts';
-import type { StartOptions } from '../../../src/node/start-options.ts';
+import type { Outside } from '../../../src/node/runtime/services.ts';
+import type { StartOptions } from '../../../src/node/runtime/start-options.ts';
 
 test('a node that was told to end in the last step of its start does not run', async () => {
 	const reason = new Error('told to end');

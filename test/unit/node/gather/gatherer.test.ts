@@ -17,12 +17,12 @@ import { type NodeId, nodeId, type SectorNumber, sectorNumber } from '../../../.
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Manifest } from '../../../../src/domain/manifest.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../../../src/node/gather/spool-folder.ts';
 import type { GatherEvent } from '../../../../src/node/gather/work-gather.ts';
-import { ManifestBook } from '../../../../src/node/manifest-book.ts';
-import { StepTimes } from '../../../../src/node/step-times.ts';
-import { VanillaServer } from '../../../../src/node/vanilla-server/vanilla-server.ts';
+import { StepTimes } from '../../../../src/node/runtime/step-times.ts';
+import { VanillaServer } from '../../../../src/node/storage/vanilla-server.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type { BulkWriter } from '../../../../src/ports/streams.ts';
 import { fakeVanilla } from '../../../fakes/fake-proofs.ts';

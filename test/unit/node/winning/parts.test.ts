@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { limits } from '../../../../src/domain/limits.ts';
-import { PhaseWatch } from '../../../../src/node/phase-watch.ts';
+import { PhaseWatch } from '../../../../src/node/prover/phase-watch.ts';
 import { EpochBudget } from '../../../../src/node/winning/epoch-budget.ts';
 import { firstGood } from '../../../../src/node/winning/first-good.ts';
 import { WindowPause } from '../../../../src/node/winning/window-pause.ts';

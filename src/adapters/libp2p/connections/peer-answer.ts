@@ -1,0 +1,67 @@
+/**
+ * The answer of `/poster/peers/1`: what a node knows of others, told to one that has to believe none of it.
+ *
+ *     dag-cbor [clone: bytes(64) | null, [[peer id: text, [multiaddr: text, ...]], ...]]
+ */
+import { decode, encode } from '@ipld/dag-cbor';
+import { PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { nodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { PROOF_BYTES } from './clone-watch.ts';
+
+export interface KnownPeer {
+	readonly id: NodeId;
+	readonly addresses: readonly string[];
+}
+
+export interface PeerAnswer {
+	/** Proof of another process of the asking identity. */
+	readonly clone: Uint8Array | null;
+	readonly peers: readonly KnownPeer[];
+}
+
+/** Each peer's share of `peerExchangeBytes`, one more being for the rest. */
+const PEER_BYTES = Math.floor(limits.peerExchangeBytes / (limits.connections + 1));
+/** CBOR's heads of the lists around a text, and of the text itself. */
+const LIST_BYTES = 2;
+const TEXT_BYTES = 3;
+
+/** Leaves out what has no room: of each peer the last addresses. */
+export function encodePeerAnswer({ clone, peers }: PeerAnswer): Uint8Array {
+	const known = peers.slice(0, limits.connections).map(({ id, addresses }) => {
+		let bytes = LIST_BYTES + TEXT_BYTES + id.length;
+		const fits = (text: string): boolean => {
+			bytes += TEXT_BYTES + Buffer.byteLength(text);
+			return bytes <= PEER_BYTES;
+		};
+		return [id, addresses.slice(0, limits.peerAddresses).filter(fits)];
+	});
+	return encode([clone, known]);
+}
+
+/** Throws `stream-bad-request`. */
+export function decodePeerAnswer(bytes: Uint8Array): PeerAnswer {
+	const bad = (cause?: unknown): PosterError =>
+		new PosterError('stream-bad-request', 'malformed answer of the address exchange', { cause });
+	let value: unknown;
+	try {
+		value = decode(bytes);
+	} catch (error) {
+		throw bad(error);
+	}
+	if (!Array.isArray(value) || !Array.isArray(value[1])) throw bad();
+	const clone: unknown = value[0];
+	if (clone !== null && !(clone instanceof Uint8Array && clone.byteLength === PROOF_BYTES)) throw bad();
+	if (value[1].length > limits.connections) throw bad();
+	const peers = value[1].map((entry: unknown): KnownPeer => {
+		if (!Array.isArray(entry) || !Array.isArray(entry[1])) throw bad();
+		const id: unknown = entry[0];
+		const addresses: unknown[] = entry[1];
+		if (typeof id !== 'string' || id.length > limits.peerIdChars) throw bad();
+		if (addresses.length > limits.peerAddresses || !addresses.every((text) => typeof text === 'string')) throw bad();
+		// Whoever passes on what another member calls its address is not to blame for it.
+		return { id: nodeId(id), addresses: addresses.filter((text) => text.length <= limits.multiaddrChars) };
+	});
+	return { clone, peers };
+}

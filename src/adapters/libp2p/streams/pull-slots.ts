@@ -1,0 +1,107 @@
+/**
+ * The slots of served pulls, and how long a reader keeps one. Who takes nothing loses it; and so does, while others wait,
+ * the slowest: two members that read a frame now and then would keep everybody else's proofs back. Only time for which the
+ * writer waits for its reader counts, not what it takes to read sectors.
+ */
+import { PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { StreamSlots } from './stream-slots.ts';
+
+const SECOND_MS = 1_000;
+
+export class PullSlots {
+	readonly #clock: Clock;
+	readonly #slots = new StreamSlots({
+		slots: limits.bulkStreams,
+		slotsPerPeer: limits.bulkStreamsPerPeer,
+		queue: limits.bulkQueue,
+		queuePerPeer: limits.bulkQueuePerPeer,
+	});
+	readonly #running = new Set<ServedPull>();
+
+	constructor(clock: Clock) {
+		this.#clock = clock;
+	}
+
+	/** Resolves when the pull has a slot, until its `end`. Rejects `stream-busy`, or the signal's reason. */
+	async begin(peer: NodeId, abort: AbortController): Promise<ServedPull> {
+		const release = await this.#acquire(peer, abort.signal);
+		const pull = new ServedPull(this.#clock, peer, abort, () => {
+			this.#running.delete(pull);
+			release();
+		});
+		this.#running.add(pull);
+		return pull;
+	}
+
+	async #acquire(peer: NodeId, signal: AbortSignal): Promise<() => void> {
+		const look = (): void => {
+			this.#makeRoom();
+			stopLooking = this.#clock.after(limits.bulkLookMs, look);
+		};
+		let stopLooking = this.#clock.after(limits.bulkLookMs, look);
+		try {
+			return await this.#slots.acquire(peer, signal);
+		} finally {
+			stopLooking();
+		}
+	}
+
+	#makeRoom(): void {
+		const slow = [...this.#running].filter((pull) => pull.isSlow && this.#slots.isWantedFrom(pull.peer));
+		const [slowest] = slow.sort((a, b) => a.bytesPerSecond - b.bytesPerSecond);
+		slowest?.giveUp('stream-slow', 'others wait, and this reader is the slowest');
+	}
+}
+
+export class ServedPull {
+	readonly peer: NodeId;
+	/** Gives the slot back. */
+	readonly end: () => void;
+	readonly #clock: Clock;
+	readonly #abort: AbortController;
+	#bytes = 0;
+	#waitedMs = 0;
+	/** When the write began that waits for the reader. */
+	#since: number | undefined;
+
+	constructor(clock: Clock, peer: NodeId, abort: AbortController, end: () => void) {
+		this.#clock = clock;
+		this.peer = peer;
+		this.#abort = abort;
+		this.end = end;
+	}
+
+	/** Resolves when the transport took what is written, one write at a time. */
+	async taken(bytes: number, writing: Promise<void>): Promise<void> {
+		this.#since = this.#clock.now();
+		const giveUp = (): void => this.giveUp('stream-timeout', 'the reader stalled');
+		const stop = this.#clock.after(limits.bulkStallMs, giveUp);
+		try {
+			await writing;
+			this.#bytes += bytes;
+		} finally {
+			stop();
+			this.#waitedMs = this.#waited();
+			this.#since = undefined;
+		}
+	}
+
+	get isSlow(): boolean {
+		return this.#waited() >= limits.bulkSlowMs && this.bytesPerSecond < limits.bulkSlowBytes;
+	}
+
+	get bytesPerSecond(): number {
+		return (this.#bytes * SECOND_MS) / this.#waited();
+	}
+
+	giveUp(code: string, why: string): void {
+		this.#abort.abort(new PosterError(code, why));
+	}
+
+	#waited(): number {
+		return this.#waitedMs + (this.#since === undefined ? 0 : this.#clock.now() - this.#since);
+	}
+}

@@ -1,0 +1,126 @@
+/** The wallets of one submitter: each miner signs in the full node or with a key file, as its config says. */
+import { KeyFileWallet } from '../../adapters/chain/key-file-wallet.ts';
+import { RemoteWallet } from '../../adapters/chain/remote-wallet.ts';
+import { minerAddress } from '../../codec/address.ts';
+import { PosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import type { Gas, PostParams, SignedMessage } from '../../domain/message.ts';
+import type { Roster } from '../../domain/roster.ts';
+import type { Chain } from '../../ports/chain.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Verifier } from '../../ports/verifier.ts';
+import type { Wallet } from '../../ports/wallet.ts';
+import type { Config } from '../config/config.ts';
+import { unnamedMiners } from '../config/served-miners.ts';
+
+const IN_FULL_NODE = 'node';
+
+/** Signs from whomever the newest roster names: the address whose nonces the core counts. */
+export interface RosterWallet extends Wallet {
+	setRoster(roster: Roster): void;
+	/** Rejects `chain-permission` when the full node's token may not sign, or as it is away. */
+	checkPermission(): Promise<void>;
+}
+
+/**
+ * Asks no full node for anything. Rejects `wallet-key-…` when a key file is missing or may not be used. What the roster says is
+ * no reason to reject: it changes while configs stay, and a node that is down learns of no newer one.
+ */
+export async function openWallets(
+	{ maxFeeFil, miners }: NonNullable<Config['submitter']>,
+	roster: Roster,
+	components: { readonly chain: Chain; readonly verifier: Verifier; readonly log: Log },
+): Promise<RosterWallet> {
+	for (const miner of unnamedMiners(miners, roster)) {
+		components.log.warn({ error: unnamed(miner) }, 'a miner of [submitter] is not signed for until a roster names it');
+	}
+	const wallets = new Map<ActorId, Wallet>();
+	const usesFullNode = miners.some(({ wallet }) => wallet === IN_FULL_NODE);
+	const newest = { roster };
+	const sources = new Set(miners.map(({ wallet }) => wallet));
+	for (const source of sources) {
+		const own = miners.filter(({ wallet }) => wallet === source).map(({ miner }) => miner);
+		const options = {
+			miners: new Map(own.map((miner) => [miner, senderBy(newest, miner)])),
+			maxFee: maxFeeFil,
+		};
+		const wallet =
+			source === IN_FULL_NODE ? new RemoteWallet(components, options) : await KeyFileWallet.open([source], options);
+		for (const miner of own) wallets.set(miner, wallet);
+	}
+	return new WalletByMiner(wallets, newest, async () => {
+		if (usesFullNode) await checkPermission(components.chain);
+	});
+}
+
+async function checkPermission(chain: Chain): Promise<void> {
+	const permissions = await chain.permissions();
+	if (!permissions.includes('sign')) {
+		throw new PosterError(
+			'chain-permission',
+			`a full node's token has no sign permission (${permissions.join(', ')})`,
+			{
+				advice: 'Make a token with `lotus auth create-token --perm sign`, or give the submitter a key file.',
+			},
+		);
+	}
+}
+
+/** The sender of the moment. */
+function senderBy(newest: { readonly roster: Roster }, miner: ActorId): { readonly sender: string } {
+	return {
+		get sender(): string {
+			return senderOf(newest.roster, miner);
+		},
+	};
+}
+
+function senderOf(roster: Roster, id: ActorId): string {
+	const entry = roster.miners.find(({ miner }) => miner === id);
+	if (entry !== undefined) return entry.sender;
+	throw unnamed(id);
+}
+
+function unnamed(miner: ActorId): PosterError {
+	return new PosterError('wallet-not-allowed', `the roster has no miner ${minerAddress(miner)}`, {
+		advice: 'Name the miner and its sender in the roster, or remove it from [submitter] miners.',
+		meta: { miner },
+	});
+}
+
+class WalletByMiner implements RosterWallet {
+	readonly #wallets: ReadonlyMap<ActorId, Wallet>;
+	readonly #newest: { roster: Roster };
+	readonly checkPermission: () => Promise<void>;
+
+	constructor(wallets: ReadonlyMap<ActorId, Wallet>, newest: { roster: Roster }, checkPermission: () => Promise<void>) {
+		this.#wallets = wallets;
+		this.#newest = newest;
+		this.checkPermission = checkPermission;
+	}
+
+	setRoster(roster: Roster): void {
+		this.#newest.roster = roster;
+	}
+
+	sender(miner: ActorId): string {
+		return this.#of(miner).sender(miner);
+	}
+
+	async checkKey(miner: ActorId): Promise<void> {
+		await this.#of(miner).checkKey(miner);
+	}
+
+	async signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage> {
+		return this.#of(miner).signPost(miner, params, nonce, gas);
+	}
+
+	#of(miner: ActorId): Wallet {
+		const wallet = this.#wallets.get(miner);
+		if (wallet !== undefined) return wallet;
+		throw new PosterError('wallet-not-allowed', `this node does not sign for ${minerAddress(miner)}`, {
+			advice: 'Name the miner under [submitter] in the config.',
+			meta: { miner },
+		});
+	}
+}

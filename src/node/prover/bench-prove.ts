@@ -1,0 +1,231 @@
+/**
+ * Measures what the slots of a machine take for a partition, outside of a running node, and leaves it to the node as its
+ * first estimate. Every proof is verified: a fast wrong one counts nothing.
+ */
+import { rm } from 'node:fs/promises';
+import { openStore } from '../../adapters/level/store.ts';
+import type { SlotFilter } from '../../core/api.ts';
+import { keys, readNumbers, writeNumbers } from '../../core/keys.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { circuitName } from '../../domain/parameters.ts';
+import { type PoStProofType, proofShape } from '../../domain/proof.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { ProofEngine, ProverSlot } from '../../ports/prover.ts';
+import type { Home } from '../home/home.ts';
+import { lockHome } from '../home/lock.ts';
+import type { Workers } from '../workers/workers.ts';
+import { ProofTimes, type Spread, spreadOf } from './proof-times.ts';
+import { takesSamples } from './slot-filters.ts';
+
+const HOUR_MS = 3_600_000;
+
+export interface BenchStep {
+	readonly slot: string;
+	readonly proof: string;
+	/** Of how many, this one included; the proof that warms the slot up is number 0. */
+	readonly repetition: number;
+	readonly repetitions: number;
+	/** The library makes it, to compare. */
+	readonly stock: boolean;
+	/** The phase that begins; null when the proof is verified. */
+	readonly phase: string | null;
+}
+
+export interface BenchResult {
+	readonly slot: string;
+	readonly proofType: PoStProofType;
+	/** `window 32GiB` */
+	readonly proof: string;
+	/** Of the circuit: a partition that is not full takes as long. */
+	readonly sectors: number;
+	readonly device: string;
+	/** Which prover made them; null where the program does not tell. */
+	readonly engine: ProofEngine | null;
+	/** The first proof of the slot, which starts the program and reads the parameters. */
+	readonly firstMs: number;
+	readonly repetitions: number;
+	readonly whole: Spread;
+	readonly phases: Readonly<Record<string, Spread>>;
+	/** Most memory that the program had; null where it does not tell. */
+	readonly peakRssMb: number | null;
+	/** This slot alone, one proof after another. */
+	readonly partitionsPerHour: number;
+	/** Milliseconds of each proof and each phase, in their order. */
+	readonly samples: readonly BenchSample[];
+	/** With the spare slot of the device; null where it has none, or where the library made the proofs. */
+	readonly inFlight: InFlight | null;
+	/** The library in the same slot; null where it made the proofs itself, or nobody tells who did. */
+	readonly stock: StockResult | null;
+}
+
+export interface StockResult {
+	readonly whole: Spread;
+	readonly phases: Readonly<Record<string, Spread>>;
+	/** Median of our proofs by the median of the library's. */
+	readonly ratio: number;
+}
+
+export interface BenchSample {
+	readonly ms: number;
+	readonly phaseMs: Readonly<Record<string, number>>;
+}
+
+/** Two proofs on one device at all times, but for the end of the last one. */
+export interface InFlight {
+	readonly spare: string;
+	readonly whole: Spread;
+	readonly partitionsPerHour: number;
+	/** By how much that is more than one after another. */
+	readonly speedup: number;
+	/** Of both slots. A proof waits for the device: it takes longer than alone. */
+	readonly samples: readonly (BenchSample & { readonly slot: string })[];
+}
+
+export interface BenchOptions {
+	readonly workers: Pick<Workers, 'slots' | 'sample' | 'verifier'>;
+	readonly proofTypes: readonly PoStProofType[];
+	readonly slotFilters: readonly SlotFilter[];
+	readonly repetitions: number;
+	readonly tell: (step: BenchStep) => void;
+	readonly signal: AbortSignal;
+}
+
+/** Slot by slot and type by type, nothing at the same time. Rejects `bench-refused`, `prover-…`, the signal's reason. */
+export async function benchProve(clock: Clock, options: BenchOptions): Promise<readonly BenchResult[]> {
+	const results: BenchResult[] = [];
+	for (const slot of options.workers.slots) {
+		if (slot.spareOf !== undefined) continue;
+		for (const proofType of options.proofTypes) {
+			if (!takesSamples(options.slotFilters, slot.name, proofType)) continue;
+			results.push(await benchSlot(clock, slot, proofType, options));
+		}
+	}
+	return results;
+}
+
+async function benchSlot(
+	clock: Clock,
+	slot: ProverSlot,
+	proofType: PoStProofType,
+	{ workers, repetitions, tell, signal }: BenchOptions,
+): Promise<BenchResult> {
+	const proof = circuitName(proofType);
+	const job = await workers.sample(proofType, signal);
+	/** Phases as they follow one another. */
+	const order = new Set<string>();
+	const one = async (repetition: number, place: ProverSlot = slot, stock = false) => {
+		const step = { slot: place.name, proof, repetition, repetitions, stock };
+		const startedMs = clock.now();
+		const begins = ({ phase, state }: { phase: string; state: string }): void => {
+			if (state !== 'start') return;
+			order.add(phase);
+			tell({ ...step, phase });
+		};
+		const made = await place.prove({ ...job, stock }, begins, signal);
+		const ms = clock.now() - startedMs;
+		tell({ ...step, phase: null });
+		const { ok, detail } = await workers.verifier.verifyPost(job.statement, made.proof, signal);
+		if (!ok) throw refused(place.name, proof, detail);
+		return { ...made, ms, slot: place.name };
+	};
+	const inRow = async (place: ProverSlot, stock = false) => {
+		const samples: Awaited<ReturnType<typeof one>>[] = [];
+		for (let n = 1; n <= repetitions; n++) samples.push(await one(n, place, stock));
+		return samples;
+	};
+	/** Behind our own proofs, whose peak of memory is that of the process. */
+	const compared = async (own: Spread): Promise<StockResult> => {
+		await one(0, slot, true);
+		const samples = await inRow(slot, true);
+		const whole = spreadOf(samples.map(({ ms }) => ms));
+		const ratio = Math.round((100 * own.p50Ms) / Math.max(1, whole.p50Ms)) / 100;
+		return { whole, phases: phasesOf(samples, order), ratio };
+	};
+	try {
+		const first = await one(0);
+		const samples = await inRow(slot);
+		const whole = spreadOf(samples.map(({ ms }) => ms));
+		const engine = samples.at(-1)?.engine ?? null;
+		const spare = workers.slots.find(({ spareOf }) => spareOf === slot.name);
+		const startedMs = clock.now();
+		const both =
+			engine === 'own' && spare !== undefined
+				? (await Promise.all([slot, spare].map((place) => inRow(place)))).flat()
+				: [];
+		const bothMs = Math.max(1, clock.now() - startedMs);
+		return {
+			slot: slot.name,
+			proofType,
+			proof,
+			sectors: proofShape(proofType).partitionSectors,
+			device: first.device,
+			engine,
+			firstMs: first.ms,
+			repetitions,
+			whole,
+			phases: phasesOf(samples, order),
+			peakRssMb: Math.max(0, ...samples.map(({ peakRssMb = 0 }) => peakRssMb)) || null,
+			partitionsPerHour: anHour(1, whole.p50Ms),
+			samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
+			inFlight: spare === undefined || both.length === 0 ? null : inFlightOf(spare, both, bothMs, whole),
+			stock: engine === 'own' ? await compared(whole) : null,
+		};
+	} finally {
+		await rm(job.spool.path, { force: true });
+	}
+}
+
+function phasesOf(samples: readonly BenchSample[], order: ReadonlySet<string>): Readonly<Record<string, Spread>> {
+	const names = new Set([...order, ...samples.flatMap(({ phaseMs }) => Object.keys(phaseMs))]);
+	return Object.fromEntries(
+		[...names].map((name) => [name, spreadOf(samples.map(({ phaseMs }) => phaseMs[name] ?? 0))]),
+	);
+}
+
+function inFlightOf(spare: ProverSlot, samples: InFlight['samples'], tookMs: number, alone: Spread): InFlight {
+	return {
+		spare: spare.name,
+		whole: spreadOf(samples.map(({ ms }) => ms)),
+		partitionsPerHour: anHour(samples.length, tookMs),
+		speedup: Math.round((100 * samples.length * alone.p50Ms) / tookMs) / 100,
+		samples: samples.map(({ slot, ms, phaseMs }) => ({ slot, ms, phaseMs })),
+	};
+}
+
+function anHour(proofs: number, tookMs: number): number {
+	return Math.round((HOUR_MS * 10 * proofs) / tookMs) / 10;
+}
+
+/** What the node of this home begins with. Rejects `home-in-use` while it runs, `store-…`. */
+export async function keepBench(home: Home, results: readonly BenchResult[], log: Log): Promise<void> {
+	const lock = await lockHome(home.paths.lock);
+	try {
+		const store = await openStore(home.paths.store, home.identity.id);
+		try {
+			const times = await ProofTimes.load(store, log);
+			for (const { slot, proofType, device, engine, samples: alone, inFlight } of results) {
+				const by = { device, ...(engine !== null && { engine }) };
+				// In a node two will be in flight as well: its estimates are of proofs that wait for the device.
+				const samples = [...alone.map((sample) => ({ ...sample, slot })), ...(inFlight?.samples ?? [])];
+				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...by });
+				const key = keys.durations(proofType);
+				const known = await store.get(key);
+				const all = [...(known === undefined ? [] : readNumbers(known)), ...samples.map(({ ms }) => Math.max(1, ms))];
+				await store.write([{ type: 'put', key, value: writeNumbers(all.slice(-limits.durations)) }]);
+			}
+		} finally {
+			await store.close();
+		}
+	} finally {
+		await lock.release();
+	}
+}
+
+function refused(slot: string, proof: string, detail: string | undefined): PosterError {
+	return new PosterError('bench-refused', `a proof of ${proof} from ${slot} does not verify: ${detail ?? 'wrong'}`, {
+		advice: 'Nothing was kept. Check the parameters (`poster-node params verify`), then the prover of that slot.',
+		meta: { slot, proof },
+	});
+}

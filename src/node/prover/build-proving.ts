@@ -1,0 +1,55 @@
+/** Puts the proving of a node together: its slots, what proofs take in them, and what stands still for a block. */
+import { ownEstimates } from '../../core/timing.ts';
+import { PosterError } from '../../domain/errors.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import type { Spool } from '../../ports/vanilla.ts';
+import type { Gatherer } from '../gather/gatherer.ts';
+import type { Context } from '../runtime/context.ts';
+import { WindowPause } from '../winning/window-pause.ts';
+import { Measuring } from './measure.ts';
+import type { PausedMs } from './proof-stopwatch.ts';
+import { Proving } from './proving.ts';
+import { takesSamples } from './slot-filters.ts';
+
+export interface BuiltProving {
+	readonly proving: Proving;
+	readonly pause: WindowPause;
+	/** Watches the slots and measures them. */
+	readonly start: () => void;
+}
+
+/** `gatherer`: undefined without the prover role. */
+export function buildProving(
+	{ outside, stack, state, hub, times, enqueue, fatal }: Context,
+	gatherer: Gatherer | undefined,
+): BuiltProving {
+	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = outside;
+	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.stoodStill(slots));
+	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
+	const measuring = new Measuring(
+		{ ...workers, clock, log, metrics },
+		{
+			proofTypes,
+			known: ownEstimates(state).map(({ proofType }) => proofType),
+			takes: (slot, proofType) => takesSamples(slotFilters, slot, proofType),
+			learn: (slot, proofType, done) => proofTimes.learn(slot, proofType, done),
+			pausedMs,
+			enqueue,
+		},
+	);
+	stack.defer(() => measuring.stop());
+	const spool = async (work: WorkItem, signal: AbortSignal): Promise<Spool> => {
+		if (gatherer === undefined) throw new PosterError('spool-missing', 'this node has no prover role');
+		return gatherer.spool(work, signal);
+	};
+	const proving = new Proving(
+		{ slots: measuring.slots, verifier: workers.verifier, book, clock, log },
+		{ spool, times, proofTimes, enqueue, pausedMs, progressed: hub },
+	);
+	const start = (): void => {
+		proving.watchSlots();
+		proofTimes.watch((slot, estimate) => enqueue({ type: 'slot-time', slot, estimate }));
+		measuring.start(fatal);
+	};
+	return { proving, pause, start };
+}

@@ -1,0 +1,281 @@
+/**
+ * Measures one proof of every type of which no duration is known, so that the node knows before its first deadline what
+ * it can promise. Real work goes first: a measurement is given up as soon as its slot is wanted, or one that shares its
+ * device, and made anew in the next free one, until a real proof has told the same. It never runs beside a real proof in
+ * one process, which its end would cost that proof.
+ */
+import type { Event } from '../../core/api.ts';
+import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { type PoStProofType, proofShape } from '../../domain/proof.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Metrics } from '../../ports/metrics.ts';
+import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { Verifier } from '../../ports/verifier.ts';
+import { dropJob } from './drop-job.ts';
+import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
+import type { ProofDone } from './proof-times.ts';
+import { engineEvents } from './proving.ts';
+
+export interface MeasuringPorts {
+	readonly slots: readonly ProverSlot[];
+	readonly verifier: Verifier;
+	/** A job of one made-up sector, as slow to prove as a full partition; its file is removed here. */
+	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+}
+
+export interface MeasuringOptions {
+	readonly proofTypes: readonly PoStProofType[];
+	/** Those whose duration is known from an earlier run. */
+	readonly known: Iterable<PoStProofType>;
+	/** Whether the slot proves samples of the type. @default every slot all of them */
+	readonly takes?: (slot: string, proofType: PoStProofType) => boolean;
+	/** Hears what each measured proof took. */
+	readonly learn?: (slot: string, proofType: PoStProofType, done: ProofDone) => Promise<void>;
+	/** @default never */
+	readonly pausedMs?: PausedMs;
+	readonly enqueue: (event: Event) => void;
+}
+
+/** What was measured, without what the slot stood still. */
+interface Measured extends ProofMade {
+	readonly ms: number;
+	readonly slot: string;
+	readonly wasPaused: boolean;
+}
+
+export class Measuring {
+	/** The slots for real work. */
+	readonly slots: readonly ProverSlot[];
+	readonly #shared: readonly SharedSlot[];
+	readonly #ports: MeasuringPorts;
+	readonly #options: MeasuringOptions;
+	readonly #known: Set<PoStProofType>;
+	readonly #stop = new AbortController();
+	readonly #stopped = Promise.withResolvers<void>();
+	#running: Promise<void> | undefined;
+
+	constructor(ports: MeasuringPorts, options: MeasuringOptions) {
+		this.#ports = ports;
+		this.#options = options;
+		this.#known = new Set(options.known);
+		const devices = new Map<object, Device>();
+		this.#shared = ports.slots.map((slot) => {
+			const main = slot.spareOf === undefined ? slot : ports.slots.find(({ name }) => name === slot.spareOf);
+			assert(main !== undefined, 'a spare slot’s device has a slot of its own');
+			const { program = main } = main;
+			const device = devices.get(program) ?? new Device();
+			devices.set(program, device);
+			return new SharedSlot(slot, device, (proofType) => this.#known.add(proofType));
+		});
+		this.slots = this.#shared;
+	}
+
+	/** Goes on in the background; `fatal` hears of what is no failure of a measurement. */
+	start(fatal: (error: unknown) => void): void {
+		this.#running ??= this.#run().catch(fatal);
+	}
+
+	/** Ends a measurement that runs. Idempotent. */
+	async stop(): Promise<void> {
+		this.#stop.abort(new PosterError('prover-cancelled', 'the node stops'));
+		this.#stopped.resolve();
+		await this.#running;
+	}
+
+	async #run(): Promise<void> {
+		const { log, metrics } = this.#ports;
+		if (this.#shared.length === 0) return;
+		for (const proofType of this.#options.proofTypes) {
+			try {
+				await this.#measure(proofType);
+			} catch (error) {
+				if (this.#stop.signal.aborted) return;
+				if (!isPosterError(error)) throw error;
+				metrics.count('poster_measurements_failed_total', { code: error.code });
+				log.warn({ error, code: error.code, proofType }, 'a proof could not be measured');
+			}
+		}
+	}
+
+	async #measure(proofType: PoStProofType): Promise<void> {
+		const { sample, verifier, log } = this.#ports;
+		if (this.#known.has(proofType)) return;
+		const { signal } = this.#stop;
+		const job = await sample(proofType, signal);
+		try {
+			const done = await this.#prove(job);
+			if (done === undefined) return;
+			const { ok, detail } = await verifier.verifyPost(job.statement, done.proof, signal);
+			if (!ok) {
+				const error = new PosterError('measure-refused', `the measured proof does not verify: ${detail}`, {
+					advice: 'This machine proves wrongly: check its parameters, its memory and its GPU before it takes part.',
+				});
+				this.#tell(done.slot, error);
+				throw error;
+			}
+			for (const event of engineEvents(done.slot, proofType, done)) this.#options.enqueue(event);
+			// The next real proof tells what the library takes.
+			if (done.alarm !== undefined) return;
+			const { partitionSectors: sectors } = proofShape(proofType);
+			log.info({ proofType, sectors, ms: done.ms, slot: done.slot }, 'measured a proof');
+			// Together they take as long each as one after the other, if nothing is gained.
+			const inFlight =
+				done.engine === 'own' ? 1 + this.#shared.filter(({ spareOf }) => spareOf === done.slot).length : 1;
+			this.#options.enqueue({ type: 'measured', proofType, sectors, ms: done.ms * inFlight });
+			// The phases that stood still are not told.
+			if (!done.wasPaused) await this.#options.learn?.(done.slot, proofType, done);
+		} finally {
+			await dropJob(job, log);
+		}
+	}
+
+	/** The slot would fail at real work as well. */
+	#tell(slot: string, { message, advice }: PosterError): void {
+		const reason = message.slice(0, limits.errorChars);
+		this.#options.enqueue({ type: 'measure-failed', slot, reason, ...(advice !== undefined && { advice }) });
+	}
+
+	/** Undefined when a real proof of the type was faster. */
+	async #prove(job: ProofJob): Promise<Measured | undefined> {
+		const { clock } = this.#ports;
+		const { signal } = this.#stop;
+		const { takes = () => true, enqueue } = this.#options;
+		const fitting = this.#shared.filter(
+			({ name, spareOf }) => spareOf === undefined && takes(name, job.statement.proofType),
+		);
+		while (fitting.length > 0 && !this.#known.has(job.statement.proofType)) {
+			signal.throwIfAborted();
+			const slot = fitting.find(({ device }) => !device.isBusy);
+			if (slot === undefined) {
+				await Promise.race([this.#stopped.promise, ...fitting.map(({ device }) => device.idle)]);
+				continue;
+			}
+			const stopwatch = new ProofStopwatch(clock, slot.name, this.#options.pausedMs);
+			const late = new AbortController();
+			const stopWaiting = clock.after(limits.measureMs, () => late.abort(tooSlow()));
+			const made = await slot
+				.measure(job, (phase) => stopwatch.heard(phase), AbortSignal.any([signal, late.signal]))
+				.catch((cause: unknown) => {
+					const error: unknown = late.signal.aborted ? late.signal.reason : cause;
+					if (late.signal.aborted) {
+						const { measureMs: ms } = limits;
+						const { proofType } = job.statement;
+						const estimate = { proofType, device: '', p50Ms: ms, p95Ms: ms, p99Ms: ms };
+						enqueue({ type: 'slot-time', slot: slot.name, estimate });
+					}
+					// One without a worker is out of service, and told as that.
+					if (isPosterError(error, 'prover-failed', 'prover-crashed', 'prover-hung')) this.#tell(slot.name, error);
+					throw error;
+				})
+				.finally(stopWaiting);
+			if (made === undefined) continue;
+			const { ms, pausedMs } = stopwatch;
+			return { ...made, ms, slot: slot.name, wasPaused: pausedMs > 0 };
+		}
+		return undefined;
+	}
+}
+
+function tooSlow(): PosterError {
+	return new PosterError('prover-hung', 'a proof takes longer than there is from a challenge to its close', {
+		advice:
+			'Look at the device (nvidia-smi, the kernel log); if it is well it is too slow for this size: leave the slot out.',
+	});
+}
+
+const ignore = (): void => undefined;
+
+/** What the slots of one device, or of one program, share: real jobs in them or about to be, which displace a measurement in one of them. */
+class Device {
+	#jobs = 0;
+	#idle = Promise.withResolvers<void>();
+	/** Ends the measurement that runs; resolves when the device is free of it. */
+	displace: (() => Promise<void>) | undefined;
+
+	get isBusy(): boolean {
+		return this.#jobs > 0;
+	}
+
+	/** Resolves when it is not busy any more. */
+	get idle(): Promise<void> {
+		return this.#idle.promise;
+	}
+
+	begins(): void {
+		this.#jobs++;
+	}
+
+	ends(): void {
+		if (--this.#jobs > 0) return;
+		this.#idle.resolve();
+		this.#idle = Promise.withResolvers();
+	}
+}
+
+/** A slot whose real work displaces a measurement. */
+class SharedSlot implements ProverSlot {
+	readonly name: string;
+	readonly spareOf: string | undefined;
+	readonly device: Device;
+	readonly #slot: ProverSlot;
+	readonly #proven: (proofType: PoStProofType) => void;
+
+	constructor(slot: ProverSlot, device: Device, proven: (proofType: PoStProofType) => void) {
+		this.name = slot.name;
+		this.spareOf = slot.spareOf;
+		this.#slot = slot;
+		this.device = device;
+		this.#proven = proven;
+	}
+
+	get activity(): string | undefined {
+		return this.#slot.activity;
+	}
+
+	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
+		this.#slot.watch(changed);
+	}
+
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+		this.device.begins();
+		try {
+			await this.device.displace?.();
+			const made = await this.#slot.prove(job, onPhase, signal);
+			this.#proven(job.statement.proofType);
+			return made;
+		} finally {
+			this.device.ends();
+		}
+	}
+
+	/** Undefined when real work displaced it. */
+	async measure(
+		job: ProofJob,
+		onPhase: (phase: ProofPhase) => void,
+		signal: AbortSignal,
+	): Promise<ProofMade | undefined> {
+		const wanted = new AbortController();
+		const run = this.#slot.prove(job, onPhase, AbortSignal.any([signal, wanted.signal]));
+		this.device.displace = () => {
+			wanted.abort(new PosterError('prover-cancelled', 'real work needs the slot'));
+			return run.then(ignore, ignore);
+		};
+		try {
+			return await run;
+		} catch (error) {
+			if (wanted.signal.aborted) return undefined;
+			throw error;
+		} finally {
+			this.device.displace = undefined;
+		}
+	}
+
+	close(): Promise<void> {
+		return this.#slot.close();
+	}
+}

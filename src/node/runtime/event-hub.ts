@@ -1,0 +1,70 @@
+/** What the core decided and the node saw, for `/events`, the demo and tests: told to whoever listens, kept by nobody. */
+
+import { minerAddress } from '../../codec/address.ts';
+import type { Alarm, AlarmCode, Decision } from '../../core/api.ts';
+import type { WorkId } from '../../domain/ids.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Metrics } from '../../ports/metrics.ts';
+import type { ControlEvent } from '../control/api.ts';
+
+export class EventHub {
+	readonly #clock: Clock;
+	readonly #log: Log;
+	readonly #metrics: Metrics;
+	readonly #itemOf: (work: WorkId) => WorkItem | undefined;
+	readonly #listeners = new Set<(event: ControlEvent) => void>();
+
+	constructor(clock: Clock, log: Log, metrics: Metrics, itemOf: (work: WorkId) => WorkItem | undefined) {
+		this.#clock = clock;
+		this.#log = log;
+		this.#metrics = metrics;
+		this.#itemOf = itemOf;
+	}
+
+	subscribe(listener: (event: ControlEvent) => void): () => void {
+		this.#listeners.add(listener);
+		return () => this.#listeners.delete(listener);
+	}
+
+	emit(type: string, facts: ControlEvent['facts']): void {
+		if (this.#listeners.size === 0) return;
+		const event: ControlEvent = { wallMs: this.#clock.wallMs(), type, facts };
+		for (const listener of this.#listeners) listener(event);
+	}
+
+	decision({ name, reason, work, peer, facts }: Decision): void {
+		this.#metrics.count('poster_decisions_total', { decision: name });
+		const all = { reason, work: work ?? null, peer: peer ?? null, ...facts };
+		if (isMilestone(name, reason)) {
+			this.#log.info({ decision: name, ...this.#placeOf(work), ...all }, 'decided');
+		} else this.#log.debug({ decision: name, ...all }, 'decided');
+		this.emit(name, all);
+	}
+
+	#placeOf(work: WorkId | undefined): object {
+		const item = work === undefined ? undefined : this.#itemOf(work);
+		if (item === undefined) return {};
+		const { kind, miner, deadline, partition } = item;
+		return { kind, miner: minerAddress(miner), deadline, partition };
+	}
+
+	alarm({ code, subject, facts }: Alarm): void {
+		this.#metrics.count('poster_alarms_total', { code });
+		this.#log.error({ alarm: code, subject, ...facts }, 'alarm');
+		this.emit('alarm', { code, subject, ...facts });
+	}
+
+	alarmCleared(code: AlarmCode, subject: string): void {
+		this.#log.info({ alarm: code, subject }, 'alarm cleared');
+		this.emit('alarm-cleared', { code, subject });
+	}
+}
+
+/** What becomes of a partition: proven, what was left out, sent, landed. Each is told once, not with each start of the node. */
+function isMilestone(name: Decision['name'], reason: string): boolean {
+	if (name === 'result-stored') return reason !== 'recovered';
+	if (name === 'push') return reason === 'signed';
+	return name === 'skip' || name === 'included' || name === 'done';
+}

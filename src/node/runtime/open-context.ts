@@ -1,0 +1,89 @@
+/** The core of a node in its loop, and what stands around it: roster, recorder, the gate for statements of others. */
+import type { CoreConfig, Effect } from '../../core/api.ts';
+import { currentEpoch } from '../../core/epoch-clock.ts';
+import { step } from '../../core/poster.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Roster } from '../../domain/roster.ts';
+import { configuredEpochMs, configuredRoles } from '../config/config.ts';
+import { Inbound } from '../membership/inbound.ts';
+import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
+import { RosterKeeper } from '../membership/roster-keeper.ts';
+import { openRecorder } from '../recorder/recorder.ts';
+import type { Context } from './context.ts';
+import { EventHub } from './event-hub.ts';
+import { guardedLoop } from './guarded-loop.ts';
+import type { Outside } from './services.ts';
+import type { StartOptions } from './start-options.ts';
+import { StepTimes } from './step-times.ts';
+import { startCore } from './stored-entries.ts';
+
+const SECOND_MS = 1000;
+/** Incarnations travel as u32. */
+const INCARNATION_MOST = 2 ** 32 - 1;
+
+export interface ContextOptions {
+	/** Carries out what the core decides. */
+	readonly run: (effect: Effect) => void;
+	/** The node cannot go on. */
+	readonly fatal: (error: unknown) => void;
+}
+
+export interface OpenedContext {
+	readonly context: Context;
+	/** Keys of the stored entries that were set aside. */
+	readonly aside: readonly string[];
+}
+
+/** Nothing is stepped before the loop is started. */
+export async function openContext(
+	options: StartOptions,
+	outside: Outside,
+	stack: AsyncDisposableStack,
+	{ run, fatal }: ContextOptions,
+): Promise<OpenedContext> {
+	const { clock, log, metrics, quarantine, net, wallet } = outside;
+	const { home } = options;
+	const roster = await loadRoster(home);
+	const { state, aside } = await startCore(outside, coreConfig(options, outside, roster));
+	const recorder = openRecorder(options, outside, state);
+	stack.defer(() => recorder.close());
+	const { loop, enqueue } = guardedLoop(outside, {
+		step: (event, now) => recorder.watch(event, now, () => step(state, event, now)),
+		rest: () => recorder.rest(),
+		run,
+		epoch: () => currentEpoch(state.clock, clock.now()),
+		fatal,
+	});
+	const inbound = new Inbound(
+		{ identity: home.identity, clock, metrics },
+		{ network: roster.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
+		roster.roster,
+	);
+	const changed = (newest: Roster): void => {
+		inbound.setRoster(newest);
+		wallet?.setRoster(newest);
+	};
+	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
+	const hub = new EventHub(clock, log, metrics, (work) => state.works.get(work)?.item);
+	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
+	const context = { options, outside, stack, state, hub, times, inbound, keeper, loop, enqueue, fatal };
+	return { context, aside };
+}
+
+function coreConfig({ home, config }: StartOptions, outside: Outside, { roster, hash }: SignedRoster): CoreConfig {
+	const { workers, proofTypes, slotFilters, keysHash, blockDelaySeconds } = outside;
+	return {
+		self: home.identity.id,
+		network: roster.network,
+		roster,
+		rosterHash: hash,
+		roles: configuredRoles(config),
+		slots: workers.slots.map(({ name }) => name),
+		slotFilters,
+		proofTypes,
+		keys: keysHash,
+		epochMs: configuredEpochMs(config, roster.network) ?? null,
+		epochMsGuess: (blockDelaySeconds ?? limits.epochSecondsGuess) * SECOND_MS,
+		firstIncarnation: Math.min(Math.max(1, Math.floor(outside.clock.wallMs() / SECOND_MS)), INCARNATION_MOST),
+	};
+}

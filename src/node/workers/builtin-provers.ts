@@ -1,0 +1,92 @@
+/** The provers of this program ([prover] slots): which processes run, with which arguments, and the slots that they make. */
+import { availableParallelism } from 'node:os';
+import { GpuDevice } from '../../adapters/native/gpu-device.ts';
+import type { NativeComponents } from '../../adapters/native/native-child.ts';
+import { NativeProverSlot } from '../../adapters/native/prover.ts';
+import { assert } from '../../domain/errors.ts';
+import type { ProverSlot } from '../../ports/prover.ts';
+import type { Config, ProverSlotConfig } from '../config/config.ts';
+import { coresOf } from '../config/cpu-list.ts';
+import type { OpenChild } from './external-provers.ts';
+
+export interface NativeCommands {
+	readonly config: Config;
+	/** The native worker without its mode. */
+	readonly command: readonly string[];
+	/** The same for GPU slots. @default command */
+	readonly gpuCommand?: readonly string[] | undefined;
+	/** Folder of our own prover, unless the config names another. */
+	readonly decoded: string;
+}
+
+export interface OwnProver {
+	readonly config: ProverSlotConfig;
+	readonly first: NativeProverSlot;
+	/** The first one, and the spare one of a GPU. */
+	readonly slots: readonly ProverSlot[];
+}
+
+/** One process for each entry of the config. */
+export function ownProvers(
+	{ clock, log }: NativeComponents,
+	commands: NativeCommands,
+	open: OpenChild,
+): readonly OwnProver[] {
+	const { config, command, gpuCommand = command } = commands;
+	return (config.prover?.slots ?? []).map((slot, index, all) => {
+		const { kind, cpus, nice, lockDir, worker } = slot;
+		const threads = slot.threads ?? coresOf(cpus) ?? Math.max(1, Math.floor(availableParallelism() / all.length));
+		const program = kind === 'gpu' ? [...gpuCommand, 'prove', '--gpu'] : [...command, 'prove'];
+		const line = worker ?? [...program, ...proverArguments(commands), '--threads', String(threads)];
+		const isForeign = worker !== undefined;
+		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
+		const place = { env: deviceEnv(slot), cpus, nice, tmpDir: lockDir, isForeign, isStoppable };
+		const child = open(`prove-${index}`, line, place);
+		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
+		assert(first !== undefined, 'a slot has a name');
+		const slots = [first, ...others] as const;
+		return { config: slot, first, slots: kind === 'gpu' ? new GpuDevice(slots, clock, log).slots : slots };
+	});
+}
+
+export function proverArguments(commands: NativeCommands): readonly string[] {
+	const { config } = commands;
+	const own = ['--engine', config.proofs.engine, '--own-dir', decodedFolder(commands), ...multiplesArguments(config)];
+	return [...own, ...keyArguments(config)];
+}
+
+export function multiplesArguments({ proofs: { multiplesBytes } }: Pick<Config, 'proofs'>): readonly string[] {
+	return multiplesBytes === 0 ? [] : ['--multiples', String(multiplesBytes)];
+}
+
+/** What the native worker is told of parameters and keys. */
+export function keyArguments({ proofs: { params, testParameters } }: Pick<Config, 'proofs'>): readonly string[] {
+	return testParameters === undefined ? ['--params', params] : ['--params', testParameters, '--test-params'];
+}
+
+/** Where our own prover has its decoded parameters and the records of its self-tests. */
+export function decodedFolder({ config, decoded }: Pick<NativeCommands, 'config' | 'decoded'>): string {
+	return config.proofs.decoded ?? decoded;
+}
+
+export function slotName({ kind, device }: ProverSlotConfig, index: number): string {
+	return device === undefined ? `${kind}-${index}` : `${kind}-${index}-device-${device}`;
+}
+
+/** Of one entry of the config: its slot, and the spare one of a GPU on which our prover may go before the kernels. */
+export function slotNames(config: Pick<Config, 'proofs'>, slot: ProverSlotConfig, index: number): readonly string[] {
+	const name = slotName(slot, index);
+	return hasSpare(config, slot) ? [name, `${name}-ahead`] : [name];
+}
+
+/** The library alone would only let the next job wait. */
+export function hasSpare({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: ProverSlotConfig): boolean {
+	return kind === 'gpu' && worker === undefined && proofs.engine !== 'stock';
+}
+
+/** One process sees one device: the driver hides the others from it. */
+export function deviceEnv({ kind, device }: Pick<ProverSlotConfig, 'kind' | 'device'>): Record<string, string> {
+	if (kind === 'cpu') return { BELLMAN_NO_GPU: '1' };
+	// In the order that nvidia-smi shows; the driver's own puts the fastest first.
+	return { CUDA_DEVICE_ORDER: 'PCI_BUS_ID', ...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device) }) };
+}

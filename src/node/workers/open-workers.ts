@@ -1,0 +1,46 @@
+/** Starts the workers of a node when the machine has what they need, and asks them what they can prove and verify. */
+import { join } from 'node:path';
+import type { NodeLog } from '../../adapters/observe/log.ts';
+import type { Roster } from '../../domain/roster.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { unlessAborted } from '../../ports/unless-aborted.ts';
+import { NO_KEYS, type ProofKeys, readProofKeys, readWinningTypes, type WinningTypes } from '../params/proof-keys.ts';
+import type { StartOptions } from '../runtime/start-options.ts';
+import { checkGpuLocks } from './gpu-locks.ts';
+import { gpuCommand, nativeCommand, verifies } from './native-command.ts';
+import { checkCores, checkResources, slotsInMemory, thisMachine } from './resources.ts';
+import { startWorkers, type Workers } from './workers.ts';
+
+export interface OpenedWorkers extends ProofKeys {
+	readonly workers: Workers;
+	/** Undefined without [winning]. */
+	readonly winningTypes: WinningTypes | undefined;
+}
+
+export async function openWorkers(
+	{ home, config, signal }: StartOptions,
+	{ peers }: Roster,
+	{ clock, log }: { readonly clock: Clock; readonly log: NodeLog },
+	stack: AsyncDisposableStack,
+): Promise<OpenedWorkers> {
+	const machine = await thisMachine();
+	checkCores(config, machine);
+	await checkGpuLocks(config);
+	const command = await nativeCommand(config, log, signal);
+	const commands = { command, gpuCommand: await gpuCommand(config, log, signal) };
+	const workers = startWorkers(
+		{ clock, log },
+		{ config, ...commands, scratch: join(home.paths.root, 'workers'), decoded: home.paths.decoded },
+	);
+	stack.defer(() => workers.close());
+	const keys = verifies(config) ? await unlessAborted(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;
+	const winningTypes = config.winning && (await unlessAborted(readWinningTypes(config, workers.verifier, log), signal));
+	await unlessAborted(workers.requireProvers(), signal);
+	const wanted = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
+	checkResources(wanted, machine);
+	const slots = slotsInMemory(workers.slots, wanted, machine);
+	if (slots.length < workers.slots.length) {
+		log.info({}, 'there is no memory for a GPU to have its next proof prepared meanwhile');
+	}
+	return { workers: { ...workers, slots }, ...keys, winningTypes };
+}

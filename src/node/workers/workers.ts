@@ -1,0 +1,144 @@
+/** The native children of one node: which modes run, with which arguments, in whose scratch folder. */
+import { join } from 'node:path';
+import { NativeChecker } from '../../adapters/native/checker.ts';
+import { NativeChild, type NativeComponents } from '../../adapters/native/native-child.ts';
+import { NativeProverSlot } from '../../adapters/native/prover.ts';
+import { makeSample } from '../../adapters/native/sample.ts';
+import { NativeVanillaSource } from '../../adapters/native/vanilla-source.ts';
+import { NativeVerifier } from '../../adapters/native/verifier.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { ProofJob, ProverSlot } from '../../ports/prover.ts';
+import type { VanillaChecker, VanillaSource } from '../../ports/vanilla.ts';
+import type { Verifier } from '../../ports/verifier.ts';
+import type { Config, ExternalProverConfig } from '../config/config.ts';
+import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
+import { externalSlots, type OpenChild } from './external-provers.ts';
+import { requireProvers } from './require-provers.ts';
+
+export interface Workers {
+	readonly verifier: Verifier;
+	/** Empty without the prover role. */
+	readonly slots: readonly ProverSlot[];
+	/** Makes winning proofs, a process of its own; undefined without [prover] and [winning]. */
+	readonly winning: ProverSlot | undefined;
+	/** The job that slots are measured with; its spool is the caller's. Rejects `sample-failed`. */
+	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
+	/** Undefined without what takes sectors from others: prover, submitter, winning PoSt. Starts with its first use. */
+	readonly checker: VanillaChecker | undefined;
+	/** Undefined without the storage role. */
+	readonly source: VanillaSource | undefined;
+	/**
+	 * Rejects `native-refused` when the native worker does not know what this version starts its provers with: they would
+	 * be restarted for ever. Rejects `prover-no-gpu`, or as their workers end, when every slot is said to be a GPU, none has
+	 * one, and the node is there for nothing else: on the CPU it would prove so slowly that deadlines are missed. A slot with a program of its own is that program's matter: it is
+	 * started and not waited for, so that one that cannot start is known before its first job.
+	 */
+	requireProvers(): Promise<void>;
+	close(): Promise<void>;
+}
+
+export interface WorkersOptions extends NativeCommands {
+	/** Folder for working directories and TMPDIRs, emptied at each start of a child. */
+	readonly scratch: string;
+}
+
+export function startWorkers(components: NativeComponents, options: WorkersOptions): Workers {
+	const { config, command, scratch } = options;
+	const { storage, prover, submitter, winning, chain } = config;
+	const { clock } = components;
+	const open = openerOf(components, options);
+	const verifying = [...command, 'verify', ...keyArguments(config)];
+	const verifier = new NativeVerifier(open('verify', verifying, { isReplaceable: true }));
+	const own = ownProvers(components, options, open);
+	const entries = prover?.external ?? [];
+	const external = entries.map((entry, index) => externalSlots(entry, index, storage?.paths ?? [], open, clock));
+	const slots = byWeight(
+		own.flatMap((worker) => worker.slots),
+		external,
+		entries,
+	);
+	const winningSlot = prover && winning && openWinning(options, winning.worker, open, clock);
+	const takesSectors = prover !== undefined || submitter !== undefined || winning !== undefined;
+	const checker = takesSectors
+		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
+		: undefined;
+	const source = storage && openSource(command, storage, open, clock);
+	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
+	return {
+		verifier,
+		slots,
+		winning: winningSlot,
+		sample: (proofType, signal) => makeSample(command, join(scratch, 'sample'), proofType, signal),
+		checker,
+		source,
+		requireProvers: () => {
+			const isAll = storage === undefined && chain === undefined;
+			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isAll }, components);
+		},
+		close: async () => {
+			await Promise.all([verifier, ...slots, winningSlot, checker, source].map(async (worker) => worker?.close()));
+		},
+	};
+}
+
+/** Each child has a folder and log lines of its own. */
+function openerOf(components: NativeComponents, { config, scratch }: WorkersOptions): OpenChild {
+	return (name, line, { cpus, nice, env, ...place }) =>
+		new NativeChild(
+			{ ...components, log: components.log.child({ worker: name }) },
+			{
+				...place,
+				command: bound(line as Command, cpus),
+				env: { ...process.env, ...env },
+				scratch: join(scratch, name),
+				nice: nice ?? config.native.nice,
+			},
+		);
+}
+
+function openWinning(
+	options: WorkersOptions,
+	worker: readonly string[] | undefined,
+	open: OpenChild,
+	clock: Clock,
+): NativeProverSlot {
+	const line = worker ?? [...options.command, 'prove', ...proverArguments(options)];
+	return new NativeProverSlot('winning', open('prove-winning', line, { isForeign: worker !== undefined }), clock);
+}
+
+function openSource(
+	command: readonly string[],
+	{ worker, paths, threads }: NonNullable<Config['storage']>,
+	open: OpenChild,
+	clock: Clock,
+): NativeVanillaSource {
+	const folders = paths.flatMap((path) => ['--storage', path]);
+	const own = [...command, 'vanilla', ...folders, ...(threads === undefined ? [] : ['--threads', String(threads)])];
+	const place = { isForeign: worker !== undefined, isReplaceable: true };
+	return new NativeVanillaSource(open('vanilla', worker ?? own, place), clock);
+}
+
+type Command = readonly [string, ...string[]];
+
+/** `taskset` becomes the command itself, so that its process id is the worker's. */
+function bound(line: Command, cpus: string | undefined): Command {
+	return cpus === undefined ? line : ['taskset', '-c', cpus, ...line];
+}
+
+/**
+ * Own slots weigh 1; of equal weights they go first, and spare ones last: every device has a job before one has its next.
+ * The core takes free slots in this order.
+ */
+function byWeight(
+	own: readonly ProverSlot[],
+	external: readonly (readonly ProverSlot[])[],
+	entries: readonly ExternalProverConfig[],
+): readonly ProverSlot[] {
+	const weighed = [
+		...own.filter(({ spareOf }) => spareOf === undefined).map((slot) => ({ slot, weight: 1 })),
+		...external.flatMap((slots, index) => slots.map((slot) => ({ slot, weight: entries[index]?.weight ?? 1 }))),
+		...own.filter(({ spareOf }) => spareOf !== undefined).map((slot) => ({ slot, weight: 1 })),
+	];
+	return weighed.sort((a, b) => b.weight - a.weight).map(({ slot }) => slot);
+}

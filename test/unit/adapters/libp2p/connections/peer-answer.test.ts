@@ -1,0 +1,24 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodePeerAnswer, encodePeerAnswer } from '../../../../../src/adapters/libp2p/connections/peer-answer.ts';
+import { nodeId } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+
+test('whatever members call their addresses, the answer keeps to its bound and names each of them', () => {
+	const longest = (end: number): string => `/dns4/${end}`.padEnd(limits.multiaddrChars, 'x');
+	const peers = Array.from({ length: limits.connections + 1 }, (_, index) => ({
+		id: nodeId(`${index}`.padEnd(limits.peerIdChars, 'x')),
+		addresses: Array.from({ length: limits.peerAddresses + 1 }, (__, end) => longest(end)),
+	}));
+	const bytes = encodePeerAnswer({ clone: new Uint8Array(64), peers });
+	assert.ok(bytes.byteLength <= limits.peerExchangeBytes, `${bytes.byteLength}`);
+	const told = decodePeerAnswer(bytes).peers;
+	assert.equal(told.length, limits.connections);
+	assert.ok(told.every(({ addresses }) => addresses[0] === longest(0)));
+});
+
+test('the usual addresses of a member are all told', () => {
+	const addresses = Array.from({ length: 8 }, (_, end) => `/ip6/2001:db8:1234:5678:9abc:def0:1234:567${end}/tcp/4101`);
+	const peers = [{ id: nodeId('x'.repeat(limits.peerIdChars)), addresses }];
+	assert.deepEqual(decodePeerAnswer(encodePeerAnswer({ clone: null, peers })), { clone: null, peers });
+});

@@ -1,0 +1,94 @@
+/** Whose slot goes to others, and when. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PullSlots, type ServedPull } from '../../../../../src/adapters/libp2p/streams/pull-slots.ts';
+import { isPosterError } from '../../../../../src/domain/errors.ts';
+import { nodeId } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+
+const SLOW_SECONDS = limits.bulkSlowMs / 1_000;
+
+interface Begun {
+	readonly abort: AbortController;
+	readonly pull: Promise<ServedPull>;
+}
+
+/** Pulls of the named members, in the order of their coming. */
+function setUp() {
+	const clock = new ManualClock();
+	const slots = new PullSlots(clock);
+	const begin = (name: string): Begun => {
+		const abort = new AbortController();
+		const pull = slots.begin(nodeId(name), abort);
+		// As the stream's server does.
+		abort.signal.addEventListener('abort', () => void pull.then(({ end }) => end()).catch(() => undefined));
+		return { abort, pull };
+	};
+	/** The reader takes a frame of so many bytes a second. */
+	const read = async (readers: readonly (readonly [begun: Begun, bytes: number])[], seconds: number): Promise<void> => {
+		for (let second = 0; second < seconds; second++) {
+			const frames = readers.map(async ([{ pull }, bytes]) => {
+				const writing = Promise.withResolvers<void>();
+				const taken = (await pull).taken(bytes, writing.promise);
+				return { taken, finish: writing.resolve };
+			});
+			const begun = await Promise.all(frames);
+			clock.advance(1_000);
+			for (const { finish } of begun) finish();
+			await Promise.all(begun.map(({ taken }) => taken));
+		}
+	};
+	return { clock, begin, read };
+}
+
+const isLost = ({ abort }: Begun): boolean => abort.signal.aborted;
+
+test('while others wait the slowest reader makes room, one for each of them, and only below the rate', async () => {
+	const { begin, read } = setUp();
+	const running = ['a', 'a', 'b', 'c'].map(begin) as [Begun, Begun, Begun, Begun];
+	const [slow, slowest, slower, fast] = running;
+	const rates = [
+		[slow, limits.bulkSlowBytes / 2],
+		[slowest, 1],
+		[slower, 2],
+		[fast, 2 * limits.bulkSlowBytes],
+	] as const;
+	await read(rates, 2 * SLOW_SECONDS);
+	assert.ok(!running.some(isLost), 'nobody waits');
+	const waiting = begin('d');
+	await read(rates, 1);
+	await waiting.pull;
+	assert.deepEqual(running.map(isLost), [false, true, false, false]);
+	assert.ok(isPosterError(slowest.abort.signal.reason, 'stream-slow'));
+	const more = ['e', 'f', 'g'].map(begin);
+	await read([rates[0], rates[2], rates[3]], 3);
+	assert.deepEqual(running.map(isLost), [true, true, true, false]);
+	for (const { abort } of more) abort.abort();
+});
+
+test('a reader has its time first, and what sectors take to be read is none of it', async () => {
+	const { clock, begin, read } = setUp();
+	const running = ['a', 'a', 'b', 'b'].map(begin);
+	const waiting = begin('c');
+	const reading = running.map((each) => [each, 1] as const);
+	await read(reading, SLOW_SECONDS - 1);
+	clock.advance(10 * limits.bulkSlowMs);
+	assert.ok(!running.some(isLost));
+	await read(reading, 1);
+	await waiting.pull;
+	assert.equal(running.filter(isLost).length, 1);
+});
+
+test('nobody makes room for a member that has as many pulls', async () => {
+	const { begin, read } = setUp();
+	const running = ['a', 'b', 'c', 'd'].map(begin);
+	const waiting = begin('a');
+	await read(
+		running.map((each) => [each, 1] as const),
+		2 * SLOW_SECONDS,
+	);
+	assert.ok(!running.some(isLost));
+	waiting.abort.abort(new Error('over'));
+	await assert.rejects(waiting.pull, /over/);
+});

@@ -1,0 +1,109 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type SectorNumber, sectorNumber } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import type { SectorChallenge } from '../../../../src/domain/vanilla.ts';
+import { challengeGroup, sectorKey } from '../../../../src/node/storage/ahead-plan.ts';
+import { type ReadOutcome, ReadQueue } from '../../../../src/node/storage/read-queue.ts';
+import { FakeVanillaSource } from '../../../fakes/fake-vanilla.ts';
+import { MINER } from '../../../support/core.ts';
+import { memoryLog } from '../../../support/memory-log.ts';
+import { until } from '../../../support/until.ts';
+import { fakeManifest, workOf } from '../../../support/work-items.ts';
+
+/** A queue over so many sectors; those it has opened are in `opened`. */
+function setUp(sectors: number) {
+	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
+	const source = new FakeVanillaSource(MINER, manifest);
+	const queue = new ReadQueue({ source, log: memoryLog() }, limits.vanillaWindow);
+	const opened = new Set<SectorNumber>();
+	const { proofType, miner, randomness } = workOf(manifest);
+	const challenge = { proofType, miner, randomness };
+	const read = (index: number, of: SectorChallenge): Promise<ReadOutcome> => {
+		const sector = manifest[index] as (typeof manifest)[number];
+		const group = challengeGroup(of);
+		const folder = source.folderOf(miner, sector.number);
+		return queue.read({ group, key: sectorKey(group, sector), challenge: of, sector, folder }, true);
+	};
+	const ask = (from: number, to: number): void => {
+		for (const { number } of manifest.slice(from, to)) {
+			void read(number, challenge).then((outcome) => 'proof' in outcome && opened.add(number));
+		}
+	};
+	/** The sector of a won block. */
+	const win = (index: number): Promise<ReadOutcome> => read(index, { ...challenge, proofType: 3 });
+	const keyOf = (index: number): string =>
+		sectorKey(challengeGroup(challenge), manifest[index] as (typeof manifest)[number]);
+	return { source, queue, opened, ask, win, keyOf };
+}
+
+test('sectors that hang keep others of their folder waiting only when they are many, and those of other folders never', async () => {
+	const { source, queue, opened, ask } = setUp(200);
+	for (let sector = 0; sector < 100; sector++) {
+		source.folders.set(sectorNumber(sector), 1);
+		if (sector < limits.vanillaWindow - 1) source.hung.add(sectorNumber(sector));
+	}
+	ask(0, 200);
+	await until('all others are opened', () => opened.size === 200 - source.hung.size);
+	source.die();
+	await until('those that hung are tried again', () => opened.size === 200);
+	await queue.stop();
+});
+
+test('a disk that hangs keeps no other one waiting', async () => {
+	const { source, queue, opened, ask } = setUp(200);
+	for (let sector = 0; sector < 100; sector++) {
+		source.folders.set(sectorNumber(sector), 1);
+		source.hung.add(sectorNumber(sector));
+	}
+	ask(0, 200);
+	await until('all others are opened', () => opened.size === 100);
+	assert.equal(source.attempts.filter((sector) => sector < 100).length, limits.vanillaWindow);
+	await queue.stop();
+});
+
+test('the worker may die of itself; a sector with which it dies time and again costs no other', async () => {
+	const { source, queue, opened, ask, keyOf } = setUp(100);
+	source.fatal.add(sectorNumber(4));
+	ask(0, 100);
+	await until(
+		'all others are opened, and it is set aside',
+		() => opened.size === 99 && queue.failureOf(keyOf(4)) !== undefined,
+	);
+	assert.equal(source.attempts.filter((sector) => sector === 4).length, 3);
+	await queue.stop();
+});
+
+test('the sector of a won block waits for no window sector, not even after the worker died with it', async () => {
+	const { source, queue, opened, ask, win } = setUp(100);
+	const all = Array.from({ length: limits.vanillaWindow }, (_, i) => sectorNumber(i));
+	for (const sector of all) source.hung.add(sector);
+	ask(0, 98);
+	source.fatal.add(sectorNumber(99));
+	await win(99);
+	assert.ok('proof' in (await win(98)));
+	assert.deepEqual(source.attempts, [...all, ...[99, 99, 99, 98].map(sectorNumber)]);
+	assert.equal(opened.size, 0);
+	await queue.stop();
+});
+
+test('that nobody could look at a sector is not remembered, that it is missing is for an epoch', async () => {
+	const { source, queue, keyOf, ask } = setUp(2);
+	source.failures.set(sectorNumber(0), 'unavailable');
+	source.failures.set(sectorNumber(1), 'missing');
+	ask(0, 2);
+	await until('it is known', () => queue.failureOf(keyOf(1)) !== undefined);
+	assert.equal(queue.failureOf(keyOf(0)), undefined);
+	await queue.stop();
+});
+
+test('of more sectors than are ever asked for nobody says anything, but for that of a won block', async () => {
+	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + limits.vanillaAsked + 2);
+	source.hold();
+	ask(0, limits.vanillaWindow + limits.vanillaAsked + 1);
+	const won = win(limits.vanillaWindow + limits.vanillaAsked + 1);
+	source.release();
+	assert.ok('proof' in (await won));
+	await until('all others are opened', () => opened.size === limits.vanillaWindow + limits.vanillaAsked);
+	await queue.stop();
+});

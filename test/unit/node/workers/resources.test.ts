@@ -1,0 +1,128 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { availableParallelism } from 'node:os';
+import { test } from 'node:test';
+import { isPosterError } from '../../../../src/domain/errors.ts';
+import { parseConfig } from '../../../../src/node/config/config.ts';
+import { coresOf } from '../../../../src/node/config/cpu-list.ts';
+import { checkCores, checkResources, slotsInMemory, thisMachine } from '../../../../src/node/workers/resources.ts';
+import { FakeProverSlot } from '../../../fakes/fake-prover.ts';
+
+const GB = 1e9;
+const plenty = { openFiles: 65_536, memoryBytes: 512 * GB };
+
+function wanted(prover: string, proofTypes: readonly number[], members = 3) {
+	const config = parseConfig(`[prover]\n${prover}`, '/etc/config.toml');
+	return { config, members, proofTypes, slotFilters: [] };
+}
+
+test('slots that need more memory than there is are refused, with what to do', () => {
+	checkResources(wanted('slots = 4', [10, 13]), plenty);
+	assert.throws(
+		() => checkResources(wanted('slots = 6', [10, 13]), plenty),
+		(error) => {
+			assert.ok(isPosterError(error, 'prover-memory'));
+			assert.match(error.message, /6 slots for window 32GiB need 601\.3 GB of memory, there are 512\.0 GB/);
+			assert.match(error.advice ?? '', /proof_types.*memory_bytes/);
+			return true;
+		},
+	);
+	checkResources(wanted('slots = 6', [10]), { ...plenty, memoryBytes: GB });
+	checkResources(wanted('slots = 6\nmemory_bytes = 700000000000', [13]), plenty);
+});
+
+test('multiples of the parameters are counted once for the processors, whatever the slots', () => {
+	const config = (kind: string) =>
+		parseConfig(
+			`[prover]\nslots = [{ kind = "${kind}" }, { kind = "${kind}" }]\n[proofs]\nmultiples_bytes = 4000000000`,
+			'/c',
+		);
+	const cpu = { ...wanted('', [10]), config: config('cpu') };
+	checkResources(cpu, { ...plenty, memoryBytes: 4.1 * GB });
+	assert.throws(() => checkResources(cpu, { ...plenty, memoryBytes: 4 * GB }), { advice: /multiples_bytes/ });
+	checkResources({ ...cpu, config: config('gpu') }, { ...plenty, memoryBytes: GB });
+});
+
+test('a slot kept for small sectors, and a prover of others, need no memory for large ones', () => {
+	const small = wanted('slots = [{ proof_types = ["window-2KiB"] }]', [10, 13]);
+	const filter = { slot: 'cpu-0', proofTypes: [10], miners: null, readsOwnStorage: false };
+	checkResources({ ...small, slotFilters: [filter] }, { ...plenty, memoryBytes: GB });
+	checkResources(wanted('slots = 0\nexternal = [{ bin = "/p" }]', [13]), { ...plenty, memoryBytes: GB });
+	checkResources(wanted('slots = [{ worker = ["/w"] }]', [13]), { ...plenty, memoryBytes: GB });
+});
+
+/** Whether the spare slot of a GPU stays. */
+const hasRoom = (...[want, machine]: Parameters<typeof checkResources>): boolean => {
+	const slots = [new FakeProverSlot('gpu-0'), new FakeProverSlot('gpu-0-ahead', 'gpu-0')];
+	return slotsInMemory(slots, want, machine).length === 2;
+};
+
+test('the next proof of each GPU is prepared meanwhile only where there is memory for all of them', () => {
+	const gpus = wanted('slots = [{ kind = "gpu" }, { kind = "cpu" }, { kind = "gpu" }]', [10, 13]);
+	// Three proofs of 100.2 GB, and two that are synthesised: 17 GB each.
+	assert.equal(hasRoom(gpus, { ...plenty, memoryBytes: 334 * GB }), false);
+	assert.equal(hasRoom(gpus, { ...plenty, memoryBytes: 336 * GB }), true);
+	checkResources(gpus, { ...plenty, memoryBytes: 334 * GB });
+	const filters = ['gpu-0', 'gpu-2'].map((slot) => ({ slot, proofTypes: [10], miners: null, readsOwnStorage: false }));
+	assert.equal(hasRoom({ ...gpus, slotFilters: filters }, { ...plenty, memoryBytes: 101 * GB }), true);
+	const bounded = wanted('slots = [{ kind = "gpu" }]\nmemory_bytes = 110000000000', [13]);
+	assert.equal(hasRoom(bounded, plenty), false);
+});
+
+test('the memory of a slot is that of its own sizes, also behind a slot with a program of its own', () => {
+	const slots = 'slots = [{ worker = ["/w"] }, { proof_types = ["window-2KiB"] }]';
+	const filter = { slot: 'cpu-1', proofTypes: [10], miners: null, readsOwnStorage: false };
+	checkResources({ ...wanted(slots, [10, 13]), slotFilters: [filter] }, { ...plenty, memoryBytes: GB });
+});
+
+test('cores that this machine has not are refused: as many threads as the list names would share the others', () => {
+	const machine = { ...plenty, cores: new Set([0, 1, 4]) };
+	checkCores(wanted('slots = [{ cpus = "0-1,4" }, {}]', []).config, machine);
+	for (const prover of [
+		'slots = [{}, { cpus = "0-999" }]',
+		'slots = [{ cpus = "1,4-5" }]',
+		'slots = 0\nexternal = [{ bin = "/p", cpus = "2" }]',
+	]) {
+		assert.throws(() => checkCores(wanted(prover, []).config, machine), {
+			code: 'prover-cores',
+			advice: /^3 cores may be used/,
+		});
+		checkCores(wanted(prover, []).config, plenty);
+	}
+});
+
+test('winning PoSt needs memory of its own, unless a program of its own makes it', () => {
+	const machine = { ...plenty, memoryBytes: 0.1 * GB };
+	checkResources(wanted('slots = 1', [10]), machine);
+	const proving = { ...wanted('slots = 1', [10]), winning: [0, 3] };
+	assert.throws(() => checkResources(proving, machine), { code: 'prover-memory' });
+	checkResources(proving, { ...machine, memoryBytes: 0.4 * GB });
+	const elsewhere = parseConfig('[prover]\nslots = 1\n[winning]\nworker = ["/w"]', '/etc/config.toml');
+	checkResources({ ...proving, config: elsewhere }, machine);
+});
+
+test('fewer open files than the mesh has connections are refused; where nobody tells, nothing is', () => {
+	checkResources(wanted('', [10], 100), { ...plenty, openFiles: 464 });
+	assert.throws(() => checkResources(wanted('', [10], 100), { ...plenty, openFiles: 463 }), {
+		code: 'node-open-files',
+	});
+	checkResources(wanted('', [10], 100), { ...plenty, openFiles: undefined });
+});
+
+test('this machine tells its memory, and on Linux its open files and cores', async () => {
+	const { memoryBytes, openFiles, cores } = await thisMachine();
+	assert.ok(memoryBytes > GB / 4);
+	if (existsSync('/sys/devices/system/cpu/online')) assert.ok((cores?.size ?? 0) >= availableParallelism());
+	if (process.platform === 'linux') {
+		assert.ok((await readFile('/proc/self/limits', 'utf8')).includes(`${openFiles ?? 'unlimited'}`));
+	}
+});
+
+test('a list of cores names so many threads', () => {
+	assert.equal(coresOf('0-7,16'), 9);
+	assert.equal(coresOf('0,0-1'), 2);
+	assert.equal(coresOf(undefined), undefined);
+	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "all" }]', '/c'), /is no list of cores/);
+	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "0-1,7-3" }]', '/c'), /a range that goes down/);
+});
