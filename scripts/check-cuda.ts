@@ -1,6 +1,6 @@
 /**
- * Builds the native worker for GPUs and tests it without a GPU, a driver or the CUDA toolkit: nvcc and libcuda are stand-ins
- * (native/cuda-check). It shows that the build compiles, links and starts, and what the worker does when a GPU fails; nothing is computed on one.
+ * Builds and tests the CUDA worker against the stand-ins for nvcc and libcuda in native/cuda-check. This shows that the
+ * worker compiles, links, starts and handles GPU failures. No kernel runs.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -11,7 +11,7 @@ import { defaultCacheDir } from '../src/adapters/native/build.ts';
 const native = resolve(import.meta.dirname, '../native');
 const standIns = join(native, 'cuda-check');
 const cache = defaultCacheDir(process.env);
-// Not the folder of the real build, whose kernels took nvcc minutes.
+// A separate target folder preserves the real build's kernels, which take nvcc minutes to compile.
 const target = join(cache, 'target-cuda-check');
 const libraries = join(target, 'stand-in/lib64/stubs');
 mkdirSync(libraries, { recursive: true });
@@ -32,11 +32,11 @@ const env = {
 	CARGO_TARGET_DIR: target,
 	POSTER_TEST_PARAMS: process.env['POSTER_TEST_PARAMS'] ?? join(cache, 'test-params'),
 };
-// What only this build compiles, no other run of the linter sees.
+// No other clippy run sees the code behind the `cuda` feature.
 const linted = ['-p', 'poster-native', '-p', 'proofs-core', '--features', 'poster-native/cuda,proofs-core/cuda'];
 run('cargo', ['clippy', '--release', '--locked', ...linted, '--all-targets', '--', '-D', 'warnings'], env);
 run('cargo', ['test', '--release', '--locked', '-p', 'poster-native', '--features', 'cuda', '--test', 'gpu'], env);
-// The slots of a node over that build.
+// Test a node's GPU slots with this build.
 run(process.execPath, ['--test', resolve(import.meta.dirname, '../test/cuda/two-jobs.test.ts')], {
 	...process.env,
 	LD_LIBRARY_PATH: libraries,

@@ -1,4 +1,4 @@
-/** Writes the version of the core beside the compiled program, whose sources are not there to be counted any more. */
+/** Writes the hash of the core's sources into dist/, because the package does not include those sources. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { CORE_VERSION_FILE, coreVersion } from '../src/node/recorder/core-version.ts';

@@ -1,6 +1,6 @@
 /**
- * Runs the Rust tests, formatter and linter with the target folder that the build uses, outside the clone. First it compares the features
- * of the crates: where tests, bench and the binary ask for others, all that lies above is built twice, which costs minutes.
+ * Runs rustfmt, clippy and the Rust tests in the build's target folder. It first checks that tests and the binary
+ * enable the same crate features, because a difference makes cargo build all dependent crates twice.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -15,7 +15,7 @@ const env = {
 	POSTER_TEST_PARAMS: process.env['POSTER_TEST_PARAMS'] ?? join(cache, 'test-params'),
 };
 
-/** A line per crate of a registry, with its features; the members' own differ on purpose. */
+/** Lists each registry crate with its features. Workspace members may differ and are omitted. */
 function features(selection: readonly string[]): Set<string> {
 	const args = ['tree', '--locked', '--prefix', 'none', '--format', '{p} {f}', ...selection];
 	const { status, stdout, stderr } = spawnSync('cargo', args, { cwd: native, env, encoding: 'utf8' });

@@ -1,13 +1,10 @@
-/**
- * `npm run test:unit`: the tests that share a process, on all cores: a shard of the files for each. Each shard prints its
- * own sum; the exit code is 1 when a test of any of them failed.
- */
+/** Runs the in-process tests in one shard per core. Exits with 1 if any shard fails. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 
 const KINDS = ['unit', 'stories', 'compliance'];
-/** What no test here takes on any machine: one that hangs fails. */
+/** Only a hung test reaches this timeout. */
 const HUNG_MS = 300_000;
 
 async function run(shard: number, shards: number): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** What chain nodes tell the mesh: the partitions that are due, and which of them no longer are. */
+/** Statements with which chain nodes announce and withdraw due partitions. */
 import type { WorkId } from './ids.ts';
 import type { Challenge, DuePartition } from './work.ts';
 
@@ -12,7 +12,7 @@ export interface Announcement {
 export const TOMBSTONE_REASONS = ['reorg', 'superseded', 'cancelled'] as const;
 export type TombstoneReason = (typeof TOMBSTONE_REASONS)[number];
 
-/** TOMB: these items need no proof any more. Counts like an ANN and never stops a running proof. */
+/** TOMB: withdraws announced partitions. It has the authority of an ANN and never stops a running proof. */
 export interface Tombstone {
 	readonly challenge: Challenge;
 	readonly reason: TombstoneReason;

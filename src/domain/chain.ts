@@ -1,4 +1,4 @@
-/** What a full node tells of the chain: tipsets, deadlines, partitions, sectors. Epochs come from here, never from a clock. */
+/** Chain state as a full node reports it. Epochs come from the chain, never from the wall clock. */
 import type { Bitfield } from './bitfield.ts';
 import type { AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from './ids.ts';
 import type { PoStProofType } from './proof.ts';
@@ -20,7 +20,7 @@ export interface HeadChange {
 	readonly tipSet: TipSet;
 }
 
-/** go-state-types `dline.Info`; every constant of the period comes from here. */
+/** `dline.Info` of go-state-types. It is the only source of the proving period's constants. */
 export interface DeadlineInfo {
 	readonly currentEpoch: Epoch;
 	readonly periodStart: Epoch;
@@ -73,11 +73,11 @@ export interface ActorState {
 }
 
 export interface MessageLookup {
-	/** The CID that landed: another one than asked for when the message was replaced. */
+	/** The CID that landed. It differs from the requested CID if the message was replaced. */
 	readonly message: CidText;
 	readonly exitCode: number;
 	readonly gasUsed: number;
-	/** Tipset whose state holds the effect: the one right after the including tipset. */
+	/** The execution tipset, which follows the tipset that includes the message. */
 	readonly tipSet: TipSetKey;
 	readonly height: Epoch;
 }

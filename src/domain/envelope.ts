@@ -1,4 +1,4 @@
-/** What every gossiped statement has around it: who said it, in which life, in which order, at which epoch. */
+/** The envelope of a gossiped statement identifies its author and orders the author's statements. */
 import type { Announcement, Tombstone } from './announcement.ts';
 import type { Epoch, NodeId } from './ids.ts';
 import type { NodeRecord } from './record.ts';
@@ -24,15 +24,15 @@ export interface EnvelopeHead {
 	readonly incarnation: number;
 	/** u53, strictly rising within an incarnation. */
 	readonly sequence: number;
-	/** Epoch the sender believed in, -1 for none. */
+	/** The author's current epoch, or -1 if unknown. */
 	readonly epoch: Epoch;
 }
 
 export type Envelope = EnvelopeHead & EnvelopeBody;
 
 /**
- * A statement with the bytes that prove it. `raw` is null for this node's own: signing is deterministic, so whoever
- * sends it seals it anew and gets the same bytes.
+ * A statement and its signed bytes. `raw` is null for local statements: signing is deterministic, so the node can
+ * reproduce the bytes when it sends them.
  */
 export interface Statement<E extends Envelope = Envelope> {
 	readonly envelope: E;

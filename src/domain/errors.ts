@@ -1,6 +1,6 @@
 /**
- * The one error type of the project. `code` is stable and meant for machines (metrics label, exit code, tests),
- * `message` says what happened, `advice` what the operator can do about it.
+ * The project's error type. `code` is stable and is used in metric labels, exit codes and tests. `message` says what
+ * happened. `advice` says what the operator can do about it.
  */
 export interface PosterErrorInit {
 	readonly cause?: unknown;
@@ -28,7 +28,7 @@ export function isPosterError(error: unknown, ...codes: readonly string[]): erro
 	return error instanceof PosterError && (codes.length === 0 || codes.includes(error.code));
 }
 
-/** True for an error of the system with this code, as `ENOENT`. */
+/** True for a system error with this code, such as `ENOENT`. */
 export function hasCode(error: unknown, code: string): boolean {
 	return error instanceof Error && 'code' in error && error.code === code;
 }

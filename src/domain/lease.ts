@@ -1,4 +1,7 @@
-/** Leases: who works on what. They are advice ("a lease may delay me, never forbid me"): proofs are idempotent. */
+/**
+ * A lease announces that a node is working on a partition. Leases are advisory: proofs are idempotent, so a lease can
+ * delay another prover but never exclude it.
+ */
 import type { NodeId, WorkId } from './ids.ts';
 
 export const LEASE_PHASES = ['gather', 'ready', 'prove', 'verify'] as const;
@@ -6,14 +9,14 @@ export type LeasePhase = (typeof LEASE_PHASES)[number];
 
 export interface Lease {
 	readonly work: WorkId;
-	/** Attempt number: 1 + the highest seen for the work. */
+	/** Attempt number: one more than the highest term seen for the partition. */
 	readonly term: number;
-	/** True for a backup that runs beside another live lease on purpose. */
+	/** True for a hedge, which deliberately runs beside another live lease. */
 	readonly backup: boolean;
 	readonly phase: LeasePhase;
-	/** Finished share of the work in thousandths, from finished phases only. */
+	/** Progress in thousandths, as reported by the prover. */
 	readonly permille: number;
-	/** Seconds of proving so far, from the first frame of the code that does it. */
+	/** Seconds spent proving, counted from the worker's first progress frame. */
 	readonly workSeconds: number;
 	/** Holder whose expired or released lease this one takes over. */
 	readonly replaces: NodeId | null;

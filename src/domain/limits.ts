@@ -1,6 +1,6 @@
 /**
- * Every bound of the program, each with its reason, by subject. A queue, map, frame, timeout or retry that is not listed
- * has no bound, which is a bug. `docs/limits.md` is made from these files.
+ * All limits of the program, grouped by subject. Every queue, map, frame, timeout and retry needs an entry with a
+ * reason. `docs/limits.md` is generated from these files.
  */
 import { coreLimits } from './limits/core.ts';
 import { devnetLimits } from './limits/devnet.ts';

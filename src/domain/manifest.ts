@@ -1,7 +1,7 @@
-/** The exact sectors of one partition that are to be proven, in ascending order of their numbers. */
+/** A manifest lists the sectors to prove in one partition, ascending by sector number. */
 import type { Hex32, SectorNumber } from './ids.ts';
 
-/** A sector and the commitment that its proof is judged by. */
+/** A sector and the commitment against which its proof is verified. */
 export interface CommittedSector {
 	readonly number: SectorNumber;
 	/** Replica commitment: the last 32 bytes of the on-chain SealedCID. */
@@ -9,13 +9,13 @@ export interface CommittedSector {
 }
 
 export interface ManifestSector extends CommittedSector {
-	/** True when the sector was updated (SectorKeyCID set): its replica lies in `update`, not `sealed`. */
+	/** True for a snap-upgraded sector (SectorKeyCID is set). Its replica is stored in `update`, not `sealed`. */
 	readonly updated: boolean;
 }
 
 export type Manifest = readonly ManifestSector[];
 
-/** Position of a sector in the manifest, -1 if it is none of it. */
+/** Returns the sector's position in the manifest, or -1 if it is absent. */
 export function manifestIndex(manifest: Manifest, number: SectorNumber): number {
 	let low = 0;
 	let high = manifest.length - 1;

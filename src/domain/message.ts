@@ -24,7 +24,7 @@ export interface SignedMessage {
 	readonly signature: Uint8Array;
 }
 
-/** What a submitter states of one partition; the wallet builds the actor parameters itself. */
+/** The proof of one partition. The wallet encodes the SubmitWindowedPoSt parameters from it. */
 export interface PostParams {
 	readonly deadline: DeadlineIndex;
 	readonly partition: PartitionIndex;

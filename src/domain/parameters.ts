@@ -1,25 +1,25 @@
 /**
- * The files of the trusted setup that PoSt needs: their names, where they are found and how they are recognised. Copied
- * from `parameters.json` of filecoin-proofs 19.1.0 (SHA-256 b06f9f0c…9f7f), window and winning entries alone.
+ * Names, CIDs and digests of the trusted setup's PoSt files. Source: the WindowPoSt and WinningPoSt entries in
+ * `parameters.json` of filecoin-proofs 19.1.0 (SHA-256 b06f9f0c…9f7f).
  */
 import { type PoStProofType, proofShape } from './proof.ts';
 
-/** First bytes of a file whose digest is published by itself: what is wrong from the start is known early. */
+/** A file prefix with a published digest of its own. Checking it detects a wrong download early. */
 export interface ParameterHead {
 	readonly bytes: number;
 	readonly digest: string;
 }
 
 export interface ParameterFile {
-	/** `v28-….vk` or `v28-….params`, as the proving library looks for it. */
+	/** The file name that rust-fil-proofs expects: `v28-….vk` or `v28-….params`. */
 	readonly name: string;
 	readonly proofType: PoStProofType;
 	readonly part: 'key' | 'parameters';
-	/** Content id of an IPFS file: what a gateway is asked for. */
+	/** The CID to request from an IPFS gateway. */
 	readonly cid: string;
 	/** First 16 bytes of BLAKE2b-512, hexadecimal. */
 	readonly digest: string;
-	/** Exact for keys; about for parameters, of which only the digest is published: for free space and progress. */
+	/** Exact for keys. Approximate for parameters, whose size is not published. Used for disk checks and progress. */
 	readonly bytes: number;
 	/** Parameters begin with their verifying key. */
 	readonly head?: ParameterHead;
@@ -61,17 +61,17 @@ export function parameterFiles(
 	);
 }
 
-/** Window proof types by the names that a config uses: `window-32GiB`. */
+/** WindowPoSt proof types by config name, such as `window-32GiB`. */
 export const WINDOW_TYPES: Readonly<Record<string, PoStProofType>> = Object.fromEntries(
 	SECTOR_SIZES.map((size, index) => [`window-${size}`, FIRST_WINDOW_TYPE + index]),
 );
 
-/** Winning proof types by the names that a config uses: `winning-32GiB`. */
+/** WinningPoSt proof types by config name, such as `winning-32GiB`. */
 export const WINNING_TYPES: Readonly<Record<string, PoStProofType>> = Object.fromEntries(
 	SECTOR_SIZES.map((size, index) => [`winning-${size}`, index]),
 );
 
-/** What a circuit is for, e.g. `window 32GiB`. */
+/** The display name of a circuit, such as `window 32GiB`. */
 export function circuitName(type: PoStProofType): string {
 	return `${proofShape(type).kind} ${SECTOR_SIZES[type % 5]}`;
 }

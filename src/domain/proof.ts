@@ -14,7 +14,7 @@ interface ProofShape {
 	readonly kind: 'winning' | 'window';
 	/** Bytes of a sector. */
 	readonly sectorSize: number;
-	/** Most sectors of one partition (`WINDOW_POST_SECTOR_COUNT` of filecoin-proofs). */
+	/** Maximum sectors per partition (`WINDOW_POST_SECTOR_COUNT` of filecoin-proofs). */
 	readonly partitionSectors: number;
 	/** Exact bytes of one sector's vanilla proof (bincode FallbackPoStSectorProof). */
 	readonly vanillaBytes: number;
@@ -53,7 +53,7 @@ export function isWindowProofType(type: PoStProofType): boolean {
 	return SHAPES.get(type)?.kind === 'window';
 }
 
-/** The type of this kind and sector size; undefined for sizes that the network does not know. */
+/** Returns undefined for a sector size that Filecoin does not support. */
 export function proofTypeOf(kind: 'winning' | 'window', sectorSize: number): PoStProofType | undefined {
 	for (const [type, shape] of SHAPES) if (shape.kind === kind && shape.sectorSize === sectorSize) return type;
 	return undefined;

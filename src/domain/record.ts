@@ -1,14 +1,14 @@
-/** REC: everything one node says of itself. The newest (incarnation, sequence) replaces all older ones. */
+/** REC: a node's heartbeat record. The record with the highest (incarnation, sequence) replaces all others. */
 import type { Bitfield } from './bitfield.ts';
 import type { Hex32, NodeId, SectorNumber, WorkId } from './ids.ts';
 import type { Lease, ReleaseReason } from './lease.ts';
 import type { PoStProofType } from './proof.ts';
 import type { ChallengeKey } from './work.ts';
 
-/** What one proof takes on the devices of a node that have this name, by nearest rank. */
+/** Nearest-rank percentiles of the proof time on one device model of a node. */
 export interface ProofEstimate {
 	readonly proofType: PoStProofType;
-	/** As the driver names it, or `cpu`; empty where one figure stands for all. */
+	/** The driver's device name, or `cpu`. Empty if the estimate covers all devices. */
 	readonly device: string;
 	readonly p50Ms: number;
 	readonly p95Ms: number;
@@ -19,23 +19,23 @@ export function estimateKey({ proofType, device }: Pick<ProofEstimate, 'proofTyp
 	return `${String(proofType).padStart(10, '0')}/${device}`;
 }
 
-/** "I hold this skipped sector and can open it": signed by being part of a record. */
+/** States that a skipped sector is readable. The enclosing record's signature covers it. */
 export interface Objection {
 	readonly work: WorkId;
 	readonly sector: SectorNumber;
-	/** Who can deliver the sector: the objecting node, or the holder a submitter got it from. */
+	/** The node that can serve the sector: the objecting node, or the holder that served it to a submitter. */
 	readonly holder: NodeId;
 }
 
 export interface NodeRecord {
 	readonly rosterVersion: number;
 	readonly rosterHash: Hex32;
-	/** Proving slots in service, and those free now. */
+	/** `slots` counts the proving slots in service. `idle` counts the free ones. */
 	readonly slots: number;
 	readonly idle: number;
-	/** Local health, 0 good to 8 bad: how late this node's own ticks and probes are. */
+	/** Local health from 0 (good) to 8 (bad), based on how late this node's ticks and probes run. */
 	readonly health: number;
-	/** True if the envelope's epoch comes from a full node heard within the last 95 s. */
+	/** True if the envelope's epoch comes from a full node that answered within the last 95 s. */
 	readonly chain: boolean;
 	/** False until the first sync after start is complete. */
 	readonly synced: boolean;
@@ -43,13 +43,16 @@ export interface NodeRecord {
 	readonly keys: Hex32 | null;
 	/** Ascending by `estimateKey`. */
 	readonly estimates: readonly ProofEstimate[];
-	/** Ascending by work. A work that is absent from a newer record is released. */
+	/** Ascending by work id. Omitting a lease from a newer record releases it. */
 	readonly leases: readonly Lease[];
-	/** Recently ended leases, ascending by work: why, for people and for the ranking of the next claim. */
+	/** Recently released leases, ascending by work id. The reason is displayed and affects the next claim's ranking. */
 	readonly ended: readonly { readonly work: WorkId; readonly reason: ReleaseReason }[];
-	/** A set bit: a verified result is on this node's disk for every open item it knows of that partition. */
+	/** Partitions for which this node has persisted a verified result of every open job that it knows. */
 	readonly have: readonly { readonly key: ChallengeKey; readonly partitions: Bitfield }[];
-	/** First 8 bytes of SHA-256 of the signed bytes of the submissions on this node's disk that members still exchange, newest first. */
+	/**
+	 * Persisted submissions that are still replicated, newest first. Each is the first 8 bytes of the signed message's
+	 * SHA-256.
+	 */
 	readonly submissions: readonly string[];
 	readonly objections: readonly Objection[];
 	/** Peers whose connection to this node was reset within the last seconds. */

@@ -1,4 +1,4 @@
-/** RES: a finished proof, and REF: a holder's word that it cannot open some sectors. */
+/** RES carries a finished proof. REF reports sectors that a storage node cannot read. */
 import type { Bitfield } from './bitfield.ts';
 import type { ActorId, Epoch, WorkId } from './ids.ts';
 
@@ -6,7 +6,7 @@ export interface Result {
 	readonly work: WorkId;
 	/** Exactly `PROOF_BYTES`. */
 	readonly proof: Uint8Array;
-	/** Sectors of the manifest that the proof leaves out. */
+	/** Sectors of the manifest that the proof skips. */
 	readonly skipped: Bitfield;
 	/** Signed REF envelopes that back the skips, at most one per holder, ascending by holder. */
 	readonly refusals: readonly Uint8Array[];
@@ -15,8 +15,8 @@ export interface Result {
 }
 
 /**
- * One per holder and work item, the newest counts: both attempts to open `sectors` failed, the first in epoch `first`,
- * the second in the envelope's epoch, at least one later.
+ * Reports that two attempts to read `sectors` failed. The first was in epoch `first`. The second was in the envelope's
+ * epoch, at least one epoch later. Only the newest refusal per holder and partition counts.
  */
 export interface Refusal {
 	readonly work: WorkId;

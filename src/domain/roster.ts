@@ -1,4 +1,4 @@
-/** Who belongs to the mesh and what each member may do: the one membership list, signed by the operator. */
+/** The roster lists the members of the mesh and their roles. The operator signs it. */
 import type { ActorId, NodeId } from './ids.ts';
 
 export const ROLES = ['chain', 'storage', 'prover', 'submitter', 'bootstrap'] as const;
@@ -12,12 +12,12 @@ export interface RosterMiner {
 
 export interface RosterPeer {
 	readonly id: NodeId;
-	/** What people call the machine; unique in the roster. */
+	/** Display name, unique in the roster. */
 	readonly name: string;
 	readonly site: string;
-	/** 1 to 64: its share of the work is proportional to it. */
+	/** From 1 to 64. The member's share of the work is proportional to its weight. */
 	readonly weight: number;
-	/** Most proofs it may work on at a time; more leases are ignored by everyone. */
+	/** Maximum concurrent proofs. Peers ignore any further leases. */
 	readonly slots: number;
 	/** In the order of `ROLES`. */
 	readonly roles: readonly Role[];
@@ -28,7 +28,7 @@ export interface RosterPeer {
 export interface Roster {
 	/** StateNetworkName of the chain. */
 	readonly network: string;
-	/** The highest wins; of two equal ones the lower hash. */
+	/** The highest version wins. The lower hash breaks a tie. */
 	readonly version: number;
 	/** Ascending by miner. */
 	readonly miners: readonly RosterMiner[];

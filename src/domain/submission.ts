@@ -2,11 +2,11 @@
 import type { CidText, WorkId } from './ids.ts';
 import type { MinerCall, SignedMessage } from './message.ts';
 
-/** What travels: the work item that is answered and the canonical bytes of the signed message. */
+/** Only `work` and `bytes`, the canonical signed message, are sent on the wire. */
 export interface Submission {
 	readonly work: WorkId;
 	readonly bytes: Uint8Array;
-	/** Read from `bytes`, never from the wire beside them. */
+	/** This field and the following ones are decoded from `bytes`. */
 	readonly cid: CidText;
 	readonly signed: SignedMessage;
 	readonly call: MinerCall;

@@ -1,4 +1,4 @@
-/** Anti-entropy: what a node knows, in brief, and what it asks for. Gossip loses messages; this finds them again. */
+/** Anti-entropy messages. Peers compare digests and pull the statements that gossip lost. */
 import type { Hex32, NodeId, WorkId } from './ids.ts';
 import type { ChallengeKey } from './work.ts';
 
@@ -15,17 +15,17 @@ export interface Digest {
 
 export interface ChallengeDigest {
 	readonly key: ChallengeKey;
-	/** Each over what is known of the challenge in canonical order, so that equal knowledge has equal hashes. */
+	/** Each hash covers the known statements in canonical order, so nodes with equal state have equal hashes. */
 	readonly announcements: Hex32;
 	readonly results: Hex32;
 	readonly submissions: Hex32;
 	readonly refusals: Hex32;
 }
 
-/** What the asking node lacks, or may lack: the answering node sends what is new beyond the stated knowledge. */
+/** Describes the requester's state. The responder sends the statements that the requester lacks. */
 export interface Pull {
 	readonly roster: boolean;
-	/** Nodes whose record the other side has newer. */
+	/** Nodes for which the responder has a newer record. */
 	readonly records: readonly NodeId[];
 	/** Holdings known already; null when not asked for. */
 	readonly holdings: readonly HoldingsKnown[] | null;
@@ -39,12 +39,12 @@ export interface HoldingsKnown {
 	readonly sequence: number;
 }
 
-/** What the asking node has of one challenge. */
+/** The statements that the requester already has for one challenge. */
 export interface ChallengePull {
 	readonly key: ChallengeKey;
 	/** First 8 bytes of the hashes of the ANN and TOMB statements known, as 16 hex digits, ascending. */
 	readonly announcements: readonly string[];
-	/** Best result known of each work: first 8 bytes of its hash as 16 hex digits. */
+	/** The best known result per partition: the first 8 bytes of its hash as 16 hex digits. */
 	readonly results: readonly { readonly work: WorkId; readonly hash: string }[];
 	/** First 8 bytes of SHA-256 of the signed bytes of each submission, ascending. */
 	readonly submissions: readonly string[];

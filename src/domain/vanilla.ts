@@ -1,9 +1,9 @@
-/** Opening sectors: what a vanilla proof depends on, and why there may be none. */
+/** Requests for vanilla proofs, and the reasons why they fail. */
 import type { ActorId, Hex32 } from './ids.ts';
 import type { CommittedSector } from './manifest.ts';
 import type { PoStProofType } from './proof.ts';
 
-/** What the challenges of a sector depend on, beside its number. */
+/** These values and the sector number determine a sector's challenges. */
 export interface SectorChallenge {
 	readonly proofType: PoStProofType;
 	readonly miner: ActorId;
@@ -17,8 +17,8 @@ export interface OpenRequest extends SectorChallenge {
 }
 
 /**
- * Reasons of the native worker (docs/native-protocol.md 2), in the order of their numbers on the wire. `unavailable`: nobody
- * could look, ask again or elsewhere.
+ * The native worker's failure reasons (docs/native-protocol.md), in wire order. `unavailable` says nothing about the
+ * sector's health: retry, or ask another holder.
  */
 export const SECTOR_FAILURES = ['missing', 'short', 'unreadable', 'mismatch', 'failed', 'unavailable'] as const;
 export type SectorFailure = (typeof SECTOR_FAILURES)[number];

@@ -1,4 +1,4 @@
-/** Winning PoSt: what one block needs, and what members ask of each other for it. */
+/** The WinningPoSt challenge of a block, and the requests that members exchange to prove it. */
 import type { ActorId, Hex32, SectorNumber } from './ids.ts';
 import type { PoStProofType } from './proof.ts';
 

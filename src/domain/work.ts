@@ -1,14 +1,14 @@
-/** Work items: one partition of one deadline under one challenge, to be proven once. */
+/** The unit of work is one partition of one deadline under one challenge. */
 import type { ActorId, DeadlineIndex, Epoch, Hex32, PartitionIndex, WorkId } from './ids.ts';
 import type { PoStProofType } from './proof.ts';
 
-/** `post`: due on the chain. `dry`: asked for by an operator, lowest priority, never counted by submitters. */
+/** `post` is due on chain. `dry` is an operator's dry run, which has the lowest priority and is never submitted. */
 export type WorkKind = 'post' | 'dry';
 
-/** What all work items of one deadline have in common. */
+/** The values that all partitions of a deadline share. */
 export interface Challenge {
 	readonly kind: WorkKind;
-	/** 0 for `post`; the number that tells one dry run from the next. */
+	/** Distinguishes dry runs. Always 0 for `post`. */
 	readonly nonce: number;
 	readonly miner: ActorId;
 	readonly periodStart: Epoch;
@@ -32,7 +32,7 @@ export interface DuePartition {
 
 export interface WorkItem extends Challenge, DuePartition {
 	readonly id: WorkId;
-	/** Identity of the challenge, the same for all items of the deadline. */
+	/** Identifies the challenge. All partitions of the deadline share it. */
 	readonly key: ChallengeKey;
 }
 

@@ -1,4 +1,4 @@
-/** One change of the ordered key-value store of a node's home: what the core decides and the store applies. */
+/** One change to the node's key-value store. The core produces writes and the store applies them. */
 export type Write =
 	| { readonly type: 'put'; readonly key: string; readonly value: Uint8Array }
 	| { readonly type: 'del'; readonly key: string };

@@ -15,16 +15,17 @@ import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../
 import type { Message, SignedMessage } from '../domain/message.ts';
 
 /**
- * A full node. Every rejection is a PosterError: `chain-unreachable`, `chain-timeout`, `chain-permission`,
- * `chain-rpc` (meta.rpcCode, the node's own text), `chain-bad-answer`, `chain-network` (another network's). All state is read at an explicit tipset.
+ * A full node. All state is read at an explicit tipset. Methods reject with `chain-unreachable`, `chain-timeout`,
+ * `chain-permission`, `chain-rpc` (with meta.rpcCode and the full node's message), `chain-bad-answer` or
+ * `chain-network` (the full node is on another network).
  */
 export interface Chain {
 	version(): Promise<{ readonly version: string; readonly apiVersion: number; readonly blockDelaySeconds: number }>;
 	networkName(): Promise<string>;
-	/** Those that every full node which answers gives to the token it is configured with. */
+	/** The token permissions that all reachable full nodes grant. */
 	permissions(): Promise<readonly string[]>;
 	head(): Promise<TipSet>;
-	/** Head changes, re-subscribed for ever until the signal aborts; the first item of each subscription is `current`. */
+	/** Yields head changes and resubscribes until the signal aborts. Each subscription starts with `current`. */
 	heads(signal: AbortSignal): AsyncIterable<readonly HeadChange[]>;
 	tipSetByHeight(height: Epoch, at: TipSetKey): Promise<TipSet>;
 	provingDeadline(miner: ActorId, at: TipSetKey): Promise<DeadlineInfo>;
@@ -40,16 +41,16 @@ export interface Chain {
 	commitRandomness(commitEpoch: Epoch, at: TipSetKey): Promise<Hex32>;
 	/** The message with gas limit, fee cap and premium filled in; rejects `chain-rpc` when the call would fail. */
 	estimateGas(message: Message, maxFee: AttoFil, at: TipSetKey): Promise<Message>;
-	/** Signed messages of these senders (key addresses) that wait in the node's pool, in no order. */
+	/** The mpool's pending messages from these key addresses, unordered. */
 	pending(senders: readonly string[]): Promise<readonly SignedMessage[]>;
 	/**
-	 * Nonce that the node's pool would give the next message of the key address: it counts the messages of the newest tipset, whose
-	 * state does not show them yet, and those that wait. Rejects `chain-rpc` for an address without an actor.
+	 * The mpool's next nonce for a key address. Unlike the actor's nonce, it counts pending messages and those in the
+	 * head tipset. Rejects with `chain-rpc` if the address has no actor.
 	 */
 	nextNonce(sender: string): Promise<number>;
-	/** Idempotent: a message that the pool has already is taken. Rejects `chain-outbid` where it has a dearer one at the nonce. */
+	/** Idempotent. Rejects with `chain-outbid` if the mpool holds a message with this nonce and a higher premium. */
 	push(signed: SignedMessage): Promise<CidText>;
-	/** Undefined while it is on no chain of `at`, also when another message with its nonce is. */
+	/** Returns undefined if the message is not in the chain that ends at `at`, even if another message used its nonce. */
 	searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined>;
 	walletHas(address: string): Promise<boolean>;
 	walletSignMessage(message: Message): Promise<SignedMessage>;

@@ -1,10 +1,10 @@
 import type { MonoMs } from '../domain/ids.ts';
 
-/** All time of the program. The simulator owns it in tests, so nothing else may read a clock or set a timer. */
+/** The only source of time and timers, so that tests can control both. */
 export interface Clock {
 	/** Monotonic milliseconds, an integer. */
 	now(): MonoMs;
-	/** Milliseconds since 1970, for what people read and for what must differ from all that was before; nothing waits for it. */
+	/** Unix time in milliseconds. Use it for display and for unique values, never for timeouts. */
 	wallMs(): number;
 	/** Resolves after `ms`; rejects with the signal's reason when it aborts first. */
 	sleep(ms: number, signal?: AbortSignal): Promise<void>;

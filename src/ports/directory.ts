@@ -1,13 +1,15 @@
 import type { ActorId, NodeId } from '../domain/ids.ts';
 
-/** Who holds which sectors, beyond the connected peers: the DHT, keyed by miner and block of 1,024 sector numbers. */
+/** Finds storage nodes through the DHT. A key is a miner and a block of 1,024 sector numbers. */
 export interface Directory {
 	/**
-	 * Makes this node findable for exactly these blocks of the miner; those of an earlier call that are missing now are
-	 * not renewed and expire. Slow and repeated in the background, at a bounded rate.
+	 * Sets the blocks that this node provides for the miner. Records of other blocks expire. Publishing repeats in the
+	 * background at a bounded rate.
 	 */
 	provide(miner: ActorId, blocks: readonly number[]): void;
-	/** Providers of a block as they are found, at most `limit`, ending at `timeoutMs`. Never rejects: no answer is none. */
+	/**
+	 * Yields up to `limit` providers of a block within `timeoutMs`. A failed lookup yields nothing and does not reject.
+	 */
 	find(
 		miner: ActorId,
 		block: number,

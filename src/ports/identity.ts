@@ -1,6 +1,6 @@
 import type { NodeId } from '../domain/ids.ts';
 
-/** This node's key and the check of anybody's signature. Ed25519, as in libp2p peer ids. */
+/** Signs with this node's Ed25519 key and verifies signatures against libp2p peer ids. */
 export interface Identity {
 	readonly id: NodeId;
 	sign(bytes: Uint8Array): Uint8Array;

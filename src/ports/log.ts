@@ -1,4 +1,4 @@
-/** Structured log in the manner of pino: an object of facts and a constant message. */
+/** A pino-style structured logger: each call takes an object of fields and a constant message. */
 export interface Log {
 	debug(facts: object, message: string): void;
 	info(facts: object, message: string): void;

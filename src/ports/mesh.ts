@@ -1,12 +1,14 @@
 import type { NodeId } from '../domain/ids.ts';
 
 /**
- * What becomes of a gossiped message. `ignore`: not passed on, nobody's fault. `reject`: no honest member passes such
- * bytes on; repeated, it is a breach of the relay. `flood`: the relay itself said more than it may, and is banned.
+ * The result of validating a gossip message.
+ * - `ignore`: drop it without a penalty.
+ * - `reject`: drop it and count a violation, because an honest peer would not have relayed it.
+ * - `flood`: ban the relay, which exceeded its quota.
  */
 export type GossipVerdict = 'accept' | 'ignore' | 'reject' | 'flood';
 
-/** `reset`: the connection died without a goodbye (killed process); `closed`: either side hung up in order. */
+/** `reset`: the connection broke, as when a process is killed. `closed`: either side closed it gracefully. */
 export type DisconnectCause = 'reset' | 'closed';
 
 export interface MeshMember {
@@ -16,19 +18,19 @@ export interface MeshMember {
 }
 
 export interface MeshHandlers {
-	/** Must decide within a millisecond: decode, roster, quota, signature; the rest is enqueued. */
+	/** Must return within a millisecond. Check encoding, membership, quota and signature, and queue any other work. */
 	gossip(relay: NodeId, bytes: Uint8Array): GossipVerdict;
 	connected(peer: NodeId): void;
 	disconnected(peer: NodeId, cause: DisconnectCause): void;
 }
 
-/** A member that broke the rules and is refused for a while. */
+/** A temporary ban of a member that violated the protocol. */
 export interface Ban {
 	readonly peer: NodeId;
-	/** `garbage`, `flood-…` or `stream-too-long`: as the label of `poster_mesh_bans_total`. */
+	/** `garbage`, `flood-…` or `stream-too-long`. Also the label of `poster_mesh_bans_total`. */
 	readonly reason: string;
 	readonly leftMs: number;
-	/** Bans in a row: each doubles the next. */
+	/** Consecutive bans. Each lasts twice as long as the previous one. */
 	readonly times: number;
 }
 
@@ -37,22 +39,22 @@ export interface Mesh {
 	readonly self: NodeId;
 	/** Own listening multiaddrs, with the peer id. */
 	addresses(): readonly string[];
-	/** Once. Rejects `mesh-listen` when the address cannot be listened at. */
+	/** Call once. Rejects with `mesh-listen` if the listen address cannot be bound. */
 	start(handlers: MeshHandlers): Promise<void>;
 	stop(): Promise<void>;
 	/**
-	 * Floods bytes (at most `limits.gossipBytes`) to the mesh. Never waits for slow peers; a node alone succeeds.
-	 * Bytes that were published before go nowhere. Rejects `mesh-too-long`.
+	 * Publishes at most `limits.gossipBytes`, or rejects with `mesh-too-long`. It never waits for slow peers and succeeds
+	 * without any. Duplicates are dropped.
 	 */
 	publish(bytes: Uint8Array): Promise<void>;
 	/** Connected members. */
 	peers(): readonly NodeId[];
-	/** Replaces the membership: others are refused, and hung up if connected; the listed ones are dialled. */
+	/** Replaces the member list. Members are dialled. Other peers are disconnected and refused. */
 	setMembers(members: readonly MeshMember[]): void;
 	/** True if the peer answers a ping within `timeoutMs`. */
 	probe(peer: NodeId, timeoutMs: number): Promise<boolean>;
 	hangUp(peer: NodeId): Promise<void>;
-	/** Members that are banned now. Not kept over a restart. */
+	/** The current bans. A restart clears them. */
 	bans(): readonly Ban[];
 	/** Lifts a ban; false when there is none. */
 	pardon(peer: NodeId): boolean;

@@ -1,25 +1,25 @@
 /**
- * Every figure that the program tells of itself, with unit and meaning. The port takes no other names, so that
- * docs/metrics.md (`npm run docs:metrics`), the dashboard and the alert rules cannot speak of what is not told.
+ * All metrics with their units and meanings. The metrics port accepts no other names. docs/metrics.md is generated from
+ * this list, and tests check the dashboard and the alert rules against it.
  */
 interface MetricDoc {
 	readonly kind: 'counter' | 'gauge' | 'histogram';
 	readonly unit: string;
 	/** Meaning of each label. */
 	readonly labels: Readonly<Record<string, string>>;
-	/** What it counts, as `# HELP` tells it. */
+	/** The `# HELP` text. */
 	readonly help: string;
 }
 
 const code = "the error's code";
-const reason = 'why';
+const reason = 'the cause';
 
 export const METRICS = {
-	// What is due, as this node sees it when it is asked.
+	// Current state, sampled at each scrape.
 	poster_partitions: {
 		kind: 'gauge',
 		unit: 'partitions',
-		labels: { phase: 'furthest point that anybody reached, as in `claims` (docs/control.md)' },
+		labels: { phase: 'the furthest phase that any node reached, as in `claims`' },
 		help: 'Due partitions whose deadline is not closed.',
 	},
 	poster_unproven_left_seconds: {
@@ -31,14 +31,14 @@ export const METRICS = {
 	poster_alarms: {
 		kind: 'gauge',
 		unit: 'alarms',
-		labels: { code: 'of the alarm, as in docs/runbook.md' },
-		help: 'Alarms that stand.',
+		labels: { code: 'the alarm code' },
+		help: 'Active alarms.',
 	},
 	poster_slots: {
 		kind: 'gauge',
 		unit: 'slots',
 		labels: { state: '`busy`, `idle` or `out`' },
-		help: 'Proving slots; `out` of service are those whose worker does not start, or dies again and again.',
+		help: 'Proving slots. A slot is `out` of service if its worker does not start or crashes repeatedly.',
 	},
 	poster_epoch: { kind: 'gauge', unit: 'epochs', labels: {}, help: 'Epoch of the chain; -1 while it is not known.' },
 	poster_epoch_seconds: {
@@ -51,16 +51,16 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: '0 or 1',
 		labels: {},
-		help: '1 while the full node answers; not told by nodes without [chain].',
+		help: '1 while the full node answers. Absent on nodes without [chain].',
 	},
-	poster_synced: { kind: 'gauge', unit: '0 or 1', labels: {}, help: '1 once this node knows what the others do.' },
+	poster_synced: { kind: 'gauge', unit: '0 or 1', labels: {}, help: '1 after the initial sync with peers.' },
 	poster_members: { kind: 'gauge', unit: 'members', labels: {}, help: 'Other members of the roster.' },
-	poster_members_connected: { kind: 'gauge', unit: 'members', labels: {}, help: 'Those of them that are connected.' },
+	poster_members_connected: { kind: 'gauge', unit: 'members', labels: {}, help: 'Connected members.' },
 	poster_roster_version: {
 		kind: 'gauge',
 		unit: 'version',
 		labels: {},
-		help: 'Version of the roster that is followed.',
+		help: 'Version of the current roster.',
 	},
 	poster_sectors_held: {
 		kind: 'gauge',
@@ -72,7 +72,7 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: {},
-		help: 'For how long the store has refused to write; meanwhile nothing is claimed or sent.',
+		help: 'Time since store writes began to fail. The node claims and sends nothing meanwhile.',
 	},
 
 	// Decisions and work.
@@ -85,20 +85,20 @@ export const METRICS = {
 	poster_alarms_total: {
 		kind: 'counter',
 		unit: 'alarms',
-		labels: { code: 'of the alarm, as in docs/runbook.md' },
+		labels: { code: 'the alarm code' },
 		help: 'Alarms that were raised.',
 	},
 	poster_step_seconds: {
 		kind: 'histogram',
 		unit: 'seconds',
 		labels: { step: 'find, open, transfer, check, prove or verify' },
-		help: 'Time of each step of a work item on this node.',
+		help: 'Duration of each step of a partition on this node.',
 	},
 	poster_proof_usual_seconds: {
 		kind: 'gauge',
 		unit: 'seconds',
-		labels: { slot: 'its name', proof: '`window 32GiB`', percentile: '`50`, `95` or `99`' },
-		help: 'What a proof takes in a slot, of the newest 64 there; kept over restarts.',
+		labels: { slot: 'the slot name', proof: 'such as `window 32GiB`', percentile: '`50`, `95` or `99`' },
+		help: 'Proof time over the last 64 proofs of a slot. Persists across restarts.',
 	},
 	poster_gather_sectors_total: {
 		kind: 'counter',
@@ -116,7 +116,7 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'bytes',
 		labels: {},
-		help: 'Sectors opened ahead and not yet fetched.',
+		help: 'Size of the prefetched vanilla proofs that no prover has fetched yet.',
 	},
 	poster_spool_failed_total: {
 		kind: 'counter',
@@ -128,51 +128,51 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'proofs',
 		labels: { outcome: "`good`, or the error's code" },
-		help: 'Winning PoSt that was asked for through this node.',
+		help: 'WinningPoSt proofs requested through this node.',
 	},
 	poster_winning_served_total: {
 		kind: 'counter',
-		unit: 'questions',
+		unit: 'requests',
 		labels: { question: '`open`, `offer` or `prove`', outcome: "`good`, or the error's code" },
-		help: 'Questions of members about winning PoSt.',
+		help: 'WinningPoSt requests served for members.',
 	},
 	poster_winning_seconds: {
 		kind: 'histogram',
 		unit: 'seconds',
 		labels: {},
-		help: 'From the question for a winning PoSt to the verified proof.',
+		help: 'Time from a WinningPoSt request to the verified proof.',
 	},
 	poster_measurements_failed_total: {
 		kind: 'counter',
 		unit: 'measurements',
 		labels: { code },
-		help: 'Proofs that could not be measured at start.',
+		help: 'Failed start-up benchmarks of a slot.',
 	},
 
 	// The full node.
 	poster_chain_call_seconds: {
 		kind: 'histogram',
 		unit: 'seconds',
-		labels: { method: 'of the JSON-RPC' },
-		help: 'Calls that the full node answered, with their wait for a turn.',
+		labels: { method: 'the JSON-RPC method' },
+		help: 'Duration of answered full node calls, including queue time.',
 	},
 	poster_chain_call_failures_total: {
 		kind: 'counter',
 		unit: 'calls',
-		labels: { method: 'of the JSON-RPC', reason: code },
-		help: 'Calls that failed.',
+		labels: { method: 'the JSON-RPC method', reason: code },
+		help: 'Failed full node calls.',
 	},
 	poster_chain_failed_total: {
 		kind: 'counter',
 		unit: 'reads',
 		labels: { code },
-		help: 'Looks at a head that could not be finished.',
+		help: 'Chain heads whose state could not be read.',
 	},
 	poster_chain_head_subscriptions_lost_total: {
 		kind: 'counter',
 		unit: 'subscriptions',
 		labels: { reason: code },
-		help: 'Subscriptions to heads that broke off; they are made again.',
+		help: 'Lost head subscriptions. The node resubscribes.',
 	},
 
 	// The mesh.
@@ -182,13 +182,13 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'bans',
 		labels: { reason },
-		help: 'Bans that were laid on members.',
+		help: 'Bans imposed on members.',
 	},
 	poster_mesh_garbage_total: {
 		kind: 'counter',
-		unit: 'breaches',
-		labels: { protocol: 'on which it came', reason },
-		help: 'Breaches of the protocol by peers.',
+		unit: 'violations',
+		labels: { protocol: 'the violated protocol', reason },
+		help: 'Protocol violations by peers.',
 	},
 	poster_mesh_refused_total: {
 		kind: 'counter',
@@ -199,58 +199,58 @@ export const METRICS = {
 	poster_mesh_disconnects_total: {
 		kind: 'counter',
 		unit: 'connections',
-		labels: { cause: '`closed`, or `reset` without a goodbye' },
-		help: 'Members that were lost.',
+		labels: { cause: '`closed` gracefully, or `reset`' },
+		help: 'Disconnections from members.',
 	},
 	poster_mesh_dial_failures_total: {
 		kind: 'counter',
 		unit: 'dials',
 		labels: {},
-		help: 'Members that could not be reached.',
+		help: 'Failed dials to members.',
 	},
 	poster_gossip_published_total: {
 		kind: 'counter',
 		unit: 'messages',
 		labels: {},
-		help: 'Own statements that were gossiped.',
+		help: 'Statements that this node published.',
 	},
 	poster_gossip_received_total: {
 		kind: 'counter',
 		unit: 'messages',
 		labels: { verdict: '`accept`, `ignore`, `reject` or `flood`' },
-		help: 'Gossip of others.',
+		help: 'Gossip messages received from peers.',
 	},
 	poster_gossip_not_relayed_total: {
 		kind: 'counter',
 		unit: 'messages',
 		labels: {},
-		help: 'Good gossip that was not passed on, so that this node keeps to its own quota.',
+		help: 'Valid gossip messages that this node did not relay, to stay within its quota.',
 	},
 	poster_gossip_repairs_total: {
 		kind: 'counter',
 		unit: 'repairs',
 		labels: {},
-		help: 'Peers without a gossip stream that were looked at again.',
+		help: 'Attempts to reopen a missing gossip stream to a connected peer.',
 	},
 	poster_statements_refused_total: {
 		kind: 'counter',
 		unit: 'statements',
 		labels: {
-			reason: '`signature`, `not-member`, `network`, `quota`, `quarantined`, or the code of what does not decode',
+			reason: '`signature`, `not-member`, `network`, `quota`, `quarantined`, or a decoding error code',
 		},
-		help: 'Statements of others that were ignored.',
+		help: 'Statements from peers that were ignored.',
 	},
 	poster_stream_failures_total: {
 		kind: 'counter',
 		unit: 'exchanges',
-		labels: { side: '`client` asked, `server` was asked', reason: code },
+		labels: { side: '`client` or `server`', reason: code },
 		help: 'Exchanges with peers that failed.',
 	},
 	poster_directory_provided_total: {
 		kind: 'counter',
 		unit: 'records',
 		labels: {},
-		help: 'Provider records that the DHT took.',
+		help: 'Provider records published to the DHT.',
 	},
 	poster_directory_failures_total: {
 		kind: 'counter',
@@ -275,16 +275,16 @@ export const METRICS = {
 	poster_loop_dropped_total: {
 		kind: 'counter',
 		unit: 'events',
-		labels: { type: 'of the event' },
-		help: 'Events from outside that found the queue full, or on which the core failed before.',
+		labels: { type: 'the event type' },
+		help: 'External events dropped because the queue was full or the event was quarantined.',
 	},
 	poster_store_failed_total: {
 		kind: 'counter',
 		unit: 'writes',
 		labels: { code },
-		help: 'Writes that the store refused; they are tried again.',
+		help: 'Failed store writes. The node retries them.',
 	},
-	poster_recorder_bytes: { kind: 'gauge', unit: 'bytes', labels: {}, help: 'What the flight recorder takes on disk.' },
+	poster_recorder_bytes: { kind: 'gauge', unit: 'bytes', labels: {}, help: 'Disk usage of the flight recorder.' },
 	poster_recorder_failed_total: {
 		kind: 'counter',
 		unit: 'pauses',

@@ -3,63 +3,67 @@ import type { PostStatement } from './verifier.ts';
 
 export interface ProofPhase {
 	readonly phase: string;
-	/** `waits`: it has no worker, through no fault of its own; what was done for it is lost, and its phases begin anew. */
+	/** `waits`: the job lost its worker for an unrelated reason and will restart from its first phase. */
 	readonly state: 'start' | 'end' | 'waits';
 	/** Milliseconds the phase took, at its end. */
 	readonly ms?: number;
-	/** Which prover begins it, where the program tells. */
+	/** The engine that starts the phase, if the worker reports it. */
 	readonly engine?: ProofEngine;
 }
 
 export interface ProofJob {
 	readonly statement: PostStatement;
-	/** Vanilla proofs of exactly the statement's sectors lie in this spool. */
+	/** Holds the vanilla proofs of the statement's sectors. */
 	readonly spool: Spool;
-	/** The library's prover makes it, whatever the engine: this job has killed provers. */
+	/** Forces the rust-fil-proofs engine, because this job has crashed workers before. */
 	readonly stock?: boolean;
 }
 
-/** Our own prover, or the proving library's. */
+/** `own` is native/post-prover. `stock` is rust-fil-proofs. */
 export type ProofEngine = 'own' | 'stock';
 
 export interface ProofMade {
 	readonly proof: Uint8Array;
 	readonly phaseMs: Readonly<Record<string, number>>;
 	readonly device: string;
-	/** Most memory of the program so far, where it tells. */
+	/** The worker's peak memory so far, if reported. */
 	readonly peakRssMb?: number;
-	/** Which prover made it, where the program tells. */
+	/** The engine that computed the proof, if reported. */
 	readonly engine?: ProofEngine;
-	/** Why our own prover was given up during this job; the library made the proof then. */
+	/** The reason why this job fell back from post-prover to rust-fil-proofs. */
 	readonly alarm?: string;
 }
 
 /**
- * One GPU or CPU slot. One job at a time. Rejects with `prover-crashed` (child died; meta.ownEngine: perhaps in our own
- * prover), `prover-failed` (library refused the job), `prover-cancelled` (the signal aborted: known within 1 s; with the reason
- * `prover-hung` its program has let go of it, has ended, or cannot be ended and the slot is out of service),
- * `prover-unavailable`.
+ * A GPU or CPU slot that runs one job at a time. `prove` rejects with:
+ * - `prover-crashed`: the worker died. meta.ownEngine is set if post-prover may be the cause.
+ * - `prover-failed`: the worker refused the job.
+ * - `prover-cancelled`: within 1 s of an abort. If the abort reason is `prover-hung`, the worker has by then dropped
+ * the job or exited, or the slot is out of service.
+ * - `prover-unavailable`: the slot has no worker.
  */
 export interface ProverSlot {
 	readonly name: string;
-	/** The slot whose device it shares: it takes the next job there beside the one of that slot. Alone it tells nothing new. */
+	/**
+	 * Set on a device's second slot, which overlaps its job with that of the named slot. It needs no separate benchmark.
+	 */
 	readonly spareOf?: string | undefined;
-	/** What makes its proofs: slots that share it are told to by the same object. Absent where it has one of its own. */
+	/** Identifies a shared worker: slots that share one hold the same object. Absent for a dedicated worker. */
 	readonly program?: object;
-	/** `onPhase` is called only for frames that came from the code that did the work, and for `waits`. */
+	/** Calls `onPhase` only for the worker's progress frames and for `waits`. */
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade>;
 	/**
-	 * Tells when the slot goes out of service (its worker dies again and again), with the error that it does so for, again
-	 * when that is another one, and when it is back; in service at first. One that is out already says so at once. One listener.
+	 * Sets the single listener for service changes. A slot starts in service and leaves it when its worker crashes
+	 * repeatedly. The listener also runs when the error changes, and immediately if the slot is already out of service.
 	 */
 	watch(changed: (inService: boolean, why?: unknown) => void): void;
-	/** What its program has done so far: the same text twice means that it slept in between. Absent or undefined where that is not known. */
+	/** An opaque sample of the worker's activity, if available. Two equal samples mean that it was idle in between. */
 	readonly activity?: string | undefined;
-	/** Times that its program has ended so far: what it kept in memory is gone then. Absent where that is not known. */
+	/** How often the worker has exited, if known. An exit discards its loaded parameters. */
 	readonly deaths?: number;
 	/**
-	 * Lets it stand still until the returned function is called: where it is, or, untold, after the step that it is in.
-	 * Absent, or answers with undefined, where that cannot be done.
+	 * Pauses the worker, immediately or after its current step, until the returned function is called. Absent, or returns
+	 * undefined, if the worker cannot pause.
 	 */
 	pause?(): (() => void) | undefined;
 	close(): Promise<void>;

@@ -1,4 +1,4 @@
-/** A counted permission to go on, given in the order of asking. */
+/** A first-in, first-out counting semaphore with abortable waits. */
 export class Semaphore {
 	#free: number;
 	readonly #waiting: (() => void)[] = [];
@@ -7,12 +7,12 @@ export class Semaphore {
 		this.#free = count;
 	}
 
-	/** Who waits for one. */
+	/** The number of waiting callers. */
 	get queued(): number {
 		return this.#waiting.length;
 	}
 
-	/** Resolves with the function that gives it back; rejects with the signal's reason. */
+	/** Resolves with a release function, or rejects with the signal's reason. */
 	async take(signal: AbortSignal): Promise<() => void> {
 		signal.throwIfAborted();
 		if (this.#free > 0) this.#free--;

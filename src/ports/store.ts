@@ -8,10 +8,8 @@ export interface Store {
 	/** Entries whose key starts with `prefix`, in key order. */
 	entries(prefix: string): AsyncIterable<readonly [key: string, value: Uint8Array]>;
 	/**
-	 * Applies all writes or none and resolves after they are on disk (synced).
-	 * Errors: `store-full` (no space), `store-io`. As after a crash the batch is then on disk as a whole or not at all:
-	 * the caller writes the same batch again. After `store-corrupt` no write succeeds any more. Batches are applied in the
-	 * order of the calls.
+	 * Applies a batch atomically and resolves after fsync. Batches apply in call order. After `store-full` or `store-io`
+	 * the batch may or may not be on disk, so the caller must write it again. After `store-corrupt` every write fails.
 	 */
 	write(batch: readonly Write[]): Promise<void>;
 	close(): Promise<void>;

@@ -2,27 +2,29 @@ import type { NodeId } from '../domain/ids.ts';
 
 export interface CallOptions {
 	readonly signal?: AbortSignal;
-	/** Of `call`: until the answer is complete. Of `pull`: until the stream is open, and for each frame while one is awaited. */
+	/** For `call`, the limit for the whole response. For `pull`, the limit for opening the stream and for each read. */
 	readonly timeoutMs: number;
-	/** Most bytes of the answer; more aborts the stream with `stream-too-long`. */
+	/** A longer response aborts the stream with `stream-too-long`. */
 	readonly maxResponseBytes: number;
 }
 
-/**
- * A stream of bulk frames that is pulled: while nobody asks for the next frame the reader is paused and the sender
- * stops (real backpressure through the whole path).
- */
+/** Reads bulk frames with end-to-end backpressure: the sender stops while no read is pending. */
 export interface BulkReader {
-	/** Next frame or undefined at the end; rejects with a stream error, and with the same one ever after. One at a time. */
+	/**
+	 * Returns the next frame, or undefined at the end. A stream error repeats on every later read. Reads must not
+	 * overlap.
+	 */
 	read(): Promise<Uint8Array | undefined>;
 	abort(reason: Error): void;
 }
 
 export interface BulkWriter {
 	/**
-	 * Resolves when the frame (1 to `limits.bulkFrameBytes` bytes, not changed afterwards) was taken by the transport:
-	 * never buffers more than one window. One at a time. Rejects when the reader took nothing for `limits.bulkStallMs`, or
-	 * is the slowest one, below `limits.bulkSlowBytes` a second, while others wait.
+	 * Resolves when the transport has accepted the frame, so at most one window is buffered. A frame has 1 to
+	 * `limits.bulkFrameBytes` bytes and must not be modified afterwards. Writes must not overlap.
+	 *
+	 * Rejects if the reader stalls for `limits.bulkStallMs`. While other peers wait, it also rejects for the slowest
+	 * reader below `limits.bulkSlowBytes` per second.
 	 */
 	write(frame: Uint8Array): Promise<void>;
 }
@@ -30,9 +32,9 @@ export interface BulkWriter {
 export type CallCost = 'costly';
 
 /**
- * Direct exchanges with one member, which is dialled when it is not connected. Every error is a PosterError:
- * `stream-not-connected`, `stream-reset` (also: the peer does not know the protocol, or its handler failed),
- * `stream-truncated`, `stream-too-long`, `stream-timeout`, `stream-aborted` (this side gave up), `stream-busy`.
+ * Request-response streams to one member, which is dialled if necessary. Methods reject with `stream-not-connected`,
+ * `stream-reset` (also for an unknown protocol or a failed handler), `stream-truncated`, `stream-too-long`,
+ * `stream-timeout`, `stream-aborted` (aborted locally) or `stream-busy`.
  */
 export interface Streams {
 	/** One request frame, one answer frame. */
@@ -40,9 +42,9 @@ export interface Streams {
 	/** One request frame, many answer frames of at most `limits.bulkFrameBytes`. */
 	pull(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<BulkReader>;
 	/**
-	 * Serves `call`. A rejected handler resets the stream and is counted; rejected with `stream-bad-request` it counts as
-	 * garbage of the peer, which is hung up when it goes on. The handler's time is `limits.callHandlerMs`. A member that
-	 * asks more often than its quota allows is banned; that of `costly` is for answers that take milliseconds.
+	 * Serves `call`. The handler has `limits.callHandlerMs`, and a rejection resets the stream. `stream-bad-request` also
+	 * counts as a protocol violation by the peer. A peer that exceeds its request quota is banned. Pass `costly` to apply
+	 * the lower quota for handlers that take milliseconds.
 	 */
 	onCall(
 		protocol: string,

@@ -1,6 +1,6 @@
-/** Ends a wait with a signal where the work itself cannot be told to end. */
-
-/** What `work` brings, or the signal's reason as soon as it aborts; nobody hears then what becomes of the work. */
+/**
+ * Awaits work that cannot be cancelled. On abort it rejects with the signal's reason and ignores the work's outcome.
+ */
 export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
 	const aborted = Promise.withResolvers<never>();
 	const abort = (): void => aborted.reject(signal.reason);

@@ -7,11 +7,11 @@ export type OpenedSector =
 
 /** The sealed sectors of this machine. */
 export interface VanillaSource {
-	/** Opens sectors as fast as the consumer takes them; each sector is answered once. Rejects `vanilla-unavailable`. */
+	/** Generates one vanilla proof or failure per sector, at the consumer's pace. Rejects with `vanilla-unavailable`. */
 	open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector>;
 	/** Sector numbers of the miner whose files are present, ascending. */
 	holdings(miner: ActorId): Promise<readonly SectorNumber[]>;
-	/** The storage folder, as a number, in which `holdings` last saw the sector; undefined if in none. */
+	/** The index of the storage path in which `holdings` last found the sector. */
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined;
 	close(): Promise<void>;
 }
@@ -19,7 +19,7 @@ export interface VanillaSource {
 /** A file of fixed slots, one for each sector of the manifest, that holds only checked vanilla proofs. */
 export interface Spool {
 	readonly path: string;
-	/** Manifest position of a sector, -1 if it is none of the manifest. */
+	/** Returns the sector's position in the manifest, or -1 if it is absent. */
 	slotOf(sector: SectorNumber): number;
 }
 
@@ -29,19 +29,19 @@ export type CheckVerdict =
 
 export interface SpoolSession {
 	readonly spool: Spool;
-	/** Sectors already good in a spool that was kept from before. */
+	/** Sectors whose checked proofs were already in the spool file. */
 	readonly resumed: readonly SectorNumber[];
 	/** Checks one vanilla proof in full (structure, challenges, Merkle path) and writes it to its slot if it is good. */
 	check(sector: SectorNumber, proof: Uint8Array): Promise<CheckVerdict>;
-	/** Keeps the file, waits for what is in flight. */
+	/** Waits for pending checks and keeps the file. */
 	finish(): Promise<void>;
 	/** Removes the file. Idempotent. */
 	drop(): Promise<void>;
 }
 
 /**
- * Rejects with `check-unavailable`, `spool-io` (with the reason, e.g. disk full), `check-refused` (the request itself
- * cannot be right: meta.code of docs/native-protocol.md, e.g. `bad-sector-list`). A file left at `path` is resumed.
+ * Checks vanilla proofs into a spool, resuming an existing file at `path`. Rejects with `check-unavailable`, `spool-io`
+ * (such as a full disk) or `check-refused` (an invalid request; meta.code is the worker's error code).
  */
 export interface VanillaChecker {
 	begin(request: OpenRequest, path: string): Promise<SpoolSession>;

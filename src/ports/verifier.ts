@@ -4,7 +4,7 @@ import type { PoStProofType } from '../domain/proof.ts';
 export interface ProvenSector {
 	readonly number: SectorNumber;
 	readonly commR: Hex32;
-	/** True when its replica lies in `update`; only a prover that reads the sectors itself asks. Absent: not known. */
+	/** True if the replica is stored in `update`. Only provers that read sector files need it. Absent if unknown. */
 	readonly updated?: boolean;
 }
 
@@ -19,7 +19,7 @@ export interface PostStatement {
 
 export interface Verdict {
 	readonly ok: boolean;
-	/** Why not, for logs. */
+	/** The reason for a failure, for logs. */
 	readonly detail?: string;
 }
 
@@ -32,12 +32,12 @@ export interface VerifyingKey {
 	readonly published: boolean;
 }
 
-/** Rejects with `verifier-no-key`, `verifier-unavailable`; a proof that is merely wrong is `ok: false`. */
+/** An invalid proof gives `ok: false`. Methods reject only with `verifier-no-key` or `verifier-unavailable`. */
 export interface Verifier {
 	verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verdict>;
 	/** `kind` 1 secp256k1, 2 BLS; `address` = payload bytes of the f1 or f3 address. */
 	verifySignature(kind: 1 | 2, address: Uint8Array, message: Uint8Array, signature: Uint8Array): Promise<Verdict>;
-	/** Rejects `native-refused` as well: the program that verifies is of another version. */
+	/** Also rejects with `native-refused` if the worker's version is incompatible. */
 	keys(): Promise<readonly VerifyingKey[]>;
 	close(): Promise<void>;
 }

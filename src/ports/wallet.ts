@@ -8,7 +8,7 @@ import type { Gas, PostParams, SignedMessage } from '../domain/message.ts';
 export interface Wallet {
 	/** Key address (f1 or f3) that sends for the miner. */
 	sender(miner: ActorId): string;
-	/** Rejects as `signPost` would for want of the sender's key. */
+	/** Rejects like `signPost` if the sender's key is missing. */
 	checkKey(miner: ActorId): Promise<void>;
 	signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage>;
 }
