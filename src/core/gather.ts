@@ -242,7 +242,8 @@ function endGather(state: State, job: Job, work: Work, lack: Lack, late: boolean
 		return;
 	}
 	if (job.good.size === 0) {
-		alarm(state, 'nothing-left-to-prove', work.item.id, { sectors: missing.size });
+		const isUnproven = work.results.best === null && !work.posted;
+		if (isUnproven) alarm(state, 'nothing-left-to-prove', work.item.id, { sectors: missing.size });
 		work.claim.hopeless = true;
 		incomplete(state, job, work, missing, 'nothing-left-to-prove');
 		return;

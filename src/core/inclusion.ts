@@ -177,6 +177,9 @@ function pushAgain(state: State, view: ChainView, sender: Sender): void {
 	}
 }
 
+/** Alarms about a partition that end when the chain shows its proof, whoever submitted it. */
+const CLEARED_WHEN_POSTED = ['submission-refused', 'nothing-left-to-prove', 'crashing-partition'] as const;
+
 /**
  * Due work that closed without a message on the chain: nothing can be done any more, but an operator must know. It is
  * judged at the first view that comes late enough, whenever that is, in a later life of this node too.
@@ -185,7 +188,7 @@ export function noticeMissed(state: State, view: ChainView): void {
 	for (const [id, work] of state.works) {
 		const { item, ownView, posted } = work;
 		if (item.kind !== 'post' || item.miner !== view.miner) continue;
-		if (posted) clearAlarm(state, 'submission-refused', id);
+		if (posted) for (const code of CLEARED_WHEN_POSTED) clearAlarm(state, code, id);
 		if (view.epoch < item.close && ownView !== 'unknown') watch(state, work, ownView === 'agrees' && !posted);
 		if (!work.watched || view.epoch < item.close + limits.confirmationEpochs) continue;
 		const known = messagesAbout(state, work);

@@ -234,6 +234,7 @@ function accept(state: State, work: Work, statement: StatementOf<'res'>, hash: H
 	}
 	judgeSkips(state, work, result);
 	clearAlarm(state, 'crashing-partition', item.id);
+	clearAlarm(state, 'nothing-left-to-prove', item.id);
 	stopNeedless(state, work, result);
 }
 

@@ -1,7 +1,7 @@
 /** What a gather makes of streams that stand still, when the latest start time has come. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../src/codec/work-id.ts';
+import { resultHash, workItem } from '../../../src/codec/work-id.ts';
 import type { Effect, SectorFault } from '../../../src/core/api.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber, workIdOf } from '../../../src/domain/ids.ts';
@@ -297,3 +297,42 @@ test('a holder that takes each connection and closes it is not waited for until 
 	}
 	assert.ok(isLeftOut, 'the others are proven without its sector');
 });
+
+function showPosted(bench: CoreBench, posted: readonly number[]): void {
+	const challenges = [{ challenge, due: [due], posted: Bitfield.of(posted) }];
+	const sender = { address: 'f1sender', nonce: 0, pool: [] };
+	bench.give({
+		type: 'chain-view',
+		view: { miner: MINER, epoch: epoch(LATE), challenges, sender, baseFee: 100n as never },
+	});
+}
+
+function receiveProof(bench: CoreBench): void {
+	const body = { work: work.id, proof: new Uint8Array(192), skipped: Bitfield.empty, refusals: [], proveMs: 1 };
+	bench.hear('other', { kind: 'res', body }, LATE);
+	bench.give({ type: 'verified', work: work.id, hash: resultHash(body.proof, body.skipped), verdict: 'good' });
+}
+
+for (const [cause, happen] of [
+	['a verified proof arrives', receiveProof],
+	['the chain shows the partition as posted', (bench: CoreBench) => showPosted(bench, [0])],
+] as const) {
+	test(`nothing-left-to-prove clears when ${cause}`, () => {
+		const bench = new CoreBench({ self: ['prover', 'chain'], other: ['prover'] });
+		const isRaised = () => bench.state.alarms.has(`nothing-left-to-prove/${work.id}`);
+		for (let i = 0; i < 24; i++) bench.second();
+		bench.give({ type: 'head', epoch: epoch(LATE) });
+		showPosted(bench, []);
+		let effects = bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of([1, 2, 3, 4]) });
+		for (let i = 0; i < 60 && !isRaised(); i++) {
+			for (const effect of effects) {
+				if (effect.type === 'find-holders') bench.give({ ...effect, type: 'holders-found', peers: [] });
+			}
+			effects = bench.second();
+		}
+		showPosted(bench, []);
+		assert.ok(isRaised(), 'no node stores any sector');
+		happen(bench);
+		assert.ok(!isRaised());
+	});
+}
