@@ -67,6 +67,7 @@ export class FakeControlSource implements ControlSource {
 			addresses: ['/ip4/127.0.0.1/tcp/4101/p2p/12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'],
 			startedWallMs: 0,
 			unnamedMiners: [],
+			inactiveRoles: [],
 			chain: 'none',
 			loopDelayP99Ms: 1,
 			proofTimes: [],

@@ -18,7 +18,7 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 			'Mesh',
 			`${report.network}, roster version ${report.rosterVersion}, ${report.connected} of ${report.members} other members connected`,
 		],
-		['Roles', report.roles.join(', ') || 'none: the roster gives none, or the config has no section'],
+		['Roles', rolesText(report)],
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
 		['Chain', `${epochText(report.epoch)} of ${duration(report.epochMs)}, ${CHAIN[report.chain]}`],
 		['State', ignorance(report) ?? 'in sync'],
@@ -30,6 +30,13 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 		['Addresses', report.addresses.join('\n           ')],
 	];
 	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...renderAlarms(report.alarms)].join('\n');
+}
+
+/** A release 0.1 node does not report `inactiveRoles`. */
+function rolesText({ roles, inactiveRoles = [] }: Pick<StatusReport, 'roles'> & Partial<StatusReport>): string {
+	const effective = roles.join(', ') || 'none';
+	if (inactiveRoles.length === 0) return effective;
+	return `${effective} (configured but NOT GRANTED BY THE ROSTER: ${inactiveRoles.join(', ')})`;
 }
 
 function unnamedText(miners: readonly string[]): string {

@@ -1,18 +1,24 @@
 /** What the control API says and what it needs from the node: the contract between node, CLI and dashboards (docs/control.md). */
 import type { ItemFilter, View } from '../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domain/ids.ts';
-import type { Role } from '../../domain/roster.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
+import type { OwnRoles } from '../config/roles.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { PeerFile } from '../params/exchange.ts';
 import type { SlotTimes } from '../prover/proof-times.ts';
+import type { AnyAlarm } from '../runtime/alarms.ts';
 import type { WinningProof } from '../winning/winning-requests.ts';
+
+/** The core's view, with the node's alarms added to the core's. */
+export interface NodeView extends Omit<View, 'alarms'> {
+	readonly alarms: readonly AnyAlarm[];
+}
 
 /** What the node offers to the control API. */
 export interface ControlSource {
 	/** The core's view of now, with the items that `shows` says. */
-	view(shows: ItemFilter): View;
+	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;
 	roster(): SignedRoster;
 	/** Verifies, stores and spreads a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
@@ -44,11 +50,10 @@ export interface ControlSource {
 }
 
 /** What the core does not know of its node. */
-export interface NodeFacts {
+export interface NodeFacts extends OwnRoles {
 	readonly version: string;
 	readonly pid: number;
 	readonly name: string;
-	readonly roles: readonly Role[];
 	readonly addresses: readonly string[];
 	readonly startedWallMs: number;
 	/** Miners that the config has it sign for and the roster lacks: `f01000`. */
@@ -78,7 +83,7 @@ export interface StatusReport extends NodeFacts {
 	readonly connected: number;
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
-	readonly alarms: View['alarms'];
+	readonly alarms: readonly AnyAlarm[];
 	readonly ignored: View['ignored'];
 	readonly counters: View['counters'];
 }
@@ -137,7 +142,7 @@ export interface ClaimsReport {
 	readonly connected: number;
 	readonly members: number;
 	readonly claims: readonly ClaimRow[];
-	readonly alarms: View['alarms'];
+	readonly alarms: readonly AnyAlarm[];
 }
 
 export interface ComputeRequest {

@@ -5,13 +5,14 @@ import { minerAddress } from '../../codec/address.ts';
 import type { ItemFilter } from '../../core/api.ts';
 import { storedResults, view } from '../../core/poster.ts';
 import { PosterError } from '../../domain/errors.ts';
+import { ownRoles } from '../config/roles.ts';
 import { unnamedMiners } from '../config/served-miners.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
 import type { ChainParts, Context } from '../runtime/context.ts';
 import type { Winning } from '../winning/build-winning.ts';
-import type { ControlSource, NodeFacts } from './api.ts';
+import type { ControlSource, NodeFacts, NodeView } from './api.ts';
 import { ComputeRuns } from './compute.ts';
 import { startControl } from './server.ts';
 import { openPosts, ViewMetrics } from './view-metrics.ts';
@@ -28,11 +29,15 @@ export async function openControl(
 	chain: ChainParts | undefined,
 	{ winning, stop }: ControlParts,
 ): Promise<string> {
-	const { options, outside, stack, state, hub, times, keeper, enqueue, fatal } = context;
+	const { options, outside, stack, state, hub, alarms, times, keeper, enqueue, fatal } = context;
 	const { clock, log, metrics, net } = outside;
 	const monitor = monitorLoop(clock, metrics, log);
 	stack.defer(() => monitor.stop());
 	const now = (shows: ItemFilter) => view(state, clock.now(), shows);
+	const withNodeAlarms = (shows: ItemFilter): NodeView => {
+		const core = now(shows);
+		return { ...core, alarms: [...alarms.list(), ...core.alarms] };
+	};
 	const runs = new ComputeRuns(
 		{ streams: net.streams, clock, log },
 		{
@@ -50,12 +55,16 @@ export async function openControl(
 	const startedWallMs = clock.wallMs();
 	const seen = new ViewMetrics(metrics);
 	const source: ControlSource = {
-		view: now,
+		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),
 		roster: () => keeper.current,
 		setRoster: (bytes) => setRoster(keeper, bytes),
 		metrics: () => {
-			seen.tell(now(openPosts), facts(context, chain, monitor, startedWallMs), keeper.current.roster.version);
+			seen.tell(
+				withNodeAlarms(openPosts),
+				facts(context, chain, monitor, startedWallMs),
+				keeper.current.roster.version,
+			);
 			return metrics.text();
 		},
 		times: () => times.all(),
@@ -94,7 +103,7 @@ function facts(
 		version: options.version,
 		pid: process.pid,
 		name: keeper.current.roster.peers.find((peer) => peer.id === id)?.name ?? id,
-		roles: state.config.roles,
+		...ownRoles(options.config, keeper.current.roster, id),
 		addresses: outside.net.mesh.addresses(),
 		startedWallMs,
 		unnamedMiners: unnamedMiners(options.config.submitter?.miners ?? [], keeper.current.roster).map(minerAddress),

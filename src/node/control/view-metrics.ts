@@ -1,7 +1,7 @@
 /** Figures that describe a moment: set when somebody asks for the metrics, from the same view as `claims` and `status`. */
-import type { ItemFilter, View } from '../../core/api.ts';
+import type { ItemFilter } from '../../core/api.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import type { NodeFacts } from './api.ts';
+import type { NodeFacts, NodeView } from './api.ts';
 import { phaseOf } from './views.ts';
 
 const MS = 1000;
@@ -21,7 +21,7 @@ export class ViewMetrics {
 
 	/** `view` of `openPosts`. */
 	tell(
-		view: View,
+		view: NodeView,
 		facts: Pick<NodeFacts, 'chain' | 'storeStalledMs' | 'proofTimes' | 'sectors'>,
 		rosterVersion: number,
 	): void {

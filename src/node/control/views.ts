@@ -1,11 +1,11 @@
 /** The control API's answers, made from the core's view: pure, so that their shape is tested without a node. */
 import { minerAddress } from '../../codec/address.ts';
-import type { ItemFilter, ItemView, View } from '../../core/api.ts';
+import type { ItemFilter, ItemView } from '../../core/api.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Ban } from '../../ports/mesh.ts';
-import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, StatusReport } from './api.ts';
+import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, NodeView, StatusReport } from './api.ts';
 
 export const noItems: ItemFilter = () => false;
 
@@ -13,7 +13,7 @@ export const noItems: ItemFilter = () => false;
 export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -limits.claimsShownEpochs;
 
 /** `view` of `shownItems`. */
-export function claimsReport(view: View, node: string): ClaimsReport {
+export function claimsReport(view: NodeView, node: string): ClaimsReport {
 	const nameOf = namesIn(view);
 	return {
 		node,
@@ -27,7 +27,7 @@ export function claimsReport(view: View, node: string): ClaimsReport {
 	};
 }
 
-export function statusReport(view: View, facts: NodeFacts, rosterVersion: number): StatusReport {
+export function statusReport(view: NodeView, facts: NodeFacts, rosterVersion: number): StatusReport {
 	const { self, network, epoch, epochMs, synced, slots, slotsOut, alarms, ignored, counters } = view;
 	return {
 		...facts,
@@ -51,7 +51,7 @@ export function banRows(bans: readonly Ban[], { peers }: Roster): readonly BanRo
 	return bans.map(({ peer, ...ban }) => ({ id: peer, name: nameOf(peer), ...ban }));
 }
 
-function membership(view: View): { inRoster: boolean; members: number; connected: number } {
+function membership(view: NodeView): { inRoster: boolean; members: number; connected: number } {
 	const others = view.peers.filter(({ node }) => node !== view.self);
 	return {
 		inRoster: others.length < view.peers.length,
@@ -61,7 +61,7 @@ function membership(view: View): { inRoster: boolean; members: number; connected
 }
 
 /** The name of a member in the view; the id of anybody else. */
-export function namesIn({ peers }: View): (id: NodeId) => string {
+export function namesIn({ peers }: NodeView): (id: NodeId) => string {
 	const names = new Map(peers.map(({ node, name }) => [node, name]));
 	return (id) => names.get(id) ?? id;
 }

@@ -8,6 +8,7 @@ import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { Inbound } from '../membership/inbound.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
+import type { NodeAlarms } from './alarms.ts';
 import type { EventHub } from './event-hub.ts';
 import type { Loop } from './loop.ts';
 import type { Outside } from './services.ts';
@@ -22,6 +23,7 @@ export interface Context {
 	readonly stack: AsyncDisposableStack;
 	readonly state: State;
 	readonly hub: EventHub;
+	readonly alarms: NodeAlarms;
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;

@@ -1,15 +1,16 @@
 /** What the core decided and the node saw, for `/events`, the demo and tests: told to whoever listens, kept by nobody. */
 
 import { minerAddress } from '../../codec/address.ts';
-import type { Alarm, AlarmCode, Decision } from '../../core/api.ts';
+import type { Decision } from '../../core/api.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { ControlEvent } from '../control/api.ts';
+import type { AlarmListener, AnyAlarm } from './alarms.ts';
 
-export class EventHub {
+export class EventHub implements AlarmListener {
 	readonly #clock: Clock;
 	readonly #log: Log;
 	readonly #metrics: Metrics;
@@ -50,13 +51,13 @@ export class EventHub {
 		return { kind, miner: minerAddress(miner), deadline, partition };
 	}
 
-	alarm({ code, subject, facts }: Alarm): void {
+	alarm({ code, subject, facts }: AnyAlarm): void {
 		this.#metrics.count('poster_alarms_total', { code });
 		this.#log.error({ alarm: code, subject, ...facts }, 'alarm');
 		this.emit('alarm', { code, subject, ...facts });
 	}
 
-	alarmCleared(code: AlarmCode, subject: string): void {
+	alarmCleared(code: AnyAlarm['code'], subject: string): void {
 		this.#log.info({ alarm: code, subject }, 'alarm cleared');
 		this.emit('alarm-cleared', { code, subject });
 	}

@@ -5,10 +5,12 @@ import { step } from '../../core/poster.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import { configuredEpochMs, configuredRoles } from '../config/config.ts';
+import { missingRoles } from '../config/roles.ts';
 import { Inbound } from '../membership/inbound.ts';
 import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
 import { RosterKeeper } from '../membership/roster-keeper.ts';
 import { openRecorder } from '../recorder/recorder.ts';
+import { NodeAlarms } from './alarms.ts';
 import type { Context } from './context.ts';
 import { EventHub } from './event-hub.ts';
 import { guardedLoop } from './guarded-loop.ts';
@@ -59,14 +61,16 @@ export async function openContext(
 		{ network: roster.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
 		roster.roster,
 	);
+	const hub = new EventHub(clock, log, metrics, (work) => state.works.get(work)?.item);
+	const alarms = new NodeAlarms(hub);
 	const changed = (newest: Roster): void => {
 		inbound.setRoster(newest);
 		wallet?.setRoster(newest);
+		alarms.replace('role-missing', missingRoles(options.config, newest, home.identity.id));
 	};
 	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
-	const hub = new EventHub(clock, log, metrics, (work) => state.works.get(work)?.item);
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
-	const context = { options, outside, stack, state, hub, times, inbound, keeper, loop, enqueue, fatal };
+	const context = { options, outside, stack, state, hub, alarms, times, inbound, keeper, loop, enqueue, fatal };
 	return { context, aside };
 }
 

@@ -106,6 +106,7 @@ const facts: NodeFacts = {
 	addresses: [],
 	startedWallMs: 0,
 	unnamedMiners: [],
+	inactiveRoles: [],
 	chain: 'none',
 	loopDelayP99Ms: 1,
 	proofTimes: [],
@@ -237,4 +238,9 @@ test('a run shows the time of each step per partition, and that nothing was sent
 		'A dry run: nothing was sent.',
 	]);
 	assert.equal(renderCompute({ ...run, state: 'empty', partitions: [] }), 'Deadline 7 of f01000 has nothing to prove.');
+});
+
+test('status lists a role that the roster does not grant apart from the effective roles', () => {
+	const report = statusReport(view([]), { ...facts, inactiveRoles: ['submitter'] }, 1);
+	assert.match(renderStatus(report, 0), /^Roles +prover \(.*NOT GRANTED BY THE ROSTER: submitter\)$/m);
 });
