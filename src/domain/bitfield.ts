@@ -1,7 +1,4 @@
-/**
- * An immutable set of non-negative integers kept as runs, as Filecoin does: sector sets are mostly contiguous, so a
- * miner with millions of sectors needs a few hundred runs.
- */
+/** An immutable set of non-negative integers, stored as runs like Filecoin's bitfields. */
 import { assert } from './errors.ts';
 
 /** `start` inclusive, `end` exclusive. */
@@ -11,112 +8,159 @@ export interface Run {
 }
 
 export class Bitfield {
-	/** Ascending, disjoint, not adjacent, none empty. */
-	readonly runs: readonly Run[];
+	/**
+	 * The start and end of each run, strictly ascending. Scattered sectors form millions of runs, and one object per run
+	 * would cause long garbage collection pauses.
+	 */
+	readonly bounds: readonly number[];
 	readonly size: number;
 
-	private constructor(runs: readonly Run[]) {
-		this.runs = runs;
-		this.size = runs.reduce((sum, run) => sum + (run.end - run.start), 0);
+	private constructor(bounds: readonly number[]) {
+		let size = 0;
+		for (let i = 0; i < bounds.length; i += 2) size += (bounds[i + 1] as number) - (bounds[i] as number);
+		this.bounds = bounds;
+		this.size = size;
 	}
 
 	static readonly empty: Bitfield = new Bitfield([]);
 
-	/** From numbers in any order, duplicates allowed. */
+	/** Accepts numbers in any order, with duplicates. */
 	static of(numbers: Iterable<number>): Bitfield {
-		const sorted = [...numbers].sort((a, b) => a - b);
-		return Bitfield.ofRuns(sorted.map((value) => ({ start: value, end: value + 1 })));
+		const bounds: number[] = [];
+		for (const value of Float64Array.from(numbers).sort()) append(bounds, value, value + 1);
+		return Bitfield.#wrap(bounds);
 	}
 
-	/** From runs ordered by start; overlapping and adjacent ones are merged, empty ones dropped. */
+	/** Accepts runs ordered by start. Merges overlapping and adjacent runs and drops empty ones. */
 	static ofRuns(runs: Iterable<Run>): Bitfield {
-		const merged: { start: number; end: number }[] = [];
-		for (const { start, end } of runs) {
-			assert(Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0, 'run bounds are u53');
-			if (end <= start) continue;
-			const last = merged.at(-1);
-			assert(last === undefined || start >= last.start, 'runs are ordered');
-			if (last !== undefined && start <= last.end) last.end = Math.max(last.end, end);
-			else merged.push({ start, end });
-		}
-		return merged.length === 0 ? Bitfield.empty : new Bitfield(merged);
+		const bounds: number[] = [];
+		for (const { start, end } of runs) append(bounds, start, end);
+		return Bitfield.#wrap(bounds);
 	}
 
-	/** From runs that are in order and apart, as parts of a normal set are. */
-	static #ofNormal(runs: readonly Run[]): Bitfield {
-		return runs.length === 0 ? Bitfield.empty : new Bitfield(runs);
+	/** Like `ofRuns`, for a flat list of starts and ends. */
+	static ofBounds(flat: ArrayLike<number>): Bitfield {
+		const bounds: number[] = [];
+		appendAll(bounds, flat);
+		return Bitfield.#wrap(bounds);
+	}
+
+	/** The union of sets that cover ascending ranges. */
+	static concat(parts: Iterable<Bitfield>): Bitfield {
+		const bounds: number[] = [];
+		for (const part of parts) appendAll(bounds, part.bounds);
+		return Bitfield.#wrap(bounds);
+	}
+
+	/** The copy drops the spare capacity of an array that grew by `push`. */
+	static #wrap(bounds: readonly number[]): Bitfield {
+		return bounds.length === 0 ? Bitfield.empty : new Bitfield(bounds.slice());
+	}
+
+	get runCount(): number {
+		return this.bounds.length / 2;
+	}
+
+	/** Allocates on every call. Use `bounds` for large sets. */
+	get runs(): readonly Run[] {
+		const runs: Run[] = [];
+		for (let i = 0; i < this.bounds.length; i += 2) runs.push({ start: this.#at(i), end: this.#at(i + 1) });
+		return runs;
 	}
 
 	has(value: number): boolean {
-		const run = this.runs[this.#firstEndingAfter(value)];
-		return run !== undefined && run.start <= value;
-	}
-
-	/** Index of a run. */
-	#firstEndingAfter(value: number): number {
-		let low = 0;
-		let high = this.runs.length;
-		while (low < high) {
-			const middle = (low + high) >>> 1;
-			if ((this.runs[middle] as Run).end <= value) low = middle + 1;
-			else high = middle;
-		}
-		return low;
+		return this.#at(this.#seek(value)) <= value;
 	}
 
 	*[Symbol.iterator](): Generator<number> {
-		for (const { start, end } of this.runs) for (let value = start; value < end; value++) yield value;
+		for (let i = 0; i < this.bounds.length; i += 2) {
+			for (let value = this.#at(i); value < this.#at(i + 1); value++) yield value;
+		}
+	}
+
+	/** The members from `start` up to but excluding `end`. */
+	slice(start: number, end: number): Bitfield {
+		return this.intersect(Bitfield.ofBounds([start, end]));
 	}
 
 	union(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
 		if (this.size === 0) return other;
-		return Bitfield.ofRuns([...this.runs, ...other.runs].sort((a, b) => a.start - b.start));
+		const bounds: number[] = [];
+		for (let i = 0, j = 0; i < this.bounds.length || j < other.bounds.length; ) {
+			if (this.#at(i) <= other.#at(j)) append(bounds, this.#at(i++), this.#at(i++));
+			else append(bounds, other.#at(j++), other.#at(j++));
+		}
+		return Bitfield.#wrap(bounds);
 	}
 
+	/** Walks the set with fewer runs and searches the other, so one partition against all holdings is cheap. */
 	intersect(other: Bitfield): Bitfield {
-		const both: Run[] = [];
-		let i = 0;
-		// A few sectors of a partition meet thousands of runs.
-		let j = other.#firstEndingAfter(this.runs[0]?.start ?? 0);
-		while (i < this.runs.length && j < other.runs.length) {
-			const a = this.runs[i] as Run;
-			const b = other.runs[j] as Run;
-			const start = Math.max(a.start, b.start);
-			const end = Math.min(a.end, b.end);
-			if (start < end) both.push({ start, end });
-			if (a.end < b.end) i++;
-			else j++;
+		if (other.runCount < this.runCount) return other.intersect(this);
+		const bounds: number[] = [];
+		for (let i = 0, first = 0; i < this.bounds.length; i += 2) {
+			const start = this.#at(i);
+			const end = this.#at(i + 1);
+			first = other.#seek(start, first);
+			for (let j = first; other.#at(j) < end; j += 2) {
+				bounds.push(Math.max(start, other.#at(j)), Math.min(end, other.#at(j + 1)));
+			}
 		}
-		return Bitfield.#ofNormal(both);
+		return Bitfield.#wrap(bounds);
 	}
 
 	subtract(other: Bitfield): Bitfield {
-		const left: Run[] = [];
-		let j = 0;
-		for (const run of this.runs) {
-			let start = run.start;
-			while (j < other.runs.length && (other.runs[j] as Run).end <= start) j++;
-			for (let k = j; k < other.runs.length && (other.runs[k] as Run).start < run.end; k++) {
-				const cut = other.runs[k] as Run;
-				if (cut.start > start) left.push({ start, end: cut.start });
-				start = Math.max(start, cut.end);
+		if (other.size === 0) return this;
+		const bounds: number[] = [];
+		for (let i = 0, first = 0; i < this.bounds.length; i += 2) {
+			let start = this.#at(i);
+			const end = this.#at(i + 1);
+			first = other.#seek(start, first);
+			for (let j = first; other.#at(j) < end; j += 2) {
+				if (other.#at(j) > start) bounds.push(start, other.#at(j));
+				start = other.#at(j + 1);
 			}
-			if (start < run.end) left.push({ start, end: run.end });
+			if (start < end) bounds.push(start, end);
 		}
-		return Bitfield.#ofNormal(left);
+		return Bitfield.#wrap(bounds);
 	}
 
 	equals(other: Bitfield): boolean {
-		return (
-			this.size === other.size &&
-			this.runs.length === other.runs.length &&
-			this.runs.every((run, i) => run.start === other.runs[i]?.start && run.end === other.runs[i]?.end)
-		);
+		if (this === other) return true;
+		return this.size === other.size && this.bounds.every((bound, i) => bound === other.bounds[i]);
 	}
 
-	/** True when every member of this set is in `other`. */
 	isSubsetOf(other: Bitfield): boolean {
-		return this.intersect(other).size === this.size;
+		return this.size <= other.size && this.subtract(other).size === 0;
 	}
+
+	/** Infinity past the last run, which ends every walk. */
+	#at(index: number): number {
+		return index < this.bounds.length ? (this.bounds[index] as number) : Number.POSITIVE_INFINITY;
+	}
+
+	/** The index in `bounds` of the first run that ends after `value`. An exponential search from index `from`. */
+	#seek(value: number, from = 0): number {
+		let index = from;
+		let step = 2;
+		for (; this.#at(index + step - 1) <= value && index < this.bounds.length; step *= 2) index += step;
+		for (step >>= 1; step >= 2; step >>= 1) if (this.#at(index + step - 1) <= value) index += step;
+		return index;
+	}
+}
+
+function append(bounds: number[], start: number, end: number): void {
+	assert(Number.isSafeInteger(start) && Number.isSafeInteger(end) && start >= 0, 'run bounds are u53');
+	if (end <= start) return;
+	const last = bounds.length - 1;
+	if (last < 0 || start > (bounds[last] as number)) {
+		bounds.push(start, end);
+		return;
+	}
+	assert(start >= (bounds[last - 1] as number), 'runs are ordered');
+	bounds[last] = Math.max(bounds[last] as number, end);
+}
+
+function appendAll(bounds: number[], flat: ArrayLike<number>): void {
+	for (let i = 0; i < flat.length; i += 2) append(bounds, flat[i] as number, flat[i + 1] as number);
 }

@@ -33,3 +33,30 @@ test('runs are canonical: no two touch', () => {
 		}),
 	);
 });
+
+test('slices split a set, and concat joins them again', () => {
+	fc.assert(
+		fc.property(numbers, fc.nat({ max: 200 }), (values, cut) => {
+			const set = Bitfield.of(values);
+			const low = set.slice(0, cut);
+			assert.deepEqual([...low], sorted(new Set(values.filter((value) => value < cut))));
+			assert.deepEqual(Bitfield.concat([low, set.slice(cut, 201)]), set);
+		}),
+		{ seed: 1 },
+	);
+});
+
+test('comparing a few sectors with a large set reads only a few of its runs', () => {
+	const large = Bitfield.ofBounds(Array.from({ length: 200_000 }, (_, i) => i));
+	let reads = 0;
+	const get = (bounds: readonly number[], key: PropertyKey) => {
+		reads++;
+		return Reflect.get(bounds, key);
+	};
+	Object.assign(large, { bounds: new Proxy(large.bounds, { get }) });
+	const few = Bitfield.of([2, 100_001, 199_998]);
+	assert.deepEqual([...large.intersect(few)], [2, 199_998]);
+	assert.deepEqual([...few.intersect(large)], [2, 199_998]);
+	assert.deepEqual([...few.subtract(large)], [100_001]);
+	assert.ok(reads < 1_000, `${reads} reads`);
+});

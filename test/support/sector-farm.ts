@@ -1,0 +1,53 @@
+/**
+ * Storage paths with up to millions of sectors that the scanner indexes but that cannot be proven. Every entry is a hard
+ * link, so a sector costs two directory entries and no inode or data block.
+ */
+import { hash } from 'node:crypto';
+import { existsSync, linkSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+/** Lower numbers are free for sectors with real trees. */
+export const FIRST_FARM_SECTOR = 100_000;
+/** ext4 allows 65,000 links to one inode. */
+const LINKS_PER_INODE = 60_000;
+
+export interface Farm {
+	readonly miner: number;
+	readonly sectors: number;
+	readonly nodes: number;
+}
+
+/** Returns one storage path per node, with the sectors spread at random. Reuses an equal farm in `root`. */
+export function sectorFarm(root: string, { miner, sectors, nodes }: Farm): string[] {
+	const paths = Array.from({ length: nodes }, (_, node) => resolve(root, `node-${node}`));
+	const marker = join(root, 'farm.json');
+	const description = JSON.stringify({ miner, sectors, nodes });
+	if (existsSync(marker) && readFileSync(marker, 'utf8') === description) return paths;
+	const shared = join(root, 'shared');
+	if (existsSync(shared)) throw new Error(`${root} holds a different or incomplete sector farm. Delete it first.`);
+	mkdirSync(join(shared, 'cache'), { recursive: true });
+	writeFileSync(join(shared, 'cache/p_aux'), new Uint8Array(64));
+	for (const path of paths) for (const kind of ['sealed', 'cache']) mkdirSync(join(path, kind), { recursive: true });
+	for (let from = 0; from < sectors; from += LINKS_PER_INODE) {
+		const [replica, cache] = [join(shared, `replica-${from}`), join(shared, `cache-${from}`)];
+		writeFileSync(replica, new Uint8Array(1));
+		symlinkSync('../../shared/cache', cache);
+		for (let i = from; i < Math.min(sectors, from + LINKS_PER_INODE); i++) {
+			const name = `s-t0${miner}-${FIRST_FARM_SECTOR + i}`;
+			const path = paths[hash('sha256', name, 'buffer').readUInt32LE() % nodes];
+			linkSync(replica, `${path}/sealed/${name}`);
+			linkSync(cache, `${path}/cache/${name}`);
+		}
+	}
+	writeFileSync(marker, description);
+	return paths;
+}
+
+/** Adds one sector that is indexed but cannot be proven. */
+export function addIndexedSector(path: string, miner: number, sector: number): void {
+	const name = `s-t0${miner}-${sector}`;
+	mkdirSync(join(path, 'sealed'), { recursive: true });
+	writeFileSync(join(path, 'sealed', name), new Uint8Array(1));
+	mkdirSync(join(path, 'cache', name), { recursive: true });
+	writeFileSync(join(path, 'cache', name, 'p_aux'), new Uint8Array(64));
+}
