@@ -1,11 +1,11 @@
 /** The first state of the chain: accounts of the keys, miners with their sectors assigned to partitions. */
 import { commROfSealedCid, sealedCidOfCommR } from '../codec/cid.ts';
 import { Bitfield } from '../domain/bitfield.ts';
-import type { SectorOnChain } from '../domain/chain.ts';
 import { PosterError } from '../domain/errors.ts';
-import { type ActorId, actorId, cidText, type Hex32, type SectorNumber, sectorNumber } from '../domain/ids.ts';
+import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
+import type { SectorRange, SectorTable } from './actor/sector-table.ts';
 import { type Account, type Deadline, emptyDeadline, type Miner, type Partition, type World } from './actor/state.ts';
 import { assignedPeriodOffset, periodStartOf } from './deadlines.ts';
 import { type Key, type KeyType, keyFromSeed, keyOf } from './keys.ts';
@@ -13,6 +13,8 @@ import { type Policy, provingPeriod } from './policy.ts';
 
 export interface GenesisSector {
 	readonly number: number;
+	/** Makes this entry a range of consecutive, otherwise identical sectors that starts at `number`. Default 1. */
+	readonly count?: number;
 	/** Replica commitment; `sealedCid` is the same as a CID. One of the two. */
 	readonly commR?: Hex32;
 	readonly sealedCid?: string;
@@ -113,7 +115,6 @@ function genesisMiner(
 ): Miner {
 	const id = actorId(miner.id);
 	check(isWindowProofType(miner.proofType), `proof type ${miner.proofType} is no window PoSt (10 to 14)`);
-	check(miner.sectors.length <= limits.devnetSectors, `more than ${limits.devnetSectors} sectors`);
 	const shape = proofShape(miner.proofType);
 	const offset = miner.periodOffset ?? assignedPeriodOffset(policy, id, startEpoch);
 	check(Number.isSafeInteger(offset) && offset >= 0 && offset < provingPeriod(policy), `period offset ${offset}`);
@@ -137,38 +138,47 @@ function genesisMiner(
 	};
 }
 
-function sectorTable({ id, sectors }: GenesisMiner): ReadonlyMap<SectorNumber, SectorOnChain> {
-	const table = new Map<SectorNumber, SectorOnChain>();
-	for (const sector of sectors) {
-		const number = sectorNumber(sector.number);
-		check(Number.isSafeInteger(number) && number >= 0, `sector number ${number}`);
-		check(!table.has(number), `sector ${number} of f0${id} is given twice`);
-		const { commR } = sector;
-		check((commR === undefined) !== (sector.sealedCid === undefined), `sector ${number}: either commR or sealedCid`);
-		const sealedCid = commR === undefined ? cidText(sector.sealedCid ?? '') : sealedCidOfCommR(commR);
-		table.set(number, {
-			number,
-			sealProof: sector.sealProof,
-			sealedCid,
-			commR: commROfSealedCid(sealedCid),
-			updated: sector.updated ?? false,
-		});
+function sectorTable({ id, sectors }: GenesisMiner): SectorTable {
+	const table = sectors.map(sectorRange).sort((a, b) => a.first.number - b.first.number);
+	let end = 0;
+	let total = 0;
+	for (const { first, count } of table) {
+		check(first.number >= end, `sector ${first.number} of f0${id} is given twice`);
+		end = first.number + count;
+		total += count;
 	}
+	check(total <= limits.devnetSectors, `f0${id} has ${total} sectors; the limit is ${limits.devnetSectors}`);
 	return table;
+}
+
+function sectorRange(sector: GenesisSector): SectorRange {
+	const { count = 1, commR, sealProof, updated = false } = sector;
+	const number = sectorNumber(sector.number);
+	check(Number.isSafeInteger(number) && number >= 0, `invalid sector number ${number}`);
+	check(count >= 1 && Number.isSafeInteger(number + count), `sector ${number}: invalid count ${count}`);
+	check(
+		(commR === undefined) !== (sector.sealedCid === undefined),
+		`sector ${number}: set exactly one of commR and sealedCid`,
+	);
+	const sealedCid = commR === undefined ? cidText(sector.sealedCid ?? '') : sealedCidOfCommR(commR);
+	return { first: { number, sealProof, sealedCid, commR: commROfSealedCid(sealedCid), updated }, count };
 }
 
 /** In the order given; partitions of a deadline are filled one after another. */
 function assignDeadlines(policy: Policy, { sectors }: GenesisMiner, partitionSectors: number): readonly Deadline[] {
 	const numbers = new Map<number, number[]>();
-	for (const [i, sector] of sectors.entries()) {
-		const deadline = sector.deadline ?? Math.floor(i / partitionSectors) % policy.periodDeadlines;
+	let position = 0;
+	for (const { number, count = 1, deadline } of sectors) {
 		check(
-			Number.isSafeInteger(deadline) && deadline >= 0 && deadline < policy.periodDeadlines,
-			`sector ${sector.number}: deadline ${deadline} of ${policy.periodDeadlines}`,
+			deadline === undefined || (Number.isSafeInteger(deadline) && deadline >= 0 && deadline < policy.periodDeadlines),
+			`sector ${number}: deadline must be 0 to ${policy.periodDeadlines - 1}, got ${deadline}`,
 		);
-		const assigned = numbers.get(deadline) ?? [];
-		assigned.push(sector.number);
-		numbers.set(deadline, assigned);
+		for (let i = 0; i < count; i++, position++) {
+			const index = deadline ?? Math.floor(position / partitionSectors) % policy.periodDeadlines;
+			const assigned = numbers.get(index) ?? [];
+			assigned.push(number + i);
+			numbers.set(index, assigned);
+		}
 	}
 	return Array.from({ length: policy.periodDeadlines }, (_, index) => ({
 		...emptyDeadline,

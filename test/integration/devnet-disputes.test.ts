@@ -13,6 +13,7 @@ import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import { exitCode } from '../../src/devnet/actor/abort.ts';
+import { findSector } from '../../src/devnet/actor/sector-table.ts';
 import { postChallenge } from '../../src/devnet/chain/randomness.ts';
 import { deadlineInfo } from '../../src/devnet/deadlines.ts';
 import { BENCH_MINER, Bench, flipped } from '../support/devnet-bench.ts';
@@ -61,7 +62,7 @@ describe('disputes with the real verifier', () => {
 		const state = bench.deadline(0).partitions[partition];
 		assert.ok(state);
 		const numbers = state.sectors.subtract(state.faults).union(state.recoveries);
-		const sectors = [...bench.miner.sectors.values()].filter(({ number }) => numbers.has(number));
+		const sectors = [...numbers].flatMap((number) => findSector(bench.miner.sectors, number) ?? []);
 		const request = {
 			proofType: 10,
 			miner: bench.miner.id,

@@ -6,6 +6,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { readBytes, writeBytes } from '../../src/codec/json-read.ts';
 import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../src/codec/miner-params.ts';
+import { findSector } from '../../src/devnet/actor/sector-table.ts';
 import { digestOf, draw, drawTag, postChallenge } from '../../src/devnet/chain/randomness.ts';
 import { type Devnet, startDevnet } from '../../src/devnet/devnet.ts';
 import { actorId, type Hex32, hex32, sectorNumber } from '../../src/domain/ids.ts';
@@ -246,7 +247,7 @@ describe('the story of the recordings', () => {
 			randomness: postChallenge(devnet.node.chain.seed, MINER, challenge),
 			sectors: numbers.map((number) => ({
 				number: sectorNumber(number),
-				commR: miner.sectors.get(sectorNumber(number))?.commR as Hex32,
+				commR: findSector(miner.sectors, number)?.commR as Hex32,
 			})),
 		});
 	}

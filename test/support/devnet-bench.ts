@@ -12,6 +12,7 @@ import {
 	type SubmitWindowedPoStParams,
 } from '../../src/codec/miner-params.ts';
 import { resolve } from '../../src/devnet/actor/apply.ts';
+import { findSector } from '../../src/devnet/actor/sector-table.ts';
 import type { Deadline, Miner } from '../../src/devnet/actor/state.ts';
 import { digestOf, draw, drawTag, postChallenge } from '../../src/devnet/chain/randomness.ts';
 import type { Executed } from '../../src/devnet/chain/tipset.ts';
@@ -30,7 +31,6 @@ import {
 	epoch,
 	hex32,
 	partitionIndex,
-	sectorNumber,
 } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';
 import type { PostStatement, Verifier } from '../../src/ports/verifier.ts';
@@ -275,7 +275,7 @@ export class Bench {
 				miner: id,
 				randomness: postChallenge(this.node.chain.seed, id, epoch(challenge)),
 				sectors: numbers.slice(i, i + partitionSectors).map((number) => {
-					const found = sectors.get(sectorNumber(number));
+					const found = findSector(sectors, number);
 					assert.ok(found);
 					return { number: found.number, commR: found.commR };
 				}),

@@ -57,9 +57,13 @@ export class ClusterNode {
 		return () => this.#listeners.delete(listener);
 	}
 
-	get<T>(path: string): Promise<T> {
+	get control(): ControlClient {
 		if (this.#control === undefined) throw new PosterError('demo-cluster', `${this.name} was not started`);
-		return this.#control.get<T>(path);
+		return this.#control;
+	}
+
+	get<T>(path: string): Promise<T> {
+		return this.control.get<T>(path);
 	}
 
 	claims(): Promise<ClaimsReport> {

@@ -10,6 +10,7 @@ import { readSmallFile } from '../../node/home/files.ts';
 
 const SectorShape = z.strictObject({
 	number: z.int().min(0),
+	count: z.int().min(1).optional(),
 	commR: z
 		.string()
 		.regex(/^[0-9a-f]{64}$/, 'is no 64 hex digits')
@@ -27,6 +28,7 @@ const MinerShape = z.strictObject({
 		.min(10)
 		.max(14)
 		.transform((type) => type as PoStProofType),
+	partitionSectors: z.int().min(1).optional(),
 	periodOffset: z.int().min(0).optional(),
 	workerKeyType: z.enum(['secp256k1', 'bls']).default('secp256k1'),
 	sectors: z.array(SectorShape),

@@ -3,9 +3,9 @@
  * state before it, a tipset keeps the state after it, and both cost only what differs.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
-import type { SectorOnChain } from '../../domain/chain.ts';
-import type { ActorId, SectorNumber } from '../../domain/ids.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
+import type { SectorTable } from './sector-table.ts';
 
 export interface Account {
 	readonly id: ActorId;
@@ -49,7 +49,7 @@ export interface Miner {
 	readonly sectorSize: number;
 	readonly partitionSectors: number;
 	/** Never changes: sectors neither come nor go. */
-	readonly sectors: ReadonlyMap<SectorNumber, SectorOnChain>;
+	readonly sectors: SectorTable;
 	readonly deadlines: readonly Deadline[];
 	/** Start of the current proving period and its deadline that cron closes next. */
 	readonly periodStart: number;
@@ -78,7 +78,7 @@ export function activeSectors({ sectors, faults }: Partition): Bitfield {
 }
 
 export function unionOf(fields: readonly Bitfield[]): Bitfield {
-	return fields.reduce((all, field) => all.union(field), Bitfield.empty);
+	return Bitfield.ofRuns(fields.flatMap(({ runs }) => runs).sort((a, b) => a.start - b.start));
 }
 
 /** Sectors of a miner that count for power. */

@@ -5,10 +5,10 @@
  */
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { assert } from '../../domain/errors.ts';
-import { sectorNumber } from '../../domain/ids.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { ProvenSector, Verdict } from '../../ports/verifier.ts';
 import type { CallContext } from './context.ts';
+import { findSector } from './sector-table.ts';
 import type { Miner } from './state.ts';
 
 /** `good` are the sectors of the partitions without the ignored ones; at least one. */
@@ -43,7 +43,7 @@ export async function verifyWindowPost(
 }
 
 function provenSector(miner: Miner, number: number): ProvenSector {
-	const sector = miner.sectors.get(sectorNumber(number));
+	const sector = findSector(miner.sectors, number);
 	assert(sector !== undefined, 'a partition holds only sectors of its miner');
 	return { number: sector.number, commR: sector.commR };
 }

@@ -5,9 +5,11 @@ import { encodeCbor } from '../../codec/cbor.ts';
 import { cidToJson } from '../../codec/lotus-json.ts';
 import { deadlineInfoToJson, partitionToJson } from '../../codec/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
-import { cidText, type SectorNumber, sectorNumber } from '../../domain/ids.ts';
+import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { findSector, type SectorTable } from '../actor/sector-table.ts';
 import {
 	activeSectors,
 	type Deadline,
@@ -84,17 +86,15 @@ function minerMethods(node: FullNode): MethodTable {
 function sectorMethods(node: FullNode): MethodTable {
 	return {
 		StateMinerSectors: method('read', [address, bitfield, tipSetKey], ([text, wanted, key]) => {
-			const { sectors } = loadMiner(loadTipSet(node, key), text);
-			if (wanted === undefined) return inOrder(sectors.values()).map(sectorToJson);
-			return [...wanted].map((number) => sectorToJson(sectorOf(sectors, number)));
+			const miner = loadMiner(loadTipSet(node, key), text);
+			return listSectors(miner, wanted ?? unionOf(allPartitions(miner).map(({ sectors }) => sectors)));
 		}),
 		StateMinerActiveSectors: method('read', [address, tipSetKey], ([text, key]) => {
 			const miner = loadMiner(loadTipSet(node, key), text);
-			const active = unionOf(allPartitions(miner).map(activeSectors));
-			return [...active].map((number) => sectorToJson(sectorOf(miner.sectors, number)));
+			return listSectors(miner, unionOf(allPartitions(miner).map(activeSectors)));
 		}),
 		StateSectorGetInfo: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
-			const sector = loadMiner(loadTipSet(node, key), text).sectors.get(sectorNumber(number));
+			const sector = findSector(loadMiner(loadTipSet(node, key), text).sectors, number);
 			return sector === undefined ? null : sectorToJson(sector);
 		}),
 		StateSectorPartition: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
@@ -194,12 +194,17 @@ function allPartitions({ deadlines }: Miner): readonly Partition[] {
 	return deadlines.flatMap((deadline: Deadline) => deadline.partitions);
 }
 
-function sectorOf(sectors: ReadonlyMap<SectorNumber, SectorOnChain>, number: number): SectorOnChain {
-	const sector = sectors.get(sectorNumber(number));
+function sectorOf(sectors: SectorTable, number: number): SectorOnChain {
+	const sector = findSector(sectors, number);
 	if (sector === undefined) throw new RpcError(`failed to load sectors: can't find sector ${number}`);
 	return sector;
 }
 
-function inOrder(sectors: Iterable<SectorOnChain>): readonly SectorOnChain[] {
-	return [...sectors].sort((a, b) => a.number - b.number);
+function listSectors(miner: Miner, numbers: Bitfield): readonly object[] {
+	if (numbers.size > limits.devnetSectorsPerCall) {
+		throw new RpcError(
+			`cannot list ${numbers.size} sectors: pass StateMinerSectors a filter of at most ${limits.devnetSectorsPerCall}`,
+		);
+	}
+	return [...numbers].map((number) => sectorToJson(sectorOf(miner.sectors, number)));
 }

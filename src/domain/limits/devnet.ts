@@ -32,7 +32,9 @@ export const devnetLimits = {
 	/** Calls that wait for a message, or hang while the API is frozen. */
 	devnetWaiting: 1024,
 	/** Sectors of one genesis miner. */
-	devnetSectors: 256 * KIB,
+	devnetSectors: 5_000_000,
+	/** Sectors listed in one response: about 100 MB of JSON. */
+	devnetSectorsPerCall: 256 * KIB,
 
 	// Demo: processes of one machine.
 	/** From the request to end in order to the kill: a node releases its leases and closes its store first. */

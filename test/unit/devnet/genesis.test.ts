@@ -1,6 +1,7 @@
 /** The first state: sectors in their partitions, keys with their accounts, and what is refused. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { findSector } from '../../../src/devnet/actor/sector-table.ts';
 import { type GenesisMiner, type GenesisSector, makeGenesis } from '../../../src/devnet/genesis.ts';
 import { keyFromSeed } from '../../../src/devnet/keys.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
@@ -32,6 +33,20 @@ test('sectors that name a deadline fill its partitions one after another', () =>
 	assert.deepEqual(layout([miner({ partitionSectors: 4, sectors: sectors(5, { deadline: 7 }) })]), [
 		[[0, 1, 2, 3], [4]],
 	]);
+});
+
+test('a range is assigned to partitions like the same sectors listed one by one', () => {
+	assert.deepEqual(layout([miner({ sectors: sectors(1, { count: 6 }) })]), layout([miner()]));
+});
+
+test('every sector of a range is found, and none outside it', () => {
+	const ranges = [...sectors(1, { number: 7, count: 2, sealProof: 8 }), ...sectors(1, { number: 1, count: 3 })];
+	const table = make([miner({ sectors: ranges })]).world.miners.get(actorId(1001))?.sectors ?? [];
+	const found = Array.from({ length: 11 }, (_, number) => findSector(table, number) ?? []).flat();
+	assert.deepEqual(
+		found.map(({ number, sealProof }) => `${number}:${sealProof}`),
+		['1:5', '2:5', '3:5', '7:8', '8:8'],
+	);
 });
 
 test('the period offset and the start epoch decide which deadline is current', () => {
@@ -74,6 +89,9 @@ for (const [rule, miners] of [
 			}),
 		],
 	],
+	['overlapping ranges', [miner({ sectors: sectors(2, { count: 2 }) })]],
+	['an empty range', [miner({ sectors: sectors(1, { count: 0 }) })]],
+	['more than 5 million sectors', [miner({ sectors: sectors(1, { count: 5_000_001 }) })]],
 	['a sector without commitment', [miner({ sectors: [{ number: 0, sealProof: 5 }] })]],
 	['a deadline that does not exist', [miner({ sectors: sectors(1, { deadline: 48 }) })]],
 	['a period offset beyond the period', [miner({ periodOffset: 2880 })]],
