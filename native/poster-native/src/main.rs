@@ -28,6 +28,7 @@ resident modes (frames on stdin and stdout, see docs/native-protocol.md):
 one-shot commands (JSON lines on stdout):
   scan --storage DIR... --miner N
   params generate-test --dir DIR [--size 2KiB|8MiB|512MiB] [--kind window|winning|both] [--seed N]
+  params generate-test --dir DIR --fast [--size 2KiB..64GiB] [--kind KIND] [--seed N] [--vk-only] [--sectors N]
   params verify --dir DIR [--test]
   seal --out DIR --miner N --size 2KiB|8MiB --sectors 0-7 --seed TEXT [--snap N]
   self-test --params DIR [--test-params] --own-dir DIR --proof-type N [--gpu]

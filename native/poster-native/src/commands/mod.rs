@@ -1,5 +1,6 @@
 //! The one-shot commands.
 
+mod fast_setup;
 pub mod params;
 pub mod sample_vanilla;
 pub mod scan;

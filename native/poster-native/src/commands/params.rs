@@ -12,6 +12,7 @@ use proofs_core::{
 };
 use serde_json::json;
 
+use super::fast_setup::FastSetup;
 use super::print;
 use crate::arguments::Arguments;
 use crate::error::Failure;
@@ -29,8 +30,12 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
 }
 
 fn generate_test(words: &[String]) -> Result<(), Failure> {
-    let arguments = Arguments::parse(words, &["dir", "size", "kind", "seed", "threads"], &[])
-        .map_err(Failure::arguments)?;
+    let arguments = Arguments::parse(
+        words,
+        &["dir", "size", "kind", "seed", "threads", "sectors"],
+        &["fast", "vk-only"],
+    )
+    .map_err(Failure::arguments)?;
     let threads = arguments.threads().map_err(Failure::arguments)?;
     let folder = Path::new(arguments.required("dir").map_err(Failure::arguments)?);
     let size = size(&arguments)?;
@@ -39,6 +44,17 @@ fn generate_test(words: &[String]) -> Result<(), Failure> {
         .map_err(Failure::arguments)?
         .unwrap_or(0);
     let kinds = kinds(&arguments)?;
+    let fast = FastSetup {
+        seed,
+        threads,
+        vk_only: arguments.has("vk-only"),
+        sectors: sectors(&arguments, &kinds)?,
+    };
+    if !arguments.has("fast") && (fast.vk_only || fast.sectors.is_some()) {
+        return Err(Failure::arguments(
+            "--vk-only and --sectors need --fast".to_string(),
+        ));
+    }
     apply_settings(&Settings {
         threads,
         parent_cache: None,
@@ -49,7 +65,12 @@ fn generate_test(words: &[String]) -> Result<(), Failure> {
     // A folder with published keys must not get test keys beside them.
     KeyFolder::open(folder, true)?;
     for kind in kinds {
-        generate_one(folder, ProofType { kind, size }, seed)?;
+        let proof_type = ProofType { kind, size };
+        if arguments.has("fast") {
+            fast.generate(folder, proof_type)?;
+        } else {
+            generate_one(folder, proof_type, seed)?;
+        }
     }
     drop(lock);
     print(&json!({"event": "finished", "dir": folder}));
@@ -63,11 +84,27 @@ fn size(arguments: &Arguments) -> Result<SectorSize, Failure> {
         .unwrap_or("2KiB");
     match SectorSize::from_name(name) {
         Some(size @ (SectorSize::KiB2 | SectorSize::MiB8 | SectorSize::MiB512)) => Ok(size),
+        Some(size) if arguments.has("fast") => Ok(size),
         Some(_) => Err(Failure::arguments(format!(
-            "--size {name}: a window of that size takes tens of core-hours and 60 GB; fetch the published files"
+            "--size {name} is too large for the library's setup; add --fast, or fetch the published files"
         ))),
         None => Err(Failure::arguments(format!(
-            "--size {name} is none of 2KiB, 8MiB, 512MiB"
+            "--size {name} is not one of 2KiB, 8MiB, 512MiB, 32GiB, 64GiB"
+        ))),
+    }
+}
+
+fn sectors(arguments: &Arguments, kinds: &[PostKind]) -> Result<Option<usize>, Failure> {
+    let max = proof_types()
+        .map(ProofType::sectors_max)
+        .fold(1, usize::max);
+    match arguments.number("sectors").map_err(Failure::arguments)? {
+        None => Ok(None),
+        Some(count) if kinds == [PostKind::Window] && (1..=max as u64).contains(&count) => {
+            Ok(Some(count as usize))
+        }
+        Some(_) => Err(Failure::arguments(format!(
+            "--sectors needs --kind window and a number from 1 to {max}"
         ))),
     }
 }
@@ -96,12 +133,7 @@ fn generate_one(folder: &Path, proof_type: ProofType, seed: u64) -> Result<(), F
     let stem = parameter_stem(proof_type).map_err(|error| Failure::library(error.to_string()))?;
     let parameters = folder.join(format!("{stem}.params"));
     let key = folder.join(format!("{stem}.vk"));
-    let event = |event: &str, ms: Option<u64>| {
-        print(&json!({
-            "event": event, "file": format!("{stem}.params"), "kind": proof_type.kind.name(),
-            "sectorSize": proof_type.size.bytes(), "ms": ms,
-        }));
-    };
+    let event = |event, start| print_event(event, &format!("{stem}.params"), proof_type, start);
     if parameters.exists() && key.exists() {
         check_pair(folder, proof_type)?;
         event("exists", None);
@@ -117,8 +149,15 @@ fn generate_one(folder: &Path, proof_type: ProofType, seed: u64) -> Result<(), F
     })?;
     // The key comes last: who sees it finds complete parameters.
     write_file(&key, |writer| writer.write_all(&key_bytes))?;
-    event("done", Some(start.elapsed().as_millis() as u64));
+    event("done", Some(start));
     Ok(())
+}
+
+pub(super) fn print_event(event: &str, file: &str, proof_type: ProofType, start: Option<Instant>) {
+    print(&json!({
+        "event": event, "file": file, "kind": proof_type.kind.name(),
+        "sectorSize": proof_type.size.bytes(), "ms": start.map(|start| start.elapsed().as_millis() as u64),
+    }));
 }
 
 /// Both files parse and belong together.
@@ -135,9 +174,9 @@ fn check_pair(folder: &Path, proof_type: ProofType) -> Result<(), Failure> {
 }
 
 /// Writes beside the target, syncs, renames: a crash leaves no half file under the real name.
-fn write_file(
+pub(super) fn write_file(
     path: &Path,
-    write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> Result<(), Failure> {
     let temporary = path.with_extension("tmp");
     let result = (|| {
