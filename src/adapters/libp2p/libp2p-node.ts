@@ -96,6 +96,9 @@ export async function createNode(
 		connectionEncrypters: [noise({ prologueBytes: readMeshKey(options.meshKey) })],
 		streamMuxers: [yamux.muxer],
 		connectionGater: membership.gater(),
+		// By default an address expires an hour after it was first seen, even on a live connection. The DHT and peer
+		// exchange then omit the peer. `boundPeerStore` limits the store's size instead.
+		peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
 		connectionManager: {
 			maxConnections: limits.connections,
 			maxIncomingPendingConnections: limits.pendingConnections,
