@@ -1,4 +1,4 @@
-/** Writes the tables of docs/config.md anew from the schema. */
+/** Regenerates the option reference in docs/config.md from the schema. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { configTable } from '../src/node/config/template.ts';

@@ -1,15 +1,15 @@
-/** Writes docs/limits.md from the bounds and the comments that they stand under. */
+/** Generates docs/limits.md from the limits and their doc comments. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { limits } from '../src/domain/limits.ts';
 
 const repository = join(import.meta.dirname, '..');
-/** In the order of a reader: what is decided first, what only a test sees last. */
+/** Files in src/domain/limits, in page order. */
 const SUBJECTS = ['core', 'protocol', 'network', 'proving', 'full-node', 'node', 'devnet'];
 const HEAD = `# Limits
 
-Every bound of the program with its reason. They are no options: what an operator may choose is in [config.md](config.md).
-Made by \`npm run docs:limits\` from \`src/domain/limits/\`; change them there.
+These limits are fixed. For the settings that an operator can change, see [Configuration](config.md).
+\`npm run docs:limits\` generates this page from \`src/domain/limits/\`.
 `;
 
 interface Group {
@@ -17,7 +17,7 @@ interface Group {
 	readonly reason: string;
 }
 
-/** The whole page. Throws on a constant that has no reason. */
+/** Throws if a limit has no doc comment. */
 export function limitsPage(): string {
 	return [HEAD, ...SUBJECTS.map(subjectSection)].join('\n');
 }
@@ -30,12 +30,12 @@ function subjectSection(subject: string): string {
 		const heading = /^\/\/ (.*)\.$/m.exec(block)?.[1];
 		const rows = groupsOf(block).map(row);
 		if (rows.length === 0) return '';
-		return `${heading === undefined ? '' : `### ${heading}\n\n`}| bound | value | why |\n|---|---|---|\n${rows.join('')}`;
+		return `${heading === undefined ? '' : `### ${heading}\n\n`}| Limit | Value | Reason |\n|---|---|---|\n${rows.join('')}`;
 	});
 	return [title, ...tables.filter((table) => table !== '')].join('\n');
 }
 
-/** Constants under one comment share it. */
+/** A doc comment applies to every limit up to the next comment. */
 function groupsOf(block: string): Group[] {
 	const groups: Group[] = [];
 	let parent = '';
@@ -48,7 +48,7 @@ function groupsOf(block: string): Group[] {
 		if (opened !== undefined) parent = `${opened}.`;
 		if (path === undefined) continue;
 		const group = groups.at(-1);
-		if (group === undefined) throw new Error(`${path} has no reason`);
+		if (group === undefined) throw new Error(`${path} has no doc comment`);
 		group.names.push(path);
 	}
 	return groups;
@@ -68,7 +68,7 @@ function display(name: string, value: unknown): string {
 	if (Array.isArray(value)) return value.map((one) => display(name, one)).join(', ');
 	if (typeof value !== 'object' || value === null || !('perSecond' in value && 'burst' in value)) return '';
 	const { perSecond, burst } = value as { readonly perSecond: number; readonly burst: number };
-	return `${quantity(name, perSecond)} per second, ${quantity(name, burst)} at once`;
+	return `${quantity(name, perSecond)} per second, burst ${quantity(name, burst)}`;
 }
 
 function quantity(name: string, value: number): string {

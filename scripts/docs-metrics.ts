@@ -1,4 +1,4 @@
-/** Writes docs/metrics.md from the catalogue that the program's metrics are made from. */
+/** Generates docs/metrics.md from the metric catalogue. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { METRICS } from '../src/ports/metric-catalogue.ts';
@@ -6,33 +6,24 @@ import { METRICS } from '../src/ports/metric-catalogue.ts';
 const repository = join(import.meta.dirname, '..');
 const HEAD = `# Metrics
 
-What \`GET /metrics\` of a node tells, in the text format of Prometheus. It needs no token and answers on loopback only; give
-the control API a fixed port for a scraper:
+Each node serves Prometheus metrics at \`GET /metrics\`, on loopback and without a token.
+See [Metrics and alerts](../bootstrap/README.md#metrics-and-alerts) for scraping, and [Alarms](alarms.md) for alarm codes.
 
-    [control]
-    address = "127.0.0.1:4150"
+Counters reset on restart and are absent until their first increment. A label that peers control keeps at most 2,000 values, and
+further values count as \`other\`.
 
-[bootstrap/dashboard.json](../bootstrap/dashboard.json) shows the figures in Grafana (import it, choose the Prometheus data
-source), [bootstrap/alerts.yaml](../bootstrap/alerts.yaml) holds alert rules for Prometheus. How one Prometheus scrapes all machines:
-[bootstrap/](../bootstrap/README.md#metrics-and-alerts). What to do about an alarm stands in [runbook.md](runbook.md).
-
-A counter counts from the start of the node and is not there before its first count. A gauge tells the moment of the scrape, or of
-the last change. A histogram has the series \`_bucket\`, \`_sum\` and \`_count\`. A label that a peer could fill without end takes at
-most 2,000 values; what is beyond them is counted as \`other\`.
-
-Made by \`npm run docs:metrics\` from \`src/ports/metric-catalogue.ts\`; the program takes no name that does not stand there.
+\`npm run docs:metrics\` generates this page from \`src/ports/metric-catalogue.ts\`.
 `;
-const PROCESS = `## The process
+const PROCESS = `## Process
 
-The usual \`process_*\` and \`nodejs_*\` metrics of prom-client are there as well.
+The node also exports prom-client's standard \`process_*\` and \`nodejs_*\` metrics.
 `;
 
-/** The whole page. */
 export function metricsPage(): string {
 	return [HEAD, ...ownSections(), PROCESS].join('\n');
 }
 
-/** A section for each comment of the catalogue that stands over a group. */
+/** Each line comment in the catalogue starts a section. */
 function ownSections(): string[] {
 	const source = readFileSync(join(repository, 'src/ports/metric-catalogue.ts'), 'utf8');
 	const sections: { readonly title: string; readonly rows: string[] }[] = [];
@@ -41,14 +32,14 @@ function ownSections(): string[] {
 		else sections.at(-1)?.rows.push(row(name as keyof typeof METRICS));
 	}
 	return sections.map(({ title, rows }) => {
-		return `## ${title}\n\n| metric | kind | unit | labels | meaning |\n|---|---|---|---|---|\n${rows.join('')}`;
+		return `## ${title}\n\n| Metric | Type | Unit | Labels | Meaning |\n|---|---|---|---|---|\n${rows.join('')}`;
 	});
 }
 
 function row(name: keyof typeof METRICS): string {
 	const { kind, unit, labels, help } = METRICS[name];
-	const told = Object.entries(labels).map(([label, meaning]) => `\`${label}\`: ${meaning}`);
-	return `| \`${name}\` | ${kind} | ${unit} | ${told.join('<br>')} | ${help} |\n`;
+	const described = Object.entries(labels).map(([label, meaning]) => `\`${label}\`: ${meaning}`);
+	return `| \`${name}\` | ${kind} | ${unit} | ${described.join('<br>')} | ${help} |\n`;
 }
 
 if (import.meta.main) writeFileSync(join(repository, 'docs/metrics.md'), metricsPage());

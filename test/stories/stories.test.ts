@@ -19,14 +19,9 @@ for (const name of stories) {
 	test(`${name}: ${title}`, () => tell(text));
 }
 
-/** Each decision, alone and with each of its reasons, as `docs/decisions.md` has them; alarms are in the runbook. */
+/** Every documented decision and alarm, alone and with each of its reasons. */
 function decisions(): ReadonlySet<string> {
-	const known = new Set([
-		'alarm',
-		...page('runbook')
-			.split('\n')
-			.flatMap((line) => namesIn(line).map((code) => `alarm ${code}`)),
-	]);
+	const known = new Set(['alarm', ...[...page('alarms').matchAll(/^## (.+)$/gm)].map(([, code]) => `alarm ${code}`)]);
 	for (const [decision, reasons] of rowsOf(page('decisions'), 'What was decided')) {
 		const [name = ''] = namesIn(decision);
 		for (const told of [name, ...namesIn(reasons).map((reason) => `${name} ${reason}`)]) known.add(told);

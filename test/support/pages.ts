@@ -1,4 +1,4 @@
-/** Tables of the pages in docs, which tests hold against the code. */
+/** Reads tables from the manual, so that tests can compare them with the code. */
 import { readFileSync } from 'node:fs';
 
 export const page = (name: string): string => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
@@ -15,5 +15,5 @@ export function rowsOf(text: string, heading: string): readonly (readonly string
 	);
 }
 
-/** What stands between backticks. */
+/** The code spans in a cell. */
 export const namesIn = (cell = ''): readonly string[] => [...cell.matchAll(/`([^`]+)`/g)].map(([, name = '']) => name);

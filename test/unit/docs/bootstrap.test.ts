@@ -7,20 +7,20 @@ import { configuredRoles, parseConfig } from '../../../src/node/config/config.ts
 const folder = join(import.meta.dirname, '../../../bootstrap');
 const page = readFileSync(join(folder, 'README.md'), 'utf8');
 
-test('bootstrap/README.md says what each file of the folder is for', () => {
+test('bootstrap/README.md links to every file in its directory', () => {
 	const unnamed = readdirSync(folder).filter((name) => name !== 'README.md' && !page.includes(`(${name})`));
 	assert.deepEqual(unnamed, []);
 });
 
-test('a bootstrap node takes no role, whatever the roster gives it', () => {
+test('the bootstrap config enables no role', () => {
 	const file = join(folder, 'bootstrap.toml');
 	assert.deepEqual(configuredRoles(parseConfig(readFileSync(file, 'utf8'), file)), []);
 });
 
-test('a worker that the kernel kills for memory takes no node with it', () => {
+test('systemd keeps the node running when a worker is OOM-killed', () => {
 	assert.match(readFileSync(join(folder, 'poster-node.service'), 'utf8'), /^OOMPolicy=continue$/m);
 });
 
-test('containers come back after a reboot, at which their nodes end with exit code 0', () => {
+test('containers restart after a reboot although their nodes exited with code 0', () => {
 	assert.match(readFileSync(join(folder, 'compose.yaml'), 'utf8'), /^ {2}restart: unless-stopped$/m);
 });

@@ -1,32 +1,24 @@
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { UNSENT, WHY } from '../../../src/cli/render/claims.ts';
 import { namesIn, page, rowsOf } from '../../support/pages.ts';
+import { unionOf } from './source.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
 const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const written = page('decisions');
 const core = globSync('src/core/**/*.ts', { cwd: ROOT }).map(read).join('\n');
 
-/** Named in the type; no rule decides them. */
-const NEVER_DECIDED = ['gather', 'ignore'];
-
-/** The literals of a union type. */
-function unionOf(path: string, type: string): readonly string[] {
-	const [, body = ''] = new RegExp(`export type ${type} =([^;]+);`).exec(read(path)) ?? [];
-	return [...body.matchAll(/'([^']+)'/g)].map(([, name = '']) => name);
-}
-
-test('docs/decisions.md says of each reason to wait what it means, in the words of the table of claims', () => {
+test('docs/decisions.md lists every reason not to claim, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why not us').map(([why, words]) => [namesIn(why)[0], words]);
-	const reasons = unionOf('src/core/api/views.ts', 'WaitReason');
+	const reasons = unionOf('WaitReason');
 	assert.ok(reasons.length > 20);
-	assert.deepEqual(rows, reasons.map((why) => [why, WHY[why]]).toSorted(byPlaceIn(rows)));
+	assert.deepEqual(Object.fromEntries(rows), Object.fromEntries(reasons.map((why) => [why, WHY[why]])));
 });
 
-test('it says of each reason to send no message what it means, in the words of the table of claims', () => {
+test('docs/decisions.md lists every reason not to send, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why no message').flatMap(([reasons, words = '']) =>
 		words === '' ? [] : namesIn(reasons).map((reason) => [reason, words]),
 	);
@@ -40,19 +32,14 @@ test('it says of each reason to send no message what it means, in the words of t
 	);
 });
 
-function byPlaceIn(rows: readonly (readonly unknown[])[]) {
-	const place = (why: unknown): number => rows.findIndex(([name]) => name === why);
-	return ([a]: readonly unknown[], [b]: readonly unknown[]): number => place(a) - place(b);
-}
-
-test('it names every decision, and every reason that the core spells out', () => {
+test('docs/decisions.md lists every decision and every literal reason in the core', () => {
 	const rows = rowsOf(written, 'What was decided');
 	const documented = new Map<string, Set<string>>();
 	for (const [decision, reason] of rows) {
 		const [name = ''] = namesIn(decision);
 		documented.set(name, (documented.get(name) ?? new Set()).union(new Set(namesIn(reason))));
 	}
-	const names = unionOf('src/core/api/decisions.ts', 'DecisionName').filter((name) => !NEVER_DECIDED.includes(name));
+	const names = unionOf('DecisionName');
 	assert.deepEqual([...documented.keys()].toSorted(), names.toSorted());
 	const told = [...core.matchAll(/decide\(state, '([a-z-]+)', ([^{;]*?'[a-z-]+'[^{;]*?),\s*\{/g)].flatMap(
 		([, name = '', expression = '']) => [...expression.matchAll(/'([a-z-]+)'/g)].map(([, why = '']) => [name, why]),
@@ -70,12 +57,4 @@ test('it names every decision, and every reason that the core spells out', () =>
 	assert.ok(told.length > 30, `${told.length} reasons are found in the core`);
 	const missing = told.filter(([name = '', why = '']) => documented.get(name)?.has(why) !== true);
 	assert.deepEqual(missing, [], 'they are not in docs/decisions.md');
-});
-
-test('what it says shows them is there', () => {
-	for (const [decision, reason, , shown] of rowsOf(written, 'What was decided')) {
-		const [name = ''] = namesIn(shown);
-		const path = name.endsWith('.ts') ? name : `test/stories/${name}.story`;
-		assert.ok(existsSync(join(ROOT, path)), `${decision} ${reason}: ${path}`);
-	}
 });

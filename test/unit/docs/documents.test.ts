@@ -1,4 +1,4 @@
-/** What the documents name is there: files, headings, scripts, commands and their options. */
+/** Every file, heading, script, command and option that the manual mentions must exist. */
 import assert from 'node:assert/strict';
 import { existsSync, globSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -10,10 +10,10 @@ const repository = join(import.meta.dirname, '../../..');
 const pages = globSync('{*,docs/**/*,bootstrap/*,native/*}.md', { cwd: repository });
 const withCommands = [...pages, ...globSync('bootstrap/*', { cwd: repository })];
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
-/** Blocks and spans of code. */
+/** Code blocks and inline code. */
 const codeOf = (text: string): readonly string[] => text.match(/^```[\s\S]*?^```|^ {4}\S.*$|`[^`\n]+`/gm) ?? [];
 
-/** As GitHub names the anchor of a heading. */
+/** GitHub's anchor for a heading. */
 const anchorOf = (heading: string): string =>
 	heading
 		.trim()
@@ -25,7 +25,7 @@ function headingsOf(path: string): readonly string[] {
 	return [...read(path).matchAll(/^#+ (.*)$/gm)].map(([, heading]) => anchorOf(heading ?? ''));
 }
 
-test('links lead to files and headings that are there', () => {
+test('links point to existing files and headings', () => {
 	const broken: string[] = [];
 	for (const page of pages) {
 		for (const [, target = ''] of read(page).matchAll(/\]\(([^)\s]+)\)/g)) {
@@ -39,7 +39,33 @@ test('links lead to files and headings that are there', () => {
 	assert.deepEqual(broken, []);
 });
 
-test('files of the repository that are named exist', () => {
+test('messages, comments and deployment files refer to existing pages and headings', () => {
+	const files = globSync(['{src,scripts,test}/**/*.{ts,pml}', 'native/*/{src,tests}/**/*.rs', 'bootstrap/*'], {
+		cwd: repository,
+	});
+	const references = files.flatMap((file) =>
+		[...read(file).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(([, page = '', anchor]) => ({
+			file,
+			page,
+			anchor,
+		})),
+	);
+	assert.ok(references.length > 20);
+	const broken = references.filter(
+		({ page, anchor }) => !pages.includes(page) || (anchor !== undefined && !headingsOf(page).includes(anchor)),
+	);
+	assert.deepEqual(broken, []);
+});
+
+test('the README links to every page of the manual', () => {
+	const readme = read('README.md');
+	assert.deepEqual(
+		pages.filter((page) => dirname(page) === 'docs' && !readme.includes(`(${page})`)),
+		[],
+	);
+});
+
+test('mentioned repository paths exist', () => {
 	const missing: string[] = [];
 	for (const page of pages) {
 		for (const [code] of read(page).matchAll(/`[^`\n]+`/g)) {
@@ -54,7 +80,7 @@ test('files of the repository that are named exist', () => {
 	assert.deepEqual(missing, []);
 });
 
-test('npm scripts that are named exist', () => {
+test('mentioned npm scripts exist', () => {
 	const { scripts } = JSON.parse(read('package.json')) as { readonly scripts: Record<string, string> };
 	const missing: string[] = [];
 	for (const page of withCommands) {
@@ -72,7 +98,7 @@ test('npm scripts that are named exist', () => {
 	}
 });
 
-test('options of npm scripts that are named exist', () => {
+test('mentioned npm script options exist', () => {
 	const { scripts } = JSON.parse(read('package.json')) as { readonly scripts: Record<string, string> };
 	const wrong: string[] = [];
 	for (const page of withCommands) {
@@ -96,7 +122,7 @@ test('options of npm scripts that are named exist', () => {
 	assert.deepEqual(wrong, []);
 });
 
-test('commands that are named exist, with every option and argument that is given', () => {
+test('mentioned commands exist and accept the given options and arguments', () => {
 	const wrong: string[] = [];
 	for (const page of withCommands) {
 		const text = read(page);

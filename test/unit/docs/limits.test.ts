@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { limitsPage } from '../../../scripts/docs-limits.ts';
 import { limits } from '../../../src/domain/limits.ts';
 
-test('docs/limits.md names every bound with its value and reason, as they are', async () => {
+test('docs/limits.md is up to date and lists every limit', async () => {
 	const page = limitsPage();
 	const named = new Set([...page.matchAll(/`([\w.-]+)`(?=<br>| \|)/g)].map(([, name]) => name?.split('.')[0]));
 	assert.deepEqual(
@@ -13,5 +13,5 @@ test('docs/limits.md names every bound with its value and reason, as they are', 
 		[],
 	);
 	const written = await readFile(join(import.meta.dirname, '../../../docs/limits.md'), 'utf8');
-	assert.equal(written, page, 'npm run docs:limits writes it anew');
+	assert.equal(written, page, 'run npm run docs:limits');
 });

@@ -5,10 +5,11 @@ import { test } from 'node:test';
 import { metricsPage } from '../../../scripts/docs-metrics.ts';
 import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { METRICS, type MetricName } from '../../../src/ports/metric-catalogue.ts';
+import { alarmCodes, unionOf } from './source.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(join(repository, file), 'utf8');
-/** Prometheus' own, of every target. */
+/** Names that Prometheus itself provides. */
 const SCRAPED = ['up', 'instance', 'job', 'le'];
 
 function labelsOf(name: string): readonly string[] | undefined {
@@ -36,13 +37,13 @@ function rulesOf(name: string): string[] {
 	return [...read(`bootstrap/${name}.yaml`).matchAll(/^ +expr: (.+)$/gm)].map(([, expr]) => expr as string);
 }
 
-test('docs/metrics.md names every metric with unit and meaning, as they are', () => {
+test('docs/metrics.md is up to date and lists every metric', () => {
 	const page = metricsPage();
-	for (const name of Object.keys(METRICS)) assert.ok(page.includes(`| \`${name}\` |`), `${name} stands in no section`);
-	assert.equal(read('docs/metrics.md'), page, 'npm run docs:metrics writes it anew');
+	for (const name of Object.keys(METRICS)) assert.ok(page.includes(`| \`${name}\` |`), `${name} is not listed`);
+	assert.equal(read('docs/metrics.md'), page, 'run npm run docs:metrics');
 });
 
-test('every metric of the catalogue is told somewhere', () => {
+test('every metric in the catalogue is used in the source', () => {
 	const sources = globSync('src/**/*.ts', { cwd: repository })
 		.filter((file) => !file.endsWith('metric-catalogue.ts'))
 		.map(read)
@@ -51,7 +52,7 @@ test('every metric of the catalogue is told somewhere', () => {
 	assert.deepEqual(silent, []);
 });
 
-test('dashboard and alert rules ask for metrics and labels that there are', async () => {
+test('dashboard and alert rules query only existing metrics and labels', async () => {
 	const libraries = (await createMetrics().registry.getMetricsAsJSON()).map(({ name }) => name);
 	const queries = [...dashboardQueries(), ...alertQueries()];
 	assert.ok(dashboardQueries().length > 20);
@@ -64,7 +65,7 @@ test('dashboard and alert rules ask for metrics and labels that there are', asyn
 		)) {
 			metrics++;
 			const labels = labelsOf(name) ?? (libraries.includes(name) || name === 'up' ? [] : undefined);
-			assert.ok(labels !== undefined, `${name} is no metric: ${query}`);
+			assert.ok(labels !== undefined, `${name} is not a metric: ${query}`);
 			for (const label of labels) known.add(label);
 			for (const [, label = ''] of selector.matchAll(/(\w+) *[=!]/g)) {
 				assert.ok(labels.includes(label) || SCRAPED.includes(label), `${name} has no label ${label}: ${query}`);
@@ -77,35 +78,22 @@ test('dashboard and alert rules ask for metrics and labels that there are', asyn
 	}
 });
 
-test('rules for a Prometheus that scrapes one node ask for nothing that only others tell', () => {
+test('only alerts-mesh.yaml has rules that need the metrics of several nodes', () => {
 	const overMesh = (query: string): boolean => /\b(absent|scalar)\(/.test(query);
 	assert.deepEqual(rulesOf('alerts').filter(overMesh), []);
 	assert.ok(rulesOf('alerts-mesh').every(overMesh));
 });
 
-const union = (name: string): string =>
-	new RegExp(`export type ${name} =([^;]*);`).exec(read('src/core/api/decisions.ts'))?.[1] ?? '';
-
-test('the runbook says what to do about each alarm', () => {
-	const alarms = [...union('AlarmCode').matchAll(/'([\w-]+)'/g)].map(([, code]) => code);
-	assert.ok(alarms.length > 10);
-	const page = read('docs/runbook.md');
-	assert.deepEqual(
-		alarms.filter((code) => !page.includes(`\`${code}\``)),
-		[],
-	);
-});
-
-test('alert rules name alarms and decisions that there are', () => {
-	for (const [label, type] of [
-		['code', 'AlarmCode'],
-		['decision', 'DecisionName'],
+test('alert rules refer only to existing alarms and decisions', () => {
+	for (const [label, known] of [
+		['code', alarmCodes()],
+		['decision', unionOf('DecisionName')],
 	] as const) {
 		const queries = [...dashboardQueries(), ...alertQueries()].join('\n');
 		const named = [...queries.matchAll(new RegExp(`${label}=~"([^"]+)"`, 'g'))].flatMap(([, list = '']) =>
 			list.split('|'),
 		);
 		assert.ok(named.length > 0, label);
-		for (const value of named) assert.ok(union(type).includes(`'${value}'`), `${value} is no ${type}`);
+		for (const value of named) assert.ok(known.includes(value), `unknown ${label}: ${value}`);
 	}
 });
