@@ -8,6 +8,7 @@ import { BODY_KINDS, type Envelope, type EnvelopeBody } from '../domain/envelope
 import { limits } from '../domain/limits.ts';
 import { announcementTuple, readAnnouncement, readTombstone, tombstoneTuple } from './announcement.ts';
 import { cborBytes, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
+import { extensionTuple, readExtension } from './extension.ts';
 import { cborEpoch, cborName, cborNodeId, cborText, U32_MAX, U53_MAX } from './mesh-cbor.ts';
 import { readRecord, recordTuple } from './record.ts';
 import { holdingsTuple, readHoldings, readRefusal, readResult, refusalTuple, resultTuple } from './result.ts';
@@ -94,6 +95,8 @@ function bodyTuple(envelope: EnvelopeBody): readonly unknown[] {
 			return refusalTuple(envelope.body);
 		case 'hold':
 			return holdingsTuple(envelope.body);
+		case 'ext':
+			return extensionTuple(envelope.body);
 	}
 }
 
@@ -113,5 +116,7 @@ function readBody(kind: EnvelopeBody['kind'], body: unknown): EnvelopeBody {
 			return { kind, body: readRefusal(body) };
 		case 'hold':
 			return { kind, body: readHoldings(body) };
+		case 'ext':
+			return { kind, body: readExtension(body) };
 	}
 }

@@ -1,8 +1,17 @@
-/** The two exchanges of anti-entropy: digest for digest, and a pull of what the digest showed. */
+/** Anti-entropy messages. Protocol version 2 appends the extensions to the digest and the pull of version 1. */
 import { actorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { ChallengeDigest, ChallengePull, Digest, HoldingsKnown, Pull } from '../domain/sync.ts';
+import type {
+	ChallengeDigest,
+	ChallengePull,
+	Digest,
+	ExtensionsDigest,
+	ExtensionsPull,
+	HoldingsKnown,
+	Pull,
+} from '../domain/sync.ts';
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
+import { readExtensionKey } from './extension.ts';
 import {
 	cborAscending,
 	cborBoolean,
@@ -38,12 +47,13 @@ export function encodeDigest(digest: Digest): Uint8Array {
 			hexBytes(known.submissions),
 			hexBytes(known.refusals),
 		]),
+		...(digest.extensions ? [digest.extensions.map(({ author, hash }) => [author, hexBytes(hash)])] : []),
 	]);
 }
 
 /** Throws `bad-cbor`. */
 export function decodeDigest(bytes: Uint8Array): Digest {
-	const [version, hash, records, holdings, challenges] = cborTuple(
+	const [version, hash, records, holdings, challenges, extensions] = versionedTuple(
 		decodeCbor(bytes, limits.digestBytes, 'digest'),
 		5,
 		'digest',
@@ -54,6 +64,7 @@ export function decodeDigest(bytes: Uint8Array): Digest {
 		records: cborAscending(records, limits.rosterPeers, 'records', readRecordVersion, ({ node }) => node),
 		holdings: cborHash(holdings, 'holdings'),
 		challenges: cborAscending(challenges, limits.openChallenges, 'challenges', readChallengeDigest, ({ key }) => key),
+		...readExtensions(extensions, readExtensionsDigest),
 	};
 }
 
@@ -69,12 +80,17 @@ export function encodePull(pull: Pull): Uint8Array {
 			known.submissions.map(hexBytes),
 			known.refusals.map(hexBytes),
 		]),
+		...(pull.extensions ? [pull.extensions.map(extensionsPullTuple)] : []),
 	]);
 }
 
 /** Throws `bad-cbor`. */
 export function decodePull(bytes: Uint8Array): Pull {
-	const [roster, records, holdings, challenges] = cborTuple(decodeCbor(bytes, limits.pullBytes, 'pull'), 4, 'pull');
+	const [roster, records, holdings, challenges, extensions] = versionedTuple(
+		decodeCbor(bytes, limits.pullBytes, 'pull'),
+		4,
+		'pull',
+	);
 	return {
 		roster: cborBoolean(roster, 'roster'),
 		records: cborAscending(
@@ -86,6 +102,7 @@ export function decodePull(bytes: Uint8Array): Pull {
 		),
 		holdings: holdings === null ? null : cborList(holdings, limits.holdingsKnown, 'holdings').map(readHoldingsKnown),
 		challenges: cborAscending(challenges, limits.openChallenges, 'challenges', readChallengePull, ({ key }) => key),
+		...readExtensions(extensions, readExtensionsPull),
 	};
 }
 
@@ -110,6 +127,43 @@ export function decodePullAnswer(bytes: Uint8Array): PullAnswer {
 		}),
 		roster: roster === null ? null : cborBytes(roster, 1, limits.rosterBytes, 'roster'),
 		more: cborBoolean(more, 'more'),
+	};
+}
+
+/** A version 1 tuple of `length` fields, or a version 2 tuple with one more. */
+function versionedTuple(value: unknown, length: number, what: string): readonly unknown[] {
+	return cborTuple(value, Array.isArray(value) && value.length > length ? length + 1 : length, what);
+}
+
+function readExtensions<T extends { readonly author: string }>(
+	value: unknown,
+	read: (entry: unknown) => T,
+): { readonly extensions?: readonly T[] } {
+	if (value === undefined) return {};
+	return { extensions: cborAscending(value, limits.rosterPeers, 'extensions', read, ({ author }) => author) };
+}
+
+function readExtensionsDigest(value: unknown): ExtensionsDigest {
+	const [author, hash] = cborTuple(value, 2, 'extensions digest');
+	return { author: cborNodeId(author, 'author'), hash: cborHash(hash, 'extensions hash') };
+}
+
+function extensionsPullTuple({ author, known }: ExtensionsPull): readonly unknown[] {
+	return [author, known.map(({ key, incarnation, sequence }) => [key, incarnation, sequence])];
+}
+
+function readExtensionsPull(value: unknown): ExtensionsPull {
+	const [author, known] = cborTuple(value, 2, 'extensions pull');
+	return {
+		author: cborNodeId(author, 'author'),
+		known: cborList(known, limits.authorExtensions, 'extension versions').map((entry) => {
+			const [key, incarnation, sequence] = cborTuple(entry, 3, 'extension version');
+			return {
+				key: readExtensionKey(key),
+				incarnation: cborInteger(incarnation, 0, U32_MAX, 'incarnation'),
+				sequence: cborInteger(sequence, 0, U53_MAX, 'sequence'),
+			};
+		}),
 	};
 }
 

@@ -10,6 +10,7 @@ import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../domain/syn
 import type { ChallengeKey } from '../domain/work.ts';
 import { isAgreed } from './announce.ts';
 import { derived } from './derived.ts';
+import { digestExtensions, pullExtensions } from './extensions.ts';
 import { isNewer } from './identity.ts';
 import { counts, isUnjudged } from './message.ts';
 import { jitter } from './rank.ts';
@@ -29,10 +30,12 @@ const NODE_BYTES = 56;
 const VERSION_BYTES = 80;
 const HASH_BYTES = 9;
 const RESULT_BYTES = 44;
+/** Upper bound for an extension's version without its key. */
+const EXTENSION_BYTES = 17;
 
 export function buildDigest(state: State): Digest {
 	const { rosterVersion, rosterHash, ...others } = knownBeyondRecords(state);
-	return { rosterVersion, rosterHash, records: recordsKnown(state), ...others };
+	return { rosterVersion, rosterHash, records: recordsKnown(state), ...others, extensions: digestExtensions(state) };
 }
 
 function knownBeyondRecords(state: State): Omit<Digest, 'records'> {
@@ -189,6 +192,7 @@ export function buildPull(state: State, theirs: Digest): Pull {
 		records: records.map(({ node }) => node),
 		holdings: theirs.holdings === ours.holdings ? null : holdingsKnown(state),
 		challenges: differing.map(({ key }) => knownOf(state, key, open?.get(key) ?? [], true)),
+		extensions: pullExtensions(state, theirs.extensions ?? []),
 	};
 }
 
@@ -212,8 +216,12 @@ export function cutToSize(state: State, peer: NodeId, pull: Pull): Pull {
 			return room >= 0;
 		},
 	);
-	if (kept.length === challenges.length) return pull;
-	return { ...pull, challenges: kept.sort((a, b) => (a.key < b.key ? -1 : 1)) };
+	const extensions = (pull.extensions ?? []).filter(({ known }) => {
+		room -= known.reduce((sum, { key }) => sum + key.length + EXTENSION_BYTES, FRAME_BYTES);
+		return room >= 0;
+	});
+	if (room >= 0) return pull;
+	return { ...pull, challenges: kept.sort((a, b) => (a.key < b.key ? -1 : 1)), extensions };
 }
 
 function holdingsKnown(state: State): Pull['holdings'] {
@@ -225,8 +233,8 @@ function holdingsKnown(state: State): Pull['holdings'] {
 	}));
 }
 
-export function isEmpty(pull: Pull): boolean {
-	return !pull.roster && pull.records.length === 0 && pull.holdings === null && pull.challenges.length === 0;
+export function isEmpty({ roster, records, holdings, challenges, extensions = [] }: Pull): boolean {
+	return !roster && holdings === null && records.length + challenges.length + extensions.length === 0;
 }
 
 /** Statements of a challenge beyond what the asking side named; `works`: those of the challenge. */

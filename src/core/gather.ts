@@ -3,7 +3,7 @@
  * and when to stop. The bytes themselves never come here; the core sees batches of checked sectors.
  */
 import { Bitfield } from '../domain/bitfield.ts';
-import type { NodeId, SectorNumber } from '../domain/ids.ts';
+import type { ActorId, NodeId, SectorNumber } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { isAgreed } from './announce.ts';
 import type { EventOf, GatherShare, WaitReason } from './api.ts';
@@ -13,6 +13,7 @@ import { type Asked, isAhead, type Job, type Share } from './job.ts';
 import { isReachable } from './liveness.ts';
 import { isLatestStart, type Load, neededMs } from './load.ts';
 import { manifestOf } from './manifests.ts';
+import { membersWith, selfHasRole } from './members.ts';
 import { alarm, decide, effect } from './outbox.ts';
 import { jobsByUrgency } from './places.ts';
 import { preempt } from './proving.ts';
@@ -86,14 +87,17 @@ function planGather(state: State, job: Job, work: Work, load: Load, { late, tooL
 	const isLast = tooLate && isOverdue(state, work, estimate(state, work.item.proofType).p99Ms, limits.lastEpochs);
 	let owed = Bitfield.empty;
 	let hoped = Bitfield.empty;
-	for (const share of job.shares.values()) {
+	const abandoned = new Set<NodeId>();
+	for (const [peer, share] of job.shares) {
 		// A stalled or slow stream may still deliver: its sectors are asked of others too, but they are not given up.
 		const slowAt = Math.min(share.movedAt + limits.gatherStallMs, share.askedAt + limits.gatherShareMs);
-		const isGivenUp = tooLate && (isLast || !isNearlyDone(state, work, share));
+		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + limits.gatherBroadcastMs);
+		const isGivenUp = tooLate && (isLast || !(isJustAsked || isNearlyDone(state, work, share)));
 		// One that breaks and is asked again would be new each time.
 		const isSlow = isReached(state, slowAt) || (isGivenUp && hadItsTime);
 		if (!isSlow) owed = owed.union(share.owed);
 		if (!late || !(isGivenUp || isHung(state, share))) hoped = hoped.union(share.owed);
+		else abandoned.add(peer);
 	}
 	const missing = needed.subtract(job.good);
 	if (missing.size === 0) {
@@ -105,23 +109,73 @@ function planGather(state: State, job: Job, work: Work, load: Load, { late, tooL
 	const open = (objected.size > 0 ? objected : missing).subtract(owed);
 	if (open.size === 0) return;
 	const { shares, later } = assign(state, job, work, open, late);
-	if (shares.length > 0) {
-		for (const { peer, sectors } of shares) {
-			const before = job.shares.get(peer)?.owed ?? Bitfield.empty;
-			job.shares.set(peer, {
-				owed: before.union(sectors),
-				askedAt: state.now,
-				movedAt: state.now,
-				moved: false,
-				brought: 0,
-			});
-		}
-		effect(state, { type: 'gather', work: work.item, shares });
-	}
+	request(state, job, work, shares, false);
 	const given = shares.reduce((sum, { sectors }) => sum.union(sectors), Bitfield.empty);
-	const unheld = open.subtract(given).subtract(later).subtract(hoped);
-	if (unheld.size === 0 || askDirectory(state, job, work, unheld)) return;
+	const unassigned = open.subtract(given).subtract(later);
+	const unheld = unassigned.subtract(hoped);
+	// After the latest start, a stalled stream may be abandoned with no time left, so the other members are asked now.
+	const isWaiting = broadcast(state, job, work, late ? unassigned : unheld, abandoned, tooLate);
+	if (unheld.size === 0 || askDirectory(state, job, work) || isWaiting) return;
 	endGather(state, job, work, { unheld, later, missing }, late, load);
+}
+
+/** Starts one stream per share. The peers must be idle. */
+function request(state: State, job: Job, work: Work, shares: readonly GatherShare[], broadcast: boolean): void {
+	for (const { peer, sectors } of shares) {
+		job.shares.set(peer, {
+			owed: sectors,
+			askedAt: state.now,
+			movedAt: state.now,
+			moved: false,
+			brought: 0,
+			broadcast,
+		});
+	}
+	if (shares.length > 0) effect(state, { type: 'gather', work: work.item, shares });
+}
+
+/**
+ * Holdings can be missing or outdated, so every storage member is asked for a sector before it is skipped. All are asked
+ * at once, because most will answer that they lack it. Returns true if a member was just asked or has yet to be asked.
+ */
+function broadcast(
+	state: State,
+	job: Job,
+	work: Work,
+	sectors: Bitfield,
+	abandoned: ReadonlySet<NodeId>,
+	tooLate: boolean,
+): boolean {
+	if (sectors.size === 0) return false;
+	const { miner } = work.item;
+	const idle: GatherShare[] = [];
+	let queued = Bitfield.empty;
+	let isWaiting = false;
+	for (const peer of membersWith(state, 'storage', miner)) {
+		if (!canAsk(state, job, peer, miner)) continue;
+		const asked = job.asked.get(peer);
+		// A broken stream says nothing about the sectors, so it is retried once if there is time.
+		const isRetry = asked?.broken === true && !tooLate;
+		const owed = job.shares.get(peer)?.owed ?? Bitfield.empty;
+		const unasked = sectors.subtract((isRetry ? asked.twice : asked?.once) ?? Bitfield.empty).subtract(owed);
+		if (unasked.size === 0 || (owed.size > 0 && abandoned.has(peer))) continue;
+		isWaiting = true;
+		// A busy member that lists a sector gets the request when its stream ends. Nobody else needs to be asked yet.
+		if (owed.size > 0) queued = queued.union(holdingsOf(state, peer, miner)?.intersect(unasked) ?? Bitfield.empty);
+		else if (!isRetry || isReached(state, asked.retryAt)) idle.push({ peer, sectors: unasked });
+	}
+	const shares = idle
+		.map((share) => ({ ...share, sectors: share.sectors.subtract(queued) }))
+		.filter((share) => share.sectors.size > 0);
+	request(state, job, work, shares, true);
+	return isWaiting;
+}
+
+/** A member that is not connected is dialled if only the DHT knows of its sectors. */
+function canAsk(state: State, { providers }: Job, peer: NodeId, miner: ActorId): boolean {
+	if (peer === state.config.self) return selfHasRole(state, 'storage', miner);
+	if (isReachable(state, peer)) return true;
+	return providers !== 'pending' && providers?.includes(peer) === true && holdingsOf(state, peer, miner) === null;
 }
 
 /** Spreads sectors over their holders, untried ones first, the least loaded first; `later`: all their holders pause or wait their turn. */
@@ -163,53 +217,46 @@ function assign(
 	return { shares, later: Bitfield.of(later) };
 }
 
-/** Reachable holders of some of the sectors: own disk, storage members, the directory's providers. */
+/** Reachable holders of some of the sectors, this node included. */
 function sourcesOf(state: State, job: Job, work: Work, open: Bitfield) {
 	const { miner } = work.item;
 	const { self } = state.config;
 	const ids = holdersOf(state, miner, open).filter((id) => isReachable(state, id));
-	const provided = [...job.blocks.values()].flatMap((peers) => peers ?? []);
-	const strangers = provided.filter((id) => !ids.includes(id) && id !== self && holdingsOf(state, id, miner) === null);
 	const busy = (id: NodeId): boolean => {
 		const share = job.shares.get(id);
 		return share !== undefined && share.owed.size > 0;
 	};
-	const sources = [...ids, ...new Set(strangers)]
+	const sources = ids
 		.filter((id) => !busy(id))
 		.map((id) => ({
 			id,
 			self: id === self,
-			holds: holdingsOf(state, id, miner) ?? open,
+			holds: holdingsOf(state, id, miner)?.intersect(open) ?? Bitfield.empty,
 			asked: job.asked.get(id),
 		}));
 	// Whoever has nothing to give at the moment takes nobody's place.
 	const ready = sources.filter(({ holds, asked }) => {
-		const untried = holds.intersect(open).subtract(asked?.once ?? Bitfield.empty);
+		const untried = holds.subtract(asked?.once ?? Bitfield.empty);
 		if (untried.size > 0 || asked === undefined) return untried.size > 0;
-		return isReached(state, asked.retryAt) && holds.intersect(open).subtract(asked.twice).size > 0;
+		return isReached(state, asked.retryAt) && holds.subtract(asked.twice).size > 0;
 	});
 	const streams = job.shares.values().filter(({ owed }) => owed.size > 0).length;
 	const first = new Set(ready.slice(0, Math.max(0, limits.gatherPeers - streams)));
 	return sources.map((source) => ({ ...source, inTurn: first.has(source) }));
 }
 
-/** Asks the directory once per block for holders that nobody gossiped. True while an answer is awaited. */
-function askDirectory(state: State, job: Job, work: Work, unheld: Bitfield): boolean {
-	for (const { start, end } of unheld.runs) {
-		const last = Math.floor((end - 1) / limits.directoryBlockSectors);
-		for (let block = Math.floor(start / limits.directoryBlockSectors); block <= last; block++) {
-			if (job.blocks.has(block) || job.blocks.size >= limits.directoryBlocks) continue;
-			job.blocks.set(block, null);
-			effect(state, { type: 'find-holders', miner: work.item.miner, block });
-		}
+/** Looks up the miner's storage nodes in the DHT, once per job. Returns true until the answer arrives. */
+function askDirectory(state: State, job: Job, work: Work): boolean {
+	if (job.providers === null) {
+		job.providers = 'pending';
+		effect(state, { type: 'find-holders', miner: work.item.miner });
 	}
-	return [...job.blocks.values()].some((peers) => peers === null);
+	return job.providers === 'pending';
 }
 
-export function onHoldersFound(state: State, { miner, block, peers }: EventOf<'holders-found'>): void {
+export function onHoldersFound(state: State, { miner, peers }: EventOf<'holders-found'>): void {
 	for (const [id, job] of state.jobs) {
-		if (state.works.get(id)?.item.miner !== miner || !job.blocks.has(block)) continue;
-		job.blocks.set(block, peers.slice(0, limits.directoryProviders));
+		if (state.works.get(id)?.item.miner === miner && job.providers !== null) job.providers = peers;
 	}
 	state.dirty = true;
 }
@@ -268,7 +315,10 @@ function endGather(state: State, job: Job, work: Work, lack: Lack, late: boolean
 /** Sectors whose holders, or some of them, can be asked now. */
 function withinReach(state: State, { item: { miner } }: Work, sectors: Bitfield): Bitfield {
 	const reachable = holdersOf(state, miner, sectors).filter((id) => isReachable(state, id));
-	return reachable.reduce((all, id) => all.union(holdingsOf(state, id, miner) ?? Bitfield.empty), Bitfield.empty);
+	return reachable.reduce(
+		(all, id) => all.union(holdingsOf(state, id, miner)?.intersect(sectors) ?? Bitfield.empty),
+		Bitfield.empty,
+	);
 }
 
 /** Nothing came for long, whatever is still promised. */

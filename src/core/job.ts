@@ -24,8 +24,8 @@ export interface Job {
 	good: Bitfield;
 	readonly shares: SortedMap<NodeId, Share>;
 	readonly asked: SortedMap<NodeId, Asked>;
-	/** Blocks asked of the directory, and the providers it named. */
-	readonly blocks: SortedMap<number, readonly NodeId[] | null>;
+	/** The miner's storage nodes according to the DHT. Null until a lookup is needed. */
+	providers: readonly NodeId[] | 'pending' | null;
 	skipped: Bitfield;
 	/** Gather time, then proving: what estimates are learned from. */
 	gatheredAt: number | null;
@@ -52,6 +52,8 @@ export interface Share {
 	moved: boolean;
 	/** Sectors that came since it was asked. */
 	brought: number;
+	/** The peer was asked only to avoid a skip. Its holdings do not list the sectors. */
+	readonly broadcast: boolean;
 }
 
 export interface Asked {
@@ -81,7 +83,7 @@ export function createJob(state: State, work: Work, term: number, backup: boolea
 		good: Bitfield.empty,
 		shares: new SortedMap(),
 		asked: new SortedMap(),
-		blocks: new SortedMap(),
+		providers: null,
 		skipped: Bitfield.empty,
 		gatheredAt: null,
 		slot: null,

@@ -10,6 +10,7 @@
  *     d/proof type  durations of own proofs, the oldest first
  *     o/work  [[sector, holder, who objected], …]  objections that brought nothing
  *     w/work  []  the own chain showed it due, and not posted: its deadline may be missed
+ *     ext/author/key  extension statement
  */
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../codec/cbor.ts';
 import { decodeEnvelope, decodePayload, encodePayload } from '../codec/envelope.ts';
@@ -34,6 +35,7 @@ export const keys = {
 	crashes: (work: WorkId): string => `k/${work}`,
 	refusal: (work: WorkId, peer: NodeId): string => `f/${work}/${peer}`,
 	holdings: (peer: NodeId, miner: ActorId): string => `h/${peer}/${miner}`,
+	extension: (author: NodeId, key: string): string => `ext/${author}/${key}`,
 	distrust: (peer: NodeId): string => `e/${peer}`,
 	durations: (proofType: PoStProofType): string => `d/${proofType}`,
 	objections: (work: WorkId): string => `o/${work}`,

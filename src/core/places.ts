@@ -45,6 +45,6 @@ function isAtHand(state: State, work: Work, stuck: readonly Job[]): boolean {
 	const slow = stuck.flatMap(({ shares }) => shares.entries().flatMap(([id, { owed }]) => (owed.size > 0 ? id : [])));
 	return [...new Set(slow)].every((id) => {
 		const held = holdingsOf(state, id, work.item.miner);
-		return held === null || needed.intersect(held).size === 0;
+		return held === null || held.intersect(needed).size === 0;
 	});
 }

@@ -18,9 +18,18 @@ import type { CoreConfig, Event, EventOf, Recovered, Step } from './api.ts';
 import { onChainLost, onHead, onView } from './chain.ts';
 import { claimWork } from './claim.ts';
 import { createEpochClock } from './epoch-clock.ts';
+import { onExtension, pruneExtensions } from './extensions.ts';
 import { forgetExhausted, onGatherEnded, onGathered, onGatherLost, onHoldersFound, planGathers } from './gather.ts';
 import { hedgeWork } from './hedge.ts';
-import { forgetHoldings, onHoldings, onOwnHoldings, renewHoldings } from './holdings.ts';
+import {
+	forgetHoldings,
+	isHoldingsPage,
+	onHoldings,
+	onHoldingsPage,
+	onOwnHoldings,
+	onOwnHoldingsChanged,
+	renewHoldings,
+} from './holdings.ts';
 import { beginIncarnation, heedOwnStatement } from './identity.ts';
 import { onLookedBack, onSearched } from './inclusion.ts';
 import {
@@ -117,7 +126,8 @@ export function createState(config: CoreConfig, recovered: Recovered): State {
 		},
 		durations: new SortedMap(),
 		manifests: new SortedMap(),
-		holdings: { statements: new SortedMap(), own: new SortedMap(), datedFrom: null },
+		extensions: new SortedMap(),
+		holdings: { statements: new SortedMap(), own: new SortedMap(), datedFrom: null, renewedAt: null },
 		storage: { ordered: [], opened: new SortedMap() },
 		senders: new SortedMap(),
 		messages: new SortedMap(),
@@ -260,6 +270,7 @@ const TAKE_IN: { readonly [T in Taken['type']]: (state: State, event: EventOf<T>
 	'manifest-held': onManifest,
 	'manifest-failed': onManifest,
 	holdings: (state, { miner, sectors }) => onOwnHoldings(state, miner, sectors),
+	'holdings-changed': onOwnHoldingsChanged,
 	opened: onOpened,
 	'holders-found': onHoldersFound,
 	gathered: onGathered,
@@ -319,6 +330,9 @@ export function takeStatement(state: State, { envelope, raw }: Statement<Envelop
 		case 'ref':
 			onRefusal(state, { envelope, raw });
 			return;
+		case 'ext':
+			if (onExtension(state, { envelope, raw }) && isHoldingsPage(envelope.body)) onHoldingsPage(state, envelope.from);
+			return;
 		case 'hold':
 			onHoldings(state, { envelope, raw });
 			return;
@@ -339,6 +353,7 @@ function everySecond(state: State): void {
 	forgetManifests(state);
 	dropOrphans(state);
 	clearOldAlarms(state);
+	pruneExtensions(state);
 	renewHoldings(state);
 	checkFeasible(state, currentLoad(state));
 	state.slowWakeAt = state.wakeAt;

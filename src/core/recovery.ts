@@ -12,6 +12,7 @@ import { proofShape } from '../domain/proof.ts';
 import { challengeKeyOf } from '../domain/work.ts';
 import { keepAnnouncement, keepTombstone } from './announce.ts';
 import type { EventOf, Recovered } from './api.ts';
+import { extensionsOf, onExtension } from './extensions.ts';
 import { onHoldings } from './holdings.ts';
 import { keys, readCrashes, readNumbers, readObjections, readStatement } from './keys.ts';
 import { peerOf } from './liveness.ts';
@@ -30,6 +31,7 @@ const ORDER: readonly (readonly [prefix: string, kind?: BodyKind])[] = [
 	['a/', 'ann'],
 	['a/', 'tomb'],
 	['h/'],
+	['ext/'],
 	['c/'],
 	['k/'],
 	['e/'],
@@ -69,6 +71,8 @@ function isOrphan(state: State, key: string): boolean {
 		case 'o':
 		case 'w':
 			return work() === undefined;
+		case 'ext':
+			return !extensionsOf(state, nodeId(first)).has(key.slice(keys.extension(nodeId(first), '').length));
 		case 'h':
 			return !state.holdings.statements.has(`${first}/${second}`);
 		case 'e':
@@ -157,6 +161,9 @@ function recoverStatement(state: State, { envelope, raw }: Statement): void {
 			return;
 		case 'tomb':
 			keepTombstone(state, { envelope, raw });
+			return;
+		case 'ext':
+			onExtension(state, { envelope, raw });
 			return;
 		case 'hold':
 			onHoldings(state, { envelope, raw });

@@ -256,7 +256,7 @@ function filterComplaint(state: State, filter: SlotFilter | undefined, work: Wor
 	if (!filter.readsOwnStorage) return null;
 	const manifest = manifestOf(state, work);
 	const held = holdingsOf(state, state.config.self, work.item.miner);
-	return manifest !== null && held !== null && manifest.isSubsetOf(held) ? null : 'not-held-here';
+	return manifest !== null && held !== null && held.intersect(manifest).size === manifest.size ? null : 'not-held-here';
 }
 
 function isAllowed({ proofTypes, miners }: SlotFilter, { proofType, miner }: WorkItem): boolean {

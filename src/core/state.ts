@@ -14,6 +14,7 @@ import type { CoreConfig, Effect } from './api.ts';
 import type { ChainSlice } from './chain.ts';
 import type { ClaimSlice } from './claim.ts';
 import type { EpochClock } from './epoch-clock.ts';
+import type { Extensions } from './extensions.ts';
 import type { HoldingsSlice } from './holdings.ts';
 import type { IdentitySlice, Said } from './identity.ts';
 import type { Job } from './job.ts';
@@ -69,6 +70,7 @@ export interface State {
 	readonly slots: SlotsSlice;
 	readonly durations: SortedMap<PoStProofType, Durations>;
 	readonly manifests: SortedMap<Hex32, ManifestSlice>;
+	readonly extensions: SortedMap<NodeId, Extensions>;
 	readonly holdings: HoldingsSlice;
 	readonly storage: StorageSlice;
 	readonly senders: SortedMap<string, Sender>;

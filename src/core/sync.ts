@@ -8,6 +8,7 @@ import { limits } from '../domain/limits.ts';
 import type { ChallengeDigest, Digest } from '../domain/sync.ts';
 import type { AgedStatement, EventOf } from './api.ts';
 import { buildDigest, buildPull, cutToSize, hashOf, isEmpty, newerOf, openChallenges } from './digest.ts';
+import { newerExtensions } from './extensions.ts';
 import { isNewer } from './identity.ts';
 import { connectedPeers } from './liveness.ts';
 import { effect } from './outbox.ts';
@@ -236,7 +237,8 @@ export function onPullAsked(state: State, { request, pull }: EventOf<'pull-asked
 	let more = false;
 	const offer = (statement: Statement | null, ageMs = 0): void => {
 		if (statement === null || more) return;
-		bytes += statement.raw?.length ?? OWN_STATEMENT_BYTES;
+		const { envelope, raw } = statement;
+		bytes += raw?.length ?? OWN_STATEMENT_BYTES + (envelope.kind === 'ext' ? envelope.body.data.length : 0);
 		more = bytes > limits.pullAnswerBytes / 2 || statements.length >= limits.pullAnswerStatements;
 		if (!more) statements.push({ statement, ageMs });
 	};
@@ -255,6 +257,9 @@ export function onPullAsked(state: State, { request, pull }: EventOf<'pull-asked
 			const known = theirs.get(key);
 			if (known === undefined || isNewer(statement.envelope, known)) offer(statement);
 		}
+	}
+	for (const known of pull.extensions ?? []) {
+		for (const statement of newerExtensions(state, known)) offer(statement);
 	}
 	effect(state, { type: 'answer-pull', request, roster: pull.roster, statements, more });
 }

@@ -5,7 +5,8 @@ import type { NodeRecord } from './record.ts';
 import type { Holdings, Refusal, Result } from './result.ts';
 import type { Submission } from './submission.ts';
 
-export const BODY_KINDS = ['ann', 'rec', 'res', 'sub', 'tomb', 'ref', 'hold'] as const;
+/** The index is the wire code. Released nodes reject unknown kinds, so add new statements as an `Extension`. */
+export const BODY_KINDS = ['ann', 'rec', 'res', 'sub', 'tomb', 'ref', 'hold', 'ext'] as const;
 export type BodyKind = (typeof BODY_KINDS)[number];
 
 export type EnvelopeBody =
@@ -15,7 +16,20 @@ export type EnvelopeBody =
 	| { readonly kind: 'sub'; readonly body: Submission }
 	| { readonly kind: 'tomb'; readonly body: Tombstone }
 	| { readonly kind: 'ref'; readonly body: Refusal }
-	| { readonly kind: 'hold'; readonly body: Holdings };
+	| { readonly kind: 'hold'; readonly body: Holdings }
+	| { readonly kind: 'ext'; readonly body: Extension };
+
+/**
+ * EXT carries every statement type added after release 0.1. It travels on a topic and on sync protocols that 0.1 nodes
+ * do not use. All later nodes store and relay it, whether or not they know its type.
+ */
+export interface Extension {
+	/** `type/subject`. A newer statement with the same author and key replaces the older one. */
+	readonly key: string;
+	/** Every node deletes the statement at this epoch. */
+	readonly expires: Epoch;
+	readonly data: Uint8Array;
+}
 
 export interface EnvelopeHead {
 	readonly network: string;

@@ -11,6 +11,14 @@ export interface Digest {
 	readonly holdings: Hex32;
 	/** One for each open challenge, ascending by key. */
 	readonly challenges: readonly ChallengeDigest[];
+	/** Ascending by author. Absent in protocol version 1, which release 0.1 speaks. */
+	readonly extensions?: readonly ExtensionsDigest[];
+}
+
+export interface ExtensionsDigest {
+	readonly author: NodeId;
+	/** Hash over the versions of all stored extension statements of the author. */
+	readonly hash: Hex32;
 }
 
 export interface ChallengeDigest {
@@ -30,6 +38,14 @@ export interface Pull {
 	/** Holdings known already; null when not asked for. */
 	readonly holdings: readonly HoldingsKnown[] | null;
 	readonly challenges: readonly ChallengePull[];
+	/** Absent in protocol version 1. */
+	readonly extensions?: readonly ExtensionsPull[];
+}
+
+/** The extension statements of one author that the requester already has. */
+export interface ExtensionsPull {
+	readonly author: NodeId;
+	readonly known: readonly { readonly key: string; readonly incarnation: number; readonly sequence: number }[];
 }
 
 export interface HoldingsKnown {

@@ -11,6 +11,9 @@ export type GossipVerdict = 'accept' | 'ignore' | 'reject' | 'flood';
 /** `reset`: the connection broke, as when a process is killed. `closed`: either side closed it gracefully. */
 export type DisconnectCause = 'reset' | 'closed';
 
+/** `base` is the default. Release 0.1 nodes do not subscribe to `extensions`. */
+export type Topic = 'base' | 'extensions';
+
 export interface MeshMember {
 	readonly id: NodeId;
 	/** Multiaddrs to dial, may be empty for a member that dials us. */
@@ -34,7 +37,7 @@ export interface Ban {
 	readonly times: number;
 }
 
-/** The gossip side of the network: one topic, membership, liveness. */
+/** The gossip side of the network: topics, membership, liveness. */
 export interface Mesh {
 	readonly self: NodeId;
 	/** Own listening multiaddrs, with the peer id. */
@@ -46,7 +49,7 @@ export interface Mesh {
 	 * Publishes at most `limits.gossipBytes`, or rejects with `mesh-too-long`. It never waits for slow peers and succeeds
 	 * without any. Duplicates are dropped.
 	 */
-	publish(bytes: Uint8Array): Promise<void>;
+	publish(bytes: Uint8Array, topic?: Topic): Promise<void>;
 	/** Connected members. */
 	peers(): readonly NodeId[];
 	/** Replaces the member list. Members are dialled. Other peers are disconnected and refused. */

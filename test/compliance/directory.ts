@@ -14,14 +14,12 @@ export interface DirectoryNetwork {
 
 const miner = actorId(1000);
 
-async function find(directory: Directory, block: number, timeoutMs = 30_000, limit = 10): Promise<NodeId[]> {
-	const found: NodeId[] = [];
-	for await (const id of directory.find(miner, block, { timeoutMs, limit })) found.push(id);
-	return found.sort();
+async function find(directory: Directory, timeoutMs = 30_000): Promise<NodeId[]> {
+	return (await directory.find(miner, timeoutMs)).toSorted();
 }
 
 export function directoryCompliance(name: string, open: () => Promise<DirectoryNetwork>): void {
-	test(`${name}: holders are found by everybody else, by miner and block`, async () => {
+	test(`${name}: every node finds the other holders of a miner`, async () => {
 		const network = await open();
 		try {
 			const [a, b, ...others] = network.nodes;
@@ -29,19 +27,10 @@ export function directoryCompliance(name: string, open: () => Promise<DirectoryN
 			a.directory.provide(miner, [0, 1]);
 			b.directory.provide(miner, [1, 2]);
 			for (const { directory } of others) {
-				await until('block 0', async () => (await find(directory, 0)).join() === a.id);
-				await until('block 1', async () => (await find(directory, 1)).join() === [a.id, b.id].sort().join());
-				await until('block 2', async () => (await find(directory, 2)).join() === b.id);
+				await until('both holders', async () => (await find(directory)).join() === [a.id, b.id].sort().join());
+				assert.deepEqual(await directory.find(actorId(1001), 30_000), []);
 			}
-			assert.deepEqual(await find(a.directory, 1), [b.id], 'a node does not find itself');
-			const seeker = others[0];
-			assert.ok(seeker !== undefined);
-			assert.equal((await find(seeker.directory, 1, 30_000, 1)).length, 1, 'at most as many as asked for');
-			assert.deepEqual(await find(seeker.directory, 3), []);
-			const otherMiner: NodeId[] = [];
-			const search = seeker.directory.find(actorId(1001), 1, { timeoutMs: 30_000, limit: 10 });
-			for await (const id of search) otherMiner.push(id);
-			assert.deepEqual(otherMiner, []);
+			assert.deepEqual(await find(a.directory), [b.id], 'a node does not find itself');
 		} finally {
 			await network.close();
 		}
@@ -52,7 +41,7 @@ export function directoryCompliance(name: string, open: () => Promise<DirectoryN
 		try {
 			const [a] = network.nodes;
 			assert.ok(a !== undefined);
-			assert.deepEqual(await find(a.directory, 0, 0), []);
+			assert.deepEqual(await find(a.directory, 0), []);
 		} finally {
 			await network.close();
 		}

@@ -222,18 +222,10 @@ class MemoryDirectory implements Directory {
 		this.#blocks.set(miner, new Set(blocks));
 	}
 
-	async *find(
-		miner: ActorId,
-		block: number,
-		options: { readonly timeoutMs: number; readonly limit: number },
-	): AsyncIterable<NodeId> {
-		let left = options.limit;
-		for (const peer of this.#node.peers) {
-			if (left === 0) return;
+	async find(miner: ActorId): Promise<readonly NodeId[]> {
+		return [...this.#node.peers].filter((peer) => {
 			const directory = this.#network.get(peer)?.directory;
-			if (!(directory instanceof MemoryDirectory) || directory.#blocks.get(miner)?.has(block) !== true) continue;
-			left -= 1;
-			yield peer;
-		}
+			return directory instanceof MemoryDirectory && (directory.#blocks.get(miner)?.size ?? 0) > 0;
+		});
 	}
 }

@@ -45,6 +45,10 @@ export class MemoryStreams implements Streams {
 	}
 
 	async call(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+		const { fallback, ...rest } = options;
+		if (fallback !== undefined && this.#reach(peer)?.served.has(protocol) === false) {
+			return this.call(peer, fallback.protocol, fallback.request, rest);
+		}
 		const end = this.#begin(peer, options.signal);
 		const timer = setTimeout(() => end.abort(timeout()), options.timeoutMs);
 		try {

@@ -77,7 +77,7 @@ export function carryOut(node: SimNode, effect: Effect): void {
 			return;
 		case 'find-holders': {
 			const peers = node.world.network.reachable(node, node.world.holders);
-			node.answer(DIRECTORY_MS, { type: 'holders-found', miner: effect.miner, block: effect.block, peers });
+			node.answer(DIRECTORY_MS, { type: 'holders-found', miner: effect.miner, peers });
 			return;
 		}
 		case 'open-ahead':

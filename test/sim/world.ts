@@ -4,6 +4,7 @@ import type { CoreConfig, EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import { type ActorId, epoch, hex32, type NodeId, nodeId } from '../../src/domain/ids.ts';
+import { limits } from '../../src/domain/limits.ts';
 import type { RosterPeer } from '../../src/domain/roster.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Byzantine } from './byzantine.ts';
@@ -25,6 +26,7 @@ const PROOF_TYPE = 10;
 /** Machines come up one after another. */
 const START_MS = 2_000;
 const HEAD_SPREAD_MS = 50;
+const NEVER_DUE = Bitfield.ofRuns([{ start: 2 ** 30, end: 2 ** 30 + limits.bitfieldMembers + 1 }]);
 
 export interface WorldOptions {
 	/** Keeps what was decided, for people and stories. */
@@ -215,7 +217,9 @@ export class World {
 		const all = Array.from({ length: deadlines * partitions }, (_, i) =>
 			sectorsOf(this.plan, index, Math.floor(i / partitions), i % partitions),
 		);
-		return node.held.intersect(Bitfield.of(all.flat()));
+		const due = node.held.intersect(Bitfield.of(all.flat()));
+		// With every fourth seed, every second machine stores too many sectors for a HOLD and publishes pages.
+		return this.plan.seed % 4 === 0 && node.index % 2 === 0 ? due.union(NEVER_DUE) : due;
 	}
 
 	// --------------------------------------------------------------------------------------------------------- statements

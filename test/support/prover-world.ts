@@ -251,12 +251,16 @@ export class ProverWorld {
 	}
 
 	#serve(work: WorkId, peer: NodeId, sectors: Bitfield): readonly Event[] {
-		if (peer === this.bench.id('far')) {
-			this.#owed.set(work, { left: sectors, nextAt: this.bench.now + (this.#options.far(this.#at) ?? 0) });
+		const miner = this.#items.find(({ id }) => id === work)?.miner ?? MINER;
+		const name = peer === this.bench.id('far') ? 'far' : 'near';
+		const held = sectors.intersect(
+			heldBy(name, this.#options.miners.find((other) => other.miner === miner)?.near ?? 0),
+		);
+		if (name === 'far' && held.size > 0) {
+			this.#owed.set(work, { left: held, nextAt: this.bench.now + (this.#options.far(this.#at) ?? 0) });
 			return [];
 		}
-		const miner = this.#items.find(({ id }) => id === work)?.miner ?? MINER;
-		const refused = sectors.intersect(this.#refused(miner));
+		const refused = sectors.subtract(held.subtract(this.#refused(miner)));
 		const failed = [...refused].map((sector) => ({ sector: sectorNumber(sector), code: 'open-failed' }) as const);
 		const gathered = { type: 'gathered', work, peer, ok: sectors.subtract(refused), failed } as const;
 		return [gathered, { type: 'gather-ended', work, peer, code: null }];

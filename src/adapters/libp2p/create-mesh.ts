@@ -13,6 +13,8 @@ import { Dialer } from './connections/dialer.ts';
 import { Membership } from './connections/membership.ts';
 import { PeerExchange } from './connections/peer-exchange.ts';
 import { DhtDirectory } from './dht/directory.ts';
+import { ProviderRecords } from './dht/provider-records.ts';
+import { topicNames } from './gossip/gossip.ts';
 import { Libp2pMesh } from './gossip/mesh.ts';
 import { createNode, readPrivateKey } from './libp2p-node.ts';
 import { HostPatience } from './limits/handshake-limiter.ts';
@@ -77,18 +79,20 @@ export async function createLibp2pMesh(
 	const conduct = new Conduct({ membership, quotas, metrics, log }, (peer) => mesh.drop(peer));
 	const hosts = new HostPatience(clock);
 	const yamux = new YamuxGuard(metrics, conduct);
-	const topic = `poster/${options.network}/1`;
+	const topics = topicNames(options.network);
+	const records = new ProviderRecords(clock, metrics);
 	const node = await createNode(
 		{ key, log, metrics, clock, membership, conduct, clones, hosts, yamux },
 		options,
-		topic,
+		topics,
+		records,
 	);
 
 	const remembered = new RememberedAddresses({ node, membership, file: options.addressFile, log });
 	const dialer = new Dialer({ node, membership, remembered, clock, log, metrics }, bootstrap);
 	const exchange = new PeerExchange({ node, clones, conduct, log, metrics, learned: (peer) => dialer.learned(peer) });
 	const server = new StreamServer({ node, clock, log, metrics, conduct });
-	const directory = new DhtDirectory({ dht: node.services.dht, self: node.peerId, clock, log, metrics });
+	const directory = new DhtDirectory({ records, dht: node.services.dht, self: node.peerId, clock, log, metrics });
 	const { pubsub, identify, publicAddresses } = node.services;
 	const hooks = {
 		announce: () => publicAddresses.confirm(),
@@ -98,7 +102,7 @@ export async function createLibp2pMesh(
 	};
 	const mesh = new Libp2pMesh(
 		{ node, pubsub, identify, membership, conduct, yamux, dialer, remembered, exchange, clock, log, metrics, ...hooks },
-		topic,
+		topics,
 	);
 	const streams = new Libp2pStreams({ node, membership, server, clock, metrics });
 	return { mesh, streams, directory, stop: () => mesh.stop() };

@@ -26,8 +26,8 @@ import { watchUpgrades } from './connections/connection-guard.ts';
 import type { Membership } from './connections/membership.ts';
 import { boundPeerStore } from './connections/peer-store-guard.ts';
 import type { Libp2pMeshOptions } from './create-mesh.ts';
-import { ProviderRecords } from './dht/provider-records.ts';
-import { gossip } from './gossip/gossip.ts';
+import type { ProviderRecords } from './dht/provider-records.ts';
+import { gossip, type TopicNames } from './gossip/gossip.ts';
 import { type HostPatience, RefusedHosts } from './limits/handshake-limiter.ts';
 import type { Quota } from './limits/peer-quotas.ts';
 import { boundBytes, boundFrames, boundPush, guarded } from './limits/registrar-guard.ts';
@@ -67,7 +67,8 @@ export interface PosterServices {
 export async function createNode(
 	components: NodeComponents,
 	options: Libp2pMeshOptions,
-	topic: string,
+	topics: TopicNames,
+	records: ProviderRecords,
 ): Promise<Libp2p<PosterServices>> {
 	const { key, log, metrics, clock, membership, conduct, clones, hosts, yamux } = components;
 	const garbage: StreamWatch['garbage'] = ({ remotePeer }, protocol, reason) =>
@@ -127,11 +128,9 @@ export async function createNode(
 			),
 			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(...bounds)),
 			ping: guarded<PingComponents, Ping>(ping(PING_STREAMS), boundBytes(watch, spending('ping-bytes'))),
-			pubsub: gossip({ topic, metrics, conduct, watch }),
+			pubsub: gossip({ topics, metrics, conduct, watch }),
 			publicAddresses: announceListened,
-			...(options.dht === false
-				? {}
-				: { dht: guarded(dht(new ProviderRecords(clock, metrics)), boundFrames(...bounds)) }),
+			...(options.dht === false ? {} : { dht: guarded(dht(records), boundFrames(...bounds)) }),
 		},
 	});
 }

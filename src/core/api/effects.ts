@@ -70,8 +70,8 @@ export type Effect =
 			readonly statements: readonly AgedStatement[];
 			readonly more: boolean;
 	  }
-	/** Ask the directory who holds sectors of a block of 1,024 sector numbers. Answer: `holders-found`. */
-	| { readonly type: 'find-holders'; readonly miner: ActorId; readonly block: number }
+	/** Ask the DHT which nodes store sectors of the miner. Answer: `holders-found`. */
+	| { readonly type: 'find-holders'; readonly miner: ActorId }
 	/** Own storage: the items whose sectors are to be opened ahead, most urgent first. Replaces the previous list. */
 	| { readonly type: 'open-ahead'; readonly works: readonly { readonly work: WorkItem; readonly sectors: Bitfield }[] }
 

@@ -69,6 +69,8 @@ export type Event =
 
 	/** Own storage: sectors of the miner present now. At start and on change. */
 	| { readonly type: 'holdings'; readonly miner: ActorId; readonly sectors: Bitfield }
+	/** Own storage: the difference from the holdings that earlier events reported. */
+	| { readonly type: 'holdings-changed'; readonly miner: ActorId; readonly added: Bitfield; readonly removed: Bitfield }
 	/** Own storage: outcome of opening sectors for a work item, ahead or on request, in batches. */
 	| {
 			readonly type: 'opened';
@@ -76,11 +78,10 @@ export type Event =
 			readonly ok: Bitfield;
 			readonly failed: readonly SectorFault[];
 	  }
-	/** Answer to `find-holders`: providers of the block, at most `limits.directoryProviders`; empty if none. */
+	/** Answer to `find-holders`: the miner's storage nodes according to the DHT. */
 	| {
 			readonly type: 'holders-found';
 			readonly miner: ActorId;
-			readonly block: number;
 			readonly peers: readonly NodeId[];
 	  }
 

@@ -118,9 +118,8 @@ export const coreLimits = {
 	questionMs: 30_000,
 	/** Files of them: 4 x 16 x 25,520 B, dropped at once. */
 	questionSpoolBytes: 2 * KIB * KIB,
-	/** Answers taken from the directory for one block, and blocks asked for one gather. */
-	directoryProviders: 8,
-	directoryBlocks: 8,
+	/** Least time that a storage member gets to answer the last request before a skip, unless the deadline is at risk. */
+	gatherBroadcastMs: 2_000,
 	/** An item that failed on this node is left to others this long, doubled each time up to 8 times: nine minutes, or an eighth of the time left if that is less (not below `gatherPauseMs`). */
 	failedMs: 2_000,
 	failedDoublings: 8,

@@ -91,4 +91,12 @@ export const protocolLimits = {
 	holdingsKnown: 8192,
 	/** Runs in the holdings of one member, all its miners together: 25 MB on every node, and eight miners of the worst case. */
 	holdingsRuns: 512 * KIB,
+	/** Holdings pages of one node over all its miners: 67 million sector numbers in at most 8 MiB. */
+	holdingsPages: 1024,
+	/** Key and data of an extension statement. With the envelope they fit `gossipBytes`. */
+	extensionKeyChars: 128,
+	extensionBytes: 60 * KIB,
+	/** Extension statements stored per author, and their total data. Includes types that this release does not know. */
+	authorExtensions: 2048,
+	authorExtensionBytes: 16 * 1024 * KIB,
 } as const;

@@ -131,9 +131,9 @@ function costOf(envelope: Envelope): number {
 	if (envelope.kind === 'res') return 1 + envelope.body.refusals.length;
 	const runs =
 		envelope.kind === 'rec'
-			? envelope.body.have.reduce((sum, { partitions }) => sum + partitions.runs.length, 0)
+			? envelope.body.have.reduce((sum, { partitions }) => sum + partitions.runCount, 0)
 			: envelope.kind === 'hold'
-				? envelope.body.sectors.runs.length
+				? envelope.body.sectors.runCount
 				: 0;
 	return 1 + Math.floor(runs / limits.statementRuns);
 }

@@ -18,11 +18,14 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Identity } from '../../ports/identity.ts';
 import type { Log } from '../../ports/log.ts';
-import type { Streams } from '../../ports/streams.ts';
+import type { CallOptions, Streams } from '../../ports/streams.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
-export const SYNC_PROTOCOL = '/poster/sync/1';
-export const PULL_PROTOCOL = '/poster/pull/1';
+export const SYNC_PROTOCOL = '/poster/sync/2';
+export const PULL_PROTOCOL = '/poster/pull/2';
+/** Release 0.1 speaks version 1, which has no extension statements. */
+export const SYNC_PROTOCOL_V1 = '/poster/sync/1';
+export const PULL_PROTOCOL_V1 = '/poster/pull/1';
 
 /** Of the statements of an answer in one turn of the event loop: some thirty, or one with a large bitfield. */
 const TURN_BYTES = 8 * 1024;
@@ -59,25 +62,19 @@ export class SyncExchange {
 
 	serve(): void {
 		const { streams } = this.#ports;
-		streams.onCall(
-			SYNC_PROTOCOL,
-			limits.digestBytes,
-			(peer, bytes, signal) => this.#serveSync(peer, bytes, signal),
-			'costly',
-		);
-		streams.onCall(
-			PULL_PROTOCOL,
-			limits.pullBytes,
-			(peer, bytes, signal) => this.#servePull(peer, bytes, signal),
-			'costly',
-		);
+		for (const protocol of [SYNC_PROTOCOL, SYNC_PROTOCOL_V1]) {
+			streams.onCall(protocol, limits.digestBytes, this.#serveSync.bind(this), 'costly');
+		}
+		for (const protocol of [PULL_PROTOCOL, PULL_PROTOCOL_V1]) {
+			streams.onCall(protocol, limits.pullBytes, this.#servePull.bind(this), 'costly');
+		}
 	}
 
 	async #serveSync(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
 		const digest = asRequest(() => decodeDigest(bytes));
 		const answer = await this.#ask((request) => ({ type: 'sync-asked', request, peer, digest }), signal);
 		if (answer.type !== 'answer-sync') throw mixedUp();
-		return encodeDigest(answer.digest);
+		return encodeDigest(digest.extensions === undefined ? toV1(answer.digest) : answer.digest);
 	}
 
 	async #servePull(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
@@ -94,14 +91,20 @@ export class SyncExchange {
 
 	/** Effect `sync`. */
 	async sync({ peer, digest }: EffectOf<'sync'>): Promise<void> {
-		const bytes = await this.#call(peer, SYNC_PROTOCOL, encodeDigest(digest), limits.digestBytes);
+		const bytes = await this.#call(peer, SYNC_PROTOCOL, encodeDigest(digest), {
+			maxResponseBytes: limits.digestBytes,
+			fallback: { protocol: SYNC_PROTOCOL_V1, request: encodeDigest(toV1(digest)) },
+		});
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodeDigest(bytes));
 		this.#options.enqueue({ type: 'sync-answered', peer, digest: answer });
 	}
 
 	/** Effect `pull`. */
 	async pull({ peer, pull }: EffectOf<'pull'>): Promise<void> {
-		const bytes = await this.#call(peer, PULL_PROTOCOL, encodePull(pull), limits.pullAnswerBytes);
+		const bytes = await this.#call(peer, PULL_PROTOCOL, encodePull(pull), {
+			maxResponseBytes: limits.pullAnswerBytes,
+			fallback: { protocol: PULL_PROTOCOL_V1, request: encodePull(toV1(pull)) },
+		});
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodePullAnswer(bytes));
 		if (answer !== null) {
 			let taken = 0;
@@ -147,12 +150,14 @@ export class SyncExchange {
 		});
 	}
 
-	async #call(peer: NodeId, protocol: string, request: Uint8Array, maxResponseBytes: number) {
+	async #call(
+		peer: NodeId,
+		protocol: string,
+		request: Uint8Array,
+		options: Omit<CallOptions, 'timeoutMs'>,
+	): Promise<Uint8Array | undefined> {
 		try {
-			return await this.#ports.streams.call(peer, protocol, request, {
-				timeoutMs: limits.syncAnswerMs,
-				maxResponseBytes,
-			});
+			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: limits.syncAnswerMs });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.debug({ peer, protocol, code: error.code }, 'an exchange failed');
@@ -169,6 +174,10 @@ export class SyncExchange {
 			return null;
 		}
 	}
+}
+
+function toV1<T extends { readonly extensions?: unknown }>({ extensions: _, ...rest }: T): Omit<T, 'extensions'> {
+	return rest;
 }
 
 function mixedUp(): PosterError {

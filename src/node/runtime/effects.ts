@@ -132,7 +132,11 @@ export class Effects {
 	async #publish({ envelope }: EffectOf<'publish'>): Promise<void> {
 		const { identity, mesh, log } = this.#parts;
 		try {
-			await mesh.publish(sealEnvelope(envelope, (bytes) => identity.sign(bytes)));
+			const topic = envelope.kind === 'ext' ? 'extensions' : 'base';
+			await mesh.publish(
+				sealEnvelope(envelope, (bytes) => identity.sign(bytes)),
+				topic,
+			);
 		} catch (error) {
 			// Gossip is a hint: what did not leave now is found by sync.
 			if (!isPosterError(error)) throw error;
@@ -151,11 +155,9 @@ export class Effects {
 		}
 	}
 
-	async #findHolders({ miner, block }: EffectOf<'find-holders'>): Promise<void> {
+	async #findHolders({ miner }: EffectOf<'find-holders'>): Promise<void> {
 		const { directory, enqueue } = this.#parts;
-		const options = { timeoutMs: limits.directoryFindMs, limit: limits.directoryProviders };
-		const peers = await Array.fromAsync(directory.find(miner, block, options));
-		enqueue({ type: 'holders-found', miner, block, peers });
+		enqueue({ type: 'holders-found', miner, peers: await directory.find(miner, limits.directoryFindMs) });
 	}
 }
 

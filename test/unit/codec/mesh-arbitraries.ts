@@ -192,6 +192,10 @@ const body = fc.oneof(
 	submission.map((value) => ({ kind: 'sub' as const, body: value })),
 	tombstone.map((value) => ({ kind: 'tomb' as const, body: value })),
 	refusal.map((value) => ({ kind: 'ref' as const, body: value })),
+	plain({ key: fc.stringMatching(/^[!-~]{1,128}$/), expires: anyEpoch, data: fc.uint8Array() }).map((value) => ({
+		kind: 'ext' as const,
+		body: value,
+	})),
 	holdings.map((value) => ({ kind: 'hold' as const, body: value })),
 );
 

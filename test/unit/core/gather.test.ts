@@ -57,6 +57,9 @@ function msUntilSkip(
 	let effects = [...bring()];
 	while (bench.now - from <= 2 * IN_LINE_MS) {
 		for (const effect of effects) {
+			// The other storage member lacks the sectors.
+			if (effect.type === 'gather')
+				effects.push(...bench.give({ type: 'gather-ended', work: work.id, peer: bench.id('quick'), code: null }));
 			// The directory knows nobody.
 			if (effect.type === 'find-holders') effects.push(...bench.give({ ...effect, type: 'holders-found', peers: [] }));
 		}
@@ -283,8 +286,9 @@ test('a holder that takes each connection and closes it is not waited for until 
 			if (effect.type === 'find-holders') answer(bench.give({ ...effect, type: 'holders-found', peers: [] }));
 			if (effect.type !== 'gather') continue;
 			for (const { peer, sectors } of effect.shares) {
+				const ok = sectors.subtract(Bitfield.of([4]));
 				if (peer === far) answer(bench.give({ type: 'connected', peer }));
-				else answer(bench.give({ type: 'gathered', work: work.id, peer, ok: sectors, failed: [] }));
+				else answer(bench.give({ type: 'gathered', work: work.id, peer, ok, failed: [] }));
 				answer(bench.give({ type: 'gather-ended', work: work.id, peer, code: peer === far ? 'stream-reset' : null }));
 				if (peer === far) answer(bench.give({ type: 'disconnected', peer, cause: 'closed' }));
 			}

@@ -112,6 +112,17 @@ const speech: fc.Arbitrary<Speech> = fc.oneof(
 			}),
 		),
 	),
+	fc.tuple(
+		said('s1', 's2'),
+		fc
+			.tuple(fc.nat(1), fc.uint8Array())
+			.map(
+				([subject, data]): EnvelopeBody => ({
+					kind: 'ext',
+					body: { key: `later/${subject}`, expires: epoch(10_000), data },
+				}),
+			),
+	),
 );
 
 interface Sub {
@@ -189,10 +200,11 @@ function envelopes(bench: CoreBench, speeches: readonly Speech[]): readonly Enve
 
 /** Everything that decisions rest on. */
 function knowledge({ bench: { state } }: Listener, listeners: ReadonlySet<NodeId> = new Set([state.config.self])) {
-	const { records, challenges: known, holdings } = buildDigest(state);
+	const { records, challenges: known, holdings, extensions } = buildDigest(state);
 	return {
 		known,
 		holdings,
+		extensions,
 		records: records.filter(({ node }) => !listeners.has(node)),
 		works: [...state.works].map(([id, work]) => ({
 			id,

@@ -1,7 +1,8 @@
 /**
- * The directory port on kad-dht: a provider record per miner and block of 1,024 sector numbers. A provide costs a mesh
- * of 8 nodes about 100 ms of CPU and has no batch form, so the keys go out one by one, slowly, and again within the 48
- * hours that they count.
+ * The directory port on kad-dht. A storage node provides one key per miner, so a single lookup finds every holder of a
+ * partition. It also provides a key per block of 1,024 sector numbers, which release 0.1 provers look up.
+ *
+ * A provide costs a mesh of 8 nodes about 100 ms of CPU and cannot be batched, so keys are published one at a time.
  */
 import { createHash } from 'node:crypto';
 import type { PeerId } from '@libp2p/interface';
@@ -9,7 +10,6 @@ import type { KadDHT } from '@libp2p/kad-dht';
 import { CID } from 'multiformats/cid';
 import * as raw from 'multiformats/codecs/raw';
 import { create as createDigest } from 'multiformats/hashes/digest';
-import { assert } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -17,9 +17,12 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+import type { ProviderRecords } from './provider-records.ts';
 
 const PREFIX = new TextEncoder().encode('poster/holdings/1');
 const SHA2_256 = 0x12;
+/** The block number of a miner's own key. It is encoded as 2^64 - 1. */
+export const ALL_BLOCKS = -1;
 
 /** CIDv1 (raw, sha2-256) of SHA-256(prefix ‖ miner as u64 ‖ block as u64), both big-endian. */
 export function holdingsKey(miner: ActorId, block: number): CID {
@@ -35,6 +38,7 @@ export interface DirectoryComponents {
 	/** Undefined when the DHT is switched off: provides nothing, finds nobody. */
 	readonly dht: KadDHT | undefined;
 	readonly self: PeerId;
+	readonly records: ProviderRecords;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
@@ -43,12 +47,13 @@ export interface DirectoryComponents {
 interface Holding {
 	readonly cid: CID;
 	readonly miner: ActorId;
+	readonly block: number;
 	providedAt: number | undefined;
 }
 
 export class DhtDirectory implements Directory {
 	readonly #components: DirectoryComponents;
-	/** What this node holds, by key text, in the order of turns. Bounded by `directoryKeys`. */
+	/** What this node holds, by `miner/block`, in the order of turns. Bounded by `directoryKeys`. */
 	readonly #holdings = new Map<string, Holding>();
 	readonly #stop = new AbortController();
 	#cancel: (() => void) | undefined;
@@ -63,53 +68,45 @@ export class DhtDirectory implements Directory {
 	provide(miner: ActorId, blocks: readonly number[]): void {
 		const { dht, log, metrics } = this.#components;
 		if (dht === undefined) return;
-		const wanted = new Map(blocks.map((block) => [holdingsKey(miner, block), block]));
-		const texts = new Set([...wanted.keys()].map(String));
+		const wanted = new Set(blocks.length === 0 ? [] : [ALL_BLOCKS, ...blocks]);
 		for (const [text, held] of this.#holdings) {
-			if (held.miner !== miner || texts.has(text)) continue;
+			if (held.miner !== miner || wanted.has(held.block)) continue;
 			this.#holdings.delete(text);
 			dht.cancelReprovide(held.cid).catch((error: unknown) => log.debug({ error }, 'provider record not cancelled'));
 		}
-		for (const cid of wanted.keys()) {
-			const text = cid.toString();
+		for (const block of wanted) {
+			const text = `${miner}/${block}`;
 			if (this.#holdings.has(text)) continue;
-			if (this.#holdings.size >= limits.directoryKeys) {
+			// Block keys leave room for the key of every miner.
+			if (block !== ALL_BLOCKS && this.#holdings.size >= limits.directoryKeys - limits.rosterMiners) {
 				metrics.count('poster_directory_failures_total', { operation: 'provide', reason: 'full' });
-				log.warn({ miner, keys: limits.directoryKeys }, 'too many holdings for the directory');
+				log.debug({ miner }, 'too many sector blocks to publish in the DHT for release 0.1 provers');
 				break;
 			}
-			this.#holdings.set(text, { cid, miner, providedAt: undefined });
+			this.#holdings.set(text, { cid: holdingsKey(miner, block), miner, block, providedAt: undefined });
 		}
 		this.#schedule();
 	}
 
-	async *find(
-		miner: ActorId,
-		block: number,
-		options: { readonly timeoutMs: number; readonly limit: number },
-	): AsyncIterable<NodeId> {
-		const { dht, self, log, metrics } = this.#components;
-		assert(options.limit > 0, 'limit is positive');
-		if (dht === undefined) return;
-		const signal = AbortSignal.any([AbortSignal.timeout(options.timeoutMs), this.#stop.signal]);
-		const found = new Set<string>([self.toString()]);
+	async find(miner: ActorId, timeoutMs: number): Promise<readonly NodeId[]> {
+		const { dht, self, records, log, metrics } = this.#components;
+		if (dht === undefined) return [];
+		const signal = AbortSignal.any([AbortSignal.timeout(timeoutMs), this.#stop.signal]);
+		const key = holdingsKey(miner, ALL_BLOCKS);
+		// kad-dht returns at most 20 providers from the local store. It does not cut the answers of peers.
+		const found = new Set(records.providersOf(key));
 		try {
-			for await (const event of dht.findProviders(holdingsKey(miner, block), { signal })) {
-				if (event.name !== 'PROVIDER') continue;
-				for (const { id } of event.providers) {
-					const text = id.toString();
-					if (found.has(text)) continue;
-					found.add(text);
-					yield nodeId(text);
-					if (found.size > options.limit) return;
-				}
+			for await (const event of dht.findProviders(key, { signal })) {
+				if (event.name === 'PROVIDER') for (const { id } of event.providers) found.add(id.toString());
 			}
 		} catch (error) {
 			// The DHT is a hint: no answer is none.
 			const reason = signal.aborted ? 'timeout' : 'failed';
 			metrics.count('poster_directory_failures_total', { operation: 'find', reason });
-			log.debug({ miner, block, error }, 'directory search ended early');
+			log.debug({ miner, error }, 'DHT lookup ended early');
 		}
+		found.delete(self.toString());
+		return [...found].map(nodeId);
 	}
 
 	stop(): void {
@@ -128,9 +125,11 @@ export class DhtDirectory implements Directory {
 
 	async #provideNext(): Promise<void> {
 		const now = this.#components.clock.now();
-		const next = this.#holdings
-			.values()
-			.find(({ providedAt }) => providedAt === undefined || now - providedAt >= limits.directoryRenewMs);
+		const due = [...this.#holdings.values()].filter(
+			({ providedAt }) => providedAt === undefined || now - providedAt >= limits.directoryRenewMs,
+		);
+		// Miner keys go first, except after a failure: one failing key must not hold up the others.
+		const next = due.find(({ block }) => block === ALL_BLOCKS && this.#failures === 0) ?? due[0];
 		if (next === undefined) {
 			this.#schedule(limits.directoryLookMs);
 			return;
@@ -156,7 +155,7 @@ export class DhtDirectory implements Directory {
 
 	/** The others come first now: one key that nobody takes must not hold them up. */
 	#giveTurn(holding: Holding): void {
-		const text = holding.cid.toString();
+		const text = `${holding.miner}/${holding.block}`;
 		this.#holdings.delete(text);
 		this.#holdings.set(text, holding);
 	}

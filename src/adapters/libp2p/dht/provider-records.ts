@@ -4,6 +4,8 @@
  * finds its key at once. Nothing is lost with a restart that the providers do not tell again.
  */
 import type { KadDHTComponents } from '@libp2p/kad-dht';
+import { base32 } from 'multiformats/bases/base32';
+import type { CID } from 'multiformats/cid';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
@@ -51,6 +53,12 @@ export class ProviderRecords {
 			query: ({ prefix = '' }) => this.#of(prefix),
 		};
 		return store as Datastore;
+	}
+
+	/** Peer ids of all providers of the key that are stored on this node. */
+	providersOf(cid: CID): readonly string[] {
+		const prefix = `/dht/provider/${base32.baseEncode(cid.multihash.bytes)}`;
+		return Array.from(this.#of(prefix), ({ key }) => key.baseNamespace());
 	}
 
 	#put(key: Key, value: Uint8Array): void {

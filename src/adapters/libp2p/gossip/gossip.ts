@@ -1,6 +1,6 @@
 /** gossipsub for a small private mesh: every option that is not a default has its reason here. */
 import { createHash } from 'node:crypto';
-import type { GossipSub, GossipSubComponents } from '@chainsafe/libp2p-gossipsub';
+import type { GossipSub, GossipSubComponents, TopicValidatorFn } from '@chainsafe/libp2p-gossipsub';
 import { gossipsub, StrictNoSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
 import type { Connection, Stream } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
@@ -8,7 +8,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { GossipVerdict } from '../../../ports/mesh.ts';
+import type { GossipVerdict, Topic } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { EntryCounter } from '../limits/entry-counter.ts';
 import { guarded } from '../limits/registrar-guard.ts';
@@ -18,8 +18,14 @@ import type { Conduct } from '../limits/violations.ts';
 
 export const GOSSIP_PROTOCOLS: readonly string[] = ['/meshsub/1.0.0', '/meshsub/1.1.0', '/meshsub/1.2.0'];
 
+export type TopicNames = Readonly<Record<Topic, string>>;
+
+export function topicNames(network: string): TopicNames {
+	return { base: `poster/${network}/1`, extensions: `poster/${network}/ext/1` };
+}
+
 export interface GossipOptions {
-	readonly topic: string;
+	readonly topics: TopicNames;
 	readonly metrics: Metrics;
 	readonly conduct: Conduct;
 	readonly watch: StreamWatch;
@@ -40,7 +46,7 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		emitSelf: false,
 		fallbackToFloodsub: false,
 		floodPublish: true,
-		allowedTopics: [options.topic],
+		allowedTopics: Object.values(options.topics),
 		D: 8,
 		Dlo: 6,
 		// The hub of a star must hold all of a small mesh: above Dhi it prunes, with a minute of backoff.
@@ -98,16 +104,21 @@ const RESULTS: Readonly<Record<GossipVerdict, TopicValidatorResult>> = {
 };
 
 /** Joins the topic; `judge` sees each new message once, before it is passed on. */
-export function joinTopic(
+export function joinTopics(
 	pubsub: GossipSub,
-	{ topic, metrics, conduct, clock }: Pick<GossipOptions, 'topic' | 'metrics' | 'conduct'> & { readonly clock: Clock },
+	{
+		topics,
+		metrics,
+		conduct,
+		clock,
+	}: Pick<GossipOptions, 'topics' | 'metrics' | 'conduct'> & { readonly clock: Clock },
 	judge: (relay: NodeId, bytes: Uint8Array) => GossipVerdict,
 ): void {
 	const relayed = {
 		messages: new TokenBucket(clock, limits.relayedMessages),
 		bytes: new TokenBucket(clock, limits.relayedBytes),
 	};
-	pubsub.topicValidators.set(topic, (from, message) => {
+	const validate: TopicValidatorFn = (from, message) => {
 		const relay = nodeId(from.toString());
 		const tooLong = message.data.byteLength > limits.gossipBytes;
 		const verdict = tooLong ? 'reject' : judge(relay, message.data);
@@ -120,6 +131,9 @@ export function joinTopic(
 			return TopicValidatorResult.Ignore;
 		}
 		return RESULTS[verdict];
-	});
-	pubsub.subscribe(topic);
+	};
+	for (const topic of Object.values(topics)) {
+		pubsub.topicValidators.set(topic, validate);
+		pubsub.subscribe(topic);
+	}
 }

@@ -8,7 +8,7 @@ import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember } from '../../../ports/mesh.ts';
+import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { RememberedAddresses } from '../connections/address-book.ts';
 import type { Dialer } from '../connections/dialer.ts';
@@ -18,7 +18,7 @@ import { ping } from '../connections/peer-exchange.ts';
 import type { Conduct } from '../limits/violations.ts';
 import type { YamuxGuard } from '../limits/yamux-guard.ts';
 import { saidGoodbye } from '../limits/yamux-guard.ts';
-import { GOSSIP_PROTOCOLS, joinTopic } from './gossip.ts';
+import { GOSSIP_PROTOCOLS, joinTopics, type TopicNames } from './gossip.ts';
 
 export interface MeshComponents {
 	readonly node: Libp2p;
@@ -42,7 +42,7 @@ export interface MeshComponents {
 export class Libp2pMesh implements Mesh {
 	readonly self: NodeId;
 	readonly #components: MeshComponents;
-	readonly #topic: string;
+	readonly #topics: TopicNames;
 	/** Open connections of each member; two while both sides dialled at once. */
 	readonly #connections = new Map<NodeId, Set<Connection>>();
 	/** Connections that this node closes in order. */
@@ -51,9 +51,9 @@ export class Libp2pMesh implements Mesh {
 	#cancelRepair: (() => void) | undefined;
 	#stopped: Promise<void> | undefined;
 
-	constructor(components: MeshComponents, topic: string) {
+	constructor(components: MeshComponents, topics: TopicNames) {
 		this.#components = components;
-		this.#topic = topic;
+		this.#topics = topics;
 		this.self = nodeId(components.node.peerId.toString());
 	}
 
@@ -80,7 +80,9 @@ export class Libp2pMesh implements Mesh {
 			});
 		}
 		const { pubsub, metrics, conduct, clock } = this.#components;
-		joinTopic(pubsub, { topic: this.#topic, metrics, conduct, clock }, (relay, bytes) => handlers.gossip(relay, bytes));
+		joinTopics(pubsub, { topics: this.#topics, metrics, conduct, clock }, (relay, bytes) =>
+			handlers.gossip(relay, bytes),
+		);
 		announce();
 		dialer.start();
 		this.#scheduleRepair();
@@ -102,14 +104,14 @@ export class Libp2pMesh implements Mesh {
 		await node.stop();
 	}
 
-	async publish(bytes: Uint8Array): Promise<void> {
+	async publish(bytes: Uint8Array, topic: Topic = 'base'): Promise<void> {
 		if (bytes.byteLength > limits.gossipBytes) {
 			const meta = { bytes: bytes.byteLength, maxBytes: limits.gossipBytes };
 			throw new PosterError('mesh-too-long', 'a gossip message is longer than allowed', { meta });
 		}
 		// The loop runs before the network does and after it: to nobody goes what is said without peers.
 		if (this.#components.node.status !== 'started') return;
-		await this.#components.pubsub.publish(this.#topic, bytes);
+		await this.#components.pubsub.publish(this.#topics[topic], bytes);
 		this.#components.metrics.count('poster_gossip_published_total');
 	}
 

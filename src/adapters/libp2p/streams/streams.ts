@@ -58,7 +58,7 @@ export class Libp2pStreams implements Streams {
 		const exchange = new Exchange(this.#components, this.#take(peer), options);
 		try {
 			await this.#streamPace.turn(peer, 1, exchange.signal);
-			const reader = await exchange.open(peer, protocol, request);
+			const reader = await exchange.open(peer, protocol, request, options);
 			const answer = await reader.readOnly(options.maxResponseBytes, exchange.signal);
 			if (answer === undefined) throw new PosterError('stream-reset', 'the peer closed without an answer');
 			exchange.end();
@@ -76,7 +76,7 @@ export class Libp2pStreams implements Streams {
 			await this.#pullPace.turn(peer, request.byteLength, exchange.signal);
 			exchange.restartTimer();
 			await this.#streamPace.turn(peer, 1, exchange.signal);
-			const reader = await exchange.open(peer, protocol, request);
+			const reader = await exchange.open(peer, protocol, request, options);
 			return new PullReader(exchange, reader, options.maxResponseBytes);
 		} catch (error) {
 			throw exchange.fail(error);
@@ -144,7 +144,7 @@ class Exchange {
 		this.#cancelTimer();
 	}
 
-	async open(peer: NodeId, protocol: string, request: Uint8Array): Promise<FrameReader> {
+	async open(peer: NodeId, protocol: string, request: Uint8Array, { fallback }: CallOptions): Promise<FrameReader> {
 		const { node, membership } = this.#components;
 		this.signal.throwIfAborted();
 		if (membership.refusal(peer) !== undefined) {
@@ -153,13 +153,13 @@ class Exchange {
 		const id = peerIdFromString(peer);
 		const open = node.getConnections(id).find((connection) => connection.status === 'open');
 		const connection = open ?? (await this.#dial(peer));
-		const stream = await connection.newStream(protocol, {
+		const stream = await connection.newStream(fallback === undefined ? protocol : [protocol, fallback.protocol], {
 			signal: this.signal,
 			maxOutboundStreams: limits.outgoingCallsPerPeer,
 		});
 		this.#stream = stream;
 		const reader = new FrameReader(stream);
-		await writeFrame(stream, request, this.signal);
+		await writeFrame(stream, stream.protocol === fallback?.protocol ? fallback.request : request, this.signal);
 		await stream.close({ signal: this.signal });
 		return reader;
 	}

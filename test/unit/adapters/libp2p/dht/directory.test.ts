@@ -3,7 +3,8 @@ import { test } from 'node:test';
 import type { PeerId } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
 import type { CID } from 'multiformats/cid';
-import { DhtDirectory, holdingsKey } from '../../../../../src/adapters/libp2p/dht/directory.ts';
+import { ALL_BLOCKS, DhtDirectory, holdingsKey } from '../../../../../src/adapters/libp2p/dht/directory.ts';
+import { ProviderRecords } from '../../../../../src/adapters/libp2p/dht/provider-records.ts';
 import { actorId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
@@ -16,7 +17,7 @@ const miner = actorId(1000);
 
 /** A DHT in which records of these blocks are taken by one peer, others by nobody; the pauses take no time. */
 function setup(taken: ReadonlySet<number>) {
-	const blocks = new Map([0, 1, 2].map((block) => [holdingsKey(miner, block).toString(), block]));
+	const blocks = new Map([ALL_BLOCKS, 0, 1, 2].map((block) => [holdingsKey(miner, block).toString(), block]));
 	const provided: (number | undefined)[] = [];
 	const pauses: number[] = [];
 	const dht = {
@@ -35,16 +36,17 @@ function setup(taken: ReadonlySet<number>) {
 		},
 	};
 	const self = { toString: () => 'self' } as PeerId;
-	const directory = new DhtDirectory({ dht, self, clock, log: memoryLog(), metrics: memoryMetrics() });
+	const records = new ProviderRecords(clock, memoryMetrics());
+	const directory = new DhtDirectory({ records, dht, self, clock, log: memoryLog(), metrics: memoryMetrics() });
 	return { directory, provided, pauses };
 }
 
 test('a key that nobody takes holds up no other', async (t) => {
-	const { directory, provided } = setup(new Set([1, 2]));
+	const { directory, provided } = setup(new Set([ALL_BLOCKS, 1, 2]));
 	t.after(() => directory.stop());
 	directory.provide(miner, [0, 1, 2]);
-	await until('all had their turn', () => provided.length >= 5);
-	assert.deepEqual(provided.slice(0, 5), [0, 1, 2, 0, 0]);
+	await until('all had their turn', () => provided.length >= 6);
+	assert.deepEqual(provided.slice(0, 6), [ALL_BLOCKS, 0, 1, 2, 0, 0]);
 });
 
 test('while nobody takes anything the tries come ever more slowly, and quickly again once somebody does', async (t) => {

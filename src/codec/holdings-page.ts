@@ -1,0 +1,73 @@
+/**
+ * A holdings page lists a node's sectors within one range of 65,536 sector numbers. Like a Roaring bitmap container, it
+ * is a bitmap of 8 KiB or, if that is shorter, an ascending array of little-endian u16 offsets. Unlike RLE+, both forms
+ * can be queried without decoding, so a page costs no memory beyond its bytes.
+ */
+import { Bitfield } from '../domain/bitfield.ts';
+
+export const PAGE_SECTORS = 65_536;
+const BITMAP_BYTES = PAGE_SECTORS / 8;
+
+/** Returns the non-empty pages by index, or null if there are more than `maxPages`. */
+export function encodePages({ bounds }: Bitfield, maxPages: number): Map<number, Uint8Array> | null {
+	const pages = new Map<number, Uint8Array>();
+	const offsets = new Uint16Array(PAGE_SECTORS);
+	let count = 0;
+	let base = 0;
+	const flush = (): void => {
+		if (count > 0) pages.set(base / PAGE_SECTORS, encodePage(offsets.subarray(0, count)));
+		count = 0;
+	};
+	for (let i = 0; i < bounds.length; i += 2) {
+		for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
+			if (sector - base >= PAGE_SECTORS) {
+				flush();
+				if (pages.size >= maxPages) return null;
+				base = sector - (sector % PAGE_SECTORS);
+			}
+			offsets[count++] = sector - base;
+		}
+	}
+	flush();
+	return pages.size > maxPages ? null : pages;
+}
+
+function encodePage(offsets: Uint16Array): Uint8Array {
+	const page = new Uint8Array(Math.min(offsets.byteLength, BITMAP_BYTES));
+	for (let i = 0; i < offsets.length; i++) {
+		const offset = offsets[i] as number;
+		if (page.length === BITMAP_BYTES) {
+			page[offset >>> 3] = (page[offset >>> 3] as number) | (1 << (offset & 7));
+		} else {
+			page[2 * i] = offset & 0xff;
+			page[2 * i + 1] = offset >>> 8;
+		}
+	}
+	return page;
+}
+
+/** Returns those of the given sectors that the pages list, with one lookup per sector. */
+export function intersectPages(pageAt: (index: number) => Uint8Array | undefined, { bounds }: Bitfield): Bitfield {
+	const listed: number[] = [];
+	for (let i = 0; i < bounds.length; i += 2) {
+		for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
+			const page = pageAt(Math.floor(sector / PAGE_SECTORS));
+			if (page !== undefined && pageHas(page, sector % PAGE_SECTORS)) listed.push(sector, sector + 1);
+		}
+	}
+	return Bitfield.ofBounds(listed);
+}
+
+function pageHas(page: Uint8Array, offset: number): boolean {
+	if (page.length === BITMAP_BYTES) return ((page[offset >>> 3] as number) & (1 << (offset & 7))) !== 0;
+	let low = 0;
+	let high = page.length >>> 1;
+	while (low < high) {
+		const middle = (low + high) >>> 1;
+		const entry = (page[2 * middle] as number) | ((page[2 * middle + 1] as number) << 8);
+		if (entry === offset) return true;
+		if (entry < offset) low = middle + 1;
+		else high = middle;
+	}
+	return false;
+}
