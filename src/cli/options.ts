@@ -3,9 +3,10 @@ import { InvalidArgumentError, Option } from 'commander';
 import { actorIdOfAddress, normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
+import { canonicalNetwork } from '../domain/network.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
-import { isParameterSource } from '../node/config/schema.ts';
+import { isParameterSource } from '../node/config/fields.ts';
 import { defaultHome } from '../node/home/home.ts';
 
 /** Of deadlines, partitions and ports. */
@@ -37,9 +38,8 @@ export function nameText(text: string): string {
 	return text;
 }
 
-/** As `StateNetworkName` says it: mainnet has kept the name of its first test network. */
 export function networkText(text: string): string {
-	return text === 'mainnet' ? 'testnetnet' : nameText(text);
+	return canonicalNetwork(nameText(text));
 }
 
 /** An empty one, as of a shell variable that is not set, would mean the folder that the command runs in. */

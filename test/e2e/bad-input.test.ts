@@ -6,6 +6,7 @@ import { createServer, type Server } from 'node:net';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse, stringify, type TomlTable } from 'smol-toml';
+import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { type CliResult, cli } from '../support/cli.ts';
 import { MeshBench } from '../support/mesh-bench.ts';
@@ -88,7 +89,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 		'a token without the permission to sign',
 		() => start({ chain: { token_file: join(dir, 'token-read') } }),
 		EXIT.refused,
-		/no sign permission.*\n {2}Make a token/,
+		/no sign permission.*\n {2}Create a token/,
 	);
 	await refuses(
 		'a token that is none',
@@ -98,7 +99,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 			return start({ chain: { token_file: file } });
 		},
 		EXIT.refused,
-		/refused the token\n {2}Make a token/,
+		/refused the token\n {2}Create a token/,
 	);
 	await refuses(
 		'a missing key file',
@@ -127,9 +128,8 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 				const node = cluster.node('broken');
 				await cluster.startNodes([node.name], []);
 				assert.deepEqual((await node.status()).unnamedMiners, ['f09999']);
-				await until('the alarm is raised', async () => (await node.status()).alarms.length > 0);
-				const [alarm] = (await node.status()).alarms;
-				assert.deepEqual([alarm?.code, alarm?.subject], ['sender-refused', `f0${MINER}`]);
+				const alarm = await raised(node, 'sender-refused');
+				assert.equal(alarm?.subject, `f0${MINER}`);
 				assert.match(String(alarm?.facts['reason']), /no key file holds the key of f1/);
 				assert.match(await readFile(node.process.logFile, 'utf8'), /the roster has no miner f09999/);
 				await node.stop();
@@ -137,8 +137,33 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 		},
 	);
 
+	await bench.rule(t, 'a key-file submitter with a read token raises an alarm that names write', async () => {
+		const chain = { token_file: join(dir, 'token-read') };
+		await withConfig({ chain, ...wallet(join(dir, `key-f0${MINER}`)) }, async () => {
+			const node = cluster.node('broken');
+			await cluster.startNodes([node.name], []);
+			assert.match(String((await raised(node, 'chain-permission'))?.facts['advice']), /--perm write/);
+			await node.stop();
+		});
+	});
+
 	await cluster.startNodes(['chain-1'], []);
 	const { root } = cluster.node('chain-1').home.paths;
+	await bench.rule(t, 'removing the last submitter from the roster shows in status, events and metrics', async () => {
+		const subject = `f0${MINER}/submitter`;
+		const gauge = () => bench.metric('chain-1', 'poster_alarms{', /role-missing/);
+		const before = await gauge();
+		for (const { name } of members) await cli('roster', 'set', name, '--roles', 'chain', '--home', root);
+		const { roles, inactiveRoles, alarms } = await cluster.node('chain-1').status();
+		assert.deepEqual([roles, inactiveRoles], [['chain'], ['submitter']]);
+		assert.equal(alarms.find((alarm) => alarm.subject === subject)?.code, 'role-missing');
+		assert.equal(await gauge(), before + 2);
+		await cli('roster', 'set', 'chain-1', '--roles', 'chain,submitter', '--home', root);
+		for (const type of ['alarm', 'alarm-cleared']) {
+			await bench.event(type, (event) => event.type === type && event.facts['subject'] === subject);
+		}
+		assert.equal(await gauge(), before);
+	});
 	await refuses('a home in use', () => cli('start', '--home', root), EXIT.failed, /process \d+ uses this home/);
 	const compute = (...args: readonly string[]) => cli('compute', '--home', root, ...args);
 	const miner = ['--miner', `f0${MINER}`];
@@ -173,6 +198,12 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 	});
 	bench.finish();
 });
+
+async function raised(node: ClusterNode, code: string) {
+	const find = async () => (await node.status()).alarms.find((alarm) => alarm.code === code);
+	await until(`${code} is raised`, async () => (await find()) !== undefined);
+	return find();
+}
 
 async function busyPort(t: TestContext): Promise<number> {
 	const server = await listening();

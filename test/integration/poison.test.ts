@@ -287,7 +287,9 @@ test('a whole node starts with a store in which an entry is damaged, says so in 
 		const { url, token } = JSON.parse(await readFile(paths.control, 'utf8'));
 		const status = async (): Promise<StatusReport> => {
 			const response = await fetch(`${url}/status`, { headers: { authorization: `Bearer ${token}` } });
-			return (await response.json()) as StatusReport;
+			const report = (await response.json()) as StatusReport;
+			// This node has no roles and no peers.
+			return { ...report, alarms: report.alarms.filter(({ code }) => code !== 'role-missing') };
 		};
 		const closed = once(child, 'close');
 		const killed = (): Promise<unknown> => {

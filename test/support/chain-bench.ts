@@ -28,7 +28,7 @@ export type ChainBench = Awaited<ReturnType<typeof startChain>>;
 export async function startChain(miner: GenesisMiner, options: Pick<DevnetOptions, 'policy' | 'startEpoch'> = {}) {
 	const ports = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics(), verifier: new TagVerifier() };
 	const devnet = await startDevnet({ ...options, miners: [miner], running: false }, ports);
-	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.sign }] });
+	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
 	const id = actorId(miner.id);
 	const worker = devnet.workers.get(id);
 	assert.ok(worker);

@@ -10,7 +10,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
  */
 const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const NEW_TOKEN =
-	'Make a token with `lotus auth create-token --perm sign` and put it into the config. Those of Forest (`forest-cli auth create-token`) expire, after two months unless --expire-in says otherwise.';
+	'Create a token with `lotus auth create-token --perm PERM` and save it in chain.token_file. PERM is read, or write for a submitter with a key file, or sign for wallet = "node". Forest tokens (`forest-cli auth create-token`) expire after two months unless you set --expire-in.';
 const ERROR_TEXT_MAX = 2000;
 /** Of a socket that the other side reset or closed; the last one is fetch's own. */
 const LOST_CODES: readonly unknown[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'];
@@ -67,6 +67,14 @@ export function badAnswer(method: string, why: string, cause?: unknown): PosterE
 	});
 }
 
+export function missingPermission(token: string, needed: string): PosterError {
+	return new PosterError('chain-permission', `${token} has no ${needed} permission`, { advice: tokenAdvice(needed) });
+}
+
+function tokenAdvice(needed: string): string {
+	return `Create a token with \`lotus auth create-token --perm ${needed}\` and save it in chain.token_file.`;
+}
+
 function unauthorized(url: string): PosterError {
 	return new PosterError('chain-permission', `the full node at ${url} refused the token`, {
 		advice: NEW_TOKEN,
@@ -83,8 +91,9 @@ export function badStatus(url: string, status: number): PosterError {
 export function rpcError(method: string, error: { readonly code: number; readonly message: string }): PosterError {
 	const text = error.message.slice(0, ERROR_TEXT_MAX);
 	const meta = { method, rpcCode: error.code };
-	if (/^missing permission to invoke '/.test(text)) {
-		const advice = 'The token in the config lacks a permission: use one made with --perm sign.';
+	const needed = /^missing permission to invoke '\w+' \(need '(\w+)'\)/.exec(text)?.[1];
+	if (needed !== undefined) {
+		const advice = tokenAdvice(needed);
 		return new PosterError('chain-permission', text, { advice, meta });
 	}
 	if (REFUSING_CODES.includes(error.code)) {

@@ -59,7 +59,7 @@ class Subscription {
 		this.#clock = clock;
 		this.#endpoint = endpoint;
 		this.#silenceMs = silenceMs;
-		this.#socket = new WebSocket(endpoint.url.replace(/^http/, 'ws'), {
+		this.#socket = new WebSocket(endpoint.href.replace(/^http/, 'ws'), {
 			headers: endpoint.token === undefined ? {} : { authorization: `Bearer ${endpoint.token}` },
 			maxPayload: limits.headFrameBytes,
 			handshakeTimeout: limits.chainCallMs,

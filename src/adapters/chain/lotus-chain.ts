@@ -27,12 +27,13 @@ import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
+import { canonicalNetwork } from '../../domain/network.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { AnswerReader } from './answer-reader.ts';
-import { badAnswer, isMissingMethod, otherNetwork, rpcError } from './errors.ts';
+import { badAnswer, isMissingMethod, missingPermission, otherNetwork, rpcError } from './errors.ts';
 import { Failover } from './failover.ts';
 import { followHeads } from './heads.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
@@ -140,6 +141,18 @@ export class LotusChain implements Chain {
 		const each = await this.#failover.each((endpoint) => this.#permissionsOf(endpoint));
 		const [first = [], ...others] = each;
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
+	}
+
+	/** One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`. */
+	tokenChecks(needed: string): ReadonlyMap<string, () => Promise<void>> {
+		const check = async (endpoint: RpcEndpoint): Promise<void> => {
+			// Any call proves read permission, and hosted providers may block AuthVerify.
+			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
+			else if (!(await this.#permissionsOf(endpoint)).includes(needed)) {
+				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
+			}
+		};
+		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}
 
 	head(): Promise<TipSet> {
@@ -303,7 +316,7 @@ export class LotusChain implements Chain {
 	async #check(endpoint: RpcEndpoint, network: string | undefined): Promise<void> {
 		if (network === undefined) return;
 		const found = await endpoint.call(NETWORK_NAME, this.#closing.signal);
-		if (found === network) return;
+		if (canonicalNetwork(found) === canonicalNetwork(network)) return;
 		const error = otherNetwork(endpoint.url, found, network);
 		if (!this.#refused.has(endpoint)) {
 			this.#refused.add(endpoint);

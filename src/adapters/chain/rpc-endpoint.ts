@@ -10,6 +10,7 @@ import { Semaphore } from '../../ports/semaphore.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { AnswerReader } from './answer-reader.ts';
 import { type bulkReaders, errorAnswer, readAnswer } from './answers.ts';
+import { ENDPOINT_FORMAT, parseEndpoint } from './endpoint-url.ts';
 import { badAnswer, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
 
 export interface EndpointOptions {
@@ -43,7 +44,10 @@ export interface BulkRead {
 }
 
 export class RpcEndpoint {
+	/** Safe to log. */
 	readonly url: string;
+	/** For requests only: it may contain an API key. */
+	readonly href: string;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #components: RpcComponents;
 	readonly #timeoutMs: number;
@@ -53,7 +57,10 @@ export class RpcEndpoint {
 
 	constructor(components: RpcComponents, { url, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
-		this.url = normalizeUrl(url);
+		const parsed = parseEndpoint(url);
+		if (parsed === undefined) throw new PosterError('config-invalid', `full node: expected ${ENDPOINT_FORMAT}`);
+		this.url = parsed.label;
+		this.href = parsed.href;
 		this.#token = token;
 		this.#readToken = readToken ?? (async () => token);
 		this.#timeoutMs = timeoutMs;
@@ -80,7 +87,7 @@ export class RpcEndpoint {
 				method,
 				reason: isPosterError(error) ? error.code : 'other',
 			});
-			throw isPosterError(error, 'chain-permission') ? await this.#renewToken(error) : error;
+			throw isPosterError(error, 'chain-permission') ? await this.renewToken(error) : error;
 		} finally {
 			cancel();
 		}
@@ -90,7 +97,7 @@ export class RpcEndpoint {
 	 * For the next call. A file that cannot be read leaves the old one: the refusal then says what is wrong with the file, as
 	 * a new token may be in it already.
 	 */
-	async #renewToken(refusal: PosterError): Promise<PosterError> {
+	async renewToken(refusal: PosterError): Promise<PosterError> {
 		try {
 			this.#token = await this.#readToken();
 			return refusal;
@@ -152,7 +159,8 @@ export class RpcEndpoint {
 		const headers: Record<string, string> = { 'content-type': 'application/json' };
 		if (this.#token !== undefined) headers['authorization'] = `Bearer ${this.#token}`;
 		// A redirect would carry the token elsewhere.
-		const send = (): Promise<Response> => fetch(this.url, { method: 'POST', headers, body, signal, redirect: 'error' });
+		const send = (): Promise<Response> =>
+			fetch(this.href, { method: 'POST', headers, body, signal, redirect: 'error' });
 		try {
 			return await send().catch((error: unknown) => {
 				if (!isConnectionLost(error)) throw error;
@@ -188,22 +196,6 @@ export class RpcEndpoint {
 		assert(error instanceof Error, `fetch of ${method} rejects with an error`);
 		return unreachable(this.url, error);
 	}
-}
-
-/**
- * The HTTP URL of the API; ws and wss name the same server. Throws `config-invalid` for another protocol and for
- * credentials in the URL, which would end up in logs.
- */
-export function normalizeUrl(text: string): string {
-	const protocol = /^(?:http|ws)(s?):/i.exec(text);
-	const url = protocol && URL.canParse(text) ? new URL(text.replace(/^[^:]*/, `http${protocol[1]}`)) : undefined;
-	if (url === undefined || url.search !== '' || url.username !== '' || url.password !== '') {
-		throw new PosterError('config-invalid', `${JSON.stringify(text)} is not the URL of a full node`, {
-			advice: 'Write http://HOST:PORT/rpc/v1 and give the token apart from it.',
-		});
-	}
-	if (url.pathname === '/') url.pathname = '/rpc/v1';
-	return url.href;
 }
 
 function concat(chunks: readonly Uint8Array[], length: number): Uint8Array<ArrayBuffer> {

@@ -9,6 +9,8 @@ export const fullNodeLimits = {
 	/** Calls at a time to one full node, and waiting ones: a chain node follows at most a few hundred miners. */
 	chainCalls: 16,
 	chainCallQueue: 4096,
+	/** Interval between checks of each full node's API token. */
+	tokenCheckMs: 30_000,
 	/** Answers of bounded content (tipsets, partitions of one deadline); read on the event loop, 20 ms at worst. */
 	chainAnswerBytes: 4 * KIB * KIB,
 	/** Answers that grow with the network: 2,349 sectors are 2.2 MB, a pool of 50,000 messages is 60 MB. */

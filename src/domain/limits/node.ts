@@ -59,6 +59,8 @@ export const nodeLimits = {
 	watchMs: 500,
 	/** Open event streams of the control API: each buffers on its own. */
 	controlStreams: 32,
+	/** Interval between keep-alive comments on `/events`. Node's `fetch` ends a response that is idle for 300 s. */
+	controlKeepAliveMs: 15_000,
 	/** Events that wait for one slow reader of `/events`; then the reader is cut off. */
 	controlQueuedEvents: 1024,
 

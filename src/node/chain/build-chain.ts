@@ -9,12 +9,25 @@ import { DuePartitions } from './due-partitions.ts';
 import { ChainFollower } from './follower.ts';
 import { SenderCheck } from './sender-check.ts';
 import { Submitter } from './submitter.ts';
+import { watchTokens } from './token-watch.ts';
 import { ViewReader } from './view-reader.ts';
+import { requiredPermission } from './wallets.ts';
 
-/** Undefined without a full node. Nothing is asked of it before the follower starts. */
-export function buildChain({ options, outside, keeper, enqueue }: Context): ChainParts | undefined {
+/** Returns undefined without a [chain] section. The caller starts the follower. */
+export function buildChain({
+	options,
+	outside,
+	stack,
+	keeper,
+	alarms,
+	enqueue,
+	fatal,
+}: Context): ChainParts | undefined {
 	const { chain, wallet, clock, log, metrics, book } = outside;
 	if (chain === undefined) return undefined;
+	const stopping = new AbortController();
+	stack.defer(() => stopping.abort());
+	watchTokens({ chain, clock, alarms }, requiredPermission(options.config), stopping.signal).catch(fatal);
 	const miners = () => servedMiners(keeper.current.roster, options.home.identity.id);
 	const partitions = new DuePartitions(chain, book, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),

@@ -62,6 +62,10 @@ export class ChainFollower {
 		return this.#lost ? 'lost' : 'following';
 	}
 
+	follows(id: ActorId): boolean {
+		return this.#options.miners().some(({ miner }) => miner === id);
+	}
+
 	get head(): TipSet | undefined {
 		return this.#latest;
 	}
@@ -104,8 +108,10 @@ export class ChainFollower {
 			await clock.sleep(Math.max(limits.chainRetryMs, limits.chainSilenceMs - quietMs), signal);
 			if (clock.now() - this.#heardAt < limits.chainSilenceMs) continue;
 			await this.#attempt('ChainHead', async () => {
+				const before = this.#latest;
 				const head = await chain.head();
-				if (head.key.join() !== this.#latest?.key.join()) this.#take(head);
+				// A head that the subscription delivered during the call may be newer than the reply.
+				if (this.#latest === before && head.key.join() !== before?.key.join()) this.#take(head);
 				this.#found();
 			});
 		}

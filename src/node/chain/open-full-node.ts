@@ -1,9 +1,9 @@
 /** Meets the full node of a node, or several as one, and opens the wallets that sign for its miners. */
+import { missingPermission } from '../../adapters/chain/errors.ts';
 import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../adapters/chain/rpc-endpoint.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
-import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -11,7 +11,7 @@ import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import { readSecretFile } from '../home/files.ts';
 import type { StartOptions } from '../runtime/start-options.ts';
-import { openWallets, type RosterWallet } from './wallets.ts';
+import { openWallets, type RosterWallet, requiredPermission } from './wallets.ts';
 
 /** The longest token of a full node is some hundred bytes. */
 const TOKEN_BYTES = 4096;
@@ -25,7 +25,7 @@ export interface FullNodePorts {
 
 export interface OpenedFullNode {
 	/** All three are undefined without the chain role. */
-	readonly chain: Chain | undefined;
+	readonly chain: LotusChain | undefined;
 	/** Undefined without the submitter role, too. */
 	readonly wallet: RosterWallet | undefined;
 	/** Undefined as well while the full node is away. */
@@ -46,7 +46,7 @@ export async function openFullNode(
 	const signing = { chain, verifier, log: ports.log };
 	const wallet = config.submitter && (await openWallets(config.submitter, roster, signing));
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
-	const met = meetChain(chain, wallet, ports.log, hasOtherRoles);
+	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, hasOtherRoles);
 	return { chain, wallet, blockDelaySeconds: await unlessAborted(met, signal) };
 }
 
@@ -55,15 +55,17 @@ export async function openFullNode(
  * has expired, keeps no storage and no prover from the mesh: it is checked before its first use, and undefined is what is known.
  * Rejects `chain-network`, and `chain-permission` for a node without other roles.
  */
-async function meetChain(
+async function checkFullNodes(
 	chain: LotusChain,
-	wallet: RosterWallet | undefined,
+	signsRemotely: boolean,
 	log: Log,
 	hasOtherRoles: boolean,
 ): Promise<number | undefined> {
 	try {
 		await chain.admit();
-		await wallet?.checkPermission();
+		if (signsRemotely && !(await chain.permissions()).includes('sign')) {
+			throw missingPermission("a full node's token", 'sign');
+		}
 		return (await chain.version()).blockDelaySeconds;
 	} catch (error) {
 		if (!isPosterError(error) || error.code === 'chain-network') throw error;

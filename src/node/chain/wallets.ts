@@ -18,8 +18,6 @@ const IN_FULL_NODE = 'node';
 /** Signs from whomever the newest roster names: the address whose nonces the core counts. */
 export interface RosterWallet extends Wallet {
 	setRoster(roster: Roster): void;
-	/** Rejects `chain-permission` when the full node's token may not sign, or as it is away. */
-	checkPermission(): Promise<void>;
 }
 
 /**
@@ -35,7 +33,6 @@ export async function openWallets(
 		components.log.warn({ error: unnamed(miner) }, 'a miner of [submitter] is not signed for until a roster names it');
 	}
 	const wallets = new Map<ActorId, Wallet>();
-	const usesFullNode = miners.some(({ wallet }) => wallet === IN_FULL_NODE);
 	const newest = { roster };
 	const sources = new Set(miners.map(({ wallet }) => wallet));
 	for (const source of sources) {
@@ -48,22 +45,13 @@ export async function openWallets(
 			source === IN_FULL_NODE ? new RemoteWallet(components, options) : await KeyFileWallet.open([source], options);
 		for (const miner of own) wallets.set(miner, wallet);
 	}
-	return new WalletByMiner(wallets, newest, async () => {
-		if (usesFullNode) await checkPermission(components.chain);
-	});
+	return new WalletByMiner(wallets, newest);
 }
 
-async function checkPermission(chain: Chain): Promise<void> {
-	const permissions = await chain.permissions();
-	if (!permissions.includes('sign')) {
-		throw new PosterError(
-			'chain-permission',
-			`a full node's token has no sign permission (${permissions.join(', ')})`,
-			{
-				advice: 'Make a token with `lotus auth create-token --perm sign`, or give the submitter a key file.',
-			},
-		);
-	}
+/** The token permission that a node needs. In Lotus, MpoolPush needs write and WalletSignMessage needs sign (`api/api_full.go`). */
+export function requiredPermission({ submitter }: Config): 'read' | 'write' | 'sign' {
+	if (submitter === undefined) return 'read';
+	return submitter.miners.some(({ wallet }) => wallet === IN_FULL_NODE) ? 'sign' : 'write';
 }
 
 /** The sender of the moment. */
@@ -91,12 +79,10 @@ function unnamed(miner: ActorId): PosterError {
 class WalletByMiner implements RosterWallet {
 	readonly #wallets: ReadonlyMap<ActorId, Wallet>;
 	readonly #newest: { roster: Roster };
-	readonly checkPermission: () => Promise<void>;
 
-	constructor(wallets: ReadonlyMap<ActorId, Wallet>, newest: { roster: Roster }, checkPermission: () => Promise<void>) {
+	constructor(wallets: ReadonlyMap<ActorId, Wallet>, newest: { roster: Roster }) {
 		this.#wallets = wallets;
 		this.#newest = newest;
-		this.checkPermission = checkPermission;
 	}
 
 	setRoster(roster: Roster): void {

@@ -6,8 +6,9 @@ import { parse, TomlError } from 'smol-toml';
 import type { z } from 'zod';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { isPublicNetwork } from '../../domain/network.ts';
 import { readSmallFile } from '../home/files.ts';
-import { explainIssues } from './issues.ts';
+import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { configSchema } from './schema.ts';
 
 type CamelKey<S extends string> = S extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelKey<Tail>>}` : S;
@@ -22,9 +23,6 @@ export type Config = Omit<Parsed, 'proofs'> & { readonly proofs: Parsed['proofs'
 type Parsed = Camel<z.output<typeof configSchema>>;
 export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
 export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
-
-/** Networks whose keys come from the trusted setup: a test key there would accept forged proofs of real storage. */
-const PUBLISHED_KEY_NETWORKS: readonly string[] = ['mainnet', 'testnetnet', 'calibrationnet'];
 
 /** Beside the sources, and in the package. */
 const EXAMPLES = resolve(import.meta.dirname, '../../../bootstrap');
@@ -45,36 +43,36 @@ export async function loadConfig(file: string): Promise<Config> {
 
 /** `file` names the source in errors; relative paths in the text start at its folder. */
 export function parseConfig(text: string, file: string): Config {
-	const result = configSchema.safeParse(parseToml(text, file), { reportInput: true });
+	const result = configSchema.safeParse(parseToml(text, file), { error: defaultMessage });
 	if (!result.success) throw invalid(file, explainIssues(result.error.issues));
 	const config = resolvePaths(camel(result.data) as Parsed, dirname(resolve(file)));
-	const complaints = crossComplaints(config);
-	if (complaints.length > 0) throw invalid(file, complaints);
+	const problems = crossSectionProblems(config);
+	if (problems.length > 0) throw invalid(file, problems);
 	return config;
 }
 
 /** What no section can see by itself. */
-function crossComplaints({ submitter, chain, prover, storage }: Config): string[] {
-	const complaints: string[] = [];
+function crossSectionProblems({ submitter, chain, prover, storage }: Config): string[] {
+	const problems: string[] = [];
 	if (submitter !== undefined && chain === undefined) {
-		complaints.push('[submitter] needs [chain]: nothing is signed without an own view of the chain');
+		problems.push('[submitter] needs [chain]: a submitter signs only what its own full node confirms');
 	}
 	if (prover?.slots.length === 0 && prover.external.length === 0) {
-		complaints.push('[prover] slots: needs at least 1, but it is 0, and no external prover is named');
+		problems.push('prover.slots: must be at least 1 unless prover.external is set');
 	}
 	if (storage === undefined && prover?.external.some(({ protocol }) => protocol === 'damocles') === true) {
-		complaints.push('[prover] external: protocol "damocles" needs [storage], whose sectors it reads');
+		problems.push('prover.external: protocol "damocles" needs [storage], because it reads sector files directly');
 	}
 	const slots = [...(prover?.slots ?? []), ...(prover?.external ?? [])];
 	if (process.platform !== 'linux' && slots.some(({ cpus }) => cpus !== undefined)) {
-		complaints.push('[prover] cpus: binding to cores is done on Linux only');
+		problems.push('prover: cpus is supported only on Linux');
 	}
-	return complaints;
+	return problems;
 }
 
 /** Rejects `config-test-parameters` where real storage is proven. `network` is the roster's. */
 export function checkNetwork(config: Config, network: string): void {
-	if (config.proofs.testParameters === undefined || !PUBLISHED_KEY_NETWORKS.includes(network)) return;
+	if (config.proofs.testParameters === undefined || !isPublicNetwork(network)) return;
 	throw new PosterError('config-test-parameters', `[proofs] test_parameters is refused on ${network}`, {
 		advice: 'Remove test_parameters: whoever accepts a test key accepts forged proofs.',
 		meta: { network },
@@ -84,7 +82,7 @@ export function checkNetwork(config: Config, network: string): void {
 /** `epoch_ms`, or what is known of the network; undefined where it must be learned from the heads. */
 export function configuredEpochMs(config: Config, network: string): number | undefined {
 	if (config.epochMs !== undefined) return config.epochMs;
-	return PUBLISHED_KEY_NETWORKS.includes(network) ? 30_000 : undefined;
+	return isPublicNetwork(network) ? 30_000 : undefined;
 }
 
 /** The roles that this node has the means for; the roster says which of them it may take. */
@@ -111,23 +109,21 @@ function parseToml(text: string, file: string): unknown {
 	} catch (error) {
 		if (!(error instanceof TomlError)) throw error;
 		const reason = error.message.split('\n')[0];
-		// A file that is no text must not reach the terminal as it is.
-		const shown = error.codeblock.replaceAll(/[[\p{Cc}\ufffd]--[\n\t]]/gv, '.');
-		throw new PosterError('config-syntax', `${file}:${error.line}:${error.column}: ${reason}\n${shown}`, {
-			cause: error,
-			advice: 'Paths and other texts stand in quotes; every option is shown in docs/config.md.',
+		// The parser's error quotes the surrounding lines, which may contain a secret. Keep only its first line.
+		throw new PosterError('config-syntax', `${file}:${error.line}:${error.column}: ${reason}`, {
+			advice: 'Strings and paths need quotes. See docs/config.md for all options.',
 			meta: { file, line: error.line, column: error.column },
 		});
 	}
 }
 
-function invalid(file: string, complaints: readonly string[]): PosterError {
-	const shown = complaints.slice(0, limits.configIssues).map((text) => `  ${text}`);
-	const more = complaints.length - shown.length;
+function invalid(file: string, problems: readonly string[]): PosterError {
+	const shown = problems.slice(0, limits.configIssues).map((text) => `  ${text}`);
+	const more = problems.length - shown.length;
 	if (more > 0) shown.push(`  and ${more} more`);
 	return new PosterError('config-invalid', `${file} is not valid:\n${shown.join('\n')}`, {
 		advice: 'Every option with its unit and default: docs/config.md.',
-		meta: { file, issues: complaints.length },
+		meta: { file, issues: problems.length },
 	});
 }
 
@@ -213,10 +209,11 @@ async function checkReadable(option: string, path: string, file: string): Promis
 	try {
 		await access(path);
 	} catch (error) {
-		throw new PosterError('config-path', `${option}: ${path} cannot be read`, {
-			cause: error,
-			advice: `Correct the path in ${file} (relative paths start at its folder), or its permissions.`,
-			meta: { option, path },
+		// The system error quotes the path too, so it is not kept as the cause.
+		const shown = /token_file|wallet/.test(option) ? redact(path) : path;
+		throw new PosterError('config-path', `${option}: ${shown} cannot be read`, {
+			advice: `This option takes a path. Check it in ${file} (relative paths start at that directory) and check the file's permissions.`,
+			meta: { option, path: shown, errno: (error as NodeJS.ErrnoException).code ?? '' },
 		});
 	}
 }

@@ -1,4 +1,4 @@
-/** Turns the complaints of the config schema into sentences that name the option, what it holds and the likely typo. */
+/** Turns schema violations into messages that name the option. They never quote a value, which could be a secret. */
 import { z } from 'zod';
 import { configSchema } from './schema.ts';
 
@@ -9,40 +9,45 @@ export function explainIssues(issues: readonly Issue[]): string[] {
 }
 
 function explain(issue: Issue): string[] {
-	if (issue.code !== 'unrecognized_keys') return [`${optionName(issue.path)}: ${complaint(issue)}`];
+	if (issue.code !== 'unrecognized_keys') return [`${z.core.toDotPath(issue.path)}: ${issue.message}`];
 	const known = knownKeys(issue.path);
 	return issue.keys.map((key) => {
 		const near = nearest(key, known);
-		const hint = near === undefined ? `known are ${known.join(', ')}` : `did you mean "${near}"?`;
-		return `${optionName(issue.path)}: unknown ${issue.path.length === 0 ? 'option or section' : 'option'} "${key}"; ${hint}`;
+		const hint = near === undefined ? `expected one of ${known.join(', ')}` : `did you mean "${near}"?`;
+		const what =
+			issue.path.length === 0 ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
+		return `${what} "${redact(key)}"; ${hint}`;
 	});
 }
 
-function complaint(issue: Issue): string {
-	if (issue.code === 'invalid_type') {
-		const kind = issue.expected === 'int' ? 'whole number' : issue.expected;
-		return issue.input === undefined ? `is missing (${kind})` : `must be of type ${kind}${found(issue)}`;
+/** The message for a violation that the schema has no text for. */
+export function defaultMessage(issue: z.core.$ZodRawIssue): string | undefined {
+	switch (issue.code) {
+		case 'invalid_type':
+			return issue.input === undefined
+				? 'is missing'
+				: `expected ${TOML_TYPES[issue.expected] ?? `a ${issue.expected}`}`;
+		case 'invalid_value':
+			return `expected one of ${issue.values.map(String).join(', ')}`;
+		case 'too_small':
+			return `${issue.origin === 'number' ? 'must' : 'length must'} be at least ${issue.minimum}`;
+		case 'too_big':
+			return `${issue.origin === 'number' ? 'must' : 'length must'} be at most ${issue.maximum}`;
+		default:
+			return undefined;
 	}
-	if (issue.code === 'too_small') return `needs at least ${issue.minimum}${counted(issue.origin)}${found(issue)}`;
-	if (issue.code === 'too_big') return `takes at most ${issue.maximum}${counted(issue.origin)}${found(issue)}`;
-	return `${issue.message}${found(issue)}`;
 }
 
-function counted(origin: string): string {
-	return origin === 'array' ? ' entries' : '';
-}
+const TOML_TYPES: Readonly<Record<string, string>> = {
+	int: 'an integer',
+	array: 'an array',
+	tuple: 'an array',
+	object: 'a table',
+};
 
-function found(issue: Issue): string {
-	if (issue.input === undefined || typeof issue.input === 'object') return '';
-	return `, but it is ${JSON.stringify(issue.input)}`;
-}
-
-/** `[network] listen`, `[submitter] miners 0 wallet`; the top of the file has no section. */
-function optionName(path: readonly PropertyKey[]): string {
-	const [head, ...rest] = path.map(String);
-	if (head === undefined) return 'top of the file';
-	const isSection = unwrap(configSchema.shape[head as keyof typeof configSchema.shape]) instanceof z.ZodObject;
-	return isSection ? [`[${head}]`, ...rest].join(' ') : [head, ...rest].join(' ');
+/** Hides a path or name that looks like a pasted token, API info string or exported key. */
+export function redact(text: string): string {
+	return /[^/]{32}|[{=]|:\//.test(text) ? '(hidden: looks like a secret)' : text;
 }
 
 function knownKeys(path: readonly PropertyKey[]): string[] {

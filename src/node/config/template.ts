@@ -1,7 +1,8 @@
 /** The commented config file and the table of the documentation, both made from the schema so that they cannot drift. */
 import { z } from 'zod';
+import { type OptionDoc, optionDocs, sectionDocs } from './fields.ts';
 import { unwrap } from './issues.ts';
-import { configSchema, type OptionDoc, optionDocs, sectionDocs } from './schema.ts';
+import { configSchema } from './schema.ts';
 
 /** Values to write instead of comments, by section ('' for the top) and key. */
 export type ConfigValues = Readonly<Record<string, Readonly<Record<string, unknown>>>>;

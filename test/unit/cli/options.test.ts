@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { networkText } from '../../../src/cli/options.ts';
 
-test('mainnet goes by the name that its full nodes say', () => {
-	assert.equal(networkText('mainnet'), 'testnetnet');
+test('new rosters call mainnet what StateNetworkName calls it', () => {
+	assert.equal(networkText('mainnet'), 'mainnet');
+	assert.equal(networkText('testnetnet'), 'mainnet');
 	assert.equal(networkText('calibrationnet'), 'calibrationnet');
 	assert.throws(() => networkText('main net'), /letters/);
 });

@@ -1,6 +1,7 @@
 /** Several full nodes as one: who is asked, who may be, and what each is told. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { inspect } from 'node:util';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { isPosterError, PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -231,5 +232,28 @@ test('a token that is refused is read anew; while its file cannot be read the ol
 	assert.deepEqual(
 		node.requests.map(({ authorization }) => authorization),
 		['Bearer old', 'Bearer old', 'Bearer new'],
+	);
+});
+
+test('a mainnet full node serves rosters that say mainnet or testnetnet, and no others', async (t) => {
+	const endpoints = [{ url: await new FullNode('mainnet').listen(t) }];
+	const admit = (network: string) => {
+		const chain = new LotusChain(
+			{ clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
+			{ endpoints, network },
+		);
+		t.after(() => chain.close());
+		return chain.admit();
+	};
+	await admit('mainnet');
+	await admit('testnetnet');
+	await assert.rejects(admit('calibrationnet'), { code: 'chain-network' });
+});
+
+test('errors do not show an API key in the path of a URL', async (t) => {
+	const chain = chainAt(t, [`${await new FullNode(undefined).listen(t)}/s3cret`]);
+	await assert.rejects(
+		chain.version(),
+		(error) => isPosterError(error, 'chain-unreachable') && !inspect(error).includes('s3cret'),
 	);
 });

@@ -4,8 +4,8 @@ import type { AddressInfo } from 'node:net';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { AnswerReader } from '../../../../src/adapters/chain/answer-reader.ts';
+import { parseEndpoint } from '../../../../src/adapters/chain/endpoint-url.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
-import { normalizeUrl } from '../../../../src/adapters/chain/rpc-endpoint.ts';
 import { sealedCidOfCommR } from '../../../../src/codec/cid.ts';
 import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
 import { signedMessageCid } from '../../../../src/codec/message.ts';
@@ -376,9 +376,9 @@ test('an error inside a large answer keeps its code and text', async (t) => {
 });
 
 test('URLs of full nodes are normalised, others and credentials in them are refused', () => {
-	assert.equal(normalizeUrl('http://127.0.0.1:1234'), 'http://127.0.0.1:1234/rpc/v1');
-	assert.equal(normalizeUrl('ws://127.0.0.1:1234/rpc/v1'), 'http://127.0.0.1:1234/rpc/v1');
-	assert.equal(normalizeUrl('WSS://node.example/rpc/v1'), 'https://node.example/rpc/v1');
+	assert.equal(parseEndpoint('http://127.0.0.1:1234')?.href, 'http://127.0.0.1:1234/rpc/v1');
+	assert.equal(parseEndpoint('ws://127.0.0.1:1234/rpc/v1')?.href, 'http://127.0.0.1:1234/rpc/v1');
+	assert.equal(parseEndpoint('WSS://node.example/rpc/v1')?.href, 'https://node.example/rpc/v1');
 	for (const url of [
 		'',
 		'node',
@@ -387,7 +387,7 @@ test('URLs of full nodes are normalised, others and credentials in them are refu
 		'http://node/rpc/v1?token=x',
 		'/ip4/127.0.0.1/tcp/1234/http',
 	]) {
-		assert.throws(() => normalizeUrl(url), code('config-invalid'), url);
+		assert.equal(parseEndpoint(url), undefined, url);
 	}
 });
 

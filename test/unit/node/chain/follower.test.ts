@@ -199,3 +199,22 @@ for (const [code, lost] of [
 		assert.ok(events.every(({ type }) => type === 'chain-lost'));
 	});
 }
+
+test('a slow ChainHead reply does not undo a newer head from the subscription', async (t) => {
+	const events: Event[] = [];
+	let polls = 0;
+	const heads: Chain['heads'] = async function* () {
+		await until('a poll is in flight', () => polls > 0);
+		yield [{ type: 'apply', tipSet: tipSetAt(8) }];
+	};
+	const head = async () => {
+		const height = polls++ === 0 ? 7 : 8;
+		await until('the subscription has delivered', () => events.length > 0);
+		return tipSetAt(height);
+	};
+	const follower = following(heads, head, events);
+	follower.start(assert.ifError);
+	t.after(() => follower.stop());
+	await until('the reply was handled', () => polls > 1);
+	assert.deepEqual(events, [{ type: 'head', epoch: 8 }]);
+});

@@ -4,6 +4,7 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
+import { inspect } from 'node:util';
 import fc from 'fast-check';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import {
@@ -23,37 +24,41 @@ const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text
 
 /** Each bad config and what its complaint must name. */
 const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
-	['[network]\nlisten = "/ip4/0.0.0.0/tcp/1"', 'config-invalid', /\[network\] listen: must be of type array/],
-	['[network]\nlisten = []', 'config-invalid', /\[network\] listen: needs at least 1 entries/],
-	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /\[network\] listen 0: is no multiaddr.*"\/ip4\/nowhere"/],
+	['[network]\nlisten = "/ip4/0.0.0.0/tcp/1"', 'config-invalid', /network\.listen: expected an array/],
+	['[network]\nlisten = []', 'config-invalid', /network\.listen: length must be at least 1/],
+	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /network\.listen\[0\]: expected a multiaddr/],
 	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1"]', 'config-invalid', /must end in \/p2p\//],
-	['[network]\nlistn = []', 'config-invalid', /\[network\]: unknown option "listn"; did you mean "listen"\?/],
+	['[network]\nlistn = []', 'config-invalid', /network: unknown option "listn"; did you mean "listen"\?/],
 	['[chian]\n', 'config-invalid', /unknown option or section "chian"; did you mean "chain"\?/],
 	['[networks]\n', 'config-invalid', /unknown option or section "networks"; did you mean "network"\?/],
-	['[wallet]\n', 'config-invalid', /"wallet"; known are log_level, epoch_ms, network, chain/],
+	['[wallet]\n', 'config-invalid', /"wallet"; expected one of log_level, epoch_ms, network, chain/],
 	[
 		'[prover]\nslots = [{ knd = "cpu" }]',
 		'config-invalid',
-		/\[prover\] slots 0: unknown option "knd"; did you mean "kind"\?/,
+		/prover\.slots\[0\]: unknown option "knd"; did you mean "kind"\?/,
 	],
-	['[prover]\nslots = 0', 'config-invalid', /\[prover\] slots: needs at least 1, but it is 0/],
-	['[prover]\nslots = "2"', 'config-invalid', /\[prover\] slots: is a count from 1 to 64/],
+	['[prover]\nslots = 0', 'config-invalid', /prover\.slots: must be at least 1/],
+	['[prover]\nslots = "2"', 'config-invalid', /prover\.slots: expected a count from 1 to 64/],
 	[
 		'[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "t" }, { kind = "gpu", device = 1, lock_dir = "t" }]',
 		'config-invalid',
-		/\[prover\] slots: has one lock_dir for two GPUs/,
+		/prover\.slots: two GPUs must not share a lock_dir/,
 	],
-	['[chain]\n', 'config-invalid', /\[chain\] url: is missing/],
-	['[chain]\nurl = "lotus:1234"', 'config-invalid', /\[chain\] url: is no http/],
-	['[storage]\npaths = []', 'config-invalid', /\[storage\] paths: needs at least 1 entries/],
+	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
+	['[chain]\nurl = "lotus:1234"', 'config-invalid', /chain\.url: expected a URL/],
+	['[storage]\npaths = []', 'config-invalid', /storage\.paths: length must be at least 1/],
 	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
-	['[submitter]\nminers = [{ miner = "f1abc", wallet = "node" }]', 'config-invalid', /miners 0 miner: is no miner id/],
-	['[submitter]\nmax_fee_fil = 0.5\nminers = []', 'config-invalid', /max_fee_fil: must be of type string/],
-	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: is an amount of FIL/],
-	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', 'config-invalid', /max_fee_fil: is 0/],
-	['[control]\naddress = "0.0.0.0:4150"', 'config-invalid', /\[control\] address: is no loopback address/],
+	[
+		'[submitter]\nminers = [{ miner = "f1abc", wallet = "node" }]',
+		'config-invalid',
+		/submitter\.miners\[0\]\.miner: expected a miner address/,
+	],
+	['[submitter]\nmax_fee_fil = 0.5\nminers = []', 'config-invalid', /max_fee_fil: expected a quoted amount/],
+	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: expected a quoted amount of FIL/],
+	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', 'config-invalid', /max_fee_fil: must be greater than 0/],
+	['[control]\naddress = "0.0.0.0:4150"', 'config-invalid', /control\.address: expected a loopback address/],
 	['[control]\naddress = "127.0.0.1:70000"', 'config-invalid', /above 65535/],
-	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: must be of type whole number/],
+	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: expected an integer/],
 	['epoch_ms = 1', 'config-invalid', /epoch_ms/],
 	['log_level = "loud"', 'config-invalid', /log_level/],
 	['[network\n', 'config-syntax', /config\.toml:1:/],
@@ -264,4 +269,38 @@ test('what is no text reaches no terminal as it is', () => {
 		() => parse('\u0007\u001b[31m = 1\n'),
 		(error) => isPosterError(error, 'config-syntax') && !/[\p{Cc}--\n]/v.test(error.message),
 	);
+});
+
+test('no config error shows a token or key, whichever option it was pasted into', async () => {
+	const file = join(root, 'secret.toml');
+	const token = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
+	const apiInfo = `${token}:/ip4/127.0.0.1/tcp/1234/http`;
+	const chain = '[chain]\nurl = "ws://127.0.0.1:1234"\n';
+	const urls = [apiInfo, `ws://${apiInfo}`, 'ws://user:s3cret@127.0.0.1', 'ws://127.0.0.1/rpc/v1?token=s3cret'];
+	const keys = [`${'7b22'.repeat(30)}s3cret`, '{"Type":"bls","PrivateKey":"a/s3cret="}'];
+	for (const text of [
+		...urls.flatMap((url) => [`[chain]\nurl = "${url}"`, `${chain}fallback = [{ url = "${url}" }]`]),
+		...keys.map((key) => `${chain}[submitter]\nminers = [{ miner = "f01", wallet = '${key}' }]`),
+		`${chain}token_file = "${token}"`,
+		`${chain}token_file = "${apiInfo}"`,
+		`${chain}token = "${token}"`,
+		`${chain}"${token}" = true`,
+		`${chain}fallback = ["${apiInfo}"]`,
+		`chain = "${apiInfo}"`,
+		`[chain]\nurl = ${apiInfo}`,
+		`# ${apiInfo}\n[chain`,
+		`[network]\nbootstrap = ["${apiInfo}"]`,
+		'[prover]\nexternal = [{ bin = "x", env = "KEY=s3cret" }]',
+		token,
+	]) {
+		await writeFile(file, text);
+		await assert.rejects(
+			loadConfig(file),
+			(error) => {
+				assert.doesNotMatch(inspect(error, { depth: null }), /s3cret/);
+				return isPosterError(error, 'config-invalid', 'config-syntax', 'config-path');
+			},
+			text,
+		);
+	}
 });

@@ -1,0 +1,13 @@
+/**
+ * The name that `StateNetworkName` returns for a network. Mainnet's genesis name is `testnetnet`, and the Liftoff upgrade
+ * renamed it (lotus `chain/consensus/filcns/upgrades.go`). Release 0.1 wrote the genesis name into rosters. Use this
+ * function only to compare networks: topics, envelopes and job ids must keep the roster's own spelling.
+ */
+export function canonicalNetwork(name: string): string {
+	return name === 'testnetnet' ? 'mainnet' : name;
+}
+
+/** Public networks use the published proof parameters and 30 s epochs. */
+export function isPublicNetwork(name: string): boolean {
+	return ['mainnet', 'calibrationnet'].includes(canonicalNetwork(name));
+}
