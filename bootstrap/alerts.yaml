@@ -6,14 +6,15 @@ groups:
   - name: poster-deadlines
     rules:
       - alert: PosterDeadlineNear
-        expr: (poster_unproven_left_seconds < 900) and on (instance) (poster_chain_following == 1)
+        # Release 0.1 nodes export only the second metric.
+        expr: ((poster_unposted_left_seconds or poster_unproven_left_seconds) < 900) and on (instance) (poster_chain_following == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value | humanizeDuration }} before its close a deadline has a partition without a proof"
-          action: "`poster-node claims` on each prover: the column Why not us"
+          summary: "A deadline closes in {{ $value | humanizeDuration }} and a partition's proof is not on chain"
+          action: "Run `poster-node claims` on a submitter, and on each prover if there is no proof yet"
       - alert: PosterAlarmCritical
-        expr: max by (code) (poster_alarms{code=~"deadline-missed|infeasible|sender-refused|submission-refused|nothing-left-to-prove|key-cloned|verifier-unavailable"}) > 0
+        expr: max by (code) (poster_alarms{code=~"deadline-missed|role-missing|chain-permission|infeasible|sender-refused|submission-refused|nothing-left-to-prove|key-cloned|verifier-unavailable"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "alarm {{ $labels.code }}"

@@ -28,6 +28,12 @@ export const METRICS = {
 		labels: {},
 		help: 'Time until the next close of a deadline that has a partition without a verified proof; +Inf when there is none.',
 	},
+	poster_unposted_left_seconds: {
+		kind: 'gauge',
+		unit: 'seconds',
+		labels: {},
+		help: 'Time until the next deadline closes that has a partition whose proof is not on chain. Covers the miners that this node follows on a full node. +Inf if there is none.',
+	},
 	poster_alarms: {
 		kind: 'gauge',
 		unit: 'alarms',

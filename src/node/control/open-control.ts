@@ -53,7 +53,7 @@ export async function openControl(
 	);
 	stack.defer(() => runs.stop());
 	const startedWallMs = clock.wallMs();
-	const seen = new ViewMetrics(metrics);
+	const seen = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
 	const source: ControlSource = {
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),

@@ -182,11 +182,13 @@ function eventStream(source: ControlSource, ending: AbortSignal, onEnd: () => vo
 					else finish();
 				};
 				const unsubscribe = source.subscribe((event) => send(eventText(event)));
+				const keepAlive = setInterval(() => send(': keep-alive\n\n'), limits.controlKeepAliveMs);
 				const finish = (): void => {
 					end();
 					controller.close();
 				};
 				end = once(() => {
+					clearInterval(keepAlive);
 					unsubscribe();
 					ending.removeEventListener('abort', finish);
 					onEnd();

@@ -1,5 +1,6 @@
 /** Figures that describe a moment: set when somebody asks for the metrics, from the same view as `claims` and `status`. */
 import type { ItemFilter } from '../../core/api.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { NodeFacts, NodeView } from './api.ts';
 import { phaseOf } from './views.ts';
@@ -11,11 +12,13 @@ export const openPosts: ItemFilter = ({ kind }, epochsLeft) => kind === 'post' &
 
 export class ViewMetrics {
 	readonly #metrics: Metrics;
+	readonly #follows: (miner: ActorId) => boolean;
 	/** Label values told before: what is there no more is 0, not what it was. */
 	readonly #phases = new Set<string>();
 	readonly #alarms = new Set<string>();
 
-	constructor(metrics: Metrics) {
+	constructor(metrics: Metrics, follows: (miner: ActorId) => boolean) {
+		this.#follows = follows;
 		this.#metrics = metrics;
 	}
 
@@ -31,9 +34,13 @@ export class ViewMetrics {
 		for (const [phase, count] of counted(phases, this.#phases)) metrics.gauge('poster_partitions', count, { phase });
 		const codes = view.alarms.map(({ code }) => code);
 		for (const [code, count] of counted(codes, this.#alarms)) metrics.gauge('poster_alarms', count, { code });
-		const unproven = open.filter(({ result, posted }) => result === null && !posted);
-		const left = Math.min(...unproven.map(({ epochsLeft }) => (epochsLeft * view.epochMs) / MS));
-		metrics.gauge('poster_unproven_left_seconds', left);
+		const secondsLeft = (items: NodeView['items']): number =>
+			Math.min(...items.map(({ epochsLeft }) => (epochsLeft * view.epochMs) / MS));
+		const unposted = open.filter(({ posted }) => !posted);
+		metrics.gauge('poster_unproven_left_seconds', secondsLeft(unposted.filter(({ result }) => result === null)));
+		// A node sees a proof land only for the miners that it follows on its own full node.
+		const followed = unposted.filter(({ miner }) => this.#follows(miner));
+		metrics.gauge('poster_unposted_left_seconds', secondsLeft(followed));
 		const busy = view.slots.filter(({ work }) => work !== null).length;
 		metrics.gauge('poster_slots', busy, { state: 'busy' });
 		metrics.gauge('poster_slots', view.slots.length - busy, { state: 'idle' });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMetrics } from '../../../../src/adapters/observe/metrics.ts';
 import type { View } from '../../../../src/core/api.ts';
+import { actorId } from '../../../../src/domain/ids.ts';
 import { openPosts, ViewMetrics } from '../../../../src/node/control/view-metrics.ts';
 import { holder, item, result, submission, view, viewOf } from '../../../support/views.ts';
 
@@ -11,7 +12,7 @@ const facts = { chain: 'lost', storeStalledMs: 1_500, proofTimes, sectors: 12 } 
 
 async function told(...views: readonly View[]): Promise<readonly string[]> {
 	const metrics = createMetrics();
-	const seen = new ViewMetrics(metrics);
+	const seen = new ViewMetrics(metrics, (miner) => miner === item().miner);
 	for (const one of views) seen.tell(viewOf(one)(openPosts), facts, 4);
 	return (await metrics.text()).split('\n').filter((line) => line.startsWith('poster_'));
 }
@@ -55,4 +56,16 @@ test('what is over is told as 0, not as what it was', async () => {
 	assert.ok(lines.includes('poster_partitions{phase="open"} 0'), lines.join('\n'));
 	assert.ok(lines.includes('poster_alarms{code="infeasible"} 0'));
 	assert.ok(lines.includes('poster_unproven_left_seconds +Inf'));
+});
+
+test('a proof counts down to its close until the chain shows it, on nodes that follow its miner', async () => {
+	const left = async (changes: Parameters<typeof item>[0]) =>
+		(await told(view([item({ epochsLeft: 5, result, ...changes })])))
+			.find((line) => line.startsWith('poster_unposted_left_seconds'))
+			?.split(' ')[1];
+	assert.equal(await left({ result: null }), '150');
+	assert.equal(await left({}), '150');
+	assert.equal(await left({ submission: submission('pending') }), '150');
+	assert.equal(await left({ posted: true }), '+Inf');
+	assert.equal(await left({ miner: actorId(9) }), '+Inf');
 });
