@@ -17,13 +17,12 @@ import { CONTROL_NAMESPACE, Gate } from './gate.ts';
 import { type Genesis, type GenesisMiner, makeGenesis } from './genesis.ts';
 import { exportedKey } from './keys.ts';
 import { checkPolicy, type Policy, REAL_POLICY } from './policy.ts';
-import { authMethods } from './rpc/auth-methods.ts';
+import { authMethods, Tokens } from './rpc/auth.ts';
 import { API_VERSION, chainMethods, nodeMethods } from './rpc/chain-methods.ts';
 import { messageMethods } from './rpc/message-methods.ts';
 import { type MethodTable, PERMISSIONS, type Permission } from './rpc/method.ts';
 import { RpcServer } from './rpc/server.ts';
 import { stateMethods } from './rpc/state-methods.ts';
-import { Tokens } from './rpc/tokens.ts';
 import { Ticker } from './ticker.ts';
 
 export interface DevnetOptions {
@@ -118,7 +117,7 @@ export async function startDevnet(options: DevnetOptions, ports: DevnetPorts): P
 	const devnet: Devnet = {
 		url: urls[0] as string,
 		urls,
-		tokens: makeTokens(tokens),
+		tokens: await makeTokens(tokens),
 		node,
 		workers: exportWorkers(genesis),
 		faucet: genesis.faucet.address,
@@ -163,12 +162,12 @@ function inNamespace(namespace: string, methods: MethodTable): MethodTable {
 	return Object.fromEntries(Object.entries(methods).map(([name, method]) => [`${namespace}.${name}`, method]));
 }
 
-function makeTokens(tokens: Tokens): Devnet['tokens'] {
+async function makeTokens(tokens: Tokens): Promise<Devnet['tokens']> {
 	return {
-		read: tokens.upTo('read'),
-		write: tokens.upTo('write'),
-		sign: tokens.upTo('sign'),
-		admin: tokens.upTo('admin'),
+		read: await tokens.upTo('read'),
+		write: await tokens.upTo('write'),
+		sign: await tokens.upTo('sign'),
+		admin: await tokens.upTo('admin'),
 	};
 }
 

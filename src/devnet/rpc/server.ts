@@ -13,10 +13,10 @@ import type { Log } from '../../ports/log.ts';
 import type { FullNode } from '../full-node.ts';
 import type { Gate } from '../gate.ts';
 import { RpcError } from '../rpc-error.ts';
+import type { Tokens } from './auth.ts';
 import { Dispatcher } from './dispatch.ts';
 import type { MethodTable } from './method.ts';
 import { RpcSocket, type SocketPorts } from './socket.ts';
-import type { Tokens } from './tokens.ts';
 
 export interface ServerParts {
 	readonly node: FullNode;
@@ -48,7 +48,7 @@ export class RpcServer {
 		this.#http.maxConnections = limits.devnetSockets;
 		// As Lotus does: whoever closed an idle connection first would now and then lose the request that is on its way.
 		this.#http.keepAliveTimeout = 0;
-		this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
+		this.#http.on('upgrade', (request, socket, head) => void this.#upgrade(request, socket, head));
 	}
 
 	/** Resolves to the port; rejects `devnet-listen`. */
@@ -72,6 +72,7 @@ export class RpcServer {
 	/** Drops every connection, as a full node that is shut down does. */
 	async close(): Promise<void> {
 		this.#stopPings();
+		this.#sockets.close();
 		for (const socket of this.#sockets.clients) socket.terminate();
 		const { promise, resolve } = Promise.withResolvers<void>();
 		this.#http.close(() => resolve());
@@ -84,7 +85,7 @@ export class RpcServer {
 		const gone = new AbortController();
 		response.on('close', () => gone.abort());
 		try {
-			const target = this.#target(request);
+			const target = await this.#target(request);
 			if (target === undefined) return end(response, 404, '404 page not found\n', 'text/plain');
 			if (target.permissions === undefined) return end(response, 401, '');
 			const body = await readBody(request);
@@ -100,8 +101,10 @@ export class RpcServer {
 		}
 	}
 
-	#upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
-		const target = this.#target(request);
+	async #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+		// The HTTP server has removed its error listener, and the client may reset the connection.
+		socket.on('error', () => socket.destroy());
+		const target = await this.#target(request);
 		const refused = target === undefined ? '404 Not Found' : target.permissions === undefined ? '401 Unauthorized' : '';
 		if (target?.permissions === undefined) {
 			socket.end(`HTTP/1.1 ${refused}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`);
@@ -116,15 +119,15 @@ export class RpcServer {
 	}
 
 	/** Undefined for an unknown path; without permissions for a token that is not ours. */
-	#target(
+	async #target(
 		request: IncomingMessage,
-	): { readonly dispatcher: Dispatcher; readonly permissions: ReadonlySet<string> | undefined } | undefined {
+	): Promise<{ readonly dispatcher: Dispatcher; readonly permissions: ReadonlySet<string> | undefined } | undefined> {
 		const [path, query] = (request.url ?? '').split('?', 2);
 		const dispatcher = this.#dispatchers.get(path ?? '');
 		if (dispatcher === undefined) return undefined;
 		const { authorization } = request.headers;
 		const token = authorization?.replace(/^Bearer /, '') ?? new URLSearchParams(query).get('token');
-		const allowed = token === null ? READ_ONLY : this.#parts.tokens.verify(token);
+		const allowed = token === null ? READ_ONLY : await this.#parts.tokens.verify(token);
 		return { dispatcher, permissions: allowed === undefined ? undefined : new Set(allowed) };
 	}
 
