@@ -1,4 +1,4 @@
-/** Control of the chain, for tests and the demo: namespace `Devnet`, with an admin token. */
+/** The `Devnet.*` methods, with which tests and the demo control the chain. They need an admin token. */
 import { limits } from '../domain/limits.ts';
 import type { FullNode } from './full-node.ts';
 import type { Gate } from './gate.ts';
@@ -32,22 +32,22 @@ export function controlMethods({ node, ticker, gate, servers }: ChainParts): Met
 		),
 		SetBaseFee: method('admin', [optionalTokens], ([baseFee]) => node.chain.pinBaseFee(baseFee)),
 		Freeze: method('admin', [boolean], ([frozen]) => (frozen ? gate.freeze() : gate.thaw())),
-		KillFullNode: method('admin', [uint64], ([index]) => mortal(servers, index).close()),
+		KillFullNode: method('admin', [uint64], ([index]) => killable(servers, index).close()),
 		DropMessage: method('admin', [cid], ([message]) => node.pool.drop(message)),
 		Stats: method('admin', [], () => node.statistics.report(node.chain.head)),
 	};
 }
 
-/** The first full node lives: it is what control goes through. */
-function mortal(servers: readonly RpcServer[], index: number): RpcServer {
+/** Full node 0 cannot be killed, because control calls go through it. */
+function killable(servers: readonly RpcServer[], index: number): RpcServer {
 	const server = servers[index];
-	if (index === 0 || server === undefined) throw new RpcError(`no full node ${index} that can be killed`);
+	if (index === 0 || server === undefined) throw new RpcError(`full node ${index} does not exist or cannot be killed`);
 	return server;
 }
 
 function bounded(count: number): number {
 	if (count > limits.devnetEpochsPerCall) {
-		throw new RpcError(`${count} epochs are more than the ${limits.devnetEpochsPerCall} of one call`);
+		throw new RpcError(`${count} epochs exceed the limit of ${limits.devnetEpochsPerCall} per call`);
 	}
 	return count;
 }

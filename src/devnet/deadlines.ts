@@ -1,5 +1,5 @@
 /**
- * Which epochs a deadline has. Sources: go-state-types `dline/deadline.go`, builtin-actors `deadlines.rs` and
+ * Deadline arithmetic. Sources: go-state-types `dline/deadline.go`, builtin-actors `deadlines.rs` and
  * `deadline_info.rs`.
  */
 import { blake2b } from '@noble/hashes/blake2.js';
@@ -10,7 +10,7 @@ import { type ActorId, deadlineIndex, type Epoch, epoch } from '../domain/ids.ts
 import { int64 } from './chain/randomness.ts';
 import { type Policy, provingPeriod } from './policy.ts';
 
-/** The deadline `index` of the period that starts at `periodStart`; one past the last index is the next period's first. */
+/** An `index` one past the last deadline means the first deadline of the next period. */
 export function deadlineInfo(policy: Policy, periodStart: number, index: number, currentEpoch: number): DeadlineInfo {
 	const open = periodStart + index * policy.challengeWindow;
 	return {
@@ -29,7 +29,7 @@ export function deadlineInfo(policy: Policy, periodStart: number, index: number,
 	};
 }
 
-/** The same deadline of the first period in which it has not closed yet. */
+/** Advances the deadline by whole proving periods until it has not yet closed. */
 export function nextNotElapsed(policy: Policy, info: DeadlineInfo): DeadlineInfo {
 	if (info.currentEpoch < info.close) return info;
 	const period = provingPeriod(policy);
@@ -41,7 +41,7 @@ export function isOpen(info: DeadlineInfo): boolean {
 	return info.currentEpoch >= info.open && info.currentEpoch < info.close;
 }
 
-/** The deadline that a declaration for `index` is about: the next one that has not closed. */
+/** A declaration applies to the next occurrence of the deadline that has not closed. */
 export function declarationDeadline(policy: Policy, periodStart: number, index: number, at: Epoch): DeadlineInfo {
 	return nextNotElapsed(policy, deadlineInfo(policy, periodStart, index, at));
 }
@@ -60,7 +60,7 @@ export function assignedPeriodOffset(policy: Policy, miner: ActorId, at: number)
 	return Number(Buffer.from(digest).readBigUInt64BE() % BigInt(provingPeriod(policy)));
 }
 
-/** Start of the period with that offset in which epoch `at` lies; negative before the miner's first period. */
+/** Returns the start of the proving period that contains epoch `at`. It is negative before the miner's first period. */
 export function periodStartOf(policy: Policy, offset: number, at: number): number {
 	const period = provingPeriod(policy);
 	return at - ((((at - offset) % period) + period) % period);

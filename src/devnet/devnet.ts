@@ -1,6 +1,6 @@
 /**
- * Starts an embedded chain: genesis, full node, server, epochs. All state is in memory; a data folder only gets the
- * tokens and keys that others need. The verifier comes from outside, and is not closed here.
+ * Starts an embedded chain with its RPC servers and epoch ticker. All state is in memory. The caller owns the verifier
+ * and closes it.
  */
 import { mkdir, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -27,27 +27,27 @@ import { Ticker } from './ticker.ts';
 
 export interface DevnetOptions {
 	readonly miners: readonly GenesisMiner[];
-	/** Beacon, tickets and keys follow from it. Default `poster-devnet`. */
+	/** The beacon, tickets and keys are derived from the seed. Default `poster-devnet`. */
 	readonly seed?: string;
-	/** Never that of a public network: test keys would be refused. Default `poster-devnet`. */
+	/** Must not name a public network, where nodes refuse test parameters. Default `poster-devnet`. */
 	readonly networkName?: string;
-	/** Milliseconds of an epoch, 50 to 30,000. Default 1,000. */
+	/** Epoch duration, 50 to 30,000 ms. Default 1,000. */
 	readonly epochMs?: number;
 	/** Height of the first tipset: e.g. just before a deadline's challenge. Default 0. */
 	readonly startEpoch?: number;
-	/** Constants of the period and of fees. Default: those of the real chain. */
+	/** Proving period and fee constants. Default: mainnet's. */
 	readonly policy?: Partial<Policy>;
-	/** attoFIL per gas. Default: the least, 100. */
+	/** attoFIL per gas. Default: the minimum, 100. */
 	readonly baseFee?: bigint;
-	/** Unix seconds of the first tipset. Default: a fixed time, so that equal runs have equal tipsets. */
+	/** Unix time of the first tipset in seconds. The default is fixed so that runs are reproducible. */
 	readonly genesisTimestamp?: number;
 	/** Default 127.0.0.1. */
 	readonly host?: string;
-	/** Default 0: any free one. */
+	/** Default 0, which picks a free port. */
 	readonly port?: number;
-	/** Full nodes that follow the chain, each on a port of its own: from `port` on, or free ones. Default 1. */
+	/** Number of RPC endpoints. They listen on consecutive ports from `port`, or on free ports. Default 1. */
 	readonly fullNodes?: number;
-	/** False leaves epochs to `Devnet.Mine` and `mine`. Default true. */
+	/** If false, the chain advances only through `Devnet.Mine` or `mine`. Default true. */
 	readonly running?: boolean;
 	/** Folder for token files (`token-read` …) and the miners' key files (`key-f01000`), all with mode 0600. Default: none. */
 	readonly dataDir?: string;
@@ -60,16 +60,16 @@ export interface DevnetPorts {
 }
 
 export interface Devnet {
-	/** `http://host:port/rpc/v1` of the first full node, which is there until the end. */
+	/** `http://host:port/rpc/v1` of the first full node, which cannot be killed. */
 	readonly url: string;
-	/** Of all full nodes. They share chain, message pool, keys and tokens, as neighbours that gossip at once. */
+	/** URLs of all full nodes. They share one chain, mpool, wallet and set of tokens. */
 	readonly urls: readonly string[];
-	/** Each holds the permissions before it too. */
+	/** Each token also grants the lower permissions. */
 	readonly tokens: Readonly<Record<Permission, string>>;
 	readonly node: FullNode;
 	/** Sender of each miner, and its key as `lotus wallet export` writes it. */
 	readonly workers: ReadonlyMap<ActorId, { readonly address: string; readonly exportedKey: string }>;
-	/** Account that no miner uses, e.g. to dispute. */
+	/** A funded account that belongs to no miner. It sends disputes, for example. */
 	readonly faucet: string;
 	/** Drops all connections. Idempotent. */
 	close(): Promise<void>;
@@ -78,14 +78,14 @@ export interface Devnet {
 const SEED = 'poster-devnet';
 const GENESIS_TIMESTAMP = 1_785_245_223;
 const PORT_MAX = 65_535;
-const EPOCH_MS = { least: 50, most: 30_000, normal: 1_000 } as const;
-/** On these networks a node refuses keys that are not the published ones, whoever asks. */
+const EPOCH_MS = { min: 50, max: 30_000, default: 1_000 } as const;
+/** On these networks, nodes accept only the published verifying keys. */
 const PUBLIC_NETWORKS: readonly string[] = ['mainnet', 'testnetnet', 'calibrationnet'];
 
 /** Rejects `devnet-options`, `devnet-genesis`, `devnet-listen`. */
 export async function startDevnet(options: DevnetOptions, ports: DevnetPorts): Promise<Devnet> {
 	const { host = '127.0.0.1', port = 0, fullNodes = 1, seed = SEED, networkName = SEED, startEpoch = 0 } = options;
-	const { epochMs = EPOCH_MS.normal, genesisTimestamp = GENESIS_TIMESTAMP } = options;
+	const { epochMs = EPOCH_MS.default, genesisTimestamp = GENESIS_TIMESTAMP } = options;
 	const policy = { ...REAL_POLICY, ...options.policy };
 	checkPolicy(policy);
 	checkOptions({ networkName, epochMs, startEpoch, fullNodes, port });
@@ -181,7 +181,7 @@ async function writeSecrets(folder: string, { tokens, workers }: Devnet): Promis
 	for (const [miner, key] of workers) await writeSecret(join(folder, `key-f0${miner}`), key.exportedKey);
 }
 
-/** The mode holds from the first byte on, also for a file that was there with another. */
+/** Sets the mode before writing, because an existing file may have a wider one. */
 async function writeSecret(path: string, text: string): Promise<void> {
 	const file = await open(path, 'w', 0o600);
 	try {
@@ -200,16 +200,16 @@ function checkOptions(options: {
 	readonly port: number;
 }): void {
 	const { networkName, epochMs, startEpoch, fullNodes, port } = options;
-	const wrong = (message: string): PosterError =>
-		new PosterError('devnet-options', message, { advice: 'Every option with its range: poster-node devnet --help.' });
-	if (PUBLIC_NETWORKS.includes(networkName)) throw wrong(`${networkName} is the name of a public network`);
-	if (!Number.isSafeInteger(epochMs) || epochMs < EPOCH_MS.least || epochMs > EPOCH_MS.most) {
-		throw wrong(`an epoch takes ${EPOCH_MS.least} to ${EPOCH_MS.most} ms, not ${epochMs}`);
+	const invalid = (message: string): PosterError =>
+		new PosterError('devnet-options', message, { advice: 'See `poster-node devnet --help` for the valid ranges.' });
+	if (PUBLIC_NETWORKS.includes(networkName)) throw invalid(`${networkName} is the name of a public network`);
+	if (!Number.isSafeInteger(epochMs) || epochMs < EPOCH_MS.min || epochMs > EPOCH_MS.max) {
+		throw invalid(`the epoch duration must be ${EPOCH_MS.min} to ${EPOCH_MS.max} ms, got ${epochMs}`);
 	}
-	if (!Number.isSafeInteger(startEpoch) || startEpoch < 0) throw wrong(`start epoch ${startEpoch}`);
+	if (!Number.isSafeInteger(startEpoch) || startEpoch < 0) throw invalid(`invalid start epoch ${startEpoch}`);
 	if (!Number.isSafeInteger(fullNodes) || fullNodes < 1 || fullNodes > limits.devnetFullNodes) {
-		throw wrong(`1 to ${limits.devnetFullNodes} full nodes, not ${fullNodes}`);
+		throw invalid(`expected 1 to ${limits.devnetFullNodes} full nodes, got ${fullNodes}`);
 	}
 	if (port + fullNodes - 1 > PORT_MAX)
-		throw wrong(`${fullNodes} full nodes from port ${port} on go beyond ${PORT_MAX}`);
+		throw invalid(`${fullNodes} full nodes starting at port ${port} would exceed port ${PORT_MAX}`);
 }

@@ -1,6 +1,5 @@
 /**
- * The embedded full node behind its API: chain, message pool and keys, with every change of the head going through one
- * queue. Subscribers hear of head changes in the order in which they happened.
+ * The embedded full node: chain, mpool and wallet. Head changes are serialized, and subscribers receive them in order.
  */
 import { parseAddress } from '../codec/address.ts';
 import { messageCid, signingBytes } from '../codec/message.ts';
@@ -10,12 +9,12 @@ import type { SignedMessage } from '../domain/message.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';
 import { resolve, resolveId } from './actor/apply.ts';
-import type { Account, World } from './actor/state.ts';
+import type { Account, StateTree } from './actor/state.ts';
 import { Chain, type ChainOptions } from './chain/chain.ts';
 import type { TipSetNode } from './chain/tipset.ts';
 import { type Key, signMessage } from './keys.ts';
-import { MessagePool } from './pool/pool.ts';
-import { selectMessages } from './pool/select.ts';
+import { MessagePool } from './mpool/mpool.ts';
+import { selectMessages } from './mpool/select.ts';
 import { RpcError } from './rpc-error.ts';
 import { Statistics } from './statistics.ts';
 
@@ -40,8 +39,8 @@ export class FullNode {
 	readonly #log: Log;
 	readonly #keys: ReadonlyMap<string, Key>;
 	readonly #listeners = new Set<HeadListener>();
-	/** Head changes in progress; the next one starts when it is through. */
-	#turn: Promise<unknown> = Promise.resolve();
+	/** Tail of the queue of head changes. */
+	#queue: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: { readonly verifier: Verifier; readonly log: Log }, options: FullNodeOptions) {
 		this.#verifier = ports.verifier;
@@ -51,21 +50,21 @@ export class FullNode {
 		this.chain = new Chain({ ...options, verify: (statement, proof) => ports.verifier.verifyPost(statement, proof) });
 	}
 
-	/** Calls the listener with every head change from now on; the returned function ends that. */
+	/** Subscribes to head changes. Returns a function that unsubscribes. */
 	onHeads(listener: HeadListener): () => void {
 		this.#listeners.add(listener);
 		return () => this.#listeners.delete(listener);
 	}
 
-	/** Makes one tipset after `nulls` null rounds, with the messages that may be included. */
+	/** Mines one tipset from the mpool after `nulls` null rounds. */
 	mine(nulls = 0): Promise<TipSetNode> {
-		return this.#inTurn(async () => {
+		return this.#serialized(async () => {
 			const { world } = this.chain.worldAfter(this.chain.head, nulls);
 			const baseFee = this.chain.baseFeeAfter(this.chain.head);
 			const messages = selectMessages(this.pool.pending(), world, baseFee);
-			const { node, unjudged } = await this.chain.build(messages, nulls);
-			for (const { cid, cause } of unjudged) {
-				this.#log.error({ error: cause, message: cid }, 'no verdict on a proof: its message waits');
+			const { node, deferred } = await this.chain.build(messages, nulls);
+			for (const { cid, cause } of deferred) {
+				this.#log.error({ error: cause, message: cid }, 'could not verify a proof; its message stays in the mpool');
 			}
 			this.#announce([this.#adopt(node)]);
 			return node;
@@ -73,11 +72,11 @@ export class FullNode {
 	}
 
 	/**
-	 * Reverts `depth` tipsets and puts `apply` others in their place, without messages, as if another miner had won: the
-	 * reverted messages are pending again. One head change event.
+	 * Reverts `depth` tipsets and applies `apply` empty ones, as a single head change. The reverted messages return to
+	 * the mpool.
 	 */
 	reorg(depth: number, apply: number): Promise<TipSetNode> {
-		return this.#inTurn(async () => {
+		return this.#serialized(async () => {
 			const events: HeadEvent[] = [];
 			for (const node of this.chain.revert(depth)) {
 				this.pool.reverted(node);
@@ -89,7 +88,7 @@ export class FullNode {
 		});
 	}
 
-	/** Takes a signed message into the pool; throws `RpcError` with Lotus's words. */
+	/** Adds a signed message to the mpool. Throws `RpcError` with Lotus's error text. */
 	async push(signed: SignedMessage): Promise<CidText> {
 		MessagePool.check(signed);
 		if (this.pool.size >= limits.devnetPending) throw new RpcError('message pool is full');
@@ -113,7 +112,7 @@ export class FullNode {
 	}
 
 	#keyOf(address: string): Key | undefined {
-		const world: World = this.chain.head.after;
+		const world: StateTree = this.chain.head.after;
 		const key = world.accounts.get(resolveId(world, address) ?? (-1 as never))?.key ?? address;
 		return this.#keys.get(key);
 	}
@@ -135,7 +134,7 @@ export class FullNode {
 	}
 
 	#adopt(node: TipSetNode): HeadEvent {
-		this.statistics.forget(this.chain.adopt(node));
+		this.statistics.addPruned(this.chain.adopt(node));
 		this.pool.applied(node);
 		return { type: 'apply', node };
 	}
@@ -144,10 +143,10 @@ export class FullNode {
 		for (const listener of this.#listeners) listener(events);
 	}
 
-	#inTurn<T>(change: () => Promise<T>): Promise<T> {
-		const turn = this.#turn.then(change);
-		// The next change does not care how this one ended; its own caller does.
-		this.#turn = turn.catch(() => undefined);
+	#serialized<T>(change: () => Promise<T>): Promise<T> {
+		const turn = this.#queue.then(change);
+		// A failure is reported to its own caller and must not block the next change.
+		this.#queue = turn.catch(() => undefined);
 		return turn;
 	}
 }

@@ -1,6 +1,5 @@
 /**
- * Lets calls through, or holds them: a full node that hangs, for tests of its clients. The chain goes on meanwhile, and
- * control methods always pass.
+ * Holds back RPC calls to simulate a full node that hangs. The chain keeps advancing, and control methods always pass.
  */
 import { limits } from '../domain/limits.ts';
 import { RpcError } from './rpc-error.ts';
@@ -24,10 +23,10 @@ export class Gate {
 		this.#opened = undefined;
 	}
 
-	/** Resolves when the gate is open; rejects when too many wait already. */
+	/** Resolves when the gate is open. Rejects if too many calls are waiting. */
 	async pass(method = ''): Promise<void> {
 		if (this.#opened === undefined || method.startsWith(`${CONTROL_NAMESPACE}.`)) return;
-		if (this.#waiting >= limits.devnetWaiting) throw new RpcError('too many calls hang');
+		if (this.#waiting >= limits.devnetWaiting) throw new RpcError('too many calls are waiting');
 		this.#waiting++;
 		await this.#opened.promise.finally(() => this.#waiting--);
 	}

@@ -1,4 +1,4 @@
-/** The first state of the chain: accounts of the keys, miners with their sectors assigned to partitions. */
+/** Builds the genesis state: funded accounts, and miners with their sectors assigned to partitions. */
 import { commROfSealedCid, sealedCidOfCommR } from '../codec/cid.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
@@ -6,7 +6,14 @@ import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../dom
 import { limits } from '../domain/limits.ts';
 import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
 import type { SectorRange, SectorTable } from './actor/sector-table.ts';
-import { type Account, type Deadline, emptyDeadline, type Miner, type Partition, type World } from './actor/state.ts';
+import {
+	type Account,
+	type Deadline,
+	emptyDeadline,
+	type Miner,
+	type Partition,
+	type StateTree,
+} from './actor/state.ts';
 import { assignedPeriodOffset, periodStartOf } from './deadlines.ts';
 import { type Key, type KeyType, keyFromSeed, keyOf } from './keys.ts';
 import { type Policy, provingPeriod } from './policy.ts';
@@ -15,34 +22,34 @@ export interface GenesisSector {
 	readonly number: number;
 	/** Makes this entry a range of consecutive, otherwise identical sectors that starts at `number`. Default 1. */
 	readonly count?: number;
-	/** Replica commitment; `sealedCid` is the same as a CID. One of the two. */
+	/** Replica commitment. Set either this or `sealedCid`. */
 	readonly commR?: Hex32;
 	readonly sealedCid?: string;
 	/** RegisteredSealProof, e.g. 5 = StackedDRG2KiBV1_1. */
 	readonly sealProof: number;
 	/** True when the sector was updated (Snap): its SectorKeyCID is set. */
 	readonly updated?: boolean;
-	/** Deadline that the sector is proven in; default: sectors fill deadlines from the first, one partition each. */
+	/** By default, whole partitions are assigned to deadlines round-robin. */
 	readonly deadline?: number;
 }
 
 export interface GenesisKey {
 	readonly type: KeyType;
-	/** 32 bytes as in a Lotus KeyInfo; default: follows from the seed and the miner. */
+	/** 32 bytes, as in a Lotus KeyInfo. Default: derived from the seed and the miner. */
 	readonly privateKey?: Uint8Array;
 }
 
 export interface GenesisMiner {
-	/** 1000 and more. */
+	/** At least 1000. */
 	readonly id: number;
-	/** Window PoSt proof type (10 to 14); sector size and partition size follow from it. */
+	/** WindowPoSt proof type (10 to 14). It determines the sector size and the partition size. */
 	readonly proofType: PoStProofType;
-	/** Sectors of one partition, if others than the proof type's: such partitions cannot be verified if larger. */
+	/** Overrides the partition size. Partitions larger than the proof type allows cannot be verified. */
 	readonly partitionSectors?: number;
 	readonly sectors: readonly GenesisSector[];
 	/** Owner and worker. Default: a secp256k1 key from the seed. */
 	readonly workerKey?: GenesisKey;
-	/** Further keys that may submit. */
+	/** Keys of the control addresses. */
 	readonly controlKeys?: readonly GenesisKey[];
 	/** Epoch modulo the proving period at which the miner's periods start. Default: as the chain assigns it. */
 	readonly periodOffset?: number;
@@ -53,11 +60,11 @@ export interface GenesisMiner {
 }
 
 export interface Genesis {
-	readonly world: World;
+	readonly world: StateTree;
 	readonly keys: readonly Key[];
-	/** Key that sends for each miner. */
+	/** The worker key of each miner. */
 	readonly workers: ReadonlyMap<ActorId, Key>;
-	/** Account of nobody's miner, for disputes and plain sends. */
+	/** A funded account that belongs to no miner, for disputes and plain sends. */
 	readonly faucet: Key;
 }
 
@@ -87,7 +94,10 @@ export function makeGenesis(
 	const states = new Map<ActorId, Miner>();
 	const workers = new Map<ActorId, Key>();
 	for (const miner of miners) {
-		check(miner.id >= FIRST_MINER && Number.isSafeInteger(miner.id), `miner id ${miner.id} is not from ${FIRST_MINER}`);
+		check(
+			miner.id >= FIRST_MINER && Number.isSafeInteger(miner.id),
+			`miner id must be at least ${FIRST_MINER}, got ${miner.id}`,
+		);
 		check(!states.has(actorId(miner.id)), `miner f0${miner.id} is given twice`);
 		const balance = miner.accountBalance ?? 10_000n * FIL;
 		const worker = genesisKey(options.seed, `f0${miner.id}/worker`, miner.workerKey);
@@ -98,7 +108,7 @@ export function makeGenesis(
 		workers.set(actorId(miner.id), worker);
 		states.set(actorId(miner.id), genesisMiner(options, miner, workerId, control));
 	}
-	check(accounts.size <= FIRST_MINER - FIRST_ACCOUNT, 'more keys than ids below the first miner');
+	check(accounts.size <= FIRST_MINER - FIRST_ACCOUNT, `too many keys: the limit is ${FIRST_MINER - FIRST_ACCOUNT}`);
 	return { world: { accounts, idOfKey, miners: states, burnt: 0n }, keys, workers, faucet };
 }
 
@@ -114,13 +124,16 @@ function genesisMiner(
 	control: readonly ActorId[],
 ): Miner {
 	const id = actorId(miner.id);
-	check(isWindowProofType(miner.proofType), `proof type ${miner.proofType} is no window PoSt (10 to 14)`);
+	check(isWindowProofType(miner.proofType), `proof type ${miner.proofType} is not a WindowPoSt type (10 to 14)`);
 	const shape = proofShape(miner.proofType);
 	const offset = miner.periodOffset ?? assignedPeriodOffset(policy, id, startEpoch);
-	check(Number.isSafeInteger(offset) && offset >= 0 && offset < provingPeriod(policy), `period offset ${offset}`);
+	check(
+		Number.isSafeInteger(offset) && offset >= 0 && offset < provingPeriod(policy),
+		`period offset ${offset} is outside the proving period`,
+	);
 	const periodStart = periodStartOf(policy, offset, startEpoch);
 	const partitionSectors = miner.partitionSectors ?? shape.partitionSectors;
-	check(Number.isSafeInteger(partitionSectors) && partitionSectors >= 1, `partitions of ${partitionSectors} sectors`);
+	check(Number.isSafeInteger(partitionSectors) && partitionSectors >= 1, `invalid partition size ${partitionSectors}`);
 	return {
 		id,
 		owner: worker,
@@ -164,7 +177,7 @@ function sectorRange(sector: GenesisSector): SectorRange {
 	return { first: { number, sealProof, sealedCid, commR: commROfSealedCid(sealedCid), updated }, count };
 }
 
-/** In the order given; partitions of a deadline are filled one after another. */
+/** Assigns sectors in the given order, filling each partition before starting the next. */
 function assignDeadlines(policy: Policy, { sectors }: GenesisMiner, partitionSectors: number): readonly Deadline[] {
 	const numbers = new Map<number, number[]>();
 	let position = 0;
@@ -195,5 +208,5 @@ function partitionsOf(numbers: readonly number[], partitionSectors: number): rea
 }
 
 function check(condition: boolean, message: string): asserts condition {
-	if (!condition) throw new PosterError('devnet-genesis', message, { advice: 'Correct the miners of the genesis.' });
+	if (!condition) throw new PosterError('devnet-genesis', message, { advice: 'Correct `miners` in the genesis file.' });
 }

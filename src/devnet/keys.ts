@@ -1,6 +1,6 @@
 /**
- * Keys that the embedded full node holds, as a Lotus wallet does. They follow from the seed or are given; they are worth
- * nothing outside of this chain.
+ * Wallet keys of the embedded full node. They are given in the genesis or derived from the seed, and are for tests
+ * only.
  */
 import { blake2b } from '@noble/hashes/blake2.js';
 import { utf8ToBytes } from '@noble/hashes/utils.js';
@@ -13,16 +13,16 @@ export type KeyType = 'secp256k1' | 'bls';
 
 export interface Key extends SigningKey {
 	readonly type: KeyType;
-	/** 32 bytes as in a Lotus KeyInfo: BLS little endian. */
+	/** 32 bytes, as in a Lotus KeyInfo. BLS keys are little-endian. */
 	readonly privateKey: Uint8Array;
 }
 
-/** Throws `devnet-genesis` when the bytes are no key. */
+/** Throws `devnet-genesis` if the key is invalid. */
 export function keyOf(type: KeyType, privateKey: Uint8Array): Key {
 	const key = signingKey(type, privateKey);
 	if (key === undefined) {
-		throw new PosterError('devnet-genesis', `the bytes are no ${type} private key`, {
-			advice: 'Leave the key out of the genesis: one is made from the seed.',
+		throw new PosterError('devnet-genesis', `invalid ${type} private key`, {
+			advice: 'Omit the key from the genesis to derive one from the seed.',
 		});
 	}
 	return { ...key, type, privateKey };
@@ -30,7 +30,7 @@ export function keyOf(type: KeyType, privateKey: Uint8Array): Key {
 
 export function keyFromSeed(seed: string, name: string, type: KeyType): Key {
 	const bytes = blake2b(utf8ToBytes(`${seed}\0key\0${name}`), { dkLen: 32 });
-	// Below both group orders, whichever end is the high one, and never zero.
+	// Keep the scalar nonzero and below both group orders, in either byte order.
 	for (const end of [0, 31]) bytes[end] = ((bytes[end] ?? 0) & 0x3f) | 0x01;
 	return keyOf(type, bytes);
 }
@@ -39,7 +39,7 @@ export function signMessage(key: Key, message: Message): SignedMessage {
 	return { message, signatureType: key.signatureType, signature: key.sign(signingBytes(message)) };
 }
 
-/** What `lotus wallet export` writes: the KeyInfo's JSON in hex. A node's wallet file holds it. */
+/** Encodes a key as `lotus wallet export` does: KeyInfo JSON in hex. */
 export function exportedKey({ type, privateKey }: Key): string {
 	const info = { Type: type, PrivateKey: Buffer.from(privateKey).toString('base64') };
 	return Buffer.from(JSON.stringify(info)).toString('hex');

@@ -1,7 +1,6 @@
 /**
- * The rules of the chain that are numbers. The defaults are those of every Filecoin network (builtin-actors
- * `runtime/src/runtime/policy.rs`); tests and demos may run with shorter periods, because nodes take every constant of
- * the period from the API.
+ * Chain policy constants. The defaults are mainnet's (builtin-actors `runtime/src/runtime/policy.rs`). Tests may change
+ * the proving period, because nodes read its constants from the API.
  */
 import { PosterError } from '../domain/errors.ts';
 
@@ -12,21 +11,21 @@ export interface Policy {
 	readonly challengeWindow: number;
 	/** Epochs before open at which the challenge is known. */
 	readonly challengeLookback: number;
-	/** Epochs before open from which on faults and recoveries of the deadline can no longer be declared. */
+	/** Fault and recovery declarations close this many epochs before the deadline opens. */
 	readonly faultDeclarationCutoff: number;
 	/** Epochs after close in which a recorded proof can be disputed. */
 	readonly disputeWindow: number;
-	/** Most partitions of one SubmitWindowedPoSt. */
+	/** Maximum partitions per SubmitWindowedPoSt. */
 	readonly postedPartitionsMax: number;
-	/** Most sectors that the partitions of one SubmitWindowedPoSt may hold when they are full. */
+	/** Maximum sectors per SubmitWindowedPoSt, counting every partition as full. */
 	readonly addressedSectorsMax: number;
-	/** Most declarations, and most partitions addressed, of one DeclareFaults or DeclareFaultsRecovered. */
+	/** Maximum declarations per DeclareFaults or DeclareFaultsRecovered. */
 	readonly declarationsMax: number;
-	/** attoFIL that a sector is taken to earn in a day: fees are multiples of it (the real chain smooths the reward). */
+	/** Assumed daily reward per sector in attoFIL, on which fees are based. Mainnet uses a smoothed estimate. */
 	readonly dayRewardPerSector: bigint;
-	/** attoFIL burnt for a lost dispute besides the sectors' fee. */
+	/** attoFIL burnt for a lost dispute, in addition to the per-sector fee. */
 	readonly disputePenalty: bigint;
-	/** attoFIL that the winner of a dispute gets. */
+	/** attoFIL paid to a successful disputer. */
 	readonly disputeReward: bigint;
 }
 
@@ -65,16 +64,19 @@ export function checkPolicy(policy: Policy): void {
 	const check = (holds: boolean, rule: string): void => {
 		if (!holds) {
 			throw new PosterError('devnet-options', `policy: ${rule}`, {
-				advice: 'docs/devnet.md names the rules of a policy.',
+				advice: 'See docs/devnet.md for the policy options.',
 			});
 		}
 	};
 	for (const [name, value] of Object.entries(policy)) {
-		check(typeof value === 'bigint' ? value >= 0n : Number.isSafeInteger(value) && value >= 0, `${name} is a count`);
+		check(
+			typeof value === 'bigint' ? value >= 0n : Number.isSafeInteger(value) && value >= 0,
+			`${name} must be a non-negative integer`,
+		);
 	}
 	const { periodDeadlines, challengeWindow, challengeLookback, faultDeclarationCutoff, disputeWindow } = policy;
-	check(periodDeadlines >= 1 && challengeWindow >= 1, 'there are deadlines, and they are open for a while');
-	check(challengeLookback < provingPeriod(policy), 'the challenge lies within a period of open');
-	check(faultDeclarationCutoff >= challengeLookback, 'declarations end before the challenge');
-	check(disputeWindow < provingPeriod(policy), 'a dispute ends before the deadline closes again');
+	check(periodDeadlines >= 1 && challengeWindow >= 1, 'periodDeadlines and challengeWindow must be at least 1');
+	check(challengeLookback < provingPeriod(policy), 'challengeLookback must be shorter than the proving period');
+	check(faultDeclarationCutoff >= challengeLookback, 'faultDeclarationCutoff must be at least challengeLookback');
+	check(disputeWindow < provingPeriod(policy), 'disputeWindow must be shorter than the proving period');
 }

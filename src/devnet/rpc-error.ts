@@ -1,4 +1,4 @@
-/** An error that goes back to the caller of the API with its JSON-RPC code, in the words of Lotus. */
+/** JSON-RPC errors. Their codes and texts match Lotus's. */
 
 /** go-jsonrpc and Lotus `api/api_errors.go`. */
 export const rpcCode = {
@@ -22,7 +22,7 @@ export class RpcError extends Error {
 	}
 }
 
-/** The same error seen through a method that calls another: the text grows, only the generic code is left. */
+/** Wraps an error as Lotus does: it adds a prefix and resets the code to the generic one. */
 export function wrapped(prefix: string, error: unknown): unknown {
 	return error instanceof RpcError ? new RpcError(`${prefix}: ${error.message}`) : error;
 }

@@ -1,4 +1,4 @@
-/** The embedded chain as a process of its own: with the native verifier and the machine's clock, until it is told to end. */
+/** Runs the embedded chain with the native verifier. */
 import { NativeChild } from '../adapters/native/native-child.ts';
 import { NativeVerifier } from '../adapters/native/verifier.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -8,13 +8,13 @@ import { type Devnet, type DevnetOptions, startDevnet } from './devnet.ts';
 export interface RunDevnetOptions extends DevnetOptions {
 	/** Executable `poster-native`. */
 	readonly nativeBinary: string;
-	/** Folder with the test verifying keys that decide disputes: the one that the provers' parameters lie in. */
+	/** Folder with the test verifying keys for disputes. They must match the provers' parameters. */
 	readonly testParameters: string;
-	/** Folder of the native worker, emptied when it starts. */
+	/** Working directory of the native worker. It is emptied when the worker starts. */
 	readonly scratch: string;
 }
 
-/** Ends when the signal aborts. `started` is called once, when the API answers. Rejects as `startDevnet` does. */
+/** Runs until the signal aborts. Calls `started` once the API is listening. Rejects as `startDevnet` does. */
 export async function runDevnet(
 	options: RunDevnetOptions,
 	ports: { readonly clock: Clock; readonly log: Log },
@@ -29,7 +29,7 @@ export async function runDevnet(
 	});
 	const verifier = new NativeVerifier(child);
 	try {
-		// A folder without keys should end the program here, not at the first dispute.
+		// Fail now if the keys are missing, rather than at the first dispute.
 		await child.start(signal);
 		const devnet = await startDevnet(options, { ...ports, verifier });
 		try {

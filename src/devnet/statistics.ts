@@ -1,6 +1,6 @@
 /**
- * What happened on the chain so far, counted over the tipsets of the current chain: what a reorg took back does not
- * count. Of tipsets that the chain has forgotten only the totals are left.
+ * Counts submissions, misses and disputes on the current chain, excluding reverted tipsets. Pruned tipsets count only
+ * in the totals.
  */
 import { exitCode } from './actor/abort.ts';
 import type { ChainEvent, DisputeEvent } from './actor/events.ts';
@@ -11,7 +11,7 @@ export interface PartitionStatistics {
 	readonly periodStart: number;
 	readonly deadline: number;
 	readonly partition: number;
-	/** SubmitWindowedPoSt messages that landed for it, whatever became of them. */
+	/** SubmitWindowedPoSt messages included for this partition, with any exit code. */
 	readonly messages: number;
 	readonly accepted: number;
 	readonly missed: boolean;
@@ -20,13 +20,13 @@ export interface PartitionStatistics {
 export interface Totals {
 	readonly acceptedPartitions: number;
 	readonly missedPartitions: number;
-	/** Messages that landed for a partition beyond the first: their gas was paid for nothing. */
+	/** Messages included for a partition after the first. Their gas was wasted. */
 	readonly paidTwice: number;
 	readonly disputes: Readonly<Record<DisputeEvent['outcome'], number>>;
 }
 
 export interface StatisticsReport extends Totals {
-	/** Of the tipsets that the chain still holds. */
+	/** Excludes pruned tipsets. */
 	readonly partitions: readonly PartitionStatistics[];
 }
 
@@ -38,17 +38,17 @@ const NOTHING: Totals = {
 };
 
 export class Statistics {
-	#forgotten = NOTHING;
+	#pruned = NOTHING;
 
-	forget(nodes: readonly TipSetNode[]): void {
+	addPruned(nodes: readonly TipSetNode[]): void {
 		const events = nodes.flatMap((node) => node.events);
-		if (events.length > 0) this.#forgotten = sum(this.#forgotten, totals(countPartitions(events), events));
+		if (events.length > 0) this.#pruned = sum(this.#pruned, totals(countPartitions(events), events));
 	}
 
 	report(head: TipSetNode): StatisticsReport {
 		const events = [...ancestry(head)].reverse().flatMap((node) => node.events);
 		const partitions = countPartitions(events);
-		return { ...sum(this.#forgotten, totals(partitions, events)), partitions };
+		return { ...sum(this.#pruned, totals(partitions, events)), partitions };
 	}
 }
 

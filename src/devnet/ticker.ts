@@ -1,4 +1,4 @@
-/** Makes a tipset every epoch. An epoch that was missed because the one before took too long is not made up for. */
+/** Mines a tipset every epoch. The ticker does not catch up after a slow epoch. */
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { FullNode } from './full-node.ts';
@@ -7,7 +7,7 @@ export class Ticker {
 	readonly #ports: { readonly clock: Clock; readonly log: Log; readonly node: FullNode };
 	readonly #epochMs: number;
 	#cancel: (() => void) | undefined;
-	/** Counts pauses, so that an epoch in the making does not schedule the next one after a pause. */
+	/** Changes on pause and resume, so that a tick in progress does not schedule another after a pause. */
 	#run = 0;
 	#nullRoundsAhead = 0;
 	#nullRoundsPassed = 0;
@@ -18,12 +18,11 @@ export class Ticker {
 		this.#epochMs = epochMs;
 	}
 
-	/** Starts, or goes on after a pause. */
 	resume(): void {
 		if (this.#cancel === undefined) this.#schedule(this.#ports.clock.now() + this.#epochMs, ++this.#run);
 	}
 
-	/** Resolves when the epoch that is in the making, if any, is done. */
+	/** Resolves when any tick in progress has finished. */
 	pause(): Promise<void> {
 		this.#cancel?.();
 		this.#cancel = undefined;
@@ -31,7 +30,7 @@ export class Ticker {
 		return this.#ticking;
 	}
 
-	/** The next `count` epochs get no tipset. */
+	/** Makes the next `count` epochs null rounds. */
 	skip(count: number): void {
 		this.#nullRoundsAhead += count;
 	}
@@ -60,7 +59,7 @@ export class Ticker {
 		try {
 			await this.#ports.node.mine(nulls);
 		} catch (error) {
-			this.#ports.log.error({ error: error }, 'an epoch was not made');
+			this.#ports.log.error({ error }, 'failed to mine a tipset');
 		}
 	}
 }

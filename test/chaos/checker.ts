@@ -1,6 +1,6 @@
 /** Judges a run by what stands on the chain and what the nodes and the observer told. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChainDesk } from '../../src/cli/demo/chain-desk.ts';
+import type { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import type { AlarmCode } from '../../src/core/api.ts';
 import type { PartitionStatistics } from '../../src/devnet/statistics.ts';
 import { actorId, deadlineIndex } from '../../src/domain/ids.ts';
@@ -159,7 +159,7 @@ async function disputes({ mesh, plan }: Evidence): Promise<readonly string[]> {
 const MINE_PAUSE_MS = 50;
 
 /** Messages land without waiting for the clock. */
-async function mineUntil(chain: ChainDesk, signal: AbortSignal): Promise<void> {
+async function mineUntil(chain: DevnetClient, signal: AbortSignal): Promise<void> {
 	await chain.call('Devnet.Pause');
 	while (!signal.aborted) {
 		await chain.call('Devnet.Mine', [1, 0]);

@@ -1,8 +1,4 @@
-/**
- * The embedded chain really judges proofs: real sectors, the real prover, the real verifier. An honest proof survives
- * its dispute; a tampered one is accepted and loses; with recovering sectors the honest one restores power at once and
- * the tampered one is refused at estimation.
- */
+/** Disputes and recoveries on the embedded chain, with real sectors, the real prover and the real verifier. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,6 +1,5 @@
 /**
- * The embedded chain answers as the recorded Lotus node did: the same miner with the same sectors goes through the same
- * story, epoch by epoch, over real HTTP.
+ * Replays a recorded Lotus session against the embedded chain over HTTP, epoch by epoch, and compares the responses.
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
@@ -28,7 +27,7 @@ const HEAD_12 = 'bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic'
 const HEAD_16 = 'bafy2bzaceadgrji4exu4ai2bdvgbbvmuozm2fafagda4yrieh2vjwsrkv7wdu';
 const WORKER = 'f3swlfhxrwfb2tfbeee24ydnwblacvlfyqshu7cartvhkomsubvdlx5uppota26k5vunebmy43pf4nqlb6yodq';
 const STRANGER = 'f3vpqiwsip6bab3wf26po4mwcmfjykamcf7hxopmmgm6dkcffi3uzllvkiksme4nkyhhmvfwqfriidaijwhy3a';
-/** Named by the refusal of 182. */
+/** Appears in the error of recording 182. */
 const INVALIDLY_SIGNED = 'bafy2bzacebpalqun4w5k46a752iis25fvhqyyblgnvuzkd7cyc2t4mlslkwd2';
 /** Holder of the replacement case, on another recorded chain. */
 const WORKER_R3 = 'f3td4qxa22qrdud7c6yczfsghkynoklit3eseou5e3b3wk5tfdq64galeb2jatzv6yjde765svl43ggmtmmtja';
@@ -39,13 +38,13 @@ const sectors = recordedResult<RecordedSector[]>('016').map(({ SectorNumber, Sea
 	sealedCid: SealedCID['/'],
 }));
 const bls = { type: 'bls' } as const;
-/** The account ids come out as recorded: f0101 a stranger to our miner, f0103 its worker. */
+/** The account IDs match the recordings: f0103 is the miner's worker, and f0101 is unrelated. */
 const miners = [
 	{ id: 1000, proofType: 10, sectors, workerKey: bls, controlKeys: [bls] },
 	{ id: MINER, proofType: 10, sectors, workerKey: bls, periodOffset: 154 },
 ];
 
-describe('the story of the recordings', () => {
+describe('the recorded Lotus session', () => {
 	let devnet: Devnet;
 	let replay: Replay;
 
@@ -151,7 +150,7 @@ describe('the story of the recordings', () => {
 		await compareAll('215', '216');
 	});
 
-	test('the second deadline: every mistake has its words, the good proof lands once and survives', async () => {
+	test('the second deadline: errors match Lotus, and the valid proof lands once and survives', async () => {
 		await mineTo(219);
 		for (const number of ['218', '219', '220', '221', '222', '223', '225', '226', '227']) {
 			await replay.compare(number, submission(number));
@@ -252,7 +251,7 @@ describe('the story of the recordings', () => {
 		});
 	}
 
-	/** Disputes the first proof by MpoolPushMessage of a stranger; the refusal's text, undefined when it got in. */
+	/** Disputes the first proof from an unrelated account. Returns the error text, or undefined if the push succeeded. */
 	async function disputeDeadline(index: number): Promise<string | undefined> {
 		const message = {
 			Version: 0,

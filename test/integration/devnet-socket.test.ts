@@ -83,7 +83,7 @@ describe('the embedded chain over sockets', () => {
 	});
 	afterEach(() => devnet.close());
 
-	test('an idle connection is its client’s to close: no request goes out on one that ends', async () => {
+	test('the server does not close idle connections', async () => {
 		const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method: 'Filecoin.ChainHead', params: [] });
 		const response = await fetch(devnet.url, { method: 'POST', body });
 		await response.text();
@@ -110,7 +110,7 @@ describe('the embedded chain over sockets', () => {
 		assert.equal((await client.next()).id, 2, 'no head change after the channel was closed');
 	});
 
-	test('channels count per connection, calls and errors go beside them, what is not JSON is ignored', async () => {
+	test('channel IDs are per connection, calls share the socket, and non-JSON frames are ignored', async () => {
 		const client = await Client.connect(devnet);
 		client.socket.send('{bad json');
 		client.send(10, 'Filecoin.ChainNotify');
@@ -139,7 +139,7 @@ describe('the embedded chain over sockets', () => {
 		assert.match(error.message, /401/);
 	});
 
-	test('a token made by AuthNew allows what it was made for', async () => {
+	test('a token from AuthNew grants the requested permissions', async () => {
 		const made = (await call(devnet, 'Filecoin.AuthNew', [['read', 'write']])).result as string;
 		const token = Buffer.from(made, 'base64').toString();
 		assert.deepEqual((await call(devnet, 'Filecoin.AuthVerify', [token])).result, ['read', 'write']);
@@ -152,7 +152,7 @@ describe('the embedded chain over sockets', () => {
 		assert.match(unknown.error?.message ?? '', /unknown permission "root"/);
 	});
 
-	test('a connection has so many channels and no more', async () => {
+	test('channels per connection are limited', async () => {
 		const client = await Client.connect(devnet);
 		for (let id = 1; id <= limits.devnetChannels; id++) {
 			client.send(id, 'Filecoin.ChainNotify');
@@ -163,7 +163,7 @@ describe('the embedded chain over sockets', () => {
 		assert.match((await client.next()).error?.message ?? '', /too many channels/);
 	});
 
-	test('what is too large is refused: bodies, frames, batches', async () => {
+	test('oversized bodies, frames and batches are refused', async () => {
 		const large = 'x'.repeat(limits.devnetRequestBytes + 1);
 		const post = (body: string) => fetch(devnet.url, { method: 'POST', body });
 		assert.equal((await post(large)).status, 413);
@@ -178,7 +178,7 @@ describe('the embedded chain over sockets', () => {
 		assert.equal((await call(devnet, 'Filecoin.ChainHead')).error, undefined);
 	});
 
-	test('a frozen API hangs while the chain goes on; control passes; then everything comes in order', async () => {
+	test('a frozen API holds all but control calls, then delivers in order', async () => {
 		const client = await Client.connect(devnet);
 		client.send(1, 'Filecoin.ChainNotify');
 		await client.next();
@@ -244,7 +244,7 @@ test('one of several full nodes can be killed: its clients are cut off, the othe
 	}
 });
 
-test('tokens and keys are written for their owner alone', async () => {
+test('token and key files are readable only by their owner', async () => {
 	const dataDir = await mkdtemp(join(tmpdir(), 'poster-devnet-test-'));
 	const devnet = await open({ dataDir });
 	try {

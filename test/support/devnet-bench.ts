@@ -1,6 +1,6 @@
 /**
- * An embedded chain under a test's hands: no timers, no sockets, epochs on demand, proofs that are tags, and short
- * periods. Miner f01001 has four sectors in deadline 0 (two partitions) and two each in deadlines 1 and 2.
+ * An in-process chain for tests, with epochs on demand, fake proofs and short periods. Miner f01001 has four sectors in
+ * deadline 0 (two partitions) and two each in deadlines 1 and 2.
  */
 import assert from 'node:assert/strict';
 import { signedMessageCid } from '../../src/codec/message.ts';
@@ -19,8 +19,8 @@ import type { Executed } from '../../src/devnet/chain/tipset.ts';
 import { deadlineInfo } from '../../src/devnet/deadlines.ts';
 import { FullNode } from '../../src/devnet/full-node.ts';
 import { type GenesisMiner, makeGenesis } from '../../src/devnet/genesis.ts';
+import { estimateGas } from '../../src/devnet/mpool/estimate.ts';
 import { type Policy, REAL_POLICY } from '../../src/devnet/policy.ts';
-import { estimateGas } from '../../src/devnet/pool/estimate.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import {
 	type ActorId,
@@ -75,16 +75,16 @@ export const BENCH_MINER: GenesisMiner = {
 
 export interface PostChoice {
 	readonly skipped?: readonly number[];
-	/** Sectors that the proof is over, if not the good ones. */
+	/** Overrides the sectors that the proof covers. */
 	readonly provenSectors?: readonly number[];
 	readonly change?: Partial<SubmitWindowedPoStParams>;
 	readonly tamper?: (proof: Uint8Array) => Uint8Array;
 }
 
 export class Bench {
-	/** Judges unless the options name another. */
+	/** The default verifier. */
 	readonly verifier = new TagVerifier();
-	/** The first miner: what everything here is about. */
+	/** The first miner, on which all helpers act. */
 	readonly minerId: ActorId;
 	readonly log = memoryLog();
 	readonly node: FullNode;
@@ -150,7 +150,7 @@ export class Bench {
 		while (this.height < height) await this.node.mine();
 	}
 
-	/** Head such that a message of the next tipset runs in the first epoch of the deadline's next opening. */
+	/** Mines until the next message would run in the deadline's first open epoch. */
 	async openDeadline(index: number): Promise<void> {
 		const { periodStart, currentDeadline } = this.miner;
 		const { policy } = this.node.chain;
@@ -201,7 +201,7 @@ export class Bench {
 		return executed;
 	}
 
-	/** Text of the refusal at gas estimation; fails when it passes. */
+	/** Returns the gas estimation error. Fails if estimation succeeds. */
 	async refusal(message: Message): Promise<string> {
 		const asked = { ...message, gasLimit: 0 };
 		try {

@@ -1,4 +1,4 @@
-/** One node of a cluster: its process, and its control API with the stream of events. */
+/** One node of a cluster: its process, control API and event stream. */
 import { PosterError } from '../../domain/errors.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/control/api.ts';
 import type { Home } from '../../node/home/home.ts';
@@ -31,7 +31,7 @@ export class ClusterNode {
 		return this.#process?.running === true;
 	}
 
-	/** Why the node is gone, when nobody asked it to. */
+	/** Set when the node exited or its event stream failed unexpectedly. */
 	get died(): string | undefined {
 		return this.#died;
 	}
@@ -41,7 +41,7 @@ export class ClusterNode {
 		return this.#addresses;
 	}
 
-	/** Takes over a process that was just started on this home; resolves when its control API answers. */
+	/** Attaches a process that was just started on this home. Resolves when its control API responds. */
 	async runs(process: OwnedProcess): Promise<void> {
 		this.#process = process;
 		this.#ending = new AbortController();
@@ -51,7 +51,7 @@ export class ClusterNode {
 		await this.#listen(this.#control, this.#ending.signal);
 	}
 
-	/** Hears of every event of the node from its start on. */
+	/** Subscribes to the node's events. Returns a function that unsubscribes. */
 	onEvent(listener: EventListener): () => void {
 		this.#listeners.add(listener);
 		return () => this.#listeners.delete(listener);
@@ -74,7 +74,7 @@ export class ClusterNode {
 		return this.get('/status');
 	}
 
-	/** As a power cut of the machine would: no release, no goodbye. */
+	/** Sends SIGKILL, so the node cannot release its leases. */
 	async kill(): Promise<void> {
 		this.closing();
 		this.process.kill('SIGKILL');
@@ -86,20 +86,20 @@ export class ClusterNode {
 		await this.process.stop();
 	}
 
-	/** The end of the event stream is expected from now on. */
+	/** Closes the event stream, so that the coming exit is not reported in `died`. */
 	closing(): void {
 		this.#ending.abort();
 	}
 
-	/** Resolves once the stream is open, from when on nothing is missed. */
+	/** Resolves once the stream is open. */
 	async #listen(control: ControlClient, signal: AbortSignal): Promise<void> {
 		const events = await control.events(signal);
 		void this.#deliver(events).catch(async (error: unknown) => {
 			if (signal.aborted) return;
-			// The stream breaks before the process is known to have ended; `died` tells which of the two it was.
-			this.#died = `its events broke off: ${error instanceof Error ? error.message : String(error)}`;
+			// The stream fails before the exit is reported. Update the reason if an exit follows.
+			this.#died = `event stream failed: ${error instanceof Error ? error.message : String(error)}`;
 			const { code, signal: by } = await this.process.exited;
-			this.#died = `it ended by itself (${by ?? `exit code ${code}`})`;
+			this.#died = `exited (${by ?? `exit code ${code}`})`;
 		});
 	}
 

@@ -1,15 +1,12 @@
-/**
- * A devnet and the nodes of one mesh as processes of this machine: started, asked, killed, and none of them left behind.
- * The demo and the end-to-end tests run on it.
- */
+/** Runs a devnet and a mesh as local processes, for the demo, the rehearsal and the end-to-end tests. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Home } from '../../node/home/home.ts';
-import { ChainDesk, type ChainStarted } from './chain-desk.ts';
 import { ClusterNode } from './cluster-node.ts';
+import { type ChainStarted, DevnetClient } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';
 import { type MeshPlan, makeMeshHomes } from './mesh-homes.ts';
 import { type OwnedProcess, ownCommand, Processes } from './processes.ts';
@@ -29,12 +26,18 @@ export interface ChainPlan {
 export class Cluster {
 	readonly folder: string;
 	readonly native: string;
-	readonly chain: ChainDesk;
+	readonly chain: DevnetClient;
 	readonly processes: Processes;
 	readonly chainProcess: OwnedProcess;
 	readonly nodes = new Map<string, ClusterNode>();
 
-	private constructor(folder: string, native: string, chain: ChainDesk, processes: Processes, process: OwnedProcess) {
+	private constructor(
+		folder: string,
+		native: string,
+		chain: DevnetClient,
+		processes: Processes,
+		process: OwnedProcess,
+	) {
 		this.folder = folder;
 		this.native = native;
 		this.chain = chain;
@@ -42,7 +45,7 @@ export class Cluster {
 		this.chainProcess = process;
 	}
 
-	/** Starts the chain, paused; `chain.call('Devnet.Resume')` sets it going. All files lie under `folder`. */
+	/** Starts the chain paused. Call `Devnet.Resume` to run it. All files go under `folder`. */
 	static async start(folder: string, plan: ChainPlan): Promise<Cluster> {
 		const processes = new Processes(join(folder, 'logs'));
 		try {
@@ -56,14 +59,14 @@ export class Cluster {
 			);
 			const process = await processes.start('chain', command, environment(plan.native));
 			const started = JSON.parse(await process.firstLine) as ChainStarted;
-			return new Cluster(folder, plan.native, await ChainDesk.open(started), processes, process);
+			return new Cluster(folder, plan.native, await DevnetClient.open(started), processes, process);
 		} catch (error) {
 			await processes.close();
 			throw error;
 		}
 	}
 
-	/** Homes and handles of the members; none is started. */
+	/** Creates the members' homes without starting any node. */
 	async found(plan: MeshPlan): Promise<ReadonlyMap<string, Home>> {
 		const homes = await makeMeshHomes(plan);
 		for (const [name, home] of homes) this.add(name, home);
@@ -82,7 +85,7 @@ export class Cluster {
 		return node;
 	}
 
-	/** Starts nodes side by side; each resolves when it answers. `bootstrap`: multiaddrs with peer id. */
+	/** Starts nodes in parallel and waits for their control APIs. `bootstrap` holds multiaddrs with peer IDs. */
 	async startNodes(names: readonly string[], bootstrap: readonly string[]): Promise<void> {
 		const options = bootstrap.flatMap((address) => ['--bootstrap', address]);
 		await Promise.all(
@@ -94,7 +97,7 @@ export class Cluster {
 		);
 	}
 
-	/** Resolves when each of these nodes is connected to all others of them and has synced. */
+	/** Resolves when these nodes are fully connected and synced. */
 	async untilConnected(names: readonly string[], timeoutMs: number): Promise<void> {
 		const end = performance.now() + timeoutMs;
 		for (;;) {
@@ -102,16 +105,16 @@ export class Cluster {
 			const waiting = reports.filter(({ connected, synced }) => connected < names.length - 1 || !synced);
 			if (waiting.length === 0) return;
 			if (performance.now() > end) {
-				const found = waiting.map(({ name, connected, synced }) => `${name}: ${connected}, synced ${synced}`);
+				const found = waiting.map(({ name, connected, synced }) => `${name}: ${connected} peers, synced ${synced}`);
 				throw new PosterError('demo-cluster', `the nodes did not all connect: ${found.join('; ')}`, {
-					advice: `Their logs: ${join(this.folder, 'logs')}`,
+					advice: `See the logs in ${join(this.folder, 'logs')}.`,
 				});
 			}
 			await sleep(limits.demoPollMs);
 		}
 	}
 
-	/** Ends everything that was started. Idempotent. */
+	/** Stops all processes. Idempotent. */
 	async close(): Promise<void> {
 		for (const node of this.nodes.values()) node.closing();
 		await this.processes.close();

@@ -1,6 +1,6 @@
 /**
- * The control of the experiment: a really made proof for a second miner, with one bit flipped. The chain records it
- * unseen, as it does with every proof; a dispute must find it out, or surviving disputes would prove nothing.
+ * The negative control: a real proof for a second miner, with one bit flipped. The chain accepts it optimistically. It
+ * must lose its dispute, or surviving a dispute would mean nothing.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,14 +15,14 @@ import { type ActorId, type DeadlineIndex, epoch, partitionIndex } from '../../d
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Log } from '../../ports/log.ts';
 import type { PostStatement } from '../../ports/verifier.ts';
-import type { ChainDesk, Receipt } from './chain-desk.ts';
+import type { DevnetClient, Receipt } from './devnet-client.ts';
 import { provenSectors, type SealedSectors } from './preparation.ts';
 import { proveDirectly } from './prove-directly.ts';
 
 const WINDOW_2KIB = 10 as PoStProofType;
 
 export interface ControlExperiment {
-	readonly chain: ChainDesk;
+	readonly chain: DevnetClient;
 	readonly native: string;
 	readonly miner: ActorId;
 	readonly deadline: DeadlineIndex;
@@ -35,7 +35,7 @@ export interface ControlExperiment {
 	readonly log: Log;
 }
 
-/** Answers with the receipt of the message that carried the tampered proof. The deadline must be open. */
+/** Returns the receipt of the message with the tampered proof. The deadline must be open. */
 export async function submitTampered(experiment: ControlExperiment): Promise<Receipt> {
 	const { chain, miner, deadline, sealed } = experiment;
 	const challenge = epoch(experiment.challenge);
@@ -89,7 +89,7 @@ function tampered(proof: Uint8Array): Uint8Array {
 	return proof.map((byte, index) => (index === proof.length - 1 ? byte ^ 1 : byte));
 }
 
-function senderOf({ started }: ChainDesk, miner: ActorId): string {
+function senderOf({ started }: DevnetClient, miner: ActorId): string {
 	const found = started.miners.find((candidate) => candidate.miner === minerAddress(miner));
 	if (found === undefined) throw new PosterError('demo-cluster', `the chain has no miner ${minerAddress(miner)}`);
 	return found.sender;

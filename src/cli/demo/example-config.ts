@@ -1,21 +1,18 @@
-/**
- * Configs of the demo and the end-to-end tests: the examples of bootstrap/ with some values replaced, so that the
- * examples cannot rot.
- */
+/** Builds node configs from the examples in bootstrap/, so that the demo and the tests keep those examples working. */
 import { readFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { parse, stringify, type TomlTable, type TomlValue } from 'smol-toml';
 
 export type ExampleName = 'bootstrap' | 'storage' | 'prover' | 'chain-submitter' | 'all-in-one';
 
-/** Tables are merged, everything else replaced; null removes. */
+/** Tables are merged and other values are replaced. Null removes a key. */
 export interface ConfigChanges {
 	readonly [key: string]: TomlValue | ConfigChanges | null;
 }
 
 const FOLDER = resolve(import.meta.dirname, '../../../bootstrap');
 
-/** TOML text. `changes` are applied one after another. */
+/** Applies `changes` in order and returns TOML. */
 export async function exampleConfig(name: ExampleName, ...changes: readonly ConfigChanges[]): Promise<string> {
 	const example = parse(await readFile(resolve(FOLDER, `${name}.toml`), 'utf8'));
 	return stringify(changes.reduce(merge, example));

@@ -1,4 +1,4 @@
-/** The genesis of a devnet as a JSON file: miners with their sectors, and rules that differ from the real chain's. */
+/** Parses a devnet's genesis file: miners, their sectors and policy overrides. */
 import { z } from 'zod';
 import type { GenesisMiner } from '../../devnet/genesis.ts';
 import type { Policy } from '../../devnet/policy.ts';
@@ -13,7 +13,7 @@ const SectorShape = z.strictObject({
 	count: z.int().min(1).optional(),
 	commR: z
 		.string()
-		.regex(/^[0-9a-f]{64}$/, 'is no 64 hex digits')
+		.regex(/^[0-9a-f]{64}$/, 'expected 64 hex digits')
 		.transform(hex32),
 	sealProof: z.int(),
 	updated: z.boolean().optional(),
@@ -22,7 +22,7 @@ const SectorShape = z.strictObject({
 
 const MinerShape = z.strictObject({
 	id: z.int(),
-	/** RegisteredPoStProof of window PoSt. */
+	/** The RegisteredPoStProof for WindowPoSt. */
 	proofType: z
 		.int()
 		.min(10)
@@ -68,7 +68,7 @@ export async function readGenesis(file: string): Promise<GenesisContent> {
 	} catch (error) {
 		throw new PosterError('devnet-genesis', `${file} cannot be read: ${(error as Error).message}`, {
 			cause: error,
-			advice: 'It is a JSON file; docs/devnet.md shows its shape.',
+			advice: 'See docs/devnet.md for the JSON format.',
 		});
 	}
 	return parseGenesis(content, file);
@@ -77,8 +77,8 @@ export async function readGenesis(file: string): Promise<GenesisContent> {
 export function parseGenesis(content: unknown, name: string): GenesisContent {
 	const parsed = GenesisShape.safeParse(content);
 	if (!parsed.success) {
-		throw new PosterError('devnet-genesis', `${name} is no genesis:\n${z.prettifyError(parsed.error)}`, {
-			advice: 'docs/devnet.md shows its shape.',
+		throw new PosterError('devnet-genesis', `${name} is not a valid genesis file:\n${z.prettifyError(parsed.error)}`, {
+			advice: 'See docs/devnet.md for the JSON format.',
 		});
 	}
 	const { miners, policy } = parsed.data;
@@ -95,7 +95,7 @@ function toMiner({ workerKeyType, sectors, ...miner }: z.output<typeof MinerShap
 
 type Defined<T> = { [K in keyof T]: Exclude<T[K], undefined> };
 
-/** zod says `undefined` for what was left out; optional properties here are absent instead. */
+/** zod types omitted fields as `undefined`, but our optional properties must be absent. */
 function withoutUndefined<T extends object>(value: T): Partial<Defined<T>> {
 	return Object.fromEntries(Object.entries(value).filter(([, item]) => item !== undefined)) as Partial<Defined<T>>;
 }

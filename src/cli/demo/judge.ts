@@ -1,9 +1,9 @@
-/** Judges a demo by what stands on the chain, and gathers what the nodes measured. */
+/** Decides from the chain state whether the demo passed, and collects the nodes' timings. */
 import { minerAddress } from '../../codec/address.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
 import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/control/api.ts';
-import type { Disputes, Receipt } from './chain-desk.ts';
 import type { Cluster } from './cluster.ts';
+import type { Disputes, Receipt } from './devnet-client.ts';
 import type { Observer } from './observer.ts';
 import { CONTROL_MINER, MINER, PARTITIONS } from './plan.ts';
 import { type DemoSummary, median } from './summary.ts';
@@ -11,13 +11,13 @@ import type { Abandoned, Kill } from './victims.ts';
 
 export interface Evidence {
 	readonly stats: StatisticsReport;
-	/** Sectors of the mesh's miner that are faulty: a proof that skips them is accepted too. */
+	/** Faulty sectors of the mesh's miner. The chain also accepts a proof that skips sectors. */
 	readonly faults: number;
 	readonly kills: readonly Kill[];
 	readonly abandoned: readonly Abandoned[];
 	/** Receipt of the message with the tampered proof. */
 	readonly tampered: Receipt;
-	/** Of every recorded proof of the mesh's miner. */
+	/** Disputes of the mesh's proofs. */
 	readonly honest: Disputes;
 	readonly control: Disputes;
 	readonly stageMs: DemoSummary['stageMs'];
@@ -44,18 +44,18 @@ export function judge(evidence: Evidence): DemoSummary {
 	const rules: readonly (readonly [holds: boolean, failure: string])[] = [
 		[proven === PARTITIONS, `${proven} of ${PARTITIONS} partitions were accepted`],
 		[missed === 0, `${missed} partitions were missed`],
-		[faults === 0, `${faults} sectors were given up as faulty`],
-		[duplicateSubmissions === 0, `${duplicateSubmissions} messages were paid for in vain`],
-		[kills.length > 0, 'nobody was killed'],
+		[faults === 0, `${faults} sectors became faulty`],
+		[duplicateSubmissions === 0, `${duplicateSubmissions} duplicate messages landed`],
+		[kills.length > 0, 'no node was killed'],
 		[
 			takeoverMs.length === abandoned.length,
-			`${takeoverMs.length} of ${abandoned.length} partitions of the dead were taken over`,
+			`${takeoverMs.length} of ${abandoned.length} abandoned partitions were taken over`,
 		],
 		[disputes.honest === proven, `${disputes.honest} of ${proven} accepted proofs were disputed`],
 		[disputes.honestSurvived === disputes.honest, 'an accepted proof lost its dispute'],
 		[tampered.exitCode === 0 && disputes.tampered === 1, 'the chain did not record the tampered proof'],
 		[disputes.tamperedLost === 1, 'the tampered proof survived its dispute'],
-		[died.length === 0, `nodes ended by themselves: ${died.join(', ')}`],
+		[died.length === 0, `nodes exited unexpectedly: ${died.join(', ')}`],
 	];
 	const failures = rules.filter(([holds]) => !holds).map(([, failure]) => failure);
 	return {
@@ -77,7 +77,7 @@ export function judge(evidence: Evidence): DemoSummary {
 	};
 }
 
-/** Medians over the partitions, each as the node measured it that made the accepted result; the dead tell nothing. */
+/** Returns the median time of each step, as measured by each partition's prover. Killed provers are excluded. */
 export async function measure(
 	cluster: Cluster,
 	observer: Observer,

@@ -1,8 +1,8 @@
-/** Keys of a terminal, one at a time, while the demo runs. */
+/** Reads single key presses during the demo. */
 
 const CTRL_C = '\u0003';
 
-/** Calls back for each key; the returned function gives the terminal back. Without a terminal nothing happens. */
+/** Returns a function that restores the terminal. Does nothing if stdin is not a terminal. */
 export function listenToKeys(onKey: (key: string) => void, onInterrupt: () => void): () => void {
 	const { stdin } = process;
 	if (!stdin.isTTY) return () => undefined;

@@ -1,4 +1,4 @@
-/** Makes the homes of a mesh on one machine, through the same functions as `init` and `roster`. */
+/** Creates the homes of a local mesh with the same functions that `init` and `roster` use. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
@@ -14,7 +14,7 @@ export interface MemberPlan {
 	readonly name: string;
 	readonly example: ExampleName;
 	readonly roles: readonly Role[];
-	/** Most proofs at a time, by the roster. Default 0. */
+	/** The roster's limit on concurrent proofs. Default 0. */
 	readonly slots?: number;
 	/** Default: all miners. */
 	readonly miners?: readonly ActorId[];
@@ -27,11 +27,11 @@ export interface MeshPlan {
 	readonly network: string;
 	readonly miners: readonly RosterMiner[];
 	readonly members: readonly MemberPlan[];
-	/** For every member's config, before its own changes. */
+	/** Applied to every member's config, before the member's own changes. */
 	readonly config: ConfigChanges;
 }
 
-/** Homes by name of the member; the first one's holds the operator key. */
+/** Returns the homes by member name. The first home holds the operator key. */
 export async function makeMeshHomes(plan: MeshPlan): Promise<ReadonlyMap<string, Home>> {
 	const operator = Ed25519Identity.generate();
 	const meshKey = randomBytes(MESH_KEY_BYTES);

@@ -1,24 +1,24 @@
-/** What the nodes told during the demo, put in order: who claimed what and when, when results and messages arrived. */
+/** Builds a timeline of claims, results and messages from the nodes' events. */
 import type { ControlEvent } from '../../node/control/api.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];
 
-export interface ClaimSeen {
+export interface ObservedClaim {
 	readonly wallMs: number;
 	readonly node: string;
 	readonly work: string;
 	readonly partition: number;
 }
 
-/** One that was not given back yet, unless `endMs` says when. */
-interface Lease extends ClaimSeen {
+/** A lease is active until `endMs` is set. */
+interface Lease extends ObservedClaim {
 	endMs: number | undefined;
 }
 
 export class Observer {
 	readonly #leases: Lease[] = [];
-	/** Peer ids of those whose proof was the first that somebody had verified on disk. */
+	/** Maps a work ID to the peer whose proof was stored first. */
 	readonly #provers = new Map<string, string>();
 	readonly #signings = new Map<string, number>();
 	readonly #inclusions = new Map<string, number>();
@@ -38,8 +38,8 @@ export class Observer {
 	}
 
 	/**
-	 * From the first signing to the first sight of the inclusion; undefined when one of them was not seen. What lies
-	 * between proof and signing is the wait for the deadline to open.
+	 * Time from the first signature to the first observed inclusion, or undefined if either is missing. It excludes the
+	 * wait for the deadline to open.
 	 */
 	submitMs(work: string): number | undefined {
 		const signed = this.#signings.get(work);
@@ -47,22 +47,22 @@ export class Observer {
 		return signed === undefined || included === undefined ? undefined : included - signed;
 	}
 
-	/** Peer id of who made the first proof that somebody stored. */
+	/** Returns the ID of the peer whose proof was stored first. */
 	prover(work: string): string | undefined {
 		return this.#provers.get(work);
 	}
 
 	/**
-	 * Ends all that a node worked on, and tells of it what nobody had proven: by the node's own word, since the others may
-	 * hear of a claim late, and of a death soon.
+	 * Ends a killed node's leases and returns those without a proof. This uses the node's own events, because peers may
+	 * notice its death before its claim.
 	 */
-	died(node: string, wallMs: number): readonly ClaimSeen[] {
+	died(node: string, wallMs: number): readonly ObservedClaim[] {
 		return this.#end(node, wallMs)
 			.filter(({ work }) => !this.#provers.has(work))
 			.sort((a, b) => a.partition - b.partition);
 	}
 
-	/** Another node worked on it as well at that time. */
+	/** True if another node also held a lease on the partition at that time. */
 	wasShared(work: string, wallMs: number, victim: string): boolean {
 		return this.#leases.some(
 			(lease) =>
@@ -73,8 +73,8 @@ export class Observer {
 		);
 	}
 
-	/** First claim of the work by another node from then on. */
-	claimAfter(work: string, wallMs: number, victim: string): ClaimSeen | undefined {
+	/** Returns another node's first claim at or after that time. */
+	claimAfter(work: string, wallMs: number, victim: string): ObservedClaim | undefined {
 		return this.#leases.find((claim) => claim.work === work && claim.node !== victim && claim.wallMs >= wallMs);
 	}
 

@@ -1,17 +1,17 @@
 /**
- * What the demo runs: one miner with four partitions in one deadline, a second miner that the mesh does not know, and
- * seven nodes. The deadline has the real chain's structure (48 deadlines of 60 epochs, challenge 20 epochs before open).
+ * The demo's setup: seven nodes, a miner with four partitions in one deadline, and a control miner outside the mesh.
+ * The proving period is mainnet's: 48 deadlines of 60 epochs, each challenged 20 epochs before it opens.
  */
 import { join } from 'node:path';
 import { actorId, deadlineIndex } from '../../domain/ids.ts';
-import type { ChainStarted } from './chain-desk.ts';
+import type { ChainStarted } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';
 import type { MemberPlan, MeshPlan } from './mesh-homes.ts';
 import type { SealedSectors } from './preparation.ts';
 
 export const NETWORK = 'poster-demo';
 export const MINER = actorId(1000);
-/** Named by no roster: its one proof is the tampered one. */
+/** This miner is not in the roster. It submits only the tampered proof. */
 export const CONTROL_MINER = actorId(1001);
 export const DEADLINE = deadlineIndex(1);
 export const EPOCH_MS = 1000;
@@ -20,7 +20,7 @@ const PERIOD_EPOCHS = 48 * 60;
 export const OPEN = PERIOD_EPOCHS + DEADLINE * 60;
 export const CLOSE = OPEN + 60;
 export const CHALLENGE = OPEN - 20;
-/** Some heads before the challenge, from which the nodes learn how long an epoch is. */
+/** The nodes need a few heads before the challenge to learn the epoch duration. */
 export const START = CHALLENGE - 10;
 
 /** Two sectors of 2 KiB make a partition. */
@@ -28,7 +28,7 @@ export const SECTORS = { storage1: [0, 1, 2, 3, 4], storage2: [3, 4, 5, 6, 7], c
 export const PARTITIONS = 4;
 
 export const BOOTSTRAP = 'bootstrap-1';
-/** Each chain node has a full node of its own; that of index 0 is the demo's. */
+/** Each chain node has its own full node. The demo itself uses full node 0. */
 export const FULL_NODES: Readonly<Record<string, number>> = { 'chain-1': 1, 'chain-2': 2 };
 
 export interface DemoSectors {
@@ -54,7 +54,7 @@ export function demoGenesis({ storage1, storage2, control }: DemoSectors): Genes
 
 export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors): MeshPlan {
 	const miner = chain.miners.find((candidate) => candidate.miner === `f0${MINER}`);
-	if (miner === undefined) throw new Error(`the chain does not name f0${MINER}`);
+	if (miner === undefined) throw new Error(`the chain has no miner f0${MINER}`);
 	const storage = (name: string, { dir }: SealedSectors): MemberPlan => ({
 		name,
 		example: 'storage',
@@ -94,7 +94,7 @@ export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors
 			storage('storage-2', sectors.storage2),
 			prover('prover-1'),
 			prover('prover-2'),
-			// Both ways to sign: a key file beside the node, and the wallet of the full node.
+			// Exercise both ways to sign: a local key file and the full node's wallet.
 			chainNode('chain-1', miner.keyFile, 'write'),
 			chainNode('chain-2', 'node', 'sign'),
 		],

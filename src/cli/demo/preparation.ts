@@ -1,6 +1,6 @@
 /**
- * What a devnet needs before it can start, made once and kept in the cache folder: the native worker, test parameters,
- * sealed sectors. Everything is derived from seeds, so a cached copy is as good as a new one.
+ * Builds and caches what a devnet needs: the native worker, test parameters and sealed sectors. Parameters and sectors
+ * are derived from seeds, so cached copies stay valid.
  */
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
@@ -17,7 +17,7 @@ const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
 const SEED = 'poster-devnet';
 const CHUNK = 2;
 
-/** One line of progress: what is being made, how far (0 to 1, undefined when nobody knows), milliseconds left. */
+/** `share` runs from 0 to 1. Unknown values are undefined. */
 export interface PreparationProgress {
 	readonly what: 'native worker' | 'test parameters' | 'sectors';
 	readonly share: number | undefined;
@@ -32,12 +32,12 @@ export interface SealedSectors {
 	readonly sectors: readonly GenesisSector[];
 }
 
-/** As a statement names them; all of them are sealed. */
+/** Converts sealed sectors to the form used in a PoSt statement. */
 export function provenSectors(sectors: SealedSectors['sectors']): readonly ProvenSector[] {
 	return sectors.map(({ number, commR }) => ({ number: sectorNumber(number), commR: hex32(commR ?? '') }));
 }
 
-/** Path of the worker; builds it when there is none. Rejects `native-…`, or the signal's reason. */
+/** Returns the worker's path, building it if needed. Rejects with `native-…` or the signal's reason. */
 export async function prepareNative(onProgress: OnProgress, signal?: AbortSignal): Promise<string> {
 	const cacheDir = defaultCacheDir(process.env);
 	const binary = process.env['POSTER_NATIVE'];
@@ -51,10 +51,10 @@ export async function prepareNative(onProgress: OnProgress, signal?: AbortSignal
 	});
 }
 
-/** Folder with test parameters of 2 KiB window proofs. Rejects `native-command`. */
+/** Returns the folder with the 2 KiB WindowPoSt test parameters. Rejects with `native-command`. */
 export async function prepareParameters(native: string, onProgress: OnProgress, signal?: AbortSignal): Promise<string> {
 	const dir = join(defaultCacheDir(process.env), 'test-params');
-	// The generator tells no progress of its own; what exists is checked and kept within a second.
+	// The generator reports no progress. It checks and keeps existing files.
 	const tell = (line: Readonly<Record<string, unknown>>): void => {
 		if (line['event'] === 'start') onProgress({ what: 'test parameters', share: undefined, leftMs: PARAMETERS_MS });
 	};
@@ -62,10 +62,10 @@ export async function prepareParameters(native: string, onProgress: OnProgress, 
 	return dir;
 }
 
-/** What one core of 2020 takes to make the 2 KiB parameters: the first guess that is shown. */
+/** Estimated time to generate the 2 KiB parameters on one core. */
 const PARAMETERS_MS = 10_000;
 
-/** Sectors of 2 KiB with these numbers. Rejects `native-command`. */
+/** Seals any of these 2 KiB sectors that are missing. Rejects with `native-command`. */
 export async function prepareSectors(
 	native: string,
 	options: { readonly dir: string; readonly miner: number; readonly numbers: readonly number[] },

@@ -1,4 +1,4 @@
-/** Everything the demo needs before its first process starts; a second run finds it in the cache. */
+/** Prepares the demo's worker, parameters and sectors. Later runs use the cache. */
 import { join } from 'node:path';
 import { defaultCacheDir } from '../../adapters/native/build.ts';
 import { CONTROL_MINER, type DemoSectors, MINER, SECTORS } from './plan.ts';

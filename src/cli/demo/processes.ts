@@ -1,7 +1,7 @@
 /**
- * Owner of child processes: whatever it started is ended when it is closed, and killed when this process ends in any
- * other way. Against the one end that no process sees coming, SIGKILL, each child has an IPC channel: when that closes,
- * the child ends by itself (`end-signals.ts`). Their stderr goes to one log file each.
+ * Supervises child processes and writes each one's stderr to a log file. Children are stopped on `close` and killed
+ * when this process exits. If this process gets SIGKILL, each child exits when its IPC channel closes
+ * (`end-signals.ts`).
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,22 +28,22 @@ export class OwnedProcess {
 		this.logFile = logFile;
 		this.#child = child;
 		this.exited = exitOf(child);
-		// Whoever waits for the line hears of it; nobody has to.
+		// Avoid an unhandled rejection if no caller awaits the line.
 		this.#first.promise.catch(() => undefined);
 		if (child.stdout !== null) {
 			createInterface({ input: child.stdout }).on('line', (line) => this.#first.resolve(line));
 		}
 		void this.exited.then(({ code, signal }) =>
 			this.#first.reject(
-				new PosterError('demo-process', `${name} ended (${signal ?? `exit code ${code}`}) before it was ready`, {
-					advice: `Its log: ${logFile}`,
+				new PosterError('demo-process', `${name} exited (${signal ?? `exit code ${code}`}) before it was ready`, {
+					advice: `See its log: ${logFile}`,
 					meta: { name, code, logFile },
 				}),
 			),
 		);
 	}
 
-	/** Undefined when it could not be started. */
+	/** Undefined if the process could not be started. */
 	get pid(): number | undefined {
 		return this.#child.pid;
 	}
@@ -52,7 +52,7 @@ export class OwnedProcess {
 		return this.#child.pid !== undefined && this.#child.exitCode === null && this.#child.signalCode === null;
 	}
 
-	/** First line of its stdout. Rejects `demo-process` when it ends before. */
+	/** The first line of stdout. Rejects with `demo-process` if the process exits first. */
 	get firstLine(): Promise<string> {
 		return this.#first.promise;
 	}
@@ -83,11 +83,11 @@ export class Processes {
 	/** `logs`: folder for the log files. */
 	constructor(logs: string) {
 		this.#logs = logs;
-		// The last resort: runs also after an uncaught error.
+		// This also runs after an uncaught error.
 		process.once('exit', this.#killAll);
 	}
 
-	/** Rejects when closed, or when the log file cannot be made; a program that cannot start shows as its exit. */
+	/** Rejects after `close`, or if the log file cannot be created. A spawn failure is reported as an exit. */
 	async start(
 		name: string,
 		[command, ...args]: readonly [string, ...string[]],
@@ -97,8 +97,8 @@ export class Processes {
 		const logFile = join(this.#logs, `${name}.log`);
 		const log = await open(logFile, 'a', 0o600);
 		try {
-			if (this.#closed) throw new PosterError('demo-process', `${name} is not started any more`);
-			// An own process group: ctrl-c in the terminal reaches the owner alone, which then ends the others in order.
+			if (this.#closed) throw new PosterError('demo-process', `cannot start ${name}: the cluster is shutting down`);
+			// A separate process group keeps Ctrl-C away from the child, so that this process controls the shutdown.
 			const child = spawn(command, args, { env, stdio: ['ignore', 'pipe', log.fd, 'ipc'], detached: true });
 			const owned = new OwnedProcess(name, logFile, child);
 			this.#owned.add(owned);
@@ -113,7 +113,7 @@ export class Processes {
 		return [...this.#owned];
 	}
 
-	/** Ends all, in order where they can. Idempotent. */
+	/** Stops all children, gracefully if possible. Idempotent. */
 	async close(): Promise<void> {
 		this.#closed = true;
 		await Promise.all([...this.#owned].map((owned) => owned.stop()));
@@ -121,7 +121,7 @@ export class Processes {
 	}
 }
 
-/** This program with these arguments, from sources or compiled, as it runs now. */
+/** Returns a command line for this CLI, from source or compiled to match the running process. */
 export function ownCommand(...args: readonly string[]): readonly [string, ...string[]] {
 	const main = resolve(import.meta.dirname, `../main${import.meta.filename.endsWith('.ts') ? '.ts' : '.js'}`);
 	return [process.execPath, main, ...args];

@@ -1,4 +1,4 @@
-/** One line about what is being made before a devnet can start. */
+/** Formats the progress of the devnet's preparation. */
 import { duration } from '../render/duration.ts';
 import type { PreparationProgress } from './preparation.ts';
 

@@ -1,4 +1,4 @@
-/** One partition proven on this machine, without a mesh: open, check, prove, each in a worker of its own. */
+/** Proves one partition locally, without a mesh: generates the vanilla proofs, checks them and computes the SNARK. */
 import { join } from 'node:path';
 import { NativeChecker } from '../../adapters/native/checker.ts';
 import { NativeChild } from '../../adapters/native/native-child.ts';
@@ -22,7 +22,7 @@ export interface DirectProver {
 	readonly nice?: number;
 }
 
-/** 192 bytes. Rejects `demo-prove` when a sector cannot be opened, else as the workers do. */
+/** Returns the 192-byte proof. Rejects with `demo-prove` for a bad sector, or with a worker's error. */
 export async function proveDirectly(prover: DirectProver, statement: PostStatement): Promise<Uint8Array> {
 	const { native, scratch, storage, testParameters, log, nice = 10 } = prover;
 	const clock = createClock();
@@ -39,7 +39,8 @@ export async function proveDirectly(prover: DirectProver, statement: PostStateme
 		const session = await checker.begin(statement, join(scratch, 'spool'));
 		await gather(source, statement, async (sector, proof) => {
 			const verdict = await session.check(sector, proof);
-			if (!verdict.ok) throw new PosterError('demo-prove', `sector ${sector} fails the check: ${verdict.detail}`);
+			if (!verdict.ok)
+				throw new PosterError('demo-prove', `invalid vanilla proof for sector ${sector}: ${verdict.detail}`);
 		});
 		await session.finish();
 		const made = await slot.prove({ statement, spool: session.spool }, () => undefined, signal);
@@ -56,7 +57,10 @@ async function gather(
 ): Promise<void> {
 	for await (const opened of source.open(statement, new AbortController().signal)) {
 		if ('failure' in opened) {
-			throw new PosterError('demo-prove', `sector ${opened.sector} cannot be opened: ${opened.detail}`);
+			throw new PosterError(
+				'demo-prove',
+				`cannot generate the vanilla proof of sector ${opened.sector}: ${opened.detail}`,
+			);
 		}
 		await take(opened.sector, opened.proof);
 	}

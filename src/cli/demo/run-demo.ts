@@ -1,6 +1,6 @@
 /**
- * The demo from start to end: prepare, start a chain and seven nodes, prove a deadline while one of them is killed,
- * dispute everything, sum up. Whatever happens on the way, all processes are ended.
+ * Runs the demo: starts a chain and seven nodes, kills a node during a deadline, disputes every proof and summarizes.
+ * All processes are stopped even on failure.
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -12,9 +12,9 @@ import type { ClaimsReport } from '../../node/control/api.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { duration } from '../render/duration.ts';
 import { openScratch } from '../scratch.ts';
-import type { Receipt } from './chain-desk.ts';
 import { Cluster } from './cluster.ts';
 import { submitTampered } from './control-experiment.ts';
+import type { Receipt } from './devnet-client.ts';
 import { judge, measure } from './judge.ts';
 import { listenToKeys } from './keyboard.ts';
 import { Observer } from './observer.ts';
@@ -41,17 +41,17 @@ import { type VictimKind, victimOfKey } from './victim-kinds.ts';
 import { Victims } from './victims.ts';
 
 export interface DemoOptions {
-	/** Keeps logs and homes also when all held. */
+	/** Keep logs and homes even if the demo passes. */
 	readonly keep: boolean;
-	/** Who is killed if no key chooses another. */
+	/** The kind of node to kill, unless a key press selects another. */
 	readonly victim: VictimKind;
 	readonly screen: Screen;
-	/** Ends the demo early, in order; the demo rejects its reason. */
+	/** Stops the demo gracefully. `runDemo` then rejects with the signal's reason. */
 	readonly signal: AbortSignal;
 	readonly interrupt: () => void;
 }
 
-/** Epochs after close in which the chain has drawn its conclusions. */
+/** Epochs after the close until the API shows the deadline's outcome. */
 const SETTLE_EPOCHS = 2;
 const STDERR = 2;
 
@@ -62,7 +62,7 @@ export async function runDemo(options: DemoOptions): Promise<DemoSummary> {
 	const scratch = await openScratch('poster-demo-');
 	const folder = scratch.path;
 	screen.note(`Files of this run: ${folder}`);
-	// What went wrong is read in the logs; what ended well, or by a key, leaves nothing to read.
+	// Keep the logs after a failure, but not after success or an interrupt.
 	let keep = true;
 	try {
 		const summary = await runIn(folder, options, prepared, startedMs);
@@ -106,9 +106,9 @@ class DemoRun {
 	readonly #cluster: Cluster;
 	readonly #observer = new Observer();
 	readonly #victims: Victims;
-	/** Newest report with claims: after close the nodes have other things to show. */
+	/** The last report that had claims. Nodes stop listing them after the close. */
 	#lastReport: ClaimsReport | undefined;
-	/** The control's proof is on the chain. */
+	/** True once the tampered proof is on chain. */
 	#tampered = false;
 
 	constructor(options: DemoOptions, prepared: Prepared, cluster: Cluster) {
@@ -132,7 +132,7 @@ class DemoRun {
 			screen.note(`All nodes are connected. The challenge comes in ${duration((CHALLENGE - START) * EPOCH_MS)}.`);
 			await chain.call('Devnet.Resume');
 			const control = this.#tamper();
-			// Awaited below; until then a failure must not end the process.
+			// Awaited below. Avoid an unhandled rejection until then.
 			control.catch(() => undefined);
 			await this.#watch();
 			await this.#victims.settled();
@@ -178,10 +178,10 @@ class DemoRun {
 		await cluster.untilConnected(names, limits.demoConnectMs);
 	}
 
-	/** The second miner's proof, sent while its deadline is open. */
+	/** Submits the control miner's tampered proof. */
 	async #tamper(): Promise<Receipt> {
 		const { chain, folder } = this.#cluster;
-		// The first epoch in which the chain takes proofs has begun once a tipset of the open deadline is the head.
+		// Wait until the head is inside the open deadline.
 		await chain.until(OPEN + 1, this.#options.signal);
 		const log = createLog({ level: 'error', base: { node: 'demo' }, destination: STDERR });
 		const receipt = await submitTampered({
@@ -198,25 +198,25 @@ class DemoRun {
 		return receipt;
 	}
 
-	/** Until the deadline is closed, which is brought forward when there is nothing left to see before. */
+	/** Shows progress until the deadline closes. Fast-forwards once all messages are confirmed. */
 	async #watch(): Promise<void> {
 		const { screen, signal } = this.#options;
 		const { chain } = this.#cluster;
 		const end = CLOSE + SETTLE_EPOCHS;
 		for (let height = await chain.height(); height < end; height = await chain.height()) {
-			const report = await this.#look();
-			this.#victims.tellTakeovers();
+			const report = await this.#readClaims();
+			this.#victims.printTakeovers();
 			if (report !== undefined) screen.table(report, this.#victims.hint());
 			if (report !== undefined && this.#isOver(report)) {
-				screen.note(`All is final at epoch ${height}: the epochs until the close are made at once.`);
+				screen.note(`All messages are confirmed at epoch ${height}. Fast-forwarding to the close.`);
 				await chain.call('Devnet.Mine', [end - height, 0]);
 			}
 			await sleep(limits.watchMs, undefined, { signal });
 		}
 	}
 
-	/** Undefined when nobody who sees the chain answers: whether the nodes live is judged at the end. */
-	async #look(): Promise<ClaimsReport | undefined> {
+	/** Returns undefined if no chain node responds. Unexpected exits are reported at the end. */
+	async #readClaims(): Promise<ClaimsReport | undefined> {
 		try {
 			const report = await this.#victims.witness()?.claims();
 			if (report !== undefined && report.claims.length > 0) this.#lastReport = report;
@@ -232,7 +232,7 @@ class DemoRun {
 		return final.length === PARTITIONS && this.#tampered && this.#victims.idle;
 	}
 
-	/** Nodes that ended though nobody killed them. */
+	/** Nodes that exited unexpectedly. */
 	#died(): readonly string[] {
 		return [...this.#cluster.nodes.values()].flatMap(({ name, died }) =>
 			died === undefined ? [] : [`${name}: ${died}`],

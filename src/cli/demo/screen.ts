@@ -1,4 +1,4 @@
-/** What the demo shows: notes that stay, and below them a table that is painted anew; without a terminal only changes. */
+/** The demo's output: permanent notes above a live table. Without a terminal, only changes are printed. */
 import { createLogUpdate } from 'log-update';
 import type { ClaimsReport } from '../../node/control/api.ts';
 import { renderClaims } from '../render/claims.ts';
@@ -14,15 +14,14 @@ export interface Screen {
 	done(): void;
 }
 
-/** `output`: stderr when stdout is for a machine. */
+/** Pass stderr when stdout carries JSON. */
 export function openScreen(output: NodeJS.WriteStream): Screen {
-	// A terminal of no known size shows no table.
+	// The table needs a known terminal size.
 	return output.isTTY && output.rows > 0 ? terminalScreen(output) : plainScreen(output);
 }
 
 function terminalScreen(output: NodeJS.WriteStream): Screen {
 	const update = createLogUpdate(output);
-	/** Stands below the notes. */
 	let table: { readonly text: string; readonly hint: string } | undefined;
 	return {
 		note(text) {
@@ -49,7 +48,7 @@ function plainScreen(output: NodeJS.WriteStream): Screen {
 	return {
 		note: (text) => void output.write(`${text}\n`),
 		progress(progress) {
-			// A line for each twentieth: a log is read by people too.
+			// Print one line per 5 % to keep logs short.
 			const step = `${progress.what} ${Math.floor((progress.share ?? 0) * 20)}`;
 			if (step !== lastProgress) output.write(`${progressText(progress)}\n`);
 			lastProgress = step;

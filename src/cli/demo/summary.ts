@@ -1,20 +1,20 @@
-/** The outcome of a demo: what was counted on the chain and measured in the nodes. What is not known is null. */
+/** The demo's result: counts from the chain and timings from the nodes. Unknown values are null. */
 import { COMPUTE_STEPS, type ComputeStep } from '../../node/control/api.ts';
 import { duration } from '../render/duration.ts';
 
 export type DemoStep = ComputeStep | 'submit';
 
 export interface DemoSummary {
-	/** Everything that the demo claims did hold. */
+	/** True if all checks passed. */
 	readonly ok: boolean;
 	readonly partitions: number;
 	readonly proven: number;
 	readonly missed: number;
-	/** Sectors that were given up. */
+	/** Sectors that became faulty. */
 	readonly faults: number;
 	readonly killed: number;
 	readonly victims: readonly string[];
-	/** Partitions of the dead that another node claimed, and milliseconds from each kill to that claim. */
+	/** Partitions taken over from killed nodes, and the time from each kill to the new claim. */
 	readonly takeovers: number;
 	readonly takeoverMs: readonly number[];
 	readonly duplicateSubmissions: number;
@@ -27,7 +27,7 @@ export interface DemoSummary {
 	/** Medians over the partitions. */
 	readonly stageMs: Readonly<Record<DemoStep, number | null>>;
 	readonly wallMs: number;
-	/** What did not hold, in words. */
+	/** One message per failed check. */
 	readonly failures: readonly string[];
 	/** Folder with logs and homes; null when it was removed. */
 	readonly folder: string | null;
@@ -52,14 +52,14 @@ export function summaryText(summary: DemoSummary): string {
 	});
 	return [
 		'',
-		summary.ok ? 'All held.' : `NOT all held: ${summary.failures.join('; ')}.`,
-		`  Partitions proven and accepted   ${summary.proven} of ${summary.partitions}, missed ${summary.missed}, ${summary.faults} sectors given up`,
-		`  Killed                           ${victims.join(', ') || 'nobody'}`,
+		summary.ok ? 'All checks passed.' : `FAILED: ${summary.failures.join('; ')}.`,
+		`  Partitions proven and accepted   ${summary.proven} of ${summary.partitions}, missed ${summary.missed}, ${summary.faults} faulty sectors`,
+		`  Killed                           ${victims.join(', ') || 'none'}`,
 		`  Taken over                       ${summary.takeovers} partitions${taken}`,
 		`  Paid twice                       ${summary.duplicateSubmissions}`,
 		`  Disputes of accepted proofs      ${disputes.honestSurvived} of ${disputes.honest} survived`,
 		`  Control: tampered proof          ${disputes.tamperedLost} of ${disputes.tampered} lost its dispute`,
-		`  Median of the steps              ${stages.slice(0, HALF).join(', ')},`,
+		`  Median step times                ${stages.slice(0, HALF).join(', ')},`,
 		`                                   ${stages.slice(HALF).join(', ')}`,
 		`  Wall time                        ${duration(summary.wallMs)}`,
 		...(summary.folder === null ? [] : [`  Logs and homes                   ${summary.folder}`]),

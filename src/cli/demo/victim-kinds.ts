@@ -1,26 +1,26 @@
-/** Kinds of victims of the demo: their keys, and the moment at which the death of one hurts most. */
+/** The kinds of node that the demo can kill, each with its key and the most disruptive moment. */
 import type { ControlEvent } from '../../node/control/api.ts';
 
 export const VICTIM_KINDS = ['prover', 'submitter', 'storage', 'full-node'] as const;
 export type VictimKind = (typeof VICTIM_KINDS)[number];
 
-/** The phase in which a proof spends most of its time has begun. */
-const DEADLY_PHASE = 'synthesis';
+/** A prover is killed when this phase starts. */
+const KILL_PHASE = 'synthesis';
 
-export interface Fate {
+export interface KillTrigger {
 	readonly key: string;
 	readonly label: string;
-	/** The moment at which a death hurts most, in words and by an event of a node. */
+	/** `when` describes the moment of the kill, and `moment` recognizes its event. */
 	readonly when: string;
 	readonly moment: (event: ControlEvent) => boolean;
 }
 
-export const FATES: Readonly<Record<VictimKind, Fate>> = {
+export const KILL_TRIGGERS: Readonly<Record<VictimKind, KillTrigger>> = {
 	prover: {
 		key: 'p',
 		label: 'prover',
 		when: 'when it begins to compute a proof',
-		moment: ({ type, facts }) => type === 'progress' && facts['phase'] === DEADLY_PHASE && facts['state'] === 'start',
+		moment: ({ type, facts }) => type === 'progress' && facts['phase'] === KILL_PHASE && facts['state'] === 'start',
 	},
 	submitter: {
 		key: 's',
@@ -37,11 +37,11 @@ export const FATES: Readonly<Record<VictimKind, Fate>> = {
 	'full-node': {
 		key: 'f',
 		label: 'full node',
-		when: 'when it should send a first message',
+		when: 'just before it sends the first message',
 		moment: ({ type }) => type === 'sign',
 	},
 };
 
 export function victimOfKey(key: string): VictimKind | undefined {
-	return VICTIM_KINDS.find((kind) => FATES[kind].key === key);
+	return VICTIM_KINDS.find((kind) => KILL_TRIGGERS[kind].key === key);
 }

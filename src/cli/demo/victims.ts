@@ -1,6 +1,6 @@
 /**
- * Who dies in the demo, and when. By default the first prover that starts computing a real proof; another kind can be
- * chosen until then, and after the first kill each key kills one more, as long as the mesh can do without.
+ * Kills nodes during the demo. The default victim is the first prover to start a proof. Before that kill, a key selects
+ * another kind. After it, each key kills one more node if the mesh has a spare.
  */
 import { limits } from '../../domain/limits.ts';
 import type { ControlEvent } from '../../node/control/api.ts';
@@ -8,31 +8,31 @@ import type { Clock } from '../../ports/clock.ts';
 import { duration } from '../render/duration.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterNode } from './cluster-node.ts';
-import type { ClaimSeen, Observer } from './observer.ts';
+import type { ObservedClaim, Observer } from './observer.ts';
 import { BOOTSTRAP, FULL_NODES } from './plan.ts';
-import { FATES, VICTIM_KINDS, type VictimKind } from './victim-kinds.ts';
+import { KILL_TRIGGERS, VICTIM_KINDS, type VictimKind } from './victim-kinds.ts';
 
 export interface Kill {
 	readonly name: string;
 	readonly wallMs: number;
-	/** What the victim worked on. */
-	readonly works: readonly Pick<ClaimSeen, 'work' | 'partition'>[];
+	/** The partitions that the victim had claimed. */
+	readonly works: readonly Pick<ObservedClaim, 'work' | 'partition'>[];
 }
 
-/** Work that a death left without anybody. */
+/** A partition whose only prover was killed. */
 export interface Abandoned {
 	readonly work: string;
 	readonly partition: number;
 	readonly wallMs: number;
-	/** By which another node took it over. */
-	readonly claim: ClaimSeen | undefined;
+	/** The claim with which another node took over. */
+	readonly claim: ObservedClaim | undefined;
 }
 
 export interface VictimsOptions {
 	readonly first: VictimKind;
 	readonly clock: Clock;
 	readonly note: (text: string) => void;
-	/** Ends what is still to come. */
+	/** Cancels pending restarts. */
 	readonly signal: AbortSignal;
 }
 
@@ -46,11 +46,11 @@ export class Victims {
 	readonly #passed = new Set<VictimKind>();
 	/** Chain nodes whose full node is dead. */
 	readonly #cutOff = new Set<string>();
-	readonly #told = new Set<string>();
-	/** Kills one after another: each looks at what the ones before have left. */
-	#turn: Promise<void> = Promise.resolve();
-	#comebacks: Promise<void> = Promise.resolve();
-	#underWay = 0;
+	readonly #printed = new Set<string>();
+	/** Serializes kills, so that each one sees which nodes remain. */
+	#killQueue: Promise<void> = Promise.resolve();
+	#restarts: Promise<void> = Promise.resolve();
+	#pending = 0;
 
 	constructor(cluster: Cluster, observer: Observer, options: VictimsOptions) {
 		this.#cluster = cluster;
@@ -59,34 +59,34 @@ export class Victims {
 		this.#choice = options.first;
 	}
 
-	/** Kills the chosen one when its moment has come. */
+	/** Kills the selected victim when its trigger event arrives. */
 	onEvent(event: ControlEvent, node: ClusterNode): void {
 		for (const kind of VICTIM_KINDS) {
-			if (!FATES[kind].moment(event)) continue;
+			if (!KILL_TRIGGERS[kind].moment(event)) continue;
 			this.#passed.add(kind);
-			if (this.#armed && kind === this.#choice) this.#strike(kind, node);
+			if (this.#armed && kind === this.#choice) this.#enqueueKill(kind, node);
 		}
 	}
 
 	press(kind: VictimKind): void {
 		if (!this.#armed || this.#passed.has(kind)) {
-			this.#strike(kind, undefined);
+			this.#enqueueKill(kind, undefined);
 		} else if (kind !== this.#choice) {
 			this.#choice = kind;
-			this.#options.note(`The victim will be a ${FATES[kind].label}, ${FATES[kind].when}.`);
+			this.#options.note(`The victim will be a ${KILL_TRIGGERS[kind].label}, ${KILL_TRIGGERS[kind].when}.`);
 		}
 	}
 
 	/** What the keys do now. */
 	hint(): string {
-		const keys = VICTIM_KINDS.map((kind) => `${FATES[kind].key} ${FATES[kind].label}`).join(', ');
-		const { label, when } = FATES[this.#choice];
+		const keys = VICTIM_KINDS.map((kind) => `${KILL_TRIGGERS[kind].key} ${KILL_TRIGGERS[kind].label}`).join(', ');
+		const { label, when } = KILL_TRIGGERS[this.#choice];
 		return this.#armed
-			? `To be killed: a ${label}, ${when}.\nChoose another: ${keys}. Ctrl-C ends.`
-			: `Kill one more: ${keys}. Ctrl-C ends.`;
+			? `To be killed: a ${label}, ${when}.\nChoose another: ${keys}. Ctrl-C quits.`
+			: `Kill one more: ${keys}. Ctrl-C quits.`;
 	}
 
-	/** Everything that a death left, apart from what others worked on as well, or turned out to be proven by then. */
+	/** Lists the victims' partitions, except those that had a second prover or that the victim had already proven. */
 	abandoned(): readonly Abandoned[] {
 		const observer = this.#observer;
 		return this.kills.flatMap(({ name, wallMs, works }) =>
@@ -97,47 +97,47 @@ export class Victims {
 		);
 	}
 
-	/** Notes the takeovers that were not noted yet. */
-	tellTakeovers(): void {
+	/** Prints each takeover once. */
+	printTakeovers(): void {
 		for (const { work, partition, wallMs, claim } of this.abandoned()) {
-			if (claim === undefined || this.#told.has(work)) continue;
-			this.#told.add(work);
+			if (claim === undefined || this.#printed.has(work)) continue;
+			this.#printed.add(work);
 			this.#options.note(
 				`${claim.node} took partition ${partition} over ${duration(claim.wallMs - wallMs)} after the kill.`,
 			);
 		}
 	}
 
-	/** Nobody is being killed or coming back. */
+	/** True if no kill or restart is in progress. */
 	get idle(): boolean {
-		return this.#underWay === 0;
+		return this.#pending === 0;
 	}
 
-	/** Resolves when nobody is being killed or coming back. Rejects with what made one of both fail. */
+	/** Waits for all kills and restarts. Rejects if one failed. */
 	async settled(): Promise<void> {
-		await this.#turn;
-		await this.#comebacks;
+		await this.#killQueue;
+		await this.#restarts;
 	}
 
-	/** A node that sees the chain: it knows all there is to show. */
+	/** Returns a live chain node, whose view includes claims and messages. */
 	witness(): ClusterNode | undefined {
-		return this.#able('submitter').at(-1);
+		return this.#candidates('submitter').at(-1);
 	}
 
-	#strike(kind: VictimKind, node: ClusterNode | undefined): void {
+	#enqueueKill(kind: VictimKind, node: ClusterNode | undefined): void {
 		this.#armed = false;
-		this.#turn = this.#track(this.#turn.then(() => this.#kill(kind, node)));
+		this.#killQueue = this.#track(this.#killQueue.then(() => this.#kill(kind, node)));
 	}
 
 	#track(task: Promise<void>): Promise<void> {
-		this.#underWay++;
-		// Its failure is heard by `settled`.
-		void task.catch(() => undefined).then(() => this.#underWay--);
+		this.#pending++;
+		// `settled` reports a failure.
+		void task.catch(() => undefined).then(() => this.#pending--);
 		return task;
 	}
 
-	/** Who could be killed: alive, and of use. */
-	#able(kind: VictimKind): readonly ClusterNode[] {
+	/** Running nodes of this kind, excluding those whose full node was killed. */
+	#candidates(kind: VictimKind): readonly ClusterNode[] {
 		const prefix = kind === 'submitter' || kind === 'full-node' ? 'chain-' : kind;
 		return [...this.#cluster.nodes.values()].filter(
 			({ name, running }) => running && name.startsWith(prefix) && !this.#cutOff.has(name),
@@ -145,15 +145,15 @@ export class Victims {
 	}
 
 	async #kill(kind: VictimKind, chosen: ClusterNode | undefined): Promise<void> {
-		const able = this.#able(kind);
-		const victim = able.find((node) => node === chosen) ?? able[0];
-		if (victim === undefined || able.length < 2) {
-			this.#options.note(`No ${FATES[kind].label} is left that the mesh could do without.`);
+		const candidates = this.#candidates(kind);
+		const victim = candidates.find((node) => node === chosen) ?? candidates[0];
+		if (victim === undefined || candidates.length < 2) {
+			this.#options.note(`Not killing the last ${KILL_TRIGGERS[kind].label}: the mesh needs it.`);
 		} else if (kind === 'full-node') {
 			await this.#cutOffFrom(victim);
 		} else {
 			await this.#killNode(victim);
-			if (kind === 'storage') this.#comeBack(victim);
+			if (kind === 'storage') this.#restart(victim);
 		}
 	}
 
@@ -167,18 +167,16 @@ export class Victims {
 		this.#options.note(`Killed ${victim.name} with SIGKILL${held}.`);
 	}
 
-	/** As a supervisor would do it: some sectors are nowhere else, so that without it they would be lost. */
-	#comeBack(victim: ClusterNode): void {
+	/** Restarts a storage node as a service manager would, because some sectors have no other copy. */
+	#restart(victim: ClusterNode): void {
 		const { clock, note, signal } = this.#options;
-		note(
-			`Sectors that only ${victim.name} holds have to wait: it is started again in ${duration(limits.demoRestartMs)}.`,
-		);
+		note(`Restarting ${victim.name} in ${duration(limits.demoRestartMs)}: some sectors have no other copy.`);
 		const back = async (): Promise<void> => {
 			await clock.sleep(limits.demoRestartMs, signal);
 			await this.#cluster.startNodes([victim.name], this.#cluster.node(BOOTSTRAP).addresses);
 			note(`${victim.name} is back.`);
 		};
-		this.#comebacks = this.#track(Promise.all([this.#comebacks, back()]).then(() => undefined));
+		this.#restarts = this.#track(Promise.all([this.#restarts, back()]).then(() => undefined));
 	}
 
 	async #cutOffFrom(victim: ClusterNode): Promise<void> {

@@ -1,4 +1,4 @@
-/** A call of an actor that fails: its exit code and text, as they come back in receipts and error messages. */
+/** Actor aborts, with the exit codes and texts that appear in receipts and errors. */
 
 /** Exit codes of the VM and of actors (ref-fvm `shared/src/error/mod.rs`). */
 export const exitCode = {

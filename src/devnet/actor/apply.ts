@@ -12,8 +12,8 @@ import type { CallContext } from './context.ts';
 import type { ChainEvent } from './events.ts';
 import { gasOf } from './gas.ts';
 import { eventOf, type Invoked, invalidMethod, invokeMiner } from './invoke.ts';
-import { lesser } from './monies.ts';
-import { type Account, type World, withAccount, withMiner } from './state.ts';
+import { minBigInt } from './monies.ts';
+import { type Account, type StateTree, withAccount, withMiner } from './state.ts';
 
 export interface Receipt {
 	readonly exitCode: number;
@@ -21,14 +21,14 @@ export interface Receipt {
 }
 
 export interface Applied {
-	readonly world: World;
+	readonly world: StateTree;
 	readonly receipt: Receipt;
-	/** The VM's own words of a failure, undefined for exit code 0. */
+	/** The VM's error text, or undefined for exit code 0. */
 	readonly error: string | undefined;
 	readonly event: ChainEvent | undefined;
 }
 
-/** Fees of an included message; a call that is only tried has none. */
+/** Fees of an included message. A simulated call pays none. */
 export interface Fees {
 	readonly baseFee: bigint;
 	/** CID under which the message landed. */
@@ -37,7 +37,7 @@ export interface Fees {
 
 export async function applyMessage(
 	context: Omit<CallContext, 'caller'>,
-	world: World,
+	world: StateTree,
 	message: Message,
 	fees?: Fees,
 ): Promise<Applied> {
@@ -61,20 +61,20 @@ export async function applyMessage(
 	};
 }
 
-/** Account behind an id, f1 or f3 address. */
-export function resolve(world: World, address: string): Account | undefined {
+/** Resolves an f0, f1 or f3 address to its account. */
+export function resolve(world: StateTree, address: string): Account | undefined {
 	const id = resolveId(world, address);
 	return id === undefined ? undefined : world.accounts.get(id);
 }
 
-/** Actor id behind an address; ids are not looked up. */
-export function resolveId(world: World, address: string): ActorId | undefined {
+/** Resolves an address to an actor ID. Does not check that an f0 address exists. */
+export function resolveId(world: StateTree, address: string): ActorId | undefined {
 	return address.startsWith('f0') ? actorId(Number(address.slice(2))) : world.idOfKey.get(address);
 }
 
 async function run(
 	context: CallContext,
-	world: World,
+	world: StateTree,
 	message: Message,
 ): Promise<Invoked & { readonly failure?: Abort }> {
 	try {
@@ -89,8 +89,8 @@ async function run(
 	}
 }
 
-/** Moves the value; a key address that nobody used before becomes an account. */
-function transfer(world: World, from: ActorId, { to, value }: Message): World {
+/** Transfers the value. Creates an account for a new key address. */
+function transfer(world: StateTree, from: ActorId, { to, value }: Message): StateTree {
 	const sender = world.accounts.get(from) as Account;
 	if (value > sender.balance) {
 		throw new Abort(
@@ -110,17 +110,23 @@ function transfer(world: World, from: ActorId, { to, value }: Message): World {
 	return withAccount(debited, { id, key: to, nonce: 0, balance: value });
 }
 
-function nextId({ accounts, miners }: World): ActorId {
+function nextId({ accounts, miners }: StateTree): ActorId {
 	return actorId(Math.max(...accounts.keys(), ...miners.keys()) + 1);
 }
 
 /** Burns the base fee of the gas used and pays the premium of the gas limit. */
-function charge(world: World, sender: ActorId, message: Message, { gasUsed }: Receipt, fees: Fees | undefined): World {
+function charge(
+	world: StateTree,
+	sender: ActorId,
+	message: Message,
+	{ gasUsed }: Receipt,
+	fees: Fees | undefined,
+): StateTree {
 	if (fees === undefined) return world;
 	const account = world.accounts.get(sender) as Account;
 	const burnt = fees.baseFee * BigInt(gasUsed);
-	const tip = lesser(message.gasFeeCap - fees.baseFee, message.gasPremium) * BigInt(message.gasLimit);
-	const balance = account.balance - lesser(account.balance, burnt + tip);
+	const tip = minBigInt(message.gasFeeCap - fees.baseFee, message.gasPremium) * BigInt(message.gasLimit);
+	const balance = account.balance - minBigInt(account.balance, burnt + tip);
 	return { ...withAccount(world, { ...account, balance }), burnt: world.burnt + burnt };
 }
 

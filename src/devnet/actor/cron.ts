@@ -1,6 +1,6 @@
 /**
- * What happens at the end of an epoch without any message: a deadline in its last epoch is closed. Unproven partitions
- * become faulty, proofs and partitions are kept for disputes, PostSubmissions are emptied, faults cost their fee.
+ * End-of-epoch cron, which closes a deadline in its last epoch. It faults unproven partitions, snapshots proofs and
+ * partitions for disputes, clears PostSubmissions and charges fault fees.
  * Source: builtin-actors `handle_proving_deadline`, `deadline_state.rs` `process_deadline_end`.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -8,7 +8,7 @@ import { deadlineInfo } from '../deadlines.ts';
 import { continuedFaultFee, type Policy, provingPeriod } from '../policy.ts';
 import { applyPenalty } from './monies.ts';
 import { nothingToMiss, recordMissed } from './partition.ts';
-import { type Deadline, type Miner, type World, withDeadline, withMiner } from './state.ts';
+import { type Deadline, type Miner, type StateTree, withDeadline, withMiner } from './state.ts';
 
 /** A partition that no accepted message proved while its deadline was open. */
 export interface MissedPartition {
@@ -19,11 +19,11 @@ export interface MissedPartition {
 }
 
 export interface EpochEnd {
-	readonly world: World;
+	readonly world: StateTree;
 	readonly missed: readonly MissedPartition[];
 }
 
-export function endEpoch(policy: Policy, world: World, epoch: number): EpochEnd {
+export function endEpoch(policy: Policy, world: StateTree, epoch: number): EpochEnd {
 	let next = world;
 	const missed: MissedPartition[] = [];
 	for (const miner of world.miners.values()) {

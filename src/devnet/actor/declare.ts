@@ -6,8 +6,7 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { SectorDeclaration } from '../../domain/message.ts';
 import { declarationDeadline } from '../deadlines.ts';
 import { ensure, exitCode, within } from './abort.ts';
-import { requireControl } from './caller.ts';
-import type { CallContext } from './context.ts';
+import { type CallContext, requireControl } from './context.ts';
 import { repayDebtsOrAbort } from './monies.ts';
 import { declareFaults as addFaults, declareRecovered as addRecoveries } from './partition.ts';
 import { type Deadline, type Miner, withDeadline } from './state.ts';
@@ -18,7 +17,7 @@ export function declareFaults(context: CallContext, miner: Miner, declared: read
 	return declare(context, miner, byDeadline, { kind: 'fault', verb: 'declare faults', act: addFaults });
 }
 
-/** Fees owed must be paid first: the miner's balance does, or the call fails with exit code 19. */
+/** Repays fee debt from the miner's balance first, or fails with exit code 19. */
 export function declareFaultsRecovered(
 	context: CallContext,
 	miner: Miner,
@@ -51,13 +50,13 @@ function grouped({ policy }: CallContext, kind: string, declared: readonly Secto
 	return byDeadline;
 }
 
-interface How {
+interface Declaration {
 	readonly kind: string;
 	readonly verb: string;
 	readonly act: (deadline: Deadline, partition: number, sectors: Bitfield) => Deadline;
 }
 
-function declare(context: CallContext, miner: Miner, declared: ByDeadline, { kind, verb, act }: How): Miner {
+function declare(context: CallContext, miner: Miner, declared: ByDeadline, { kind, verb, act }: Declaration): Miner {
 	let next = miner;
 	for (const [index, partitions] of [...declared].sort(([a], [b]) => a - b)) {
 		const target = declarationDeadline(context.policy, miner.periodStart, index, context.epoch);

@@ -1,6 +1,6 @@
 /**
- * DisputeWindowedPoSt (method 24): anybody may show that a recorded proof is wrong. The proof is really verified; a
- * valid one fails the dispute. Source: builtin-actors `actors/miner/src/lib.rs`.
+ * DisputeWindowedPoSt (method 24). Any account may dispute an optimistically accepted proof. The dispute fails if the
+ * proof verifies. Source: builtin-actors `actors/miner/src/lib.rs`.
  */
 import type { DisputeWindowedPoStParams } from '../../codec/miner-params.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
@@ -8,7 +8,7 @@ import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';
 import { Abort, ensure, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
-import { applyPenalty, lesser } from './monies.ts';
+import { applyPenalty, minBigInt } from './monies.ts';
 import { addFaults, partitionAt, withPartition } from './partition.ts';
 import { activeSectors, type Deadline, type Miner, type RecordedPost, unionOf, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
@@ -70,7 +70,7 @@ function takePost(deadline: Deadline, index: number): RecordedPost {
 	return post;
 }
 
-/** What was active at close is faulty now, and the proof cannot be disputed again. */
+/** Faults the sectors that were active at the close, and removes the proof so that it cannot be disputed twice. */
 function fault(deadline: Deadline, postIndex: number, post: RecordedPost): Deadline {
 	const { closed } = deadline;
 	let next: Deadline = { ...deadline, closed: { ...closed, proofs: closed.proofs.with(postIndex, undefined) } };
@@ -83,6 +83,6 @@ function fault(deadline: Deadline, postIndex: number, post: RecordedPost): Deadl
 
 function punish({ policy }: CallContext, miner: Miner, post: RecordedPost, sectors: number): Disputed {
 	const paid = applyPenalty(miner, invalidPostFee(policy, sectors) + policy.disputeReward);
-	const reward = lesser(paid.burnt, policy.disputeReward);
+	const reward = minBigInt(paid.burnt, policy.disputeReward);
 	return { miner: paid.miner, partitions: post.partitions, reward, burnt: paid.burnt - reward };
 }

@@ -1,4 +1,4 @@
-/** What happened on the chain, for statistics and the demo: kept with the tipset, so a reorg takes it back. */
+/** Chain events for the statistics. They are stored with their tipset, so a reorg reverts them. */
 import type { CidText } from '../../domain/ids.ts';
 import type { MissedPartition } from './cron.ts';
 
@@ -17,7 +17,9 @@ export interface PostEvent {
 /** A DisputeWindowedPoSt that landed. */
 export interface DisputeEvent {
 	readonly kind: 'dispute';
-	/** `lost` by the miner: the proof was invalid; `survived`: it is valid; `refused` for any other reason. */
+	/**
+	 * `lost`: the proof was invalid. `survived`: the proof was valid. `refused`: the dispute failed for another reason.
+	 */
 	readonly outcome: 'lost' | 'survived' | 'refused';
 	readonly message: CidText;
 	readonly miner: number;

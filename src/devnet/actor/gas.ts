@@ -1,10 +1,9 @@
 /**
- * Gas of the messages that matter here: one figure for each outcome, as recorded on a Lotus node, and the storage of
- * the message itself. The real chain meters every instruction.
+ * Simplified gas: a fixed amount per outcome, recorded on a Lotus node, plus message storage. The real chain meters
+ * every instruction.
  */
 import type { Message } from '../../domain/message.ts';
 
-/** What a message did, as far as its price goes. */
 export type GasClass =
 	| 'send'
 	| 'refused'
@@ -31,7 +30,7 @@ export function gasOf(kind: GasClass, message: Message): number {
 	return GAS[kind] + storageGas(message);
 }
 
-/** Least gas limit with which a message may be included at all. */
+/** The minimum gas limit for inclusion. */
 export function storageGas(message: Message): number {
 	return GAS_PER_BYTE * (ENVELOPE_BYTES + message.params.length);
 }

@@ -1,4 +1,4 @@
-/** Dispatch of one call to an account or a miner: decodes the parameters, runs the method, tells what it cost. */
+/** Dispatches a message to the miner actor: decodes the parameters, runs the method and reports its gas class. */
 import {
 	decodeDeclarations,
 	decodeDisputeWindowedPoSt,
@@ -14,15 +14,15 @@ import { declareFaults, declareFaultsRecovered } from './declare.ts';
 import { disputeWindowedPost, VALID_POST } from './dispute.ts';
 import type { ChainEvent } from './events.ts';
 import type { GasClass } from './gas.ts';
-import { type Account, type Miner, type World, withAccount, withMiner } from './state.ts';
+import { type Account, type Miner, type StateTree, withAccount, withMiner } from './state.ts';
 import { submitWindowedPost } from './submit-post.ts';
 
 export interface Invoked {
-	readonly world: World;
+	readonly world: StateTree;
 	readonly gas: GasClass;
 }
 
-/** How a call ended. */
+/** Declaration a call ended. */
 export interface Landed {
 	readonly cid: CidText;
 	readonly gas: GasClass;
@@ -34,7 +34,7 @@ const METHOD_SEND = 0;
 /** Method `message.method` of the miner; throws `Abort`. */
 export async function invokeMiner(
 	context: CallContext,
-	world: World,
+	world: StateTree,
 	miner: Miner,
 	message: Message,
 ): Promise<Invoked> {
@@ -69,7 +69,7 @@ export function invalidMethod({ method }: Message): Abort {
 	return new Abort(exitCode.unhandledMessage, `invalid method: ${method}`);
 }
 
-/** The event of a call that landed on a miner, undefined when its parameters say nothing or it is of no interest. */
+/** Returns the event for a submission or dispute. Returns undefined for other methods and undecodable parameters. */
 export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEvent | undefined {
 	const { cid, failure } = landed;
 	const code = failure?.exitCode ?? exitCode.ok;
@@ -99,7 +99,7 @@ export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEv
 	}
 }
 
-function burn(world: World, amount: bigint): World {
+function burn(world: StateTree, amount: bigint): StateTree {
 	return { ...world, burnt: world.burnt + amount };
 }
 

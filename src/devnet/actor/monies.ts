@@ -1,4 +1,4 @@
-/** Fees of a miner: what is owed is taken from its balance as far as that goes. Source: builtin-actors `state.rs`. */
+/** Miner penalties and fee debt. Source: builtin-actors `state.rs`. */
 import { ensure, exitCode } from './abort.ts';
 import type { Miner } from './state.ts';
 
@@ -10,7 +10,7 @@ export interface Paid {
 /** Adds a fee and pays as much of the debt as the balance allows. */
 export function applyPenalty(miner: Miner, fee: bigint): Paid {
 	const debt = miner.feeDebt + fee;
-	const burnt = lesser(debt, miner.balance);
+	const burnt = minBigInt(debt, miner.balance);
 	return { miner: { ...miner, balance: miner.balance - burnt, feeDebt: debt - burnt }, burnt };
 }
 
@@ -23,7 +23,7 @@ export function repayDebtsOrAbort(miner: Miner): Paid {
 	return applyPenalty(miner, 0n);
 }
 
-export function lesser(a: bigint, b: bigint): bigint {
+export function minBigInt(a: bigint, b: bigint): bigint {
 	if (a < b) return a;
 	return b;
 }

@@ -3,7 +3,7 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import { ensure, exitCode, within } from './abort.ts';
 import { activeSectors, type Deadline, type Partition } from './state.ts';
 
-/** Sectors skipped by a submission become faulty; those that were recovering no longer are. */
+/** Marks skipped sectors faulty and retracts their recoveries. */
 export function recordSkipped(partition: Partition, skipped: Bitfield): Partition {
 	ensure(
 		skipped.isSubsetOf(partition.sectors),
@@ -13,7 +13,7 @@ export function recordSkipped(partition: Partition, skipped: Bitfield): Partitio
 	return addFaults(partition, skipped);
 }
 
-/** A proof over the recovering sectors makes them good again. */
+/** Restores the recovering sectors after a valid proof. */
 export function recoverFaults(partition: Partition): Partition {
 	return {
 		...partition,
@@ -22,12 +22,12 @@ export function recoverFaults(partition: Partition): Partition {
 	};
 }
 
-/** No proof came: all sectors are faulty, no recovery happened. */
+/** A missed proof faults all sectors and cancels all recoveries. */
 export function recordMissed(partition: Partition): Partition {
 	return { ...partition, faults: partition.sectors, recoveries: Bitfield.empty };
 }
 
-/** True when a missed proof changes nothing: every sector is faulty and none was to recover. */
+/** True if a missed proof changes nothing, because all sectors are faulty and none is recovering. */
 export function nothingToMiss(partition: Partition): boolean {
 	return activeSectors(partition).size === 0 && partition.recoveries.size === 0;
 }

@@ -1,6 +1,6 @@
 /**
- * State of the embedded chain: accounts and miners. Values are never changed in place: a message that fails leaves the
- * state before it, a tipset keeps the state after it, and both cost only what differs.
+ * The state tree of accounts and miners. It is immutable with structural sharing, so rolling back a message and keeping
+ * a state per tipset are cheap.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -18,11 +18,11 @@ export interface Account {
 export interface Partition {
 	readonly sectors: Bitfield;
 	readonly faults: Bitfield;
-	/** Faults that the miner declared to prove next time. */
+	/** Faulty sectors that were declared recovered. */
 	readonly recoveries: Bitfield;
 }
 
-/** A proof that was recorded without being verified. */
+/** An optimistically accepted proof. */
 export interface RecordedPost {
 	readonly partitions: Bitfield;
 	readonly proof: Uint8Array;
@@ -33,7 +33,7 @@ export interface Deadline {
 	/** Partitions proven since the deadline opened. Emptied at close. */
 	readonly posted: Bitfield;
 	readonly proofs: readonly RecordedPost[];
-	/** State at the last close: what disputes are about. `undefined` proofs were disputed with success. */
+	/** Snapshot of the last close, for disputes. A successfully disputed proof is `undefined`. */
 	readonly closed: {
 		readonly partitions: readonly Partition[];
 		readonly proofs: readonly (RecordedPost | undefined)[];
@@ -48,17 +48,17 @@ export interface Miner {
 	readonly proofType: PoStProofType;
 	readonly sectorSize: number;
 	readonly partitionSectors: number;
-	/** Never changes: sectors neither come nor go. */
+	/** Fixed at genesis. */
 	readonly sectors: SectorTable;
 	readonly deadlines: readonly Deadline[];
-	/** Start of the current proving period and its deadline that cron closes next. */
+	/** The start of the current proving period, and the deadline that cron closes next. */
 	readonly periodStart: number;
 	readonly currentDeadline: number;
 	readonly balance: bigint;
 	readonly feeDebt: bigint;
 }
 
-export interface World {
+export interface StateTree {
 	readonly accounts: ReadonlyMap<ActorId, Account>;
 	readonly idOfKey: ReadonlyMap<string, ActorId>;
 	readonly miners: ReadonlyMap<ActorId, Miner>;
@@ -97,7 +97,7 @@ export function withDeadline(miner: Miner, index: number, deadline: Deadline): M
 	return { ...miner, deadlines: miner.deadlines.with(index, deadline) };
 }
 
-export function withAccount(world: World, account: Account): World {
+export function withAccount(world: StateTree, account: Account): StateTree {
 	return {
 		...world,
 		accounts: new Map(world.accounts).set(account.id, account),
@@ -105,6 +105,6 @@ export function withAccount(world: World, account: Account): World {
 	};
 }
 
-export function withMiner(world: World, miner: Miner): World {
+export function withMiner(world: StateTree, miner: Miner): StateTree {
 	return { ...world, miners: new Map(world.miners).set(miner.id, miner) };
 }

@@ -1,14 +1,13 @@
 /**
- * SubmitWindowedPoSt (method 5). Unless it recovers faulty sectors the proof is only recorded: garbage is accepted, and
- * found out by a dispute. Source: builtin-actors `actors/miner/src/lib.rs` and `deadline_state.rs`.
+ * SubmitWindowedPoSt (method 5). A proof is accepted optimistically unless it recovers faulty sectors. Source:
+ * builtin-actors `actors/miner/src/lib.rs` and `deadline_state.rs`.
  */
 import type { SubmitWindowedPoStParams } from '../../codec/miner-params.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';
 import { Abort, ensure, exitCode, within } from './abort.ts';
-import { requireControl } from './caller.ts';
-import type { CallContext } from './context.ts';
+import { type CallContext, requireControl } from './context.ts';
 import { partitionAt, recordSkipped, recoverFaults, withPartition } from './partition.ts';
 import { type Deadline, type Miner, type Partition, unionOf, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
@@ -58,7 +57,7 @@ export async function submitWindowedPost(
 	return { miner: withDeadline(miner, current.index, deadline), verified: false };
 }
 
-/** Everything about the proof that needs no state of the deadline; the proof's bytes. */
+/** Runs the checks that need no deadline state. Returns the proof bytes. */
 function checkProofs(context: CallContext, miner: Miner, params: SubmitWindowedPoStParams): Uint8Array {
 	const { policy } = context;
 	const [proof] = params.proofs;
@@ -126,12 +125,12 @@ function checkCommitment(context: CallContext, params: SubmitWindowedPoStParams,
 
 interface Proven {
 	readonly deadline: Deadline;
-	/** The partitions of the message as they are after it. */
+	/** The submitted partitions in their new state. */
 	readonly touched: readonly Partition[];
 	readonly recovered: boolean;
 }
 
-/** One partition that was proven before fails the whole message. */
+/** An already proven partition fails the whole message. */
 function recordProven(deadline: Deadline, { partitions }: SubmitWindowedPoStParams): Proven {
 	const indexes = Bitfield.of(partitions.map(({ index }) => index));
 	ensure(indexes.size === partitions.length, exitCode.illegalArgument, 'duplicate partitions proven');

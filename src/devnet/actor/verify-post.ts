@@ -1,6 +1,6 @@
 /**
- * Judges a window PoSt as the chain does: over all sectors of the partitions together, sorted, in chunks of one
- * partition's sectors, one proof for each chunk. Sources: builtin-actors `verify_windowed_post`, filecoin-proofs-api
+ * Verifies a WindowPoSt as the chain does. The sectors of all partitions are sorted and split into partition-size
+ * chunks, with one proof per chunk. Sources: builtin-actors `verify_windowed_post`, filecoin-proofs-api
  * `post::verify_window_post`.
  */
 import type { Bitfield } from '../../domain/bitfield.ts';
@@ -11,7 +11,7 @@ import type { CallContext } from './context.ts';
 import { findSector } from './sector-table.ts';
 import type { Miner } from './state.ts';
 
-/** `good` are the sectors of the partitions without the ignored ones; at least one. */
+/** `good` holds the partitions' sectors minus the ignored ones. It must not be empty. */
 export async function verifyWindowPost(
 	context: CallContext,
 	miner: Miner,
@@ -20,7 +20,7 @@ export async function verifyWindowPost(
 	proof: Uint8Array,
 ): Promise<Verdict> {
 	const sectors = [...good].map((number) => provenSector(miner, number));
-	assert(sectors.length > 0, 'a proof is about at least one sector');
+	assert(sectors.length > 0, 'a proof covers at least one sector');
 	const chunks = Math.ceil(sectors.length / miner.partitionSectors);
 	const expected = chunks * PROOF_BYTES;
 	if (proof.length !== expected) {

@@ -1,4 +1,4 @@
-/** How the base fee follows the fullness of tipsets. Source: Lotus `chain/store/basefee.go`. */
+/** Base fee adjustment. Source: Lotus `chain/store/basefee.go`. */
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
 
 /** Lowest base fee of the protocol, attoFIL per gas. */
@@ -8,7 +8,7 @@ const BLOCK_GAS_TARGET = BigInt(BLOCK_GAS_LIMIT / 2);
 /** The fee changes by an eighth at most. */
 const MAX_CHANGE_DENOMINATOR = 8n;
 
-/** `gasLimits` = sum of the gas limits of the tipset's messages, one block. */
+/** `gasLimits` is the sum of the gas limits in the tipset's single block. */
 export function nextBaseFee(baseFee: bigint, gasLimits: number): AttoFil {
 	// A block is packed to four fifths on average, so the sum is scaled up before it is compared.
 	const excess = (BigInt(gasLimits) * 5n) / 4n - BLOCK_GAS_TARGET;
@@ -17,7 +17,7 @@ export function nextBaseFee(baseFee: bigint, gasLimits: number): AttoFil {
 	return next < MINIMUM_BASE_FEE ? MINIMUM_BASE_FEE : attoFil(next);
 }
 
-/** Towards minus infinity, as Go's big.Int divides; BigInt truncates. */
+/** Rounds down, as Go's big.Int does. BigInt division truncates. */
 function floorDivide(dividend: bigint, divisor: bigint): bigint {
 	const remainder = ((dividend % divisor) + divisor) % divisor;
 	return (dividend - remainder) / divisor;

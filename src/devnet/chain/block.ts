@@ -1,6 +1,6 @@
 /**
- * Block headers in the encoding of the real chain, so that tipset keys are CIDs of what they name.
- * Source: Lotus `chain/types/blockheader.go` (cbor_gen, fields in order), `blockmsg.go`.
+ * Block headers in Filecoin's encoding, so that tipset keys are real CIDs. Source: Lotus `chain/types/blockheader.go`
+ * (cbor_gen, fields in order), `blockmsg.go`.
  */
 import { CID } from 'multiformats/cid';
 import { addressBytes, parseAddress } from '../../codec/address.ts';

@@ -1,6 +1,5 @@
 /**
- * The chain as a state machine: tipsets are built, reverted and replaced on request, without clock or IO. Everything but
- * the messages follows from the seed.
+ * Builds and reverts tipsets on request, without a clock or I/O. The seed and the messages determine the whole chain.
  */
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText, epoch, type Hex32 } from '../../domain/ids.ts';
@@ -10,7 +9,7 @@ import { type Applied, applyMessage } from '../actor/apply.ts';
 import type { CallContext } from '../actor/context.ts';
 import { endEpoch } from '../actor/cron.ts';
 import type { ChainEvent } from '../actor/events.ts';
-import type { World } from '../actor/state.ts';
+import type { StateTree } from '../actor/state.ts';
 import type { Policy } from '../policy.ts';
 import { nextBaseFee } from './base-fee.ts';
 import { type BlockHeader, blockCid, link, listCid } from './block.ts';
@@ -25,20 +24,20 @@ export interface ChainOptions {
 	/** Unix seconds of the first tipset. */
 	readonly genesisTimestamp: number;
 	readonly epochMs: number;
-	readonly world: World;
+	readonly world: StateTree;
 	readonly verify: CallContext['verify'];
 }
 
-/** A message with the CID under which it lands. */
-export interface Pooled {
+/** A message and its on-chain CID. */
+export interface PendingMessage {
 	readonly signed: SignedMessage;
 	readonly cid: CidText;
 }
 
-/** Messages that could not be judged, because the verifier gave no verdict: they stay in the pool. */
+/** `deferred` lists messages that stay in the mpool because the verifier was unavailable. */
 export interface Built {
 	readonly node: TipSetNode;
-	readonly unjudged: readonly { readonly cid: CidText; readonly cause: unknown }[];
+	readonly deferred: readonly { readonly cid: CidText; readonly cause: unknown }[];
 }
 
 const FIRST_PARENT = cidText('bafyreiaqpwbbyjo4a42saasj36kkrpv4tsherf2e7bvezkert2a7dhonoi');
@@ -83,13 +82,13 @@ export class Chain {
 		return this.#pinnedBaseFee ?? nextBaseFee(node.header.parentBaseFee, gasLimits);
 	}
 
-	/** Holds the base fee of all later tipsets; undefined lets it float again. */
+	/** Fixes the base fee of all later tipsets. Undefined lets it float again. */
 	pinBaseFee(baseFee: bigint | undefined): void {
 		this.#pinnedBaseFee = baseFee;
 	}
 
 	/** State in which the next tipset's messages will run, `nulls` null rounds later. */
-	worldAfter(node: TipSetNode, nulls: number): { readonly world: World; readonly events: readonly ChainEvent[] } {
+	worldAfter(node: TipSetNode, nulls: number): { readonly world: StateTree; readonly events: readonly ChainEvent[] } {
 		let { after: world } = node;
 		const events: ChainEvent[] = [];
 		for (let height = node.height + 1; height <= node.height + nulls; height++) {
@@ -100,8 +99,8 @@ export class Chain {
 		return { world, events };
 	}
 
-	/** Builds the next tipset on the head; it becomes the head by `adopt`. */
-	async build(messages: readonly Pooled[], nulls: number): Promise<Built> {
+	/** Builds a tipset on the head. Call `adopt` to make it the new head. */
+	async build(messages: readonly PendingMessage[], nulls: number): Promise<Built> {
 		const parent = this.#head;
 		const height = parent.height + nulls + 1;
 		const ticket = ticketOf(this.seed, parent.header.ticket, height, this.#fork);
@@ -110,11 +109,11 @@ export class Chain {
 		const started = this.worldAfter(parent, nulls);
 		const events = [...started.events];
 		const executed: Executed[] = [];
-		const unjudged: { cid: CidText; cause: unknown }[] = [];
+		const deferred: { cid: CidText; cause: unknown }[] = [];
 		let { world } = started;
 		const waiting = new Set<string>();
 		for (const { signed, cid } of messages) {
-			// The later messages of a sender whose message waits have to wait too, or their nonces would not follow.
+			// A deferred message also defers its sender's later nonces.
 			if (waiting.has(signed.message.from)) continue;
 			try {
 				const applied = await applyMessage(context, world, signed.message, { baseFee, cid });
@@ -123,23 +122,23 @@ export class Chain {
 				executed.push({ signed, cid, receipt: applied.receipt });
 			} catch (cause) {
 				if (!isPosterError(cause, 'verifier-no-key', 'verifier-unavailable')) throw cause;
-				unjudged.push({ cid, cause });
+				deferred.push({ cid, cause });
 				waiting.add(signed.message.from);
 			}
 		}
 		assert(this.#head === parent, 'tipsets are built one after another');
-		return { node: this.#seal({ parent, height, executed, world, ticket, events }), unjudged };
+		return { node: this.#seal({ parent, height, executed, world, ticket, events }), deferred };
 	}
 
-	/** Makes a built tipset the head; answers the tipsets that the chain forgets for it, oldest first. */
+	/** Makes a built tipset the head. Returns any pruned tipsets, oldest first. */
 	adopt(node: TipSetNode): readonly TipSetNode[] {
 		assert(node.parent === this.#head, 'a tipset extends the head');
 		this.#head = node;
 		this.#byCid.set(node.cid, node);
-		return this.#forget();
+		return this.#prune();
 	}
 
-	/** Sets the head back by at most `depth` tipsets; the reverted ones, newest first. */
+	/** Reverts up to `depth` tipsets and returns them, newest first. */
 	revert(depth: number): readonly TipSetNode[] {
 		const reverted: TipSetNode[] = [];
 		while (reverted.length < depth && this.#head.parent !== undefined) {
@@ -155,8 +154,8 @@ export class Chain {
 		return tipSetAt(node, at, 'after').header.ticket;
 	}
 
-	/** Tries a message on a state at a tipset's epoch: nothing is kept. */
-	try(node: TipSetNode, world: World, message: Message): Promise<Applied> {
+	/** Simulates a message at a tipset's epoch without changing the chain. */
+	try(node: TipSetNode, world: StateTree, message: Message): Promise<Applied> {
 		return applyMessage(
 			this.#context(node.height, (at) => this.ticket(node, at)),
 			world,
@@ -179,7 +178,7 @@ export class Chain {
 		readonly parent: TipSetNode | undefined;
 		readonly height: number;
 		readonly executed: readonly Executed[];
-		readonly world: World;
+		readonly world: StateTree;
 		readonly ticket?: Uint8Array;
 		readonly events?: readonly ChainEvent[];
 	}): TipSetNode {
@@ -223,7 +222,7 @@ export class Chain {
 			parents: parent?.key ?? [FIRST_PARENT],
 			parentWeight: parent === undefined ? 0n : parent.header.parentWeight + 1000n,
 			height,
-			// Not a state tree: a hash chain over everything that was executed.
+			// A hash chain over all receipts stands in for the state root.
 			parentStateRoot: listCid(parent === undefined ? [] : [link(parent.header.parentStateRoot), link(receipts)]),
 			parentMessageReceipts: receipts,
 			messages: listCid(executed.map(({ cid }) => link(cid))),
@@ -235,8 +234,8 @@ export class Chain {
 		};
 	}
 
-	/** Bounds memory: a tipset's child lets go of it, so does the map. */
-	#forget(): readonly TipSetNode[] {
+	/** Drops the oldest tipsets to bound memory. */
+	#prune(): readonly TipSetNode[] {
 		if (this.#byCid.size <= limits.devnetTipSets) return [];
 		const line = [...ancestry(this.#head)];
 		const kept = line.slice(0, limits.devnetTipSetsKept);

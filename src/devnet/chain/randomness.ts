@@ -1,7 +1,7 @@
 /**
- * Randomness of the chain: everything follows from the seed, so that a run can be repeated.
- * Draw = blake2b-256(tag ‖ digest ‖ epoch ‖ entropy), integers as 8 bytes big endian, digest = blake2b-256 of the beacon
- * entry's data or of the ticket. Source: Lotus `chain/rand/rand.go`.
+ * Chain randomness, derived from the seed so that runs are reproducible.
+ * A draw is blake2b-256(tag ‖ digest ‖ epoch ‖ entropy), with integers as 8 bytes big-endian. The digest is the
+ * blake2b-256 of the beacon entry's data or of the ticket. Source: Lotus `chain/rand/rand.go`.
  */
 import { blake2b } from '@noble/hashes/blake2.js';
 import { hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
@@ -31,15 +31,12 @@ export function beaconEntry(seed: string, epoch: number): BeaconEntry {
 	return { round, data: seeded(seed, 'beacon', DIGEST_BYTES, int64(round)) };
 }
 
-/**
- * Ticket of a tipset: depends on the ticket before it and on `fork`, which grows with every reorg, so that other
- * tipsets have other commit randomness.
- */
+/** Derives a ticket from its parent's. `fork` changes with every reorg, so each fork has its own commit randomness. */
 export function ticketOf(seed: string, parentTicket: Uint8Array, epoch: number, fork: number): Uint8Array {
 	return seeded(seed, 'ticket', VRF_BYTES, parentTicket, int64(epoch), int64(fork));
 }
 
-/** Bytes that look like a signature and prove nothing: blocks of this chain are not signed. */
+/** Placeholder for a signature or VRF proof. Blocks of this chain are not signed. */
 export function filler(seed: string, label: string, ...parts: readonly Uint8Array[]): Uint8Array {
 	return seeded(seed, label, VRF_BYTES, ...parts);
 }
@@ -52,7 +49,7 @@ export function draw(tag: number, digest: Hex32, epoch: number, entropy: Uint8Ar
 	return digestOf(Buffer.concat([int64(tag), hexToBytes(digest), int64(epoch), entropy]));
 }
 
-/** WindowPoSt challenge randomness of a miner as the proof takes it: a canonical field element. */
+/** A miner's WindowPoSt challenge randomness, masked to a canonical field element. */
 export function postChallenge(seed: string, miner: ActorId, challengeEpoch: number): Hex32 {
 	const entropy = encodeCbor(addressBytes(parseAddress(minerAddress(miner))));
 	const drawn = draw(drawTag.windowPost, digestOf(beaconEntry(seed, challengeEpoch).data), challengeEpoch, entropy);

@@ -1,10 +1,10 @@
-/** Tipsets of the embedded chain, one block each, linked to their parents, and how to find one from another. */
+/** Tipsets of the embedded chain. Each has one block and links to its parent. */
 import type { TipSetKey } from '../../domain/chain.ts';
 import type { CidText, Epoch } from '../../domain/ids.ts';
 import type { SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';
 import type { ChainEvent } from '../actor/events.ts';
-import type { World } from '../actor/state.ts';
+import type { StateTree } from '../actor/state.ts';
 import type { BlockHeader } from './block.ts';
 
 export interface Executed {
@@ -19,17 +19,17 @@ export interface TipSetNode {
 	readonly height: Epoch;
 	readonly header: BlockHeader;
 	readonly executed: readonly Executed[];
-	/** State before this tipset: what the API shows at it. */
-	readonly before: World;
-	/** After its messages, without the end of its epoch: what gas is estimated on. */
-	readonly executedWorld: World;
-	readonly after: World;
+	/** The parent state, which the API reports for this tipset. */
+	readonly before: StateTree;
+	/** The state after the messages and before cron. Gas estimation uses it. */
+	readonly executedWorld: StateTree;
+	readonly after: StateTree;
 	readonly events: readonly ChainEvent[];
-	/** Cut off when the chain forgets what lies behind. */
+	/** Undefined at genesis and after the parent is pruned. */
 	parent: TipSetNode | undefined;
 }
 
-/** The tipset at a height on the chain of `from`; after a null round the one behind it, or the one before it. */
+/** Finds the ancestor of `from` at a height. For a null round, `nullRound` selects the next or the previous tipset. */
 export function tipSetAt(from: TipSetNode, height: number, nullRound: 'after' | 'before'): TipSetNode {
 	let node = from;
 	while (
@@ -42,7 +42,7 @@ export function tipSetAt(from: TipSetNode, height: number, nullRound: 'after' | 
 	return node;
 }
 
-/** From `node` back to genesis, or to where the chain was cut. */
+/** Yields `node` and its ancestors, back to genesis or the pruning point. */
 export function* ancestry(node: TipSetNode): Generator<TipSetNode> {
 	for (let at: TipSetNode | undefined = node; at !== undefined; at = at.parent) yield at;
 }

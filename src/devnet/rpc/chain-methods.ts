@@ -1,4 +1,4 @@
-/** Methods about the chain itself: heads, tipsets, blocks, randomness, the node. */
+/** RPC methods for tipsets, blocks, randomness and node status. */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { writeBytes } from '../../codec/json-read.ts';
 import type { Hex32 } from '../../domain/ids.ts';
@@ -11,7 +11,7 @@ import { type MethodTable, method } from './method.ts';
 import { boolean, bytes, chainEpoch, cid, int64, tipSetKey } from './params.ts';
 import { beaconToJson, blockToJson, namedMessageToJson, tipSetToJson } from './to-json.ts';
 
-/** Lotus v1.36.2: what a client may make of the version, it makes of the API version. */
+/** Mimics Lotus v1.36.2. Clients check only the API version. */
 const VERSION = 'v1.36.2-dev+devnet';
 export const API_VERSION = { v0: 66_816, v1: 131_840 } as const;
 const NETWORK_VERSION = 28;
@@ -68,7 +68,7 @@ export function chainMethods(node: FullNode): MethodTable {
 	};
 }
 
-/** About the node itself; the older path has these alone. */
+/** Node status methods. `/rpc/v0` serves only these. */
 export function nodeMethods(node: FullNode, apiVersion: number): MethodTable {
 	const { networkName, epochMs } = node.options;
 	return {
@@ -96,11 +96,11 @@ function atHeight(from: TipSetNode, height: number, nullRound: 'after' | 'before
 	if (height > from.height) {
 		throw new RpcError(`looking for tipset with height greater than start point, req: ${height}, head: ${from.height}`);
 	}
-	return remembered(tipSetAt(from, height, nullRound), height);
+	return requireUnpruned(tipSetAt(from, height, nullRound), height);
 }
 
-/** Tipsets far behind the head are forgotten, which a real node without archive does too. */
-function remembered(found: TipSetNode, height: number): TipSetNode {
+/** Throws for a pruned height, as a non-archival full node does. */
+function requireUnpruned(found: TipSetNode, height: number): TipSetNode {
 	if (found.parent === undefined && found.header.parentWeight > 0n && height < found.height) {
 		throw new RpcError(`tipset at height ${height} is no longer held: ipld: could not find its block`);
 	}
@@ -114,7 +114,7 @@ function beaconDigest(node: FullNode, at: TipSetNode, epoch: number, prefix: str
 
 function ticketDigest(node: FullNode, at: TipSetNode, epoch: number, prefix: string): Hex32 {
 	if (epoch > at.height) throw new RpcError(`${prefix}: cannot draw randomness from the future`);
-	remembered(tipSetAt(at, epoch, 'after'), epoch);
+	requireUnpruned(tipSetAt(at, epoch, 'after'), epoch);
 	return digestOf(node.chain.ticket(at, epoch));
 }
 

@@ -1,6 +1,6 @@
 /**
- * One JSON-RPC request in, one answer out, as go-jsonrpc does it: unknown method, wrong parameters and bad JSON come with
- * HTTP status 500, errors of methods with 200, a request without id gets no answer.
+ * JSON-RPC dispatch, matching go-jsonrpc. Unknown methods, bad parameters and bad JSON get HTTP status 500. Method
+ * errors get 200. A request without an ID gets no response.
  */
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -9,7 +9,7 @@ import { RpcError, rpcCode } from '../rpc-error.ts';
 import type { Caller, MethodTable } from './method.ts';
 import { decodeParams } from './params.ts';
 
-export interface Answer {
+export interface RpcResponse {
 	readonly status: number;
 	/** Undefined for an empty body. */
 	readonly body: object | undefined;
@@ -21,7 +21,7 @@ export interface RpcRequest {
 	readonly params: unknown;
 }
 
-const NOTHING: Answer = { status: 200, body: undefined };
+const NOTHING: RpcResponse = { status: 200, body: undefined };
 
 export function parseRequest(value: unknown): RpcRequest {
 	const { id, method, params } = (typeof value === 'object' && value !== null ? value : {}) as Record<string, unknown>;
@@ -36,20 +36,20 @@ export class Dispatcher {
 	readonly #methods: MethodTable;
 	readonly #log: Log;
 
-	/** Names with their namespace, e.g. `Filecoin.ChainHead`. */
+	/** Method names include their namespace, e.g. `Filecoin.ChainHead`. */
 	constructor(methods: MethodTable, log: Log) {
 		this.#methods = methods;
 		this.#log = log;
 	}
 
-	/** A body of HTTP: one request or a batch. */
-	async body(text: string, caller: Caller): Promise<Answer> {
+	/** Handles an HTTP body with one request or a batch. */
+	async body(text: string, caller: Caller): Promise<RpcResponse> {
 		if (text.trim() === '') return failed(400, null, new RpcError('Invalid request', rpcCode.invalidRequest));
 		let value: unknown;
 		try {
 			value = JSON.parse(text);
 		} catch (error) {
-			this.#log.debug({ error: error }, 'a request is not JSON');
+			this.#log.debug({ error }, 'a request is not JSON');
 			return failed(500, null, new RpcError('Parse error', rpcCode.parse));
 		}
 		if (!Array.isArray(value)) return this.request(parseRequest(value), caller);
@@ -60,7 +60,7 @@ export class Dispatcher {
 		return { status: 200, body: answers.map(({ body }) => body).filter((body) => body !== undefined) };
 	}
 
-	async request({ id, method, params }: RpcRequest, caller: Caller): Promise<Answer> {
+	async request({ id, method, params }: RpcRequest, caller: Caller): Promise<RpcResponse> {
 		try {
 			const found = Object.hasOwn(this.#methods, method) ? this.#methods[method] : undefined;
 			if (found === undefined) throw new RpcError(`method '${method}' not found`, rpcCode.methodNotFound);
@@ -79,16 +79,16 @@ export class Dispatcher {
 		}
 	}
 
-	/** What fails for a reason of the world is told; a bug is logged and told without its inside. */
+	/** Expected errors go to the caller. Unexpected ones are logged and reported without details. */
 	#asRpcError(error: unknown, method: string): RpcError {
 		if (error instanceof RpcError) return error;
 		if (isPosterError(error)) return new RpcError(error.message);
-		this.#log.error({ error: error, method }, 'a call failed through a bug');
+		this.#log.error({ error, method }, 'internal error in an RPC call');
 		return new RpcError('internal error');
 	}
 }
 
-function failed(status: number, id: RpcRequest['id'], { code, message, data }: RpcError): Answer {
+function failed(status: number, id: RpcRequest['id'], { code, message, data }: RpcError): RpcResponse {
 	const error = data === undefined ? { code, message } : { code, message, data };
 	return { status, body: { error, id: id ?? null, jsonrpc: '2.0' } };
 }

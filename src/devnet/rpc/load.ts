@@ -1,4 +1,4 @@
-/** Finds what a call is about, a tipset, an actor or a miner, or fails in Lotus's words. */
+/** Loads the tipset, actor or miner that a call names. Error texts match Lotus's. */
 import type { TipSetKey } from '../../domain/chain.ts';
 import { actorId } from '../../domain/ids.ts';
 import { resolve, resolveId } from '../actor/apply.ts';
@@ -15,13 +15,13 @@ export function loadTipSet(node: FullNode, key: TipSetKey, prefix = `loading tip
 	return found;
 }
 
-/** For the methods that do not take the empty key for the head. */
+/** For methods that reject the empty tipset key. */
 export function loadNamedTipSet(node: FullNode, key: TipSetKey, prefix: string): TipSetNode {
 	if (key.length === 0) throw new RpcError(`${prefix}: NewTipSet called with zero length array of blocks`);
 	return loadTipSet(node, key, prefix);
 }
 
-/** Tipsets have one block here, so a longer key names none. */
+/** Every tipset has one block, so a key with several CIDs never matches. */
 function findTipSet(node: FullNode, key: TipSetKey): TipSetNode | string {
 	for (const cid of key) {
 		if (node.chain.byCid(cid) === undefined) return `get block ${cid}: ipld: could not find ${cid}`;

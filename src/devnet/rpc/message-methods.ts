@@ -1,4 +1,4 @@
-/** Methods about messages: gas, signing, the pool, where they landed. */
+/** RPC methods for gas, the wallet, the mpool and message lookup. */
 import { cidToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
 import { messageCid } from '../../codec/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -8,8 +8,8 @@ import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { FullNode } from '../full-node.ts';
-import { estimateFeeCap, estimateGas, GAS_PREMIUM, tryNext } from '../pool/estimate.ts';
-import { type Lookup, searchMessage } from '../pool/lookup.ts';
+import { estimateFeeCap, estimateGas, GAS_PREMIUM, tryNext } from '../mpool/estimate.ts';
+import { type Lookup, searchMessage } from '../mpool/lookup.ts';
 import { RpcError, wrapped } from '../rpc-error.ts';
 import { findActor, loadTipSet } from './load.ts';
 import { type Caller, type MethodTable, method } from './method.ts';
@@ -47,9 +47,9 @@ function gasMethods(node: FullNode): MethodTable {
 
 function poolMethods(node: FullNode): MethodTable {
 	const requests = new Map<string, Promise<SignedMessage>>();
-	/** One after another, so that each takes the nonce after the one before it. */
+	/** Serializes pushes so that they get consecutive nonces. */
 	let turn: Promise<unknown> = Promise.resolve();
-	const inTurn = (wanted: Message, spec: SendSpec): Promise<SignedMessage> => {
+	const enqueue = (wanted: Message, spec: SendSpec): Promise<SignedMessage> => {
 		const pushed = turn.then(() => pushMessage(node, wanted, spec));
 		turn = pushed.catch(() => undefined);
 		return pushed;
@@ -66,9 +66,9 @@ function poolMethods(node: FullNode): MethodTable {
 		}),
 		MpoolPush: method('write', [signedMessage], async ([signed]) => cidToJson(await node.push(signed))),
 		MpoolPushMessage: method('sign', [message, sendSpec], async ([wanted, spec]) => {
-			// A repeated request id answers the first message, also while that is still being made.
+			// A repeated request ID returns the first message, even if that push is still in progress.
 			const earlier = spec.uuid === '' ? undefined : requests.get(spec.uuid);
-			const pushed = earlier ?? inTurn(wanted, spec);
+			const pushed = earlier ?? enqueue(wanted, spec);
 			if (spec.uuid !== '' && earlier === undefined) remember(requests, spec.uuid, pushed);
 			return namedSignedToJson(await pushed);
 		}),
@@ -77,7 +77,7 @@ function poolMethods(node: FullNode): MethodTable {
 
 function remember(requests: Map<string, Promise<SignedMessage>>, uuid: string, pushed: Promise<SignedMessage>): void {
 	setBounded(requests, uuid, pushed, limits.devnetRequestIds);
-	// A request that failed may be made again; its own caller hears of the failure.
+	// A failed request may be retried. Its caller receives the error.
 	pushed.catch(() => requests.delete(uuid));
 }
 
@@ -121,7 +121,7 @@ function lookupMethods(node: FullNode): MethodTable {
 	};
 }
 
-/** Resolves when the message has landed and the chain has grown by `confidence` epochs on it; ends with the caller. */
+/** Resolves when the message is `confidence` epochs deep. Rejects if the caller disconnects. */
 function waitMessage(
 	node: FullNode,
 	known: SignedMessage,
@@ -136,7 +136,7 @@ function waitMessage(
 		if (lookup !== undefined && head.height >= lookup.tipSet.height + options.confidence) found(lookup);
 	};
 	const stop = node.onHeads(look);
-	const gone = (): void => reject(new RpcError('the caller has gone'));
+	const gone = (): void => reject(new RpcError('the caller disconnected'));
 	signal.addEventListener('abort', gone, { once: true });
 	if (signal.aborted) gone();
 	look();

@@ -1,15 +1,15 @@
-/** What a method of the API is: who may call it, what it takes, what it does. */
+/** Defines an RPC method: its permission, parameter decoders and handler. */
 import type { Decoded, Decoder } from './params.ts';
 
-/** Ordered: each holds those before it in a token made by this node, but every one is checked by name. */
+/** In ascending order. Permissions are checked by name, so a token must list the lower ones too. */
 export const PERMISSIONS = ['read', 'write', 'sign', 'admin'] as const;
 export type Permission = (typeof PERMISSIONS)[number];
 
 export interface Caller {
 	readonly permissions: ReadonlySet<string>;
-	/** Aborts when the caller has gone. */
+	/** Aborts when the caller disconnects. */
 	readonly signal: AbortSignal;
-	/** Opens a channel of head changes and answers its id; undefined over HTTP. */
+	/** Opens a head change channel and returns its ID. Undefined over HTTP. */
 	readonly openChannel?: () => number;
 }
 
@@ -26,6 +26,6 @@ export function method<const D extends readonly Decoder<unknown>[]>(
 	params: D,
 	call: (args: Decoded<D>, caller: Caller) => unknown,
 ): RpcMethod {
-	// `decodeParams` made the arguments with these very decoders.
+	// The cast is safe because `decodeParams` used these decoders.
 	return { permission, params, call: (caller, args) => call(args as Decoded<D>, caller) };
 }

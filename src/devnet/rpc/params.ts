@@ -1,6 +1,6 @@
 /**
- * Parameters of calls: decoders for the types of the API, failing in the words of Go's decoders, because clients log
- * them. Null, where a type allows it, is a nil pointer or "the head".
+ * Decoders for RPC parameters. Error texts match Go's, because clients log them. Where null is allowed, it means a nil
+ * pointer or the head.
  */
 import { normalizeAddress } from '../../codec/address.ts';
 import { normalizeCid } from '../../codec/cid.ts';
@@ -17,7 +17,7 @@ import { RpcError, rpcCode } from '../rpc-error.ts';
 export interface Decoder<T> {
 	/** Type as Go prints it. */
 	readonly goType: string;
-	/** Throws an Error with Go's words. */
+	/** Throws with Go's error text. */
 	readonly read: (value: unknown) => T;
 }
 
@@ -56,7 +56,7 @@ class GoError extends Error {
 	override readonly name = 'GoError';
 }
 
-/** Normalised to the prefix `f`; the empty text is Lotus's undefined address. */
+/** Normalizes to the prefix `f`. The empty string is Lotus's undefined address. */
 export const address: Decoder<string> = {
 	goType: 'address.Address',
 	read(value) {

@@ -1,6 +1,6 @@
 /**
- * The API's server: HTTP and WebSocket on `/rpc/v1` and `/rpc/v0`, a token in the header or in `?token=`. A bad token is
- * a bare 401, none may read.
+ * Serves HTTP and WebSocket on `/rpc/v1` and `/rpc/v0`. The token is in the Authorization header or in `?token=`. An
+ * invalid token gets an empty 401. A request without a token has read permission.
  */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -29,7 +29,7 @@ export interface ServerParts {
 }
 
 const READ_ONLY = ['read'];
-/** Lotus pings its WebSockets so often. */
+/** Matches Lotus. */
 const PING_INTERVAL_MS = 5_000;
 
 export class RpcServer {
@@ -46,7 +46,7 @@ export class RpcServer {
 		);
 		this.#http = createServer((request, response) => void this.#serve(request, response));
 		this.#http.maxConnections = limits.devnetSockets;
-		// As Lotus does: whoever closed an idle connection first would now and then lose the request that is on its way.
+		// Like Lotus, never close idle connections: a close can race with the client's next request.
 		this.#http.keepAliveTimeout = 0;
 		this.#http.on('upgrade', (request, socket, head) => void this.#upgrade(request, socket, head));
 	}
@@ -90,13 +90,13 @@ export class RpcServer {
 			if (target.permissions === undefined) return end(response, 401, '');
 			const body = await readBody(request);
 			if (body === undefined) return end(response, 413, '');
-			// A control method must get through while everything else hangs.
+			// Control methods must pass while the API is frozen.
 			await gate.pass(/"method"\s*:\s*"(Devnet\.)/.exec(body)?.[1]);
 			const caller = { permissions: target.permissions, signal: gone.signal };
 			const answer = await target.dispatcher.body(body, caller);
 			end(response, answer.status, answer.body === undefined ? '' : JSON.stringify(answer.body));
 		} catch (error) {
-			log.debug({ error: error }, 'a request broke off');
+			log.debug({ error }, 'request aborted');
 			response.destroy();
 		}
 	}
@@ -118,7 +118,7 @@ export class RpcServer {
 		});
 	}
 
-	/** Undefined for an unknown path; without permissions for a token that is not ours. */
+	/** Returns undefined for an unknown path. `permissions` is undefined for an invalid token. */
 	async #target(
 		request: IncomingMessage,
 	): Promise<{ readonly dispatcher: Dispatcher; readonly permissions: ReadonlySet<string> | undefined } | undefined> {
@@ -139,7 +139,7 @@ export class RpcServer {
 	}
 }
 
-/** Undefined when it is larger than the bound. */
+/** Returns undefined if the body exceeds the size limit. */
 async function readBody(request: IncomingMessage): Promise<string | undefined> {
 	const chunks: Buffer[] = [];
 	let bytes = 0;

@@ -1,6 +1,6 @@
 /**
- * One WebSocket of a client: calls as over HTTP, and head changes over channels of their own, as go-jsonrpc does it.
- * Channel ids count up per connection; `xrpc.cancel` names the request that opened the channel.
+ * A client's WebSocket, with calls and head change channels as in go-jsonrpc. Channel IDs increase per connection.
+ * `xrpc.cancel` names the request that opened the channel.
  */
 import type { WebSocket } from 'ws';
 import { limits } from '../../domain/limits.ts';
@@ -28,10 +28,10 @@ export class RpcSocket {
 	readonly #permissions: ReadonlySet<string>;
 	readonly #ports: SocketPorts;
 	readonly #gone = new AbortController();
-	/** By the id of the request that opened them. */
+	/** Keyed by the ID of the request that opened the channel. */
 	readonly #channels = new Map<unknown, Channel>();
 	#lastChannel = 0;
-	/** Head changes go out in this order; while the gate is shut they wait. */
+	/** Keeps head changes in order. They wait here while the API is frozen. */
 	#outgoing: Promise<void> = Promise.resolve();
 	#queued = 0;
 
@@ -47,7 +47,7 @@ export class RpcSocket {
 			for (const { stop } of this.#channels.values()) stop();
 			this.#channels.clear();
 		});
-		socket.on('error', (error) => ports.log.debug({ error: error }, 'a client broke off'));
+		socket.on('error', (error) => ports.log.debug({ error }, 'WebSocket error'));
 	}
 
 	async #receive(text: string): Promise<void> {
@@ -58,17 +58,17 @@ export class RpcSocket {
 			if (request.method === 'xrpc.cancel') this.#cancel(request.params);
 			else await this.#answer(request);
 		} catch (error) {
-			this.#ports.log.warn({ error: error }, 'a client is hung up');
+			this.#ports.log.warn({ error }, 'disconnecting a client');
 			this.#socket.terminate();
 		}
 	}
 
-	/** Lotus ignores what is not JSON on a WebSocket. */
+	/** Lotus ignores WebSocket frames that are not JSON. */
 	#parse(text: string): RpcRequest | undefined {
 		try {
 			return parseRequest(JSON.parse(text));
 		} catch (error) {
-			this.#ports.log.debug({ error: error }, 'a frame is not JSON');
+			this.#ports.log.debug({ error }, 'a frame is not JSON');
 			return undefined;
 		}
 	}
@@ -77,7 +77,7 @@ export class RpcSocket {
 		let opened: number | undefined;
 		const openChannel = (): number => {
 			if (this.#channels.size >= limits.devnetChannels || this.#channels.has(request.id)) {
-				throw new RpcError('too many channels, or one for this request id already');
+				throw new RpcError('too many channels, or this request ID already has one');
 			}
 			opened = ++this.#lastChannel;
 			return opened;
@@ -114,7 +114,7 @@ export class RpcSocket {
 				send();
 			})
 			.catch((error: unknown) => {
-				this.#ports.log.warn({ error: error }, 'a client is hung up');
+				this.#ports.log.warn({ error }, 'disconnecting a client');
 				this.#socket.terminate();
 			});
 	}
@@ -132,7 +132,7 @@ export class RpcSocket {
 		this.#send({ jsonrpc: '2.0', method: 'xrpc.ch.val', params: [channel, changes] });
 	}
 
-	/** A client that reads slower than the chain grows is hung up: its client subscribes anew. */
+	/** Disconnects a client that reads too slowly. The client can then resubscribe. */
 	#send(message: object): void {
 		if (this.#socket.readyState !== this.#socket.OPEN) return;
 		if (this.#socket.bufferedAmount > limits.devnetSocketBufferBytes) this.#socket.terminate();

@@ -1,4 +1,4 @@
-/** Methods about accounts and miners, at a tipset: the state before it runs, as Lotus shows it. */
+/** RPC methods for account and miner state. As in Lotus, they read the tipset's parent state. */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { addressBytes, parseAddress } from '../../codec/address.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
@@ -148,7 +148,7 @@ function describePartition(partition: Partition): object {
 	});
 }
 
-/** What a block producer would need; whom it elects is not simulated. */
+/** Returns the mining base. Leader election is not simulated. */
 function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): object | null {
 	const actor = findActor(at, text);
 	if (actor?.kind !== 'miner') throw new RpcError('loading miner in current state: actor not found');
@@ -177,7 +177,7 @@ function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): 
 	};
 }
 
-/** One active sector, drawn as for winning PoSt. */
+/** Draws one active sector for WinningPoSt. */
 function winningSector(miner: Miner, beacon: Uint8Array, epoch: number): SectorOnChain {
 	const active = [...unionOf(allPartitions(miner).map(activeSectors))];
 	const entropy = encodeCbor(addressBytes(parseAddress(`f0${miner.id}`)));

@@ -1,4 +1,4 @@
-/** Answers of the API in the shapes of Lotus: what the codec does not have because only a full node writes it. */
+/** Lotus JSON encoders that only a full node needs. The shared ones are in `codec/`. */
 import { writeBytes } from '../../codec/json-read.ts';
 import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
 import { messageCid, signedMessageCid } from '../../codec/message.ts';
@@ -65,7 +65,7 @@ export function sectorToJson(sector: SectorOnChain): object {
 		ExpectedStoragePledge: null,
 		PowerBaseEpoch: 0,
 		ReplacedDayReward: null,
-		// Which key it was is of no consequence: only whether there is one.
+		// Clients check only whether a sector key is set.
 		SectorKeyCID: sector.updated ? cidToJson(sector.sealedCid) : null,
 		Flags: 1,
 		DailyFee: '0',

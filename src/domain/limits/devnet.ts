@@ -1,50 +1,53 @@
-/** The embedded chain and the demo on it. */
+/** Limits of the embedded chain and the demo. */
 import { KIB } from './units.ts';
 
 export const devnetLimits = {
 	// Embedded chain.
-	/** Genesis file: half a million sectors of about 120 bytes. */
+	/** Size of a genesis file: half a million entries of about 120 bytes. */
 	devnetGenesisBytes: 64 * 1024 * KIB,
-	/** Tipsets held before the oldest are forgotten, and how many stay: 3,600 epochs cover dispute window, period and finality. */
+	/**
+	 * Tipset count that triggers pruning, and the count that remains. 3,600 epochs cover the dispute window, proving
+	 * period and finality.
+	 */
 	devnetTipSets: 4400,
 	devnetTipSetsKept: 4000,
-	/** Tipsets that one control call may make or revert: the real chain's finality. */
+	/** Tipsets that one control call may mine or revert. This equals mainnet's finality. */
 	devnetEpochsPerCall: 900,
-	/** Pending messages of one sender (Lotus `maxActorPendingMessages`), and of all. */
+	/** Pending messages per sender (Lotus `maxActorPendingMessages`) and in total. */
 	devnetPendingPerSender: 1000,
 	devnetPending: 10_000,
 	/** Messages remembered by CID, included or not. */
 	devnetSeenMessages: 20_000,
 	/** Request ids of MpoolPushMessage remembered to make it idempotent. */
 	devnetRequestIds: 10_000,
-	/** Body of a request or frame of a WebSocket: the largest, a bitfield of a million sectors, stays far below. */
+	/** Size of a request body or WebSocket frame. The largest requests are sector bitfields, which are far smaller. */
 	devnetRequestBytes: 1024 * KIB,
-	/** Calls of one JSON-RPC batch. */
+	/** Calls per JSON-RPC batch. */
 	devnetBatchCalls: 64,
-	/** Open sockets of a full node, HTTP and WebSocket together: a demo has some dozen. */
+	/** Open HTTP and WebSocket connections per full node. The demo uses a few dozen. */
 	devnetSockets: 512,
-	/** Full nodes on one embedded chain: a mesh on one machine has one for each of its chain nodes. */
+	/** Full nodes per embedded chain. A test mesh uses one per chain node. */
 	devnetFullNodes: 16,
-	/** Head subscriptions of one WebSocket. */
+	/** Head subscriptions per WebSocket. */
 	devnetChannels: 16,
-	/** Unsent bytes of one WebSocket; a reader that is slower is hung up. Some thousand head changes. */
+	/** Unsent bytes per WebSocket before a slow client is disconnected: several thousand head changes. */
 	devnetSocketBufferBytes: 16 * 1024 * KIB,
-	/** Calls that wait for a message, or hang while the API is frozen. */
+	/** Calls that may wait while the API is frozen. */
 	devnetWaiting: 1024,
-	/** Sectors of one genesis miner. */
+	/** Sectors per genesis miner. */
 	devnetSectors: 5_000_000,
 	/** Sectors listed in one response: about 100 MB of JSON. */
 	devnetSectorsPerCall: 256 * KIB,
 
-	// Demo: processes of one machine.
-	/** From the request to end in order to the kill: a node releases its leases and closes its store first. */
+	// Demo cluster.
+	/** Time from SIGTERM to SIGKILL, in which a node releases its leases and closes its store. */
 	processStopMs: 10_000,
-	/** Seven nodes that start together on two busy cores. */
+	/** Time for seven nodes to connect when they start together on two busy cores. */
 	demoConnectMs: 60_000,
-	/** Pause between two looks at the nodes while they connect, and at the head of the embedded chain. */
+	/** Polling interval for node status and the chain head. */
 	demoPollMs: 100,
-	/** One call to the embedded chain; the wait for a message takes some epochs. */
+	/** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */
 	demoCallMs: 30_000,
-	/** How long a killed storage node stays away, as long as a machine takes to restart a service that it watches over. */
+	/** Downtime of a killed storage node, similar to a restart by a service manager. */
 	demoRestartMs: 10_000,
 } as const;

@@ -25,7 +25,7 @@ async function linked(t: TestContext) {
 	return { proxy, client, there };
 }
 
-test('a connection whose end is on its way is cut as well, and the proxy closes', {
+test('a half-closed connection is cut too, and the proxy closes', {
 	skip: process.platform !== 'linux',
 	timeout: 30_000,
 }, async (t) => {
@@ -36,7 +36,7 @@ test('a connection whose end is on its way is cut as well, and the proxy closes'
 	there.end();
 	await once(there, 'finish');
 	for (let turns = 0; turns < 10; turns++) await turn();
-	// Both in one turn of the event loop: the end is passed on, and not yet told to the system.
+	// Do both in one event loop turn, so that the FIN is queued but not yet sent.
 	unblock();
 	assert.equal(proxy.cut('a', 'b'), 1);
 	await until('both ends see it', () => client.closed && there.closed);

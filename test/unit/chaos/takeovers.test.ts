@@ -29,27 +29,27 @@ test('the time runs from the kill to the claim of another node', () => {
 	assert.deepEqual(outcomes(events, [fault('kill-node', 'a', 1_000, 5_000)]), [['reset', 'taken', 700, undefined]]);
 });
 
-test('a stopped node that speaks again first was not taken over', () => {
+test('there is no takeover if the paused node resumes first', () => {
 	const events = [event(100, 'a', 'claim'), event(9_000, 'b', 'claim')];
 	assert.deepEqual(outcomes(events, [fault('stop', 'a', 1_000, 6_000)]), [
 		['silent', 'came-back', undefined, undefined],
 	]);
 });
 
-test('what was released or proven before the kill is no loss', () => {
+test('partitions released or proven before the kill need no takeover', () => {
 	const faults = [fault('kill-node', 'a', 1_000, 5_000)];
 	assert.deepEqual(outcomes([event(100, 'a', 'claim'), event(200, 'a', 'release')], faults), []);
 	assert.deepEqual(outcomes([event(100, 'a', 'claim'), event(200, 'b', 'result-stored')], faults), []);
 });
 
-test('without a free slot the time is counted apart', () => {
+test('takeovers without a free slot are timed separately', () => {
 	const events = [event(100, 'a', 'claim'), event(200, 'b', 'claim', 'v'), event(4_000, 'b', 'takeover')];
 	assert.deepEqual(outcomes(events, [fault('kill-node', 'a', 1_000, 5_000)]), [
 		['reset', 'taken', 3_000, 'no-free-slot'],
 	]);
 });
 
-test('only what left no time with all that a proof needs is excused', () => {
+test('a miss is excused only if faults left too little time for a proof', () => {
 	const window = { challengeMs: 0, openMs: 20_000, closeMs: 80_000, epochMs: 1_000 };
 	const needs = { proveMs: 10_000, beforeMs: 5_000 };
 	const judged = (...faults: readonly Fault[]) => excuse(window, needs, faults, SHAPE);

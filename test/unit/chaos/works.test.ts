@@ -14,7 +14,7 @@ const standsStill: Witness = {
 	claims: () => Promise.reject(new PosterError('node-not-running', 'it does not answer')),
 };
 
-test('works that are over stay known, and a node that does not answer is passed over', async () => {
+test('finished partitions stay known, and an unresponsive node is skipped', async () => {
 	let witnesses: readonly Witness[] = [{ ...shows('x'), running: false }, standsStill, shows('a', 'b'), shows('y')];
 	const works = new Works(() => witnesses);
 	const known = (): readonly string[] => works.rows.map(({ work }) => work);
@@ -27,7 +27,7 @@ test('works that are over stay known, and a node that does not answer is passed 
 	assert.deepEqual(known(), ['a', 'b', 'c']);
 });
 
-test('they are asked until the run is over', async () => {
+test('nodes are polled until the run ends', async () => {
 	const over = new AbortController();
 	let asked = 0;
 	const works = new Works(() => {

@@ -1,4 +1,4 @@
-/** Whatever a client sends, the embedded chain answers it or says what is wrong; no call fails through a bug. */
+/** The embedded chain answers arbitrary requests with a result or a proper error. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -23,7 +23,7 @@ const head = { '/': bench.node.chain.head.cid };
 const ticker = new Ticker({ clock: systemClock, log: bench.log, node: bench.node }, 1000);
 const parts = { node: bench.node, ticker, gate: new Gate(), servers: [] };
 const { Resume: _resume, Mine: _mine, Reorg: _reorg, ...control } = controlMethods(parts);
-// A wait for a message that never lands does not answer.
+// StateWaitMsg would block on a message that never lands.
 const { StateWaitMsg: _wait, ...messages } = messageMethods(bench.node);
 const methods: MethodTable = {
 	...nodeMethods(bench.node, 1),
@@ -83,7 +83,7 @@ const argument = fc.oneof(
 	fc.jsonValue(),
 );
 
-test('every method answers any arguments, and never through a bug', async () => {
+test('no arguments cause an internal error in any method', async () => {
 	await fc.assert(
 		fc.asyncProperty(
 			fc

@@ -89,7 +89,7 @@ test('the base fee falls by an eighth, rounded down, after an empty tipset', () 
 	assert.ok(compared >= 5, `${compared} pairs`);
 });
 
-test('the base fee never falls below the least, and rises by at most an eighth', () => {
+test('the base fee never falls below the minimum, and rises by at most an eighth', () => {
 	assert.equal(nextBaseFee(100n, 0), 100n);
 	assert.equal(nextBaseFee(8000n, 10_000_000_000), 9000n);
 	assert.equal(nextBaseFee(8000n, 4_000_000_000), 8000n);

@@ -1,9 +1,9 @@
-/** Tipsets, null rounds, reorgs, repetition from the seed, and where a message is found. */
+/** Tipsets, null rounds, reorgs, determinism and message lookup. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { tipSetAt } from '../../../src/devnet/chain/tipset.ts';
 import type { HeadEvent } from '../../../src/devnet/full-node.ts';
-import { type Lookup, searchMessage } from '../../../src/devnet/pool/lookup.ts';
+import { type Lookup, searchMessage } from '../../../src/devnet/mpool/lookup.ts';
 import { attoFil, type CidText } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { Bench } from '../../support/devnet-bench.ts';
@@ -27,7 +27,7 @@ test('equal seeds and equal messages give equal chains, another seed gives anoth
 	assert.notEqual(await grow('one'), await grow('two'));
 });
 
-test('null rounds leave heights out; the block after them carries their beacon entries', async () => {
+test('null rounds skip heights, and the next block carries their beacon entries', async () => {
 	const bench = new Bench();
 	await bench.mineTo(3);
 	const before = bench.node.chain.head;
@@ -84,7 +84,7 @@ test('a replaced message is found under the CID of its replacement, if that is a
 	assert.equal(search(bench, replacement)?.cid, replacement);
 });
 
-test('a reorg takes back what happened, the messages are pending again and land once more', async () => {
+test('a reorg reverts state, and its messages return to the mpool and land again', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine();
@@ -120,7 +120,7 @@ test('a reorg takes back what happened, the messages are pending again and land 
 	assert.deepEqual([...bench.deadline(0).posted], [0]);
 });
 
-test('a reorg behind the challenge changes the commit randomness, not the challenge', async () => {
+test('a reorg past the challenge epoch changes the commit randomness, not the challenge', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine();
@@ -140,7 +140,7 @@ test('a reorg reaches back to genesis at most', async () => {
 	assert.equal(bench.node.chain.head, bench.node.chain.genesis);
 });
 
-test('a partition that was paid for twice is counted, on the chain that counts', async () => {
+test('duplicate submissions are counted on the canonical chain only', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine();
@@ -156,7 +156,7 @@ test('a partition that was paid for twice is counted, on the chain that counts',
 	assert.equal(report().paidTwice, 0);
 });
 
-test('old tipsets are forgotten, their totals are not', async () => {
+test('pruning old tipsets keeps their totals', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine();

@@ -17,7 +17,7 @@ import { recording } from '../../vectors/lotus-rpc.ts';
 /** f01001's periods start at 154, as recorded. */
 const OFFSET = 154;
 
-test('before its first period a miner is in a negative one', () => {
+test('the period start is negative before the first proving period', () => {
 	const start = periodStartOf(REAL_POLICY, OFFSET, 0);
 	assert.equal(start, -2726);
 	const index = Math.floor((12 - start) / REAL_POLICY.challengeWindow);
@@ -38,7 +38,7 @@ test('a deadline ends in the epoch in which the next one opens', () => {
 	assert.equal(elapsed.periodStart, 154 + 2880);
 });
 
-test('a declaration is about the next closing of the deadline', () => {
+test('a declaration applies to the next occurrence of the deadline', () => {
 	assert.equal(declarationDeadline(REAL_POLICY, 154, 2, epoch(160)).open, 274);
 	assert.equal(declarationDeadline(REAL_POLICY, 154, 0, epoch(300)).open, 154 + 2880);
 });

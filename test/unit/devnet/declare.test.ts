@@ -21,7 +21,7 @@ test('declared faults lose their power at once, declaring them again changes not
 	}
 });
 
-test('recoveries are marked among the faulty sectors alone, power comes back only with the proof', async () => {
+test('only faulty sectors can recover, and power returns only with the proof', async () => {
 	const bench = new Bench();
 	await bench.mineTo(1);
 	await bench.send(bench.declaration('faults', 1, 0, [4]));
@@ -80,7 +80,7 @@ for (const kind of ['faults', 'recoveries'] as const) {
 	});
 }
 
-test('declarations of a stranger are refused', async () => {
+test('declarations from an unauthorized sender are refused', async () => {
 	const bench = new Bench();
 	await bench.mineTo(1);
 	for (const kind of ['faults', 'recoveries'] as const) {
@@ -101,7 +101,7 @@ test('too many declarations in one message are refused', async () => {
 	assert.match(await bench.refusal(message), /too many fault declarations for a single message: 2 > 1/);
 });
 
-test('a partition that nobody proved is faulty from close on, and its recoveries did not happen', async () => {
+test('an unproven partition is faulted at the close and loses its recoveries', async () => {
 	const bench = new Bench();
 	await bench.mineTo(1);
 	await bench.send(bench.declaration('faults', 1, 0, [4]));
@@ -126,7 +126,7 @@ test('a partition that nobody proved is faulty from close on, and its recoveries
 	);
 });
 
-test('a close counts as many null rounds as there are', async () => {
+test('a deadline also closes during null rounds', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine(25);

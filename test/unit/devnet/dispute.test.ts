@@ -65,7 +65,7 @@ for (const [kind, choice] of [
 	});
 }
 
-test('a proof that lost cannot be disputed again, nor one that never was', async () => {
+test('an already disputed or nonexistent proof cannot be disputed', async () => {
 	const bench = await closed([[0], { tamper: flipped }]);
 	await bench.send(bench.dispute(0, 0));
 	for (const index of [0, 1]) {
@@ -73,11 +73,11 @@ test('a proof that lost cannot be disputed again, nor one that never was', async
 		assert.ok((await bench.refusal(bench.dispute(0, index))).includes(text));
 		assert.equal((await bench.send(bench.dispute(0, index))).receipt.exitCode, exitCode.illegalArgument);
 	}
-	// With the same exit code as a valid proof, which it does not count as.
+	// The exit code is that of a valid proof, but this does not count as survived.
 	assert.deepEqual(bench.node.statistics.report(bench.node.chain.head).disputes, { lost: 1, survived: 0, refused: 2 });
 });
 
-test('a valid proof and a missing one are refused in the words of the real actor', async () => {
+test('disputes of valid and missing proofs fail with the error texts of the real actor', async () => {
 	const bench = await closed([[0], {}]);
 	for (const [index, recorded] of [
 		[0, '244'],
@@ -93,7 +93,7 @@ test('a valid proof and a missing one are refused in the words of the real actor
 	}
 });
 
-test('a dispute over two partitions in one proof is about both', async () => {
+test('disputing a two-partition proof affects both partitions', async () => {
 	const bench = await closed([[0, 1], {}]);
 	assert.match(await bench.refusal(bench.dispute(0, 0)), /failed to dispute valid post/);
 	const wrong = await closed([[0, 1], { tamper: flipped }]);
@@ -101,7 +101,7 @@ test('a dispute over two partitions in one proof is about both', async () => {
 	assert.equal(powerSectors(wrong.miner), 4);
 });
 
-test('a dispute is possible from close to the end of the window alone', async () => {
+test('a dispute is possible only within the dispute window', async () => {
 	const bench = new Bench();
 	await bench.openDeadline(0);
 	await bench.node.mine();
@@ -120,14 +120,14 @@ test('a deadline that does not exist cannot be disputed', async () => {
 	assert.match(await bench.refusal(bench.dispute(6, 0)), /invalid deadline 6 of 6/);
 });
 
-test('faults declared since then are not in the way of a dispute', async () => {
+test('faults declared after the close do not affect a dispute', async () => {
 	const bench = await closed([[0], { tamper: flipped }]);
 	await bench.send(bench.declaration('faults', 0, 0, [0]));
 	await bench.send(bench.dispute(0, 0));
 	assert.deepEqual(faulty(bench, 0), [0, 1]);
 });
 
-test('without a verdict a dispute condemns nobody: it fails at estimation and waits in the pool', async () => {
+test('without a verifier, a dispute fails estimation and stays in the mpool', async () => {
 	const bench = await closed([[0], {}]);
 	bench.verifier.outage = new PosterError('verifier-unavailable', 'the verifier gave no verdict');
 	assert.equal(await bench.refusal(bench.dispute(0, 0)), 'the verifier gave no verdict');

@@ -1,4 +1,4 @@
-/** The first state: sectors in their partitions, keys with their accounts, and what is refused. */
+/** The genesis state: partitions, accounts and validation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findSector } from '../../../src/devnet/actor/sector-table.ts';
@@ -60,7 +60,7 @@ test('the period offset and the start epoch decide which deadline is current', (
 	assert.deepEqual(at(154, 5000), [3034, 32]);
 });
 
-test('keys follow from the seed, and each is usable whichever way its type reads it', () => {
+test('keys derived from the seed are deterministic and valid for both key types', () => {
 	for (const type of ['secp256k1', 'bls'] as const) {
 		const key = keyFromSeed('seed', 'name', type);
 		assert.equal(key.address, keyFromSeed('seed', 'name', type).address);

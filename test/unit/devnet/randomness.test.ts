@@ -1,4 +1,4 @@
-/** The draws of the chain, against what a Lotus node answered. */
+/** Chain randomness, compared with recordings of a Lotus node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { readBytes } from '../../../src/codec/json-read.ts';

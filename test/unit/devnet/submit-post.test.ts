@@ -1,4 +1,4 @@
-/** SubmitWindowedPoSt: what the actor refuses, what it takes, and that it takes garbage. */
+/** SubmitWindowedPoSt: validation, optimistic acceptance and recoveries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeSubmitWindowedPoSt } from '../../../src/codec/miner-params.ts';
@@ -154,7 +154,7 @@ test('refused: a caller who is neither owner, worker nor control address', async
 	assert.ok(refusal.includes(frame(18, 'caller f0100 is not one of supported')));
 });
 
-test('refused: parameters that are not CBOR of that form', async () => {
+test('refused: malformed CBOR parameters', async () => {
 	const bench = await opened();
 	const refusal = await bench.refusal({ ...bench.submission(0, [0]), params: Uint8Array.of(0, 1, 2) });
 	assert.match(refusal, /exit=\[ErrSerialization\(21\)\].*Serialization error for Cbor protocol/s);
@@ -176,7 +176,7 @@ for (const [kind, tamper] of [
 	['a flipped bit', flipped],
 	['a proof that is too short', (proof: Uint8Array) => proof.subarray(1)],
 ] as const) {
-	test(`${kind} is accepted: nobody verifies it`, async () => {
+	test(`${kind} is accepted optimistically`, async () => {
 		const bench = await opened();
 		assert.equal((await bench.send(bench.submission(0, [0], { tamper }))).receipt.exitCode, exitCode.ok);
 		assert.equal(powerSectors(bench.miner), 8);
@@ -262,7 +262,7 @@ for (const [kind, tamper, causedBy] of [
 	});
 }
 
-test('a skip takes back a recovery, and without recovery nothing is verified', async () => {
+test('skipping a sector retracts its recovery, so the proof is not verified', async () => {
 	const bench = await recovering();
 	const message = bench.submission(0, [0, 1], { skipped: [0] });
 	assert.equal((await bench.send(message)).receipt.exitCode, exitCode.ok);

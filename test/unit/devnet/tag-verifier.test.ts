@@ -1,4 +1,4 @@
-/** The fake verifier keeps the promises of the port. */
+/** The fake verifier satisfies the Verifier contract. */
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { verifierCompliance } from '../../compliance/verifier.ts';
 import { TagVerifier, tagProof } from '../../fakes/tag-verifier.ts';

@@ -12,7 +12,7 @@ async function ticking() {
 	const clock = new ManualClock();
 	const ticker = new Ticker({ clock, log: bench.log, node: bench.node }, EPOCH_MS);
 	ticker.resume();
-	/** Lets the time pass and the epoch be made. */
+	/** Advances the clock and waits for the tick. */
 	const pass = async (ms: number): Promise<number> => {
 		const next = new Promise<void>((resolve) => {
 			const stop = bench.node.onHeads(() => {
@@ -37,14 +37,14 @@ test('each epoch brings a tipset', async () => {
 	assert.equal(await pass(EPOCH_MS), 2);
 });
 
-test('an epoch that came late does not delay the ones after it, missed ones are not made up for', async () => {
+test('a late epoch does not delay later ones, and missed epochs are not caught up', async () => {
 	const { pass } = await ticking();
 	assert.equal(await pass(EPOCH_MS + 400), 1);
 	assert.equal(await pass(EPOCH_MS - 400), 2);
 	assert.equal(await pass(5 * EPOCH_MS), 3);
 });
 
-test('null rounds take their time and leave heights out', async () => {
+test('null rounds take an epoch each and skip heights', async () => {
 	const { bench, clock, ticker, pass } = await ticking();
 	ticker.skip(2);
 	for (let i = 0; i < 2; i++) {
@@ -55,7 +55,7 @@ test('null rounds take their time and leave heights out', async () => {
 	assert.equal(await pass(EPOCH_MS), 3);
 });
 
-test('a paused chain stands still and goes on where it was', async () => {
+test('a paused chain mines nothing and resumes at the same height', async () => {
 	const { bench, clock, ticker, pass } = await ticking();
 	await pass(EPOCH_MS);
 	await ticker.pause();

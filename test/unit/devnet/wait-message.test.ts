@@ -1,4 +1,4 @@
-/** StateWaitMsg: confidence, and an end when the caller goes. */
+/** StateWaitMsg: confidence and cancellation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { messageMethods } from '../../../src/devnet/rpc/message-methods.ts';
@@ -24,8 +24,8 @@ test('the answer comes with the confidence asked for, and names the tipset after
 	assert.equal((await answer).Height, 3);
 });
 
-test('a wait ends when its caller goes', async () => {
+test('a wait ends when its caller disconnects', async () => {
 	const { answer, gone } = await waiting(1);
 	gone.abort();
-	await assert.rejects(answer, { message: 'the caller has gone' });
+	await assert.rejects(answer, { message: 'the caller disconnected' });
 });

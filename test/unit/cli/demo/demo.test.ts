@@ -28,7 +28,7 @@ test('changes merge tables, replace values, and null removes', async () => {
 	assert.deepEqual({ ...network }, { listen: ['/ip4/0.0.0.0/tcp/4101'], bootstrap: [], dht: false });
 });
 
-test('a genesis names what is wrong with it', () => {
+test('an invalid genesis file gets a specific error', () => {
 	const sector = { number: 0, commR: '0'.repeat(64), sealProof: 5 };
 	const miner = { id: 1000, proofType: 10, sectors: [sector] };
 	assert.deepEqual(parseGenesis({ miners: [miner] }, 'x'), {
@@ -59,7 +59,7 @@ test('the median of nothing is unknown', () => {
 	assert.equal(median([1, 2, 4, 100]), 3);
 });
 
-test('progress says how far and how long only where that is known', () => {
+test('progress shows the percentage and remaining time only when known', () => {
 	const what = 'sectors';
 	assert.equal(progressText({ what, share: undefined, leftMs: undefined }), 'Making the sectors: starting');
 	assert.equal(progressText({ what, share: 0.5, leftMs: undefined }), 'Making the sectors: 50 %');
@@ -102,7 +102,7 @@ function evidence(over: Partial<Evidence> = {}, rows?: readonly PartitionStatist
 	};
 }
 
-test('a demo in which all held is ok', () => {
+test('a demo that passes all checks is ok', () => {
 	const summary = judge(evidence());
 	assert.deepEqual(summary.failures, []);
 	assert.equal(summary.ok, true);
@@ -110,7 +110,7 @@ test('a demo in which all held is ok', () => {
 	assert.deepEqual(summary.disputes, { honest: 4, honestSurvived: 4, tampered: 1, tamperedLost: 1 });
 });
 
-test('each thing that did not hold fails the demo', () => {
+test('each failed check fails the demo', () => {
 	const four = [0, 1, 2, 3].map((index) => row('f01000', index));
 	const control = row('f01001', 0);
 	const failing: readonly Evidence[] = [
@@ -124,7 +124,7 @@ test('each thing that did not hold fails the demo', () => {
 		evidence({ control: { made: 1, survived: 1, lost: 0 } }),
 		evidence({ control: { made: 0, survived: 0, lost: 0 } }),
 		evidence({ honest: { made: 0, survived: 0, lost: 0 } }),
-		// A dispute that failed for another reason than a valid proof shows nothing.
+		// A dispute that failed for another reason does not count as survived.
 		evidence({ honest: { made: 4, survived: 3, lost: 0 } }),
 		evidence({ honest: { made: 4, survived: 3, lost: 1 } }),
 		evidence({ died: ['storage-1: it ended by itself (exit code 1)'] }),

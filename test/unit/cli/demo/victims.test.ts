@@ -13,7 +13,7 @@ import { until } from '../../../support/until.ts';
 
 const MEMBERS = ['bootstrap-1', 'storage-1', 'storage-2', 'prover-1', 'prover-2', 'chain-1', 'chain-2'];
 const told = (type: string, facts: ControlEvent['facts'] = {}): ControlEvent => ({ wallMs: 0, type, facts });
-/** The moment of each kind, as a node tells it. */
+/** The trigger event for each kind of victim. */
 const MOMENTS: Readonly<Record<VictimKind, ControlEvent>> = {
 	prover: told('progress', { phase: 'synthesis', state: 'start' }),
 	submitter: told('sign'),
@@ -21,7 +21,7 @@ const MOMENTS: Readonly<Record<VictimKind, ControlEvent>> = {
 	'full-node': told('sign'),
 };
 
-/** The nodes of the demo as far as `Victims` knows them: who lives, and by its own word who works on what. */
+/** A fake cluster that tracks which nodes run and what they have claimed. */
 class Stage {
 	readonly clock = new ManualClock();
 	readonly observer = new Observer();
@@ -53,7 +53,7 @@ class Stage {
 		return this.#nodes.get(name) as ClusterNode;
 	}
 
-	/** A node's word on a partition. */
+	/** Emits a node's event about a partition. */
 	tell(name: string, type: string, wallMs: number, partition: number, facts: ControlEvent['facts'] = {}): void {
 		this.observer.take({ wallMs, type, facts: { work: `work-${partition}`, partition, ...facts } }, this.node(name));
 	}
@@ -76,7 +76,7 @@ class Stage {
 	}
 }
 
-test('each key names a kind of victim, no two the same, and the command line knows the same kinds', () => {
+test('each kind of victim has its own key and is accepted on the command line', () => {
 	assert.deepEqual(['p', 's', 't', 'f'].map(victimOfKey), VICTIM_KINDS);
 	for (const key of ['x', 'P', '', '\r']) assert.equal(victimOfKey(key), undefined);
 	const kill = program()
@@ -92,10 +92,10 @@ for (const [kind, victim, dead] of [
 	['storage', 'storage-1', ['storage-1']],
 	['full-node', 'full node of chain-2', []],
 ] as const) {
-	test(`the first ${kind} dies at its moment: whose moment it is, once, and no other kind`, async () => {
+	test(`exactly one ${kind} is killed, on its trigger event`, async () => {
 		const stage = new Stage(kind);
 		const { victims } = stage;
-		// Who announces holds no sectors: then one that does is taken.
+		// The announcing node holds no sectors, so a storage node is picked instead.
 		const by = stage.node(kind === 'prover' ? 'prover-2' : 'chain-2');
 		for (const other of VICTIM_KINDS) {
 			if (MOMENTS[other].type !== MOMENTS[kind].type) victims.onEvent(MOMENTS[other], by);
@@ -114,7 +114,7 @@ for (const [kind, victim, dead] of [
 	});
 }
 
-test('a key chooses another kind before its moment, and kills at once after it', async () => {
+test('a key selects a kind before its trigger, and kills at once after it', async () => {
 	const stage = new Stage('prover');
 	const { victims } = stage;
 	victims.press('storage');
@@ -131,7 +131,7 @@ test('a key chooses another kind before its moment, and kills at once after it',
 	assert.deepEqual(stage.dead, ['prover-1', 'chain-1']);
 });
 
-test('the last one of a kind is never killed, and a chain node without its full node is no longer one', async () => {
+test('the last working node of a kind is never killed', async () => {
 	const stage = new Stage('prover');
 	const { victims } = stage;
 	victims.onEvent(MOMENTS.prover, stage.node('prover-2'));
@@ -141,11 +141,11 @@ test('the last one of a kind is never killed, and a chain node without its full 
 		victims.kills.map(({ name }) => name),
 		['prover-2', 'full node of chain-1'],
 	);
-	assert.equal(stage.notes.filter((note) => /is left that the mesh could do without/.test(note)).length, 3);
+	assert.equal(stage.notes.filter((note) => /Not killing the last/.test(note)).length, 3);
 	assert.equal(victims.witness()?.name, 'chain-2', 'it sees the chain');
 });
 
-test('a storage node comes back, and until then the demo is not over', async () => {
+test('the demo waits until a killed storage node has restarted', async () => {
 	const stage = new Stage('storage');
 	const { victims } = stage;
 	victims.onEvent(MOMENTS.storage, stage.node('chain-1'));
@@ -162,7 +162,7 @@ test('a storage node comes back, and until then the demo is not over', async () 
 	await until('nothing is to come', () => victims.idle);
 });
 
-test('what a dead prover held counts as taken over by the first other claim, unless it had proven it', async () => {
+test('the first claim on an unproven partition of a killed prover is a takeover', async () => {
 	const stage = new Stage('prover', { 'prover-1': [3, 1, 0, 4], 'prover-2': [2, 4] });
 	const { victims, observer } = stage;
 	stage.tell('prover-1', 'release', 50, 3);
@@ -182,8 +182,8 @@ test('what a dead prover held counts as taken over by the first other claim, unl
 		'one was proven, another one worked on by two',
 	);
 	stage.tell('prover-2', 'takeover', 150, 0);
-	victims.tellTakeovers();
-	victims.tellTakeovers();
+	victims.printTakeovers();
+	victims.printTakeovers();
 	const taken = stage.notes.filter((note) => /took partition/.test(note));
 	assert.deepEqual(taken, ['prover-2 took partition 0 over 50ms after the kill.']);
 	assert.deepEqual(observer.died('prover-1', 200), [], 'it dies once');

@@ -1,12 +1,12 @@
 /**
- * Gas of a message that is not yet sent. The call runs at the head's epoch, on the head's messages and the sender's
- * pending ones: a doomed one is refused here. Sources: Lotus `node/impl/full/gas.go`, `chain/stmgr/call.go`.
+ * Gas estimation. The message runs at the head's epoch, after the head's messages and the sender's pending ones. A
+ * message that would fail is refused. Sources: Lotus `node/impl/full/gas.go`, `chain/stmgr/call.go`.
  */
 import { type AttoFil, attoFil } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
 import { type Applied, resolve } from '../actor/apply.ts';
-import { lesser } from '../actor/monies.ts';
-import type { World } from '../actor/state.ts';
+import { minBigInt } from '../actor/monies.ts';
+import type { StateTree } from '../actor/state.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
 import type { FullNode } from '../full-node.ts';
 import { RpcError, rpcCode } from '../rpc-error.ts';
@@ -20,7 +20,7 @@ const DEFAULT_MAX_FEE = 7n * 10n ** 16n;
 /** The fee cap allows for this many full tipsets in a row, each raising the base fee by an eighth. */
 const QUEUED_TIPSETS = 20;
 
-/** The message with limit, fee cap and premium filled in, those given kept; throws `RpcError`. */
+/** Fills in the gas limit, fee cap and premium where they are zero. Throws `RpcError`. */
 export async function estimateGas(node: FullNode, message: Message, maxFee: bigint, at: TipSetNode): Promise<Message> {
 	const gasLimit = message.gasLimit > 0 ? message.gasLimit : await estimateLimit(node, message, at);
 	const gasPremium = message.gasPremium > 0n ? message.gasPremium : GAS_PREMIUM;
@@ -29,15 +29,15 @@ export async function estimateGas(node: FullNode, message: Message, maxFee: bigi
 	return capped({ ...filled, gasFeeCap }, maxFee > 0n ? maxFee : DEFAULT_MAX_FEE);
 }
 
-/** Base fee after `tipSets` full tipsets, and the premium. */
+/** Returns the base fee after `tipSets` full tipsets, plus the premium. */
 export function estimateFeeCap(node: FullNode, message: Message, tipSets: number): AttoFil {
 	let baseFee = node.chain.head.header.parentBaseFee;
 	for (let i = 0; i < tipSets; i++) baseFee += baseFee / 8n;
 	return attoFil(baseFee + message.gasPremium);
 }
 
-/** Runs the message as the next of its sender; the state it ran on is gone afterwards. */
-export async function tryNext(node: FullNode, message: Message, at: TipSetNode, world: World): Promise<Applied> {
+/** Runs the message with its sender's next nonce, without changing the chain. */
+export async function tryNext(node: FullNode, message: Message, at: TipSetNode, world: StateTree): Promise<Applied> {
 	const account = resolve(world, message.from);
 	if (account === undefined) {
 		throw new RpcError(`CallWithGas failed: sender ${message.from} not found on chain: sender validation failed`);
@@ -57,8 +57,8 @@ async function estimateLimit(node: FullNode, message: Message, at: TipSetNode): 
 	return Math.floor(applied.receipt.gasUsed * OVERESTIMATION);
 }
 
-/** State after the tipset's messages and then the sender's pending ones, as far as their nonces follow. */
-async function withPending(node: FullNode, sender: string, at: TipSetNode): Promise<World> {
+/** Returns the state after the tipset's messages and the sender's pending ones, up to the first nonce gap. */
+async function withPending(node: FullNode, sender: string, at: TipSetNode): Promise<StateTree> {
 	let world = at.executedWorld;
 	const account = resolve(world, sender);
 	if (account === undefined) return world;
@@ -76,5 +76,5 @@ function capped(message: Message, maxFee: bigint): Message {
 	const limit = BigInt(message.gasLimit);
 	if (message.gasFeeCap * limit <= maxFee) return message;
 	const gasFeeCap = attoFil(maxFee / limit);
-	return { ...message, gasFeeCap, gasPremium: attoFil(lesser(message.gasPremium, gasFeeCap)) };
+	return { ...message, gasFeeCap, gasPremium: attoFil(minBigInt(message.gasPremium, gasFeeCap)) };
 }

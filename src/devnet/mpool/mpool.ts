@@ -1,6 +1,6 @@
 /**
- * Messages that wait for a tipset, by sender and nonce, gaps allowed. The rules and words of refusal are those of Lotus
- * `chain/messagepool/messagepool.go` for messages that were pushed to the node itself.
+ * The mpool, indexed by sender and nonce. Nonce gaps are allowed. Rules and error texts follow Lotus
+ * `chain/messagepool/messagepool.go` for local messages.
  */
 import { signedMessageCid } from '../../codec/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -9,19 +9,19 @@ import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { storageGas } from '../actor/gas.ts';
-import type { Account, World } from '../actor/state.ts';
+import type { Account, StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT, MINIMUM_BASE_FEE } from '../chain/base-fee.ts';
-import type { Pooled } from '../chain/chain.ts';
+import type { PendingMessage } from '../chain/chain.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
 import { RpcError } from '../rpc-error.ts';
 
-/** Least premium of a replacement, in percent of the one it replaces, plus 1 attoFIL. */
+/** A replacement must pay this percentage of the old premium, plus 1 attoFIL. */
 const REPLACE_PERCENT = 110n;
 const TOTAL_FILECOIN = 2_000_000_000n * 10n ** 18n;
 
 export class MessagePool {
-	readonly #bySender = new Map<string, Map<number, Pooled>>();
-	/** Messages that the node has seen, so that it can tell an unknown CID; the oldest are forgotten. */
+	readonly #bySender = new Map<string, Map<number, PendingMessage>>();
+	/** Recently seen messages, for lookups by CID. The oldest are evicted. */
 	readonly #seen = new Map<CidText, SignedMessage>();
 
 	get size(): number {
@@ -31,7 +31,7 @@ export class MessagePool {
 	}
 
 	/** Pending messages of one sender, or of all, in order of nonce. */
-	pending(sender?: string): readonly Pooled[] {
+	pending(sender?: string): readonly PendingMessage[] {
 		if (sender !== undefined) return byNonce(this.#bySender.get(sender));
 		return [...this.#bySender.values()].flatMap(byNonce);
 	}
@@ -54,10 +54,10 @@ export class MessagePool {
 		if (bytes > limits.messageBytes) {
 			throw new RpcError(`mpool message too large (${bytes}B): message too big`);
 		}
-		const leastGas = storageGas(message);
-		if (message.gasLimit < leastGas) {
+		const minGas = storageGas(message);
+		if (message.gasLimit < minGas) {
 			throw new RpcError(
-				`message not valid for block inclusion: 'GasLimit' field cannot be less than the cost of storing a message on chain ${message.gasLimit} < ${leastGas}`,
+				`message not valid for block inclusion: 'GasLimit' field cannot be less than the cost of storing a message on chain ${message.gasLimit} < ${minGas}`,
 			);
 		}
 		if (message.gasLimit > BLOCK_GAS_LIMIT) {
@@ -72,17 +72,20 @@ export class MessagePool {
 		if (message.gasFeeCap < MINIMUM_BASE_FEE) throw new RpcError('gas fee cap too low');
 	}
 
-	/** Takes a checked message whose signature holds, judged by the state after the head; throws `RpcError`. */
-	add(signed: SignedMessage, world: World): CidText {
+	/**
+	 * Adds a message that passed `check` and signature verification. `world` is the state after the head. Throws
+	 * `RpcError`.
+	 */
+	add(signed: SignedMessage, world: StateTree): CidText {
 		const { message } = signed;
 		const account = resolve(world, message.from);
 		if (account === undefined) throw new RpcError(`resolution lookup failed (${message.from}): actor not found`);
 		if (message.nonce < account.nonce) {
 			throw new RpcError(`minimum expected nonce is ${account.nonce}, got ${message.nonce}: message nonce too low`);
 		}
-		const messages = this.#bySender.get(account.key) ?? new Map<number, Pooled>();
+		const messages = this.#bySender.get(account.key) ?? new Map<number, PendingMessage>();
 		const cid = signedMessageCid(signed);
-		checkPlace(messages, signed, cid);
+		checkReplacement(messages, signed, cid);
 		checkFunds(messages, message, account);
 		messages.set(message.nonce, { signed, cid });
 		this.#bySender.set(account.key, messages);
@@ -90,7 +93,7 @@ export class MessagePool {
 		return cid;
 	}
 
-	/** Included messages go, and every other with a nonce that is used up. */
+	/** Removes all messages whose nonce the tipset has used. */
 	applied(node: TipSetNode): void {
 		for (const { signed } of node.executed) {
 			const account = resolve(node.after, signed.message.from) as Account;
@@ -100,17 +103,17 @@ export class MessagePool {
 		}
 	}
 
-	/** Messages of a reverted tipset come back, unless another took their nonce. */
+	/** Returns a reverted tipset's messages to the mpool, unless another message has their nonce. */
 	reverted(node: TipSetNode): void {
 		for (const { signed, cid } of node.executed) {
 			const { key } = resolve(node.after, signed.message.from) as Account;
-			const messages = this.#bySender.get(key) ?? new Map<number, Pooled>();
+			const messages = this.#bySender.get(key) ?? new Map<number, PendingMessage>();
 			if (!messages.has(signed.message.nonce)) messages.set(signed.message.nonce, { signed, cid });
 			this.#bySender.set(key, messages);
 		}
 	}
 
-	/** Forgets a pending message; false when there is none with that CID. */
+	/** Removes a pending message. Returns false if there is none with that CID. */
 	drop(cid: CidText): boolean {
 		for (const [key, messages] of this.#bySender) {
 			for (const [nonce, pooled] of messages) {
@@ -124,11 +127,15 @@ export class MessagePool {
 	}
 }
 
-function byNonce(messages: ReadonlyMap<number, Pooled> | undefined): readonly Pooled[] {
+function byNonce(messages: ReadonlyMap<number, PendingMessage> | undefined): readonly PendingMessage[] {
 	return [...(messages?.values() ?? [])].sort((a, b) => a.signed.message.nonce - b.signed.message.nonce);
 }
 
-function checkPlace(messages: ReadonlyMap<number, Pooled>, { message }: SignedMessage, cid: CidText): void {
+function checkReplacement(
+	messages: ReadonlyMap<number, PendingMessage>,
+	{ message }: SignedMessage,
+	cid: CidText,
+): void {
 	const existing = messages.get(message.nonce);
 	const where = `failed to add locked: message from ${message.from} with nonce ${message.nonce} already in mpool`;
 	if (existing === undefined) {
@@ -146,7 +153,7 @@ function checkPlace(messages: ReadonlyMap<number, Pooled>, { message }: SignedMe
 	}
 }
 
-function checkFunds(messages: ReadonlyMap<number, Pooled>, message: Message, account: Account): void {
+function checkFunds(messages: ReadonlyMap<number, PendingMessage>, message: Message, account: Account): void {
 	let required = cost(message);
 	for (const { signed } of messages.values()) {
 		if (signed.message.nonce < message.nonce) required += cost(signed.message);
@@ -158,7 +165,7 @@ function checkFunds(messages: ReadonlyMap<number, Pooled>, message: Message, acc
 	}
 }
 
-/** Most that a message can take from its sender. */
+/** The maximum that a message can cost its sender. */
 export function cost({ gasLimit, gasFeeCap, value }: Message): bigint {
 	return BigInt(gasLimit) * gasFeeCap + value;
 }

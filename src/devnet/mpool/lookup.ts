@@ -1,20 +1,20 @@
 /**
- * Where on the chain a message landed. Its effect shows in the tipset after the including one, which is the one that is
- * named. Source: Lotus `chain/stmgr/searchwait.go`.
+ * Finds an executed message. The result names the tipset with the receipt, which follows the including tipset. Source:
+ * Lotus `chain/stmgr/searchwait.go`.
  */
 import type { CidText } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Executed, TipSetNode } from '../chain/tipset.ts';
 
 export interface Lookup {
-	/** Another than asked for, when that was replaced. */
+	/** Differs from the requested CID if the message was replaced. */
 	readonly cid: CidText;
 	readonly receipt: Executed['receipt'];
 	/** The tipset that holds the receipt. */
 	readonly tipSet: TipSetNode;
 }
 
-/** Searches back from `from` for `limit` epochs, -1 without end. */
+/** Searches back `limit` epochs from `from`. A limit of -1 searches the whole chain. */
 export function searchMessage(
 	from: TipSetNode,
 	wanted: SignedMessage,
@@ -33,7 +33,7 @@ export function searchMessage(
 	return undefined;
 }
 
-/** The same call by the same sender with the same nonce, only its gas differs. */
+/** True if the messages differ at most in their gas fields. */
 function replaces(a: Message, b: Message): boolean {
 	return (
 		a.nonce === b.nonce &&

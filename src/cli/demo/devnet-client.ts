@@ -1,4 +1,4 @@
-/** The running devnet as its operator sees it: its clock, its statistics, disputes, and messages signed in its wallet. */
+/** An admin client of a running devnet: controls its clock, reads its statistics and sends disputes. */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -16,7 +16,7 @@ import type { Message } from '../../domain/message.ts';
 /** What `poster-node devnet --json` prints. */
 export interface ChainStarted {
 	readonly url: string;
-	/** Of all full nodes, the first one's too. */
+	/** URLs of all full nodes, including the first. */
 	readonly urls: readonly string[];
 	readonly dir: string;
 	readonly testParameters: string;
@@ -29,23 +29,23 @@ export interface Receipt {
 	readonly height: number;
 }
 
-/** What became of the disputes of one deadline's proofs. */
+/** The outcome of disputing one deadline's proofs. */
 export interface Disputes {
 	readonly made: number;
-	/** The actor verified the proof and refused: nothing else that ends with the same exit code counts. */
+	/** The proof verified. Other failures with the same exit code do not count. */
 	readonly survived: number;
-	/** The proof was invalid, the miner is punished. */
+	/** The proof was invalid, and the miner was penalized. */
 	readonly lost: number;
 }
 
-/** Enough for a proof of any size that the devnet knows; every epoch has room for several such messages. */
+/** Covers any proof that the devnet supports. A block has room for several such messages. */
 const GAS_LIMIT = 400_000_000;
 const GAS_FEE_CAP = attoFil(200_000n);
 const GAS_PREMIUM = attoFil(100_000n);
 
-export class ChainDesk {
+export class DevnetClient {
 	readonly started: ChainStarted;
-	/** Of all permissions. */
+	/** The admin token. */
 	readonly token: string;
 	#calls = 0;
 
@@ -54,11 +54,11 @@ export class ChainDesk {
 		this.token = token;
 	}
 
-	static async open(started: ChainStarted): Promise<ChainDesk> {
-		return new ChainDesk(started, (await readFile(join(started.dir, 'token-admin'), 'utf8')).trim());
+	static async open(started: ChainStarted): Promise<DevnetClient> {
+		return new DevnetClient(started, (await readFile(join(started.dir, 'token-admin'), 'utf8')).trim());
 	}
 
-	/** Rejects `demo-chain` with the node's own words. */
+	/** Rejects with `demo-chain` and the full node's error text. */
 	async call<T>(method: string, params: readonly unknown[] = []): Promise<T> {
 		const response = await fetch(this.started.url, {
 			method: 'POST',
@@ -69,7 +69,7 @@ export class ChainDesk {
 		const { result, error } = (await response.json()) as { result?: T; error?: { message: string } };
 		if (error === undefined) return result as T;
 		throw new PosterError('demo-chain', `the embedded chain refused ${method}: ${error.message}`, {
-			advice: 'Run it once more; if it repeats, report it with the log of the chain.',
+			advice: 'Run the command again. If the error repeats, report it with logs/chain.log.',
 		});
 	}
 
@@ -86,14 +86,17 @@ export class ChainDesk {
 		while ((await this.height()) < height) await sleep(limits.demoPollMs, undefined, signal && { signal });
 	}
 
-	/** Proofs of the miner's deadline at its last close that can be disputed. */
+	/** Counts the disputable proofs from the deadline's last close. */
 	async disputable(miner: ActorId, deadline: DeadlineIndex): Promise<number> {
 		const params = [minerAddress(miner), null];
 		const all = await this.call<readonly { DisputableProofCount: number }[]>('Filecoin.StateMinerDeadlines', params);
 		return all[deadline]?.DisputableProofCount ?? 0;
 	}
 
-	/** Disputes them all. Nobody else may dispute meanwhile: the chain counts, by the actor's words, which no receipt has. */
+	/**
+	 * Disputes every proof. Receipts do not say why a dispute failed, so the outcome comes from the chain's statistics.
+	 * No other dispute may run meanwhile.
+	 */
 	async disputeAll(miner: ActorId, deadline: DeadlineIndex): Promise<Disputes> {
 		const { disputes: before } = await this.stats();
 		const proofs = await this.disputable(miner, deadline);
@@ -117,7 +120,7 @@ export class ChainDesk {
 		return this.#receipt(await this.#push(from, miner, method, params));
 	}
 
-	/** The gas is fixed: an estimation would refuse what fails, and here it shall land on the chain. */
+	/** Uses fixed gas, because estimation refuses a message that will fail, and these messages must land anyway. */
 	async #push(from: string, miner: ActorId, method: number, params: Uint8Array): Promise<unknown> {
 		const message: Message = {
 			version: 0,

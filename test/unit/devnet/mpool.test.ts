@@ -1,8 +1,8 @@
-/** The message pool: what it takes, what it replaces, what a tipset takes from it. */
+/** The mpool: admission, replacement, selection and gas estimation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { exitCode } from '../../../src/devnet/actor/abort.ts';
-import { estimateGas } from '../../../src/devnet/pool/estimate.ts';
+import { estimateGas } from '../../../src/devnet/mpool/estimate.ts';
 import { attoFil } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import type { Message } from '../../../src/domain/message.ts';
@@ -20,7 +20,7 @@ const plain = (bench: Bench, over: Partial<Message> = {}): Message =>
 
 const pendingNonces = (bench: Bench): number[] => bench.node.pool.pending().map(({ signed }) => signed.message.nonce);
 
-test('messages wait by nonce, a gap waits for what fills it', async () => {
+test('messages behind a nonce gap wait until it is filled', async () => {
 	const bench = await started();
 	for (const nonce of [0, 1, 3]) await bench.push(plain(bench, { nonce }));
 	await bench.node.mine();
@@ -33,7 +33,7 @@ test('messages wait by nonce, a gap waits for what fills it', async () => {
 	assert.equal(bench.node.chain.head.executed.length, 2);
 });
 
-test('a nonce 1000 ahead is taken', async () => {
+test('a nonce 1000 ahead is accepted', async () => {
 	const bench = await started();
 	await bench.push(plain(bench, { nonce: 1000 }));
 	assert.deepEqual(pendingNonces(bench), [1000]);
@@ -65,7 +65,7 @@ test('the very same message is refused, and so is a replacement that pays too li
 	);
 });
 
-test('a message whose signature does not hold is refused', async () => {
+test('a message with an invalid signature is refused', async () => {
 	const bench = await started();
 	const signed = bench.node.sign(bench.worker, plain(bench));
 	await assert.rejects(bench.node.push({ ...signed, message: { ...signed.message, gasLimit: 2_000_001 } }), {
@@ -95,7 +95,7 @@ for (const [rule, over, text] of [
 	});
 }
 
-test('a sender may have so many pending messages and no more', async () => {
+test('pending messages per sender are limited', async () => {
 	const bench = await started();
 	const signed = bench.node.sign(bench.worker, plain(bench));
 	const world = bench.node.chain.head.after;
@@ -124,7 +124,7 @@ for (const { second, first } of [
 	{ second: 60n, first: 'faucet' },
 	{ second: 200n, first: 'sender' },
 ]) {
-	test(`what pays most goes first, and takes what waits before it along: a second message for ${second}`, async () => {
+	test(`selection ranks message chains by reward: second premium ${second}`, async () => {
 		const bench = await started();
 		const other = await bench.push(plain(bench, { from: bench.faucet, nonce: 0, gasPremium: attoFil(50n) }));
 		const own = [
@@ -164,21 +164,21 @@ test('the sender pays value, base fee of the gas used and premium of the gas lim
 	assert.equal(before - bench.balance(bench.worker), 77n + 100n * BigInt(receipt.gasUsed) + 100_000n * 2_000_000n);
 });
 
-test('sending more than one has fails with exit code 6 in the words of the chain', async () => {
+test('sending more than the balance fails with exit code 6 and the VM error text', async () => {
 	const bench = await started();
 	const text =
 		/exit=\[SysErrInsufficientFunds\(6\)\], vm error=\[message failed with backtrace:\n--> caused by: send::send -- sender does not have funds to transfer \(balance 10000\.0, transfer 1000000\.5\) \(5: insufficient funds\)\n \(RetCode=6\)\]\)$/;
 	assert.match(await bench.refusal(plain(bench, { value: attoFil(10n ** 24n + 5n * 10n ** 17n) })), text);
 });
 
-test('a send to a key that nobody used before opens its account', async () => {
+test('a send to a new key address creates its account', async () => {
 	const bench = await started();
 	const fresh = 'f1abjxfbp274xpdqcpuaykwkfb43omjotacm2p3za';
 	assert.equal((await bench.send(plain(bench, { to: fresh, value: attoFil(9n) }))).receipt.exitCode, exitCode.ok);
 	assert.equal(bench.balance(fresh), 9n);
 });
 
-test('an estimation fills in what is missing, scales the gas and keeps to the most that may be paid', async () => {
+test('estimation fills in missing fields, overestimates gas and respects the maximum fee', async () => {
 	const bench = await started();
 	const asked = { ...plain(bench), gasLimit: 0, gasFeeCap: attoFil(0n), gasPremium: attoFil(0n) };
 	const filled = await estimateGas(bench.node, asked, 0n, bench.node.chain.head);

@@ -1,27 +1,34 @@
 /**
- * Which pending messages the next tipset takes: of each sender in order of nonce without a gap, as long as the fee cap
- * covers the base fee and the balance the cost; what pays most for its gas first, up to the block's gas limit.
+ * Message selection. A sender's messages qualify in nonce order while the fee cap covers the base fee and the balance
+ * covers the cost. The highest reward per gas goes first, up to the block gas limit.
  */
 import { assert } from '../../domain/errors.ts';
 import { resolve } from '../actor/apply.ts';
-import type { World } from '../actor/state.ts';
+import type { StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
-import type { Pooled } from '../chain/chain.ts';
-import { cost } from './pool.ts';
+import type { PendingMessage } from '../chain/chain.ts';
+import { cost } from './mpool.ts';
 
-/** Messages of one sender that are taken together: those behind a cheap one pay for it, too (lotus `chain/messagepool/selection.go`). */
+/**
+ * Consecutive messages of one sender, ranked together so that later ones can pay for a cheap one (Lotus
+ * `chain/messagepool/selection.go`).
+ */
 interface MessageChain {
-	readonly messages: readonly Pooled[];
+	readonly messages: readonly PendingMessage[];
 	readonly gas: bigint;
 	readonly reward: bigint;
 }
 
-export function selectMessages(pending: readonly Pooled[], world: World, baseFee: bigint): readonly Pooled[] {
+export function selectMessages(
+	pending: readonly PendingMessage[],
+	world: StateTree,
+	baseFee: bigint,
+): readonly PendingMessage[] {
 	const chains = [...Map.groupBy(pending, ({ signed }) => resolve(world, signed.message.from)?.key).entries()]
 		.filter(([key]) => key !== undefined)
 		.flatMap(([, messages]) => chainsOf(includable(messages, world, baseFee), baseFee))
 		.sort(byReward);
-	const selected: Pooled[] = [];
+	const selected: PendingMessage[] = [];
 	let gas = 0;
 	for (const next of chains.flatMap(({ messages }) => messages)) {
 		gas += next.signed.message.gasLimit;
@@ -31,8 +38,8 @@ export function selectMessages(pending: readonly Pooled[], world: World, baseFee
 	return selected;
 }
 
-/** Each pays less for its gas than the one before it: in this order they can be taken without a gap. */
-function chainsOf(queue: readonly Pooled[], baseFee: bigint): readonly MessageChain[] {
+/** Splits a sender's messages into chains of decreasing reward per gas, so that sorting keeps the nonce order. */
+function chainsOf(queue: readonly PendingMessage[], baseFee: bigint): readonly MessageChain[] {
 	const chains: MessageChain[] = [];
 	for (const pooled of queue) {
 		const { gasLimit, gasPremium, gasFeeCap } = pooled.signed.message;
@@ -52,7 +59,7 @@ function chainsOf(queue: readonly Pooled[], baseFee: bigint): readonly MessageCh
 	return chains;
 }
 
-/** Positive where the first one pays less for its gas. */
+/** Positive if `a` pays less per gas than `b`. */
 function paysLess(a: MessageChain, b: MessageChain): number {
 	const difference = b.reward * a.gas - a.reward * b.gas;
 	return difference === 0n ? 0 : difference > 0n ? 1 : -1;
@@ -62,10 +69,10 @@ function byReward(a: MessageChain, b: MessageChain): number {
 	return paysLess(a, b) || ((a.messages[0]?.cid ?? '') < (b.messages[0]?.cid ?? '') ? -1 : 1);
 }
 
-function includable(messages: readonly Pooled[], world: World, baseFee: bigint): Pooled[] {
+function includable(messages: readonly PendingMessage[], world: StateTree, baseFee: bigint): PendingMessage[] {
 	const account = resolve(world, messages[0]?.signed.message.from ?? '');
 	assert(account !== undefined, 'the sender was resolved before');
-	const queue: Pooled[] = [];
+	const queue: PendingMessage[] = [];
 	let left = account.balance;
 	for (const pooled of messages.toSorted((a, b) => a.signed.message.nonce - b.signed.message.nonce)) {
 		const { message } = pooled.signed;

@@ -4,11 +4,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { json } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { ChainDesk } from '../../../../src/cli/demo/chain-desk.ts';
+import { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
 import { actorId, deadlineIndex } from '../../../../src/domain/ids.ts';
 
-test('a dispute that the actor refused for another reason than a valid proof shows nothing, whatever its exit code', async (t) => {
-	/** Of three disputes one finds a valid proof, one no proof; both end with 16. */
+test('a dispute counts as survived only if the proof verified', async (t) => {
+	/** Of three disputes, one finds a valid proof and one finds no proof. Both exit with code 16. */
 	const counts = [
 		{ lost: 1, survived: 4, refused: 0 },
 		{ lost: 2, survived: 5, refused: 1 },
@@ -34,6 +34,6 @@ test('a dispute that the actor refused for another reason than a valid proof sho
 	t.after(() => server.close());
 	const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 	const faucet = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
-	const desk = new ChainDesk({ url, urls: [url], dir: '', testParameters: '', faucet, miners: [] }, 'token');
+	const desk = new DevnetClient({ url, urls: [url], dir: '', testParameters: '', faucet, miners: [] }, 'token');
 	assert.deepEqual(await desk.disputeAll(actorId(1000), deadlineIndex(0)), { made: 3, survived: 1, lost: 1 });
 });
