@@ -1,4 +1,4 @@
-/** Judges a run by what stands on the chain and what the nodes and the observer told. */
+/** Checks a run against the chain state, the nodes' events and the observed gossip. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import type { AlarmCode } from '../../src/core/api.ts';
@@ -14,7 +14,7 @@ import type { ChaosPlan, PlannedItem } from './plan.ts';
 
 export interface Judgement {
 	readonly items: number;
-	/** By name of the partition. */
+	/** Partition names. */
 	readonly missed: readonly string[];
 	readonly excusedBy: Readonly<Record<string, number>>;
 	readonly paidTwice: number;
@@ -27,16 +27,16 @@ export interface Evidence {
 	readonly faults: readonly Fault[];
 	readonly observer: Observer;
 	readonly needs: Needs;
-	/** Wall milliseconds of an epoch of the chain. */
+	/** Converts an epoch to wall-clock milliseconds. */
 	readonly wallOf: (epoch: number) => number;
-	/** What the nodes know of their work items at the end. */
+	/** All partitions that the nodes reported during the run. */
 	readonly rows: readonly ClaimRow[];
 }
 
-/** Alarms that only a lie, a bug or a miss raises: nobody lies here. */
-const FOUL_ALARMS: readonly AlarmCode[] = ['bad-result', 'bad-submission', 'announcement-differs'];
+/** All nodes are honest in a chaos run, so these alarms indicate a bug. */
+const BUG_ALARMS: readonly AlarmCode[] = ['bad-result', 'bad-submission', 'announcement-differs'];
 
-/** The nodes must have ended: the chain is hurried on, so that disputes are settled. */
+/** Stop the nodes first: this fast-forwards the chain to settle the disputes. */
 export async function judge(evidence: Evidence): Promise<Judgement> {
 	const { mesh, plan } = evidence;
 	const { partitions } = await mesh.cluster.chain.stats();
@@ -84,7 +84,7 @@ function excuseOf(
 	return excuse(window, needs, faults, shape);
 }
 
-/** A second message within the last epochs before close is one of the two cases in which it may be. */
+/** A duplicate message is allowed only in the last epochs before the close. */
 async function paidTwice(
 	rows: readonly { readonly item: PlannedItem; readonly row: PartitionStatistics | undefined }[],
 	{ mesh, rows: known }: Evidence,
@@ -104,7 +104,7 @@ async function paidTwice(
 	return { all, violations };
 }
 
-/** Heights of the messages for a work item that are on the chain. */
+/** Returns the heights at which a partition's messages landed. */
 async function landed(mesh: ChaosMesh, work: string | undefined): Promise<readonly number[]> {
 	const pushed = mesh.events.filter(({ type, facts }) => type === 'push' && facts['work'] === work);
 	const heights: number[] = [];
@@ -116,19 +116,19 @@ async function landed(mesh: ChaosMesh, work: string | undefined): Promise<readon
 	return heights.sort((a, b) => a - b);
 }
 
-/** A key that is in use twice says things twice: that is what its alarm is for. */
+/** Reports reused sequence numbers. They are expected of a node whose key was cloned. */
 function reuses({ observer, mesh, faults }: Evidence): readonly string[] {
 	const cloned = faults.filter(({ kind }) => kind === 'clone').flatMap(({ victims }) => victims);
 	return observer.reuses.flatMap(({ from, incarnation, sequence }) => {
 		const name = [...mesh.cluster.nodes.values()].find(({ home }) => home.identity.id === from)?.name ?? from;
-		return cloned.includes(name) ? [] : [`${name} said (${incarnation}, ${sequence}) twice`];
+		return cloned.includes(name) ? [] : [`${name} reused incarnation ${incarnation}, sequence ${sequence}`];
 	});
 }
 
 function alarms({ mesh }: Evidence): readonly string[] {
 	return mesh.events.flatMap(({ type, node, facts }) => {
 		const code = String(facts['code']);
-		return type === 'alarm' && FOUL_ALARMS.includes(code as AlarmCode)
+		return type === 'alarm' && BUG_ALARMS.includes(code as AlarmCode)
 			? [`${node} raised ${code} about ${facts['subject']}`]
 			: [];
 	});
@@ -138,7 +138,7 @@ function deaths(mesh: ChaosMesh): readonly string[] {
 	return [...mesh.cluster.nodes.values()].flatMap(({ name, died }) => (died === undefined ? [] : [`${name}: ${died}`]));
 }
 
-/** Disputes every recorded proof: the chain verifies it, and of a good one says so. */
+/** Disputes every proof, which makes the chain verify it. */
 async function disputes({ mesh, plan }: Evidence): Promise<readonly string[]> {
 	const { chain } = mesh.cluster;
 	const hurry = new AbortController();
@@ -158,7 +158,7 @@ async function disputes({ mesh, plan }: Evidence): Promise<readonly string[]> {
 
 const MINE_PAUSE_MS = 50;
 
-/** Messages land without waiting for the clock. */
+/** Mines quickly so that messages land without waiting for the ticker. */
 async function mineUntil(chain: DevnetClient, signal: AbortSignal): Promise<void> {
 	await chain.call('Devnet.Pause');
 	while (!signal.aborted) {

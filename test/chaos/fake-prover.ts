@@ -1,8 +1,8 @@
 /**
- * An executable in the place of `poster-native prove`: waits for a drawn time, then hands out a proof that was made
- * beforehand. What was not made beforehand is proven by the real worker, whose command line follows the options, and kept.
+ * Stands in for `poster-native prove`: sleeps for a random time, then returns a cached proof. On a cache miss, it runs
+ * the real worker and caches the proof.
  *
- *     node fake-prover.ts --proofs DIR --seed TEXT --median-ms N [--machine NAME --straggler-permille N] -- WORKER prove …
+ * node fake-prover.ts --proofs DIR --seed TEXT --median-ms N [--machine NAME --straggler-permille N] -- WORKER prove …
  */
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -34,15 +34,15 @@ const STRAGGLER_FACTOR = 3;
 const NO_BODY = new Uint8Array(0);
 /** How the stock prover spends its time, in permille. */
 const PHASES = { read: 10, params: 10, circuit: 80, synthesis: 600, prove: 300 } as const;
-/** The job in the works, and those that wait. */
+/** The running job comes first. */
 const queue: NativeFrame[] = [];
 let busy = false;
 
-function say(header: FrameHeader, body: Uint8Array = NO_BODY): void {
+function send(header: FrameHeader, body: Uint8Array = NO_BODY): void {
 	process.stdout.write(Buffer.concat([frameHead(header, body.length), body]));
 }
 
-/** The same for the same seed and statement whenever it is proven, and wherever, but that it straggles on some machines only. */
+/** The seed and the statement determine the time. Whether the proof straggles also depends on the machine. */
 function drawnMs(name: string): number {
 	const draw = (text: string): Buffer => createHash('sha256').update(`${values.seed}/${name}${text}`).digest();
 	const digest = draw('');
@@ -60,13 +60,13 @@ async function prove({ header, body }: NativeFrame): Promise<void> {
 	const ms = drawnMs(name);
 	const phases: Record<string, number> = {};
 	for (const [phase, permille] of Object.entries(PHASES)) {
-		say({ type: 'phase', job, phase, state: 'start' });
+		send({ type: 'phase', job, phase, state: 'start' });
 		const phaseMs = Math.round((ms * permille) / 1000);
 		await sleep(phaseMs);
 		phases[phase] = phaseMs;
-		say({ type: 'phase', job, phase, state: 'end', ms: phaseMs });
+		send({ type: 'phase', job, phase, state: 'end', ms: phaseMs });
 	}
-	say({ type: 'proof', job, proofType, phases, ms, peakRssMb: null }, readFileSync(path));
+	send({ type: 'proof', job, proofType, phases, ms, peakRssMb: null }, readFileSync(path));
 }
 
 async function proveForReal({ header, body }: NativeFrame, path: string): Promise<void> {
@@ -79,7 +79,7 @@ async function proveForReal({ header, body }: NativeFrame, path: string): Promis
 		for (const frame of decoder.push(chunk as Buffer)) {
 			if (frame.header['type'] === 'ready') continue;
 			if (frame.header['type'] === 'proof') await keep(path, frame.body);
-			say(frame.header, frame.body);
+			send(frame.header, frame.body);
 			if (frame.header['type'] === 'proof' || frame.header['type'] === 'failed') child.stdin.end();
 		}
 	}
@@ -98,19 +98,19 @@ async function work(): Promise<void> {
 function take(frame: NativeFrame): void {
 	const { type, job } = frame.header;
 	if (type === 'prove') {
-		// The body may be a view of a chunk that is read over.
+		// Copy the body, because its buffer may be reused.
 		queue.push({ header: frame.header, body: Uint8Array.from(frame.body) });
 		void work();
 		return;
 	}
-	if (type !== 'cancel') throw new Error(`a "${String(type)}" frame`);
+	if (type !== 'cancel') throw new Error(`unexpected "${String(type)}" frame`);
 	const at = queue.findIndex(({ header }) => header['job'] === job);
-	say({ type: 'cancelled', job, exits: at === 0 });
+	send({ type: 'cancelled', job, exits: at === 0 });
 	if (at === 0) process.exit(0);
 	if (at > 0) queue.splice(at, 1);
 }
 
-say({
+send({
 	type: 'ready',
 	mode: 'prove',
 	version: '0.1.0',

@@ -1,6 +1,5 @@
-/** What the nemesis did, as the checker and the measurements read it. */
+/** Records of the injected faults. */
 
-/** Kinds of faults, in the order in which they are listed. */
 export const FAULT_KINDS = [
 	'kill-node',
 	'kill-child',
@@ -17,20 +16,20 @@ export const FAULT_KINDS = [
 ] as const;
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** The process is gone: its connections are reset. */
+/** Faults that end the process and reset its connections. */
 export const DEATHS: readonly FaultKind[] = ['kill-node', 'kill-group'];
-/** The process is there and says nothing: its connections stay. */
+/** Faults that pause the process and leave its connections open. */
 export const SILENCES: readonly FaultKind[] = ['stop'];
 
 export interface Fault {
 	readonly kind: FaultKind;
-	/** Nodes that it hits; `chain` is the full node. */
+	/** The affected nodes. `chain` means the full node. */
 	readonly victims: readonly string[];
-	/** Wall milliseconds: when it began, and when what was broken was whole again (undefined: never). */
+	/** Wall-clock start and end. `endMs` is undefined until the fault is healed. */
 	readonly atMs: number;
 	endMs: number | undefined;
-	/** What went wrong after it; undefined when the victim works as before. */
+	/** Why the victim did not recover, if it did not. */
 	failure: string | undefined;
-	/** For people: which child, how long, which sides. */
+	/** A human-readable description. */
 	readonly detail: string;
 }

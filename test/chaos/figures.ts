@@ -1,4 +1,4 @@
-/** The figures of a run, from what the nodes told. */
+/** Computes a run's statistics from the nodes' events. */
 import type { ClaimRow } from '../../src/node/control/api.ts';
 import { DEATHS, type Fault, SILENCES } from './faults.ts';
 import type { SeenEvent } from './mesh.ts';
@@ -18,7 +18,7 @@ export function spread(values: readonly number[]): Spread {
 	return { n: sorted.length, p50: at(500), p99: at(990), max: sorted.at(-1) ?? null };
 }
 
-/** Times of those that measure the rule. */
+/** Takeover latency, excluding mass losses and cases without a free slot. */
 export function takeoverMs(takeovers: readonly Takeover[], cause: Takeover['cause']): Spread {
 	return spread(
 		takeovers.flatMap((one) =>
@@ -27,7 +27,7 @@ export function takeoverMs(takeovers: readonly Takeover[], cause: Takeover['caus
 	);
 }
 
-/** From the first announcement of a deadline that a node told of to the first claim of each of its partitions. */
+/** Latency from a deadline's first announcement to the first claim of each partition. */
 export function claimMs(events: readonly SeenEvent[], rows: readonly ClaimRow[]): Spread {
 	const deadlineOf = new Map(rows.map(({ work, miner, deadline }) => [work, `${Number(miner.slice(2))}/${deadline}`]));
 	const announced = new Map<string, number>();
@@ -50,9 +50,9 @@ function earliest(times: Map<string, number>, key: string, atMs: number): void {
 }
 
 export interface Duplicates {
-	/** Time of proofs that were not the first of their work and that no fault ended, of all proving time. */
+	/** Share of proving time spent on duplicate or released proofs, excluding those that a fault ended. */
 	readonly gpuPermille: number;
-	/** Proofs begun while another node's proof of the same work ran, of 1,000 begun. */
+	/** Proofs per 1,000 that started while another node was proving the same partition. */
 	readonly startsPer1000: number;
 }
 

@@ -1,4 +1,4 @@
-/** How each kind of fault is made and mended, on real processes. */
+/** Injects and heals each kind of fault on real processes. */
 import { cp, mkdir, open, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,13 +13,13 @@ import { type Injection, pause } from './nemesis.ts';
 import { OBSERVER } from './observer.ts';
 
 export interface Injector {
-	/** It needs no victim of its own; one at a time. */
+	/** The fault picks its own victims. Only one of its kind runs at a time. */
 	readonly wholeMesh: boolean;
 	readonly inject: (injection: Injection) => Promise<void>;
 }
 
-/** From the end of a fault until the node answers, synced and connected to a member. */
-const BACK_MS = 60_000;
+/** Time allowed after a fault for the node to sync and reconnect. */
+const RECOVERY_MS = 60_000;
 const POLL_MS = 250;
 
 export const INJECTORS: Readonly<Record<FaultKind, Injector>> = {
@@ -73,12 +73,12 @@ async function killChild(injection: Injection): Promise<void> {
 	const fault = began([victim], `its worker ${mode}`);
 	process.kill(pid, 'SIGKILL');
 	fault.endMs = Date.now();
-	await back(injection, victim, fault);
+	await untilRecovered(injection, victim, fault);
 }
 
 async function stopNode(injection: Injection): Promise<void> {
 	const { mesh, random, quiet, victim, began } = injection;
-	// Most are longer than a lease, which is what is to be seen; some are so short that nobody should notice.
+	// Most pauses outlast a lease and force a takeover. A few are too short to be noticed.
 	const ms = random.chance(850) ? random.between(16_000, 20_000) : random.pick([5_000, 8_000, 60_000, 120_000]);
 	const owned = mesh.node(victim).process;
 	const fault = began([victim], `for ${ms} ms`);
@@ -86,12 +86,12 @@ async function stopNode(injection: Injection): Promise<void> {
 	await pause(ms, quiet);
 	fault.endMs = Date.now();
 	owned.kill('SIGCONT');
-	await back(injection, victim, fault);
+	await untilRecovered(injection, victim, fault);
 }
 
 async function restart(injection: Injection): Promise<void> {
 	const { mesh, victim, began } = injection;
-	const fault = began([victim], 'in order');
+	const fault = began([victim], 'graceful restart');
 	await mesh.node(victim).stop();
 	await startAgain(injection, victim, fault);
 }
@@ -105,7 +105,7 @@ async function fillDisk(injection: Injection): Promise<void> {
 	await pause(ms, quiet);
 	await rm(path);
 	fault.endMs = Date.now();
-	await back(injection, victim, fault);
+	await untilRecovered(injection, victim, fault);
 }
 
 const FILL_BYTES = 64 * 1024;
@@ -124,14 +124,14 @@ async function fill(path: string): Promise<void> {
 const CLONE_LIVES_MS = 30_000;
 const KEYS = ['identityKey', 'meshKey', 'operatorId', 'roster', 'addresses', 'config'] as const;
 
-/** A second process with the keys of a home, and nothing else of it. */
+/** Starts a second node with the victim's keys and an empty store. */
 async function clone(injection: Injection): Promise<void> {
 	const { mesh, quiet, victim, began } = injection;
 	const { paths } = mesh.node(victim).home;
 	const root = join(mesh.folder, 'clones', `${victim}-${Date.now()}`);
 	await mkdir(root, { recursive: true });
 	for (const key of KEYS) await cp(paths[key], join(root, paths[key].slice(paths.root.length + 1)));
-	await withoutDoor(join(root, 'config.toml'));
+	await useFreePort(join(root, 'config.toml'));
 	const fault = began([victim], 'its keys in a second home');
 	const env = { ...process.env, POSTER_NATIVE: mesh.cluster.native };
 	const command = ownCommand('start', '--json', '--home', root);
@@ -144,14 +144,14 @@ async function clone(injection: Injection): Promise<void> {
 	await twin.stop();
 	await ended;
 	if (twin.pid !== undefined) mesh.guests.delete(twin.pid);
-	if (!noticed && !quiet.aborted) fault.failure = 'the second process with its key went on';
-	// As its operator does who hears the alarm: from it on the node claims nothing more.
+	if (!noticed && !quiet.aborted) fault.failure = 'the clone did not exit';
+	// The node claims nothing after the alarm, so restart it as an operator would.
 	if (mesh.node(victim).running) await mesh.node(victim).stop();
 	await startAgain(injection, victim, fault);
 }
 
-/** The original's door stays its own. */
-async function withoutDoor(config: string): Promise<void> {
+/** The clone must not use the original's listen or announce address. */
+async function useFreePort(config: string): Promise<void> {
 	const tables = parse(await readFile(config, 'utf8'));
 	tables['network'] = { listen: ['/ip4/127.0.0.1/tcp/0'] };
 	await writeFile(config, stringify(tables));
@@ -174,7 +174,7 @@ async function partition(injection: Injection): Promise<void> {
 	await pause(ms, quiet);
 	for (const end of ends) end();
 	fault.endMs = Date.now();
-	for (const name of side) await back(injection, name, fault);
+	for (const name of side) await untilRecovered(injection, name, fault);
 }
 
 async function cut(injection: Injection): Promise<void> {
@@ -183,13 +183,13 @@ async function cut(injection: Injection): Promise<void> {
 	const fault = began([a, b], 'their connections are reset');
 	mesh.proxy.cut(a, b);
 	fault.endMs = Date.now();
-	await back(injection, a, fault);
+	await untilRecovered(injection, a, fault);
 }
 
-/** What lost packets are to a stream: nothing comes through for a while, then all of it. */
+/** On a TCP stream, packet loss appears as a stall followed by a burst. */
 async function drop(injection: Injection): Promise<void> {
 	const ms = injection.random.between(200, 3_000);
-	await impairPair(injection, { blocked: true }, ms, 'nothing comes through');
+	await impairPair(injection, { blocked: true }, ms, 'traffic blocked');
 }
 
 async function delay(injection: Injection): Promise<void> {
@@ -206,18 +206,18 @@ async function impairPair(injection: Injection, impairment: Impairment, ms: numb
 	await pause(ms, quiet);
 	for (const end of ends) end();
 	fault.endMs = Date.now();
-	await back(injection, a, fault);
+	await untilRecovered(injection, a, fault);
 }
 
 async function hangFullNode(injection: Injection): Promise<void> {
 	const { mesh, random, quiet, began } = injection;
 	const ms = random.between(3_000, 15_000);
-	const fault = began(['chain'], `answers nobody for ${ms} ms`);
+	const fault = began(['chain'], `API frozen for ${ms} ms`);
 	await mesh.cluster.chain.call('Devnet.Freeze', [true]);
 	await pause(ms, quiet);
 	await mesh.cluster.chain.call('Devnet.Freeze', [false]);
 	fault.endMs = Date.now();
-	for (const { name, roles } of mesh.shape) if (roles.includes('chain')) await back(injection, name, fault);
+	for (const { name, roles } of mesh.shape) if (roles.includes('chain')) await untilRecovered(injection, name, fault);
 }
 
 function shuffled(mesh: ChaosMesh, random: Random): readonly string[] {
@@ -234,31 +234,31 @@ async function startAgain(injection: Injection, name: string, fault: Fault): Pro
 	try {
 		await injection.mesh.cluster.startNodes([name], []);
 	} catch (error) {
-		fault.failure = `${name} does not start again: ${(error as Error).message}`;
+		fault.failure = `${name} failed to restart: ${(error as Error).message}`;
 		return;
 	}
-	await back(injection, name, fault);
+	await untilRecovered(injection, name, fault);
 }
 
-/** Waits until the node works with others again; the time in which another fault has it does not count. */
-async function back({ mesh, faults }: Injection, name: string, fault: Fault): Promise<void> {
+/** Waits until the node has rejoined the mesh. Another fault on the node restarts the timeout. */
+async function untilRecovered({ mesh, faults }: Injection, name: string, fault: Fault): Promise<void> {
 	const hit = (): boolean =>
 		faults.some((other) => other !== fault && other.endMs === undefined && other.victims.includes(name));
-	let end = performance.now() + BACK_MS;
-	let last = 'it is gone';
+	let end = performance.now() + RECOVERY_MS;
+	let last = 'unreachable';
 	while (performance.now() < end) {
-		if (hit()) end = performance.now() + BACK_MS;
+		if (hit()) end = performance.now() + RECOVERY_MS;
 		else last = await troubleOf(mesh, name);
 		if (last === '') return;
 		await sleep(POLL_MS);
 	}
-	fault.failure ??= `${name} is not back after ${BACK_MS} ms: ${last}`;
+	fault.failure ??= `${name} did not recover within ${RECOVERY_MS} ms: ${last}`;
 }
 
-/** Empty when it works with others. */
+/** Returns the empty string if the node is synced and connected. */
 async function troubleOf(mesh: ChaosMesh, name: string): Promise<string> {
 	const node = mesh.node(name);
-	if (!node.running) return node.died ?? 'it does not run';
+	if (!node.running) return node.died ?? 'not running';
 	try {
 		const { synced, connected } = await node.status();
 		return synced && connected > 0 ? '' : `synced ${synced}, connected to ${connected}`;

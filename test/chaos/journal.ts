@@ -1,4 +1,4 @@
-/** Who works on what right now, by the events that the nodes tell. */
+/** Tracks each node's current leases from its events. */
 import type { ChaosMesh, SeenEvent } from './mesh.ts';
 import { CLAIMS } from './takeovers.ts';
 

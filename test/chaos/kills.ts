@@ -1,6 +1,6 @@
 /**
- * `npm run chaos:kills -- [--kills N] [--seed S]`: as the integration test does it, for longer. Prints what it did as one
- * JSON object; a promise that does not hold ends it with the kill that broke it.
+ * `npm run chaos:kills -- [--kills N] [--seed S]`: a longer version of the crash recovery test. Prints one JSON object,
+ * or fails with the kill that broke an invariant.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -15,5 +15,5 @@ const folder = await mkdtemp(join(tmpdir(), 'poster-kills-'));
 console.log(
 	JSON.stringify({ seed: Number(values.seed), ...(await killRun(folder, Number(values.kills), Number(values.seed))) }),
 );
-// Kept when a promise was broken.
+// A failed run throws above and keeps its folder.
 await rm(folder, { recursive: true });

@@ -1,19 +1,18 @@
 /**
- * All links of a mesh through one proxy on loopback: each node listens behind a port of the proxy and tells others that
- * port alone. Who dialled is found by the socket's owner, so every ordered pair of nodes is a link of its own: delayed,
- * stalled (as TCP is by lost packets), cut, or blocked in one direction. Within a connection TCP keeps the order; what
- * travels over different links overtakes.
+ * A loopback proxy for all links of a mesh. Each node announces only its proxy port. The proxy identifies the dialer by
+ * the socket's owner, so it can delay, stall, reset or block each direction of each link. Messages are reordered only
+ * across links, because TCP keeps the order within one.
  */
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Of what goes from one node to another. Several add up. */
+/** Applies to one direction of a link. Impairments add up. */
 export interface Impairment {
 	readonly delayMs?: number;
-	/** Up to this much later still, drawn for each portion. */
+	/** Maximum extra delay, drawn per chunk. */
 	readonly jitterMs?: number;
-	/** Nothing comes through, and nobody learns why. */
+	/** Holds back all traffic without an error. */
 	readonly blocked?: boolean;
 }
 
@@ -24,7 +23,7 @@ interface LinkState {
 }
 
 const CLEAR: LinkState = { delayMs: 0, jitterMs: 0, blocked: false };
-/** Bytes on their way in one direction of a connection before its sender has to wait. */
+/** Bytes buffered per direction before backpressure applies. */
 const PIPE_BYTES = 1024 * 1024;
 
 interface Connection {
@@ -35,7 +34,7 @@ interface Connection {
 }
 
 export interface LinkProxyOptions {
-	/** Name of the node that a process belongs to. */
+	/** Maps process IDs to node names. */
 	readonly nodes: () => ReadonlyMap<number, string>;
 	/** From 0 to 1. */
 	readonly random: () => number;
@@ -52,17 +51,17 @@ export class LinkProxy {
 		this.#options = options;
 	}
 
-	/** Bytes that came through. */
+	/** Total bytes forwarded. */
 	get bytes(): number {
 		return this.#bytes;
 	}
 
-	/** Opens the way to a node that listens on this port; answers with the proxy's port. */
+	/** Starts proxying to a node's port. Returns the proxy's port. */
 	async open(name: string, port: number): Promise<number> {
 		const server = createServer({ allowHalfOpen: true, noDelay: true });
 		this.#servers.set(name, server);
 		server.on('connection', (client) => {
-			// A client that is gone before it was known needs no service.
+			// The client may disconnect before it is identified.
 			client.on('error', () => undefined);
 			this.#serve(client, name, port);
 		});
@@ -109,7 +108,7 @@ export class LinkProxy {
 		for (const connection of this.#connections) {
 			if (this.#isBlocked(connection)) continue;
 			for (const pipe of connection.pipes) pipe.wake();
-			// What was dialled into a partition was never answered.
+			// This connection was dialed during a network partition and never forwarded.
 			if (connection.pipes.length === 0) this.#reset(connection);
 		}
 	}
@@ -150,13 +149,13 @@ export class LinkProxy {
 	}
 }
 
-/** While its end is on its way a socket cannot be reset: Node would neither close it nor let the process end. */
+/** Do not reset a socket that is still ending: Node would neither close it nor let the process exit. */
 function reset(socket: Socket): void {
 	if (socket.writableEnded && !socket.writableFinished) socket.destroy();
 	else socket.resetAndDestroy();
 }
 
-type Parcel = { readonly at: number; readonly bytes: Buffer | 'end' | 'reset' };
+type Chunk = { readonly at: number; readonly bytes: Buffer | 'end' | 'reset' };
 
 /** One direction of a connection. */
 class Pipe {
@@ -165,7 +164,7 @@ class Pipe {
 	readonly #random: () => number;
 	readonly #state: () => LinkState;
 	readonly #count: (bytes: number) => void;
-	readonly #parcels: Parcel[] = [];
+	readonly #chunks: Chunk[] = [];
 	#held = 0;
 	#lastAt = 0;
 	#timer: NodeJS.Timeout | undefined;
@@ -188,27 +187,27 @@ class Pipe {
 		target.on('drain', () => this.wake());
 	}
 
-	/** Looks again at what waits. */
+	/** Delivers the queued chunks that are due. */
 	wake(): void {
 		clearTimeout(this.#timer);
 		this.#timer = undefined;
 		if (this.#state().blocked) return;
 		const now = performance.now();
-		for (let parcel = this.#parcels[0]; parcel !== undefined; parcel = this.#parcels[0]) {
-			if (parcel.at > now) {
-				this.#timer = setTimeout(() => this.wake(), parcel.at - now);
+		for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
+			if (chunk.at > now) {
+				this.#timer = setTimeout(() => this.wake(), chunk.at - now);
 				return;
 			}
 			if (this.#target.writableNeedDrain) return;
-			this.#parcels.shift();
-			this.#deliver(parcel.bytes);
+			this.#chunks.shift();
+			this.#deliver(chunk.bytes);
 		}
 	}
 
-	#take(bytes: Parcel['bytes']): void {
+	#take(bytes: Chunk['bytes']): void {
 		const { delayMs, jitterMs } = this.#state();
 		this.#lastAt = Math.max(this.#lastAt, performance.now() + delayMs + this.#random() * jitterMs);
-		this.#parcels.push({ at: this.#lastAt, bytes });
+		this.#chunks.push({ at: this.#lastAt, bytes });
 		if (bytes instanceof Buffer) {
 			this.#held += bytes.length;
 			if (this.#held > PIPE_BYTES) this.#source.pause();
@@ -216,7 +215,7 @@ class Pipe {
 		if (this.#timer === undefined) this.wake();
 	}
 
-	#deliver(bytes: Parcel['bytes']): void {
+	#deliver(bytes: Chunk['bytes']): void {
 		if (this.#target.destroyed) return;
 		if (bytes === 'end') this.#target.end();
 		else if (bytes === 'reset') reset(this.#target);
@@ -230,8 +229,8 @@ class Pipe {
 }
 
 /**
- * Linux tells which process holds the other end of a loopback connection; elsewhere nobody knows. Asked at once: on a busy
- * machine hundreds of questions to the thread pool take longer than a handshake may, and who is late dials again.
+ * Finds the process at the other end of a loopback connection (Linux only). The reads are synchronous: on a busy
+ * machine, hundreds of thread pool calls would exceed the handshake timeout.
  */
 function ownerOf(client: Socket, nodes: ReadonlyMap<number, string>): string | undefined {
 	const { remotePort, localPort } = client;
@@ -254,7 +253,7 @@ function holds(pid: number, link: string): boolean {
 	);
 }
 
-/** `other` when the process ended, or closed the file, while it was looked at. */
+/** Returns `other` if the process or file descriptor disappears during the read. */
 function unlessGone<T>(look: () => T, other: T): T {
 	try {
 		return look();

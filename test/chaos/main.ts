@@ -1,20 +1,19 @@
 /**
- * `npm run chaos -- [--seed S] [--minutes M] [--nemesis all|none|LIST] [--gap SECONDS] [--prove-ms N] [--keep] [--json]`:
- * eight real nodes prove deadline after deadline while a seeded nemesis kills, stops, cuts and fills; then everything is judged.
- * `--json` prints one object last, with the fields of `npm run sim` and `injected`, `survived`, `notInjected`. Exit code 1:
- * something was missed or a rule broken; 2: wrong arguments.
+ * `npm run chaos`: eight real nodes prove consecutive deadlines while a seeded nemesis injects faults. `--json` prints
+ * the fields of `npm run sim` plus `injected`, `survived` and `notInjected`. Exit code 1 means a missed partition or a
+ * violated invariant. Exit code 2 means invalid arguments.
  */
 import { parseArgs } from 'node:util';
 import { FAULT_KINDS, type FaultKind } from './faults.ts';
 import { type ChaosOptions, type ChaosReport, runChaos } from './run.ts';
 
 const USAGE = `npm run chaos -- [options]
-  --seed S           draws kinds, moments and durations of the faults (default 1)
-  --minutes M        in which deadlines open (default 3)
+  --seed S           seed for the kinds, times and durations of faults (default 1)
+  --minutes M        how long new deadlines keep opening (default 3)
   --nemesis LIST     all, none, or some of ${FAULT_KINDS.join(', ')} (default all)
   --gap SECONDS      mean time between two faults (default 6)
-  --prove-ms N       median of the drawn proving times (default 8000)
-  --keep             keep logs and homes, also of a run in which nothing was wrong
+  --prove-ms N       median proving time (default 8000)
+  --keep             keep logs and homes even if the run passes
   --json             print one JSON object last`;
 
 function kindsOf(text: string): readonly FaultKind[] {
@@ -22,7 +21,8 @@ function kindsOf(text: string): readonly FaultKind[] {
 	if (text === 'none') return [];
 	return text.split(',').map((name) => {
 		const kind = FAULT_KINDS.find((known) => known === name);
-		if (kind === undefined) throw new Error(`no fault ${name}: --nemesis takes ${FAULT_KINDS.join(', ')}, all or none`);
+		if (kind === undefined)
+			throw new Error(`unknown fault ${name}: --nemesis takes ${FAULT_KINDS.join(', ')}, all or none`);
 		return kind;
 	});
 }
@@ -53,7 +53,7 @@ function readArguments(): { readonly options: ChaosOptions; readonly json: boole
 
 function numberOf(name: string, text: string, least: number): number {
 	if (/^\d+$/.test(text) && Number(text) >= least) return Number(text);
-	throw new Error(`${name} is a whole number from ${least} on, not ${text}`);
+	throw new Error(`${name}: expected an integer of at least ${least}, got ${text}`);
 }
 
 async function main(): Promise<void> {

@@ -1,4 +1,4 @@
-/** Eight real nodes on an embedded chain, every link of them through the proxy, every process of them known. */
+/** Eight real nodes on an embedded chain, with all links routed through the proxy. */
 import { execFile } from 'node:child_process';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -18,9 +18,9 @@ import type { Prepared } from './prepare.ts';
 const run = promisify(execFile);
 const NETWORK = 'poster-chaos';
 const FAKE_PROVER = resolve(import.meta.dirname, 'fake-prover.ts');
-/** Every process of a run inherits it: so those that are left are found. */
+/** Every process of a run inherits this variable, which identifies leaked processes. */
 const MARK = 'POSTER_CHAOS_RUN';
-/** Of a home's own file system. LevelDB and a node's recovery from a full disk need some tens of MiB. */
+/** Size of each home's tmpfs. LevelDB needs tens of MiB to recover from a full disk. */
 const HOME_MIB = 96;
 const CONNECT_MS = 120_000;
 
@@ -30,7 +30,7 @@ export interface NodeShape {
 	readonly slots: number;
 }
 
-/** Two full nodes' neighbours, two machines with the sectors, six provers, two of which are the machines with the sectors. */
+/** Two chain nodes and six provers, two of which also store the sectors. */
 export const EIGHT: readonly NodeShape[] = [
 	...['chain-1', 'chain-2'].map((name): NodeShape => ({ name, roles: ['chain', 'submitter'], slots: 0 })),
 	...['storage-1', 'storage-2'].map((name): NodeShape => ({ name, roles: ['storage', 'prover'], slots: 2 })),
@@ -58,9 +58,9 @@ export class ChaosMesh {
 	readonly proxy: LinkProxy;
 	readonly shape: readonly NodeShape[];
 	readonly events: SeenEvent[] = [];
-	/** Why no disk of a node can be filled; undefined when they can. */
+	/** Why the `disk-full` fault is unavailable, if it is. */
 	readonly diskRefusal: string | undefined;
-	/** Further processes that speak for a node: this one for the observer, clones for their original. */
+	/** Extra processes that act as a node: this process for the observer, and clones for their originals. */
 	readonly guests = new Map<number, string>();
 	readonly #mounts: readonly string[];
 
@@ -76,7 +76,7 @@ export class ChaosMesh {
 		this.#mounts = mounts;
 	}
 
-	/** Homes of the nodes and the chain, paused; no node is started. */
+	/** Creates the homes and starts the chain paused. No node is started. */
 	static async found(options: MeshOptions): Promise<ChaosMesh> {
 		const { prepared, shape, seed } = options;
 		const { plan, native, testParameters } = prepared;
@@ -104,24 +104,24 @@ export class ChaosMesh {
 	/** Starts all nodes; resolves when everyone is connected to everyone. */
 	async start(): Promise<void> {
 		const names = this.shape.map(({ name }) => name);
-		// Two at a time: eight programs that load at once on a small machine answer nobody for long.
+		// Start two at a time, because eight at once overload a small machine.
 		for (let at = 0; at < names.length; at += 2) await this.cluster.startNodes(names.slice(at, at + 2), []);
 		await this.cluster.untilConnected(names, CONNECT_MS);
 	}
 
-	/** Lets the observer in; it finds the nodes as they come. */
+	/** Starts the observer, which connects to the nodes as they start. */
 	async observe(): Promise<Observer> {
 		const { home } = this.node(OBSERVER);
 		this.guests.set(process.pid, OBSERVER);
-		const doors = await readFile(home.paths.addresses, 'utf8');
-		return Observer.join(home, doors.trim().split('\n'));
+		const endpoints = await readFile(home.paths.addresses, 'utf8');
+		return Observer.join(home, endpoints.trim().split('\n'));
 	}
 
 	node(name: string): ClusterNode {
 		return this.cluster.node(name);
 	}
 
-	/** Names by process id of all that hold ends of links. */
+	/** Maps the ID of every process that uses the proxy to its node name. */
 	processes(): ReadonlyMap<number, string> {
 		const all = new Map(this.guests);
 		for (const { name, running, process } of this.#started()) {
@@ -130,7 +130,7 @@ export class ChaosMesh {
 		return all;
 	}
 
-	/** Ends everything; answers with the processes that are left nevertheless. */
+	/** Stops everything. Returns the IDs of leaked processes. */
 	async close(): Promise<readonly number[]> {
 		await this.cluster.close();
 		await this.proxy.close();
@@ -144,7 +144,7 @@ export class ChaosMesh {
 		await rm(this.folder, { recursive: true });
 	}
 
-	/** Processes of this run but this one. */
+	/** Lists the other processes of this run. */
 	async left(): Promise<readonly number[]> {
 		const mark = `${MARK}=${this.folder}`;
 		const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name)).map(Number);
@@ -172,28 +172,28 @@ export class ChaosMesh {
 	async #makeHomes(root: string, options: MeshOptions): Promise<void> {
 		const { shape, prepared } = options;
 		const { started } = this.cluster.chain;
-		const doors = new Map<string, { readonly listen: number; readonly proxied: number }>();
+		const endpoints = new Map<string, { readonly listen: number; readonly proxied: number }>();
 		for (const { name } of shape) {
 			const listen = await freePort();
-			doors.set(name, { listen, proxied: await this.proxy.open(name, listen) });
+			endpoints.set(name, { listen, proxied: await this.proxy.open(name, listen) });
 		}
-		const members: MemberPlan[] = shape.map((node) => this.#member(node, doors.get(node.name), options));
+		const members: MemberPlan[] = shape.map((node) => this.#member(node, endpoints.get(node.name), options));
 		members.push({ name: OBSERVER, example: 'bootstrap', roles: ['bootstrap'] });
 		const plan: MeshPlan = {
 			root,
 			network: NETWORK,
 			miners: started.miners.map(({ miner, sender }) => ({ miner: actorId(Number(miner.slice(2))), sender })),
 			members,
-			// Provers hear of epochs from others alone and would take them for mainnet's 30 s.
+			// Nodes without the chain role would otherwise start by assuming 30 s epochs.
 			config: { epoch_ms: prepared.plan.epochMs, proofs: { test_parameters: prepared.testParameters } },
 		};
 		await this.cluster.found(plan);
-		await this.#introduce(doors);
+		await this.#introduce(endpoints);
 	}
 
 	#member(
 		{ name, roles, slots }: NodeShape,
-		door: { readonly listen: number; readonly proxied: number } | undefined,
+		endpoint: { readonly listen: number; readonly proxied: number } | undefined,
 		options: MeshOptions,
 	): MemberPlan {
 		const { started } = this.cluster.chain;
@@ -204,7 +204,7 @@ export class ChaosMesh {
 			roles,
 			slots,
 			config: {
-				network: { listen: [localAddress(door?.listen)], announce: [localAddress(door?.proxied)] },
+				network: { listen: [localAddress(endpoint?.listen)], announce: [localAddress(endpoint?.proxied)] },
 				...(has('chain') && {
 					chain: { url: started.url.replace(/^http/, 'ws'), token_file: join(started.dir, 'token-sign') },
 				}),
@@ -221,14 +221,14 @@ export class ChaosMesh {
 		};
 	}
 
-	/** Each home knows all doors, as an invitation would have told it. */
-	async #introduce(doors: ReadonlyMap<string, { readonly proxied: number }>): Promise<void> {
-		const all = [...doors].map(([name, { proxied }]) => ({
+	/** Gives each home the addresses of all other nodes. */
+	async #introduce(endpoints: ReadonlyMap<string, { readonly proxied: number }>): Promise<void> {
+		const all = [...endpoints].map(([name, { proxied }]) => ({
 			name,
 			address: `${localAddress(proxied)}/p2p/${this.node(name).home.identity.id}`,
 		}));
 		for (const { name, home } of this.cluster.nodes.values()) {
-			const others = all.filter((door) => door.name !== name).map(({ address }) => address);
+			const others = all.filter((endpoint) => endpoint.name !== name).map(({ address }) => address);
 			await writeFile(home.paths.addresses, `${others.join('\n')}\n`);
 		}
 	}
@@ -265,7 +265,7 @@ async function mountDisks(
 	return { mounts, refusal: undefined };
 }
 
-/** The worker's mode, whether the real one or a fake in its place runs. */
+/** Works for real and fake workers. */
 function modeOf(command: readonly string[]): string {
 	return command.find((word) => ['vanilla', 'check', 'prove', 'verify'].includes(word)) ?? 'other';
 }

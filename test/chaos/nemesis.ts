@@ -1,7 +1,6 @@
 /**
- * Breaks things: draws kinds of faults, moments, victims and durations from a seed, and mends what it broke. Whom it hits
- * may depend on who works at that moment, which no seed decides. It leaves enough alive that everything can be proven:
- * one node of each role, and all but two provers.
+ * Injects and heals faults drawn from a seed. Victims also depend on which nodes are busy, so runs are not fully
+ * reproducible. One node of each role and all but two provers stay healthy, so every partition remains provable.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../sim/random.ts';
@@ -16,23 +15,23 @@ export interface NemesisOptions {
 	readonly gapMs: number;
 }
 
-/** What an injector works with. */
+/** The context of an injector. */
 export interface Injection {
 	readonly mesh: ChaosMesh;
 	readonly random: Random;
-	/** Aborted when the run is to become quiet: whatever waits then mends at once. */
+	/** Aborts when all faults must heal at once. */
 	readonly quiet: AbortSignal;
 	/** The node to hit; link faults draw their own. */
 	readonly victim: string;
-	/** Notes the fault; the injector ends it. */
+	/** Records the fault. The injector sets its end time. */
 	readonly began: (victims: readonly string[], detail: string) => Fault;
-	/** All of the run so far. */
+	/** All faults so far. */
 	readonly faults: readonly Fault[];
 }
 
-/** Provers that may be lost at a time: of three the mesh thinks that the network is split. */
+/** Maximum provers down at once. With three, the mesh assumes a network partition. */
 const PROVERS_LOST = 2;
-/** Of a node that dies or falls silent is expected that it was at work. */
+/** Probability that a kill or pause targets a node with leases. */
 const BUSY_PERMILLE = 900;
 
 export class Nemesis {
@@ -43,7 +42,7 @@ export class Nemesis {
 	readonly #options: NemesisOptions;
 	readonly #quiet = new AbortController();
 	readonly #running = new Set<Promise<void>>();
-	/** Nodes with a fault of their own right now. */
+	/** Nodes that currently have a fault. */
 	readonly #hit = new Set<string>();
 	/** Kinds that hit the mesh as a whole, one at a time. */
 	readonly #active = new Set<FaultKind>();
@@ -55,7 +54,7 @@ export class Nemesis {
 		this.#options = options;
 	}
 
-	/** Breaks things until told to be quiet. Rejects when mending failed in a way that nobody foresaw. */
+	/** Injects faults until `calm` is called. */
 	async run(): Promise<void> {
 		const { kinds, gapMs } = this.#options;
 		while (!this.#quiet.signal.aborted && kinds.length > 0) {
@@ -68,7 +67,7 @@ export class Nemesis {
 		}
 	}
 
-	/** Mends everything and resolves when it is whole. */
+	/** Heals all faults and waits for recovery. Rejects if an injector failed. */
 	async calm(): Promise<void> {
 		this.#quiet.abort();
 		await Promise.all(this.#running);
@@ -96,7 +95,7 @@ export class Nemesis {
 		}
 	}
 
-	/** A node that the mesh can do without now. */
+	/** Picks a node that the mesh can spare. */
 	#victim(kind: FaultKind): string | undefined {
 		const spare = this.#mesh.shape.filter(({ name }) => this.#isSpare(name)).map(({ name }) => name);
 		if (spare.length === 0) return undefined;
@@ -104,7 +103,7 @@ export class Nemesis {
 		const loss = DEATHS.includes(kind) || SILENCES.includes(kind);
 		const prefersBusy = loss && this.#random.chance(BUSY_PERMILLE);
 		if (!prefersBusy || busy.length === 0) return this.#random.pick(spare);
-		// Two draws, the busier of them: much is seen, and no partition is hunted down by every fault.
+		// Take the busier of two draws. This causes many takeovers without always hitting the same partition.
 		const [a, b] = [this.#random.pick(busy), this.#random.pick(busy)];
 		return this.#journal.held(a) >= this.#journal.held(b) ? a : b;
 	}
@@ -121,7 +120,7 @@ export class Nemesis {
 	}
 }
 
-/** Ends early, without an error, when it becomes quiet. */
+/** Sleeps, but returns early when the signal aborts. */
 export async function pause(ms: number, quiet: AbortSignal): Promise<void> {
 	try {
 		await sleep(ms, undefined, { signal: quiet });

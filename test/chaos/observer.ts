@@ -1,6 +1,6 @@
 /**
- * A silent member that hears what is gossiped and keeps a hash of every statement: the same (incarnation, sequence) of
- * one node with two contents is what a node must never say.
+ * A passive member that hashes every gossiped statement. It detects equivocation: two statements of one node with the
+ * same incarnation and sequence number.
  */
 import { createHash } from 'node:crypto';
 import { createLibp2pMesh, type Libp2pMeshParts } from '../../src/adapters/libp2p/create-mesh.ts';
@@ -28,8 +28,8 @@ export class Observer {
 		this.#parts = parts;
 	}
 
-	/** `doors`: multiaddrs of the members; nobody can dial the observer. */
-	static async join(home: Home, doors: readonly string[]): Promise<Observer> {
+	/** The observer does not listen, so it dials the members' multiaddrs. */
+	static async join(home: Home, endpoints: readonly string[]): Promise<Observer> {
 		const { roster } = await loadRoster(home);
 		const parts = await createLibp2pMesh(
 			{ log: silentLog, metrics: memoryMetrics(), clock: systemClock },
@@ -38,7 +38,7 @@ export class Observer {
 				meshKey: home.meshKey,
 				network: roster.network,
 				listen: [],
-				bootstrap: doors,
+				bootstrap: endpoints,
 				dht: false,
 				onCloned: () => undefined,
 			},
@@ -57,7 +57,7 @@ export class Observer {
 		return observer;
 	}
 
-	/** Different statements heard. */
+	/** The number of distinct statements received. */
 	get statements(): number {
 		return this.#seen.size;
 	}

@@ -1,7 +1,6 @@
 /**
- * Could this partition have been proven at all? Knows the schedule of the faults and nothing of the protocol: it looks for
- * a time in which one prover, one node with the sectors and one submitter with its full node were whole, long enough for
- * everything that a proof needs.
+ * Decides from the fault schedule alone whether a partition was provable. That needs a prover, a storage node, and a
+ * submitter with its full node, each healthy for long enough.
  */
 import { type Fault, type FaultKind, SILENCES } from './faults.ts';
 import type { NodeShape } from './mesh.ts';
@@ -16,11 +15,11 @@ export interface Window {
 export interface Needs {
 	/** The longest proof. */
 	readonly proveMs: number;
-	/** To hear of the item, to notice that its holder is gone, to claim it and to gather its sectors. */
+	/** Time to learn of the partition, detect a failed lease holder, claim, and fetch the vanilla proofs. */
 	readonly beforeMs: number;
 }
 
-/** Faults during which their victims do no work, or are alone. */
+/** Faults that stop or isolate their victims. */
 const OUTAGES: readonly FaultKind[] = [
 	'kill-node',
 	'kill-group',
@@ -31,12 +30,12 @@ const OUTAGES: readonly FaultKind[] = [
 	'full-node',
 	...SILENCES,
 ];
-/** A message is sent from the 4th epoch after open on, and needs some epochs until it is included. */
+/** Submission starts 4 epochs after the deadline opens, and inclusion takes a few more. */
 const SUBMIT_EPOCHS = 4;
 const INCLUDE_EPOCHS = 6;
 const STEP_MS = 500;
 
-/** Undefined when it could have been proven; else what was lacking. */
+/** Returns the missing role, or undefined if the partition was provable. */
 export function excuse(
 	window: Window,
 	needs: Needs,

@@ -1,6 +1,6 @@
 /**
- * What a chaos run proves: some miners whose deadlines follow one another, a few partitions each. Everything follows from
- * the beacon seed of the embedded chain, so the statements of a run are known before it starts.
+ * The miners and deadlines of a chaos run. The beacon seed determines all challenges, so proofs can be computed in
+ * advance.
  */
 import { join } from 'node:path';
 import { defaultCacheDir } from '../../src/adapters/native/build.ts';
@@ -11,12 +11,12 @@ import { actorId } from '../../src/domain/ids.ts';
 import type { PoStProofType } from '../../src/domain/proof.ts';
 import type { PostStatement } from '../../src/ports/verifier.ts';
 
-/** What `poster-node devnet` draws its beacon from by default. */
+/** The default seed of `poster-node devnet`. */
 const BEACON_SEED = 'poster-devnet';
 const WINDOW_2KIB = 10 as PoStProofType;
 const FIRST_MINER = 1300;
 const PARTITION_SECTORS = 2;
-/** The real chain's: 48 deadlines of 60 epochs, the challenge 20 epochs before a deadline opens. */
+/** As on mainnet: 48 deadlines of 60 epochs, each challenged 20 epochs before it opens. */
 const PERIOD_EPOCHS = 48 * 60;
 const WINDOW_EPOCHS = 60;
 const LOOKBACK_EPOCHS = 20;
@@ -36,7 +36,7 @@ export interface PlannedItem {
 export interface ChaosPlan {
 	readonly epochMs: number;
 	readonly startEpoch: number;
-	/** From here on nothing of the run is open any more. */
+	/** The close of the last deadline. */
 	readonly endEpoch: number;
 	readonly miners: readonly number[];
 	readonly sealed: ReadonlyMap<number, SealedSectors>;
@@ -48,12 +48,12 @@ export interface PlanShape {
 	readonly miners: number;
 	/** Deadlines of each miner. */
 	readonly deadlines: number;
-	/** Of each deadline. */
+	/** Partitions per deadline. */
 	readonly partitions: number;
 	readonly epochMs: number;
 }
 
-/** Seals what is missing. The miners' deadlines are spread evenly over the window, so that work comes in small portions. */
+/** Seals any missing sectors. The miners' deadlines are staggered to spread the load. */
 export async function makePlan(native: string, shape: PlanShape): Promise<ChaosPlan> {
 	const miners = Array.from({ length: shape.miners }, (_, i) => FIRST_MINER + i);
 	const offset = (miner: number): number => Math.floor(((miner - FIRST_MINER) * WINDOW_EPOCHS) / shape.miners);

@@ -1,4 +1,4 @@
-/** The worker, parameters, sectors and proofs that a chaos run needs: made once, kept in the cache folder. */
+/** Builds and caches the worker, parameters, sectors and proofs of a chaos run. */
 import { join } from 'node:path';
 import { defaultCacheDir } from '../../src/adapters/native/build.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
@@ -12,7 +12,7 @@ export interface Prepared {
 	readonly proofs: string;
 }
 
-export async function prepare(shape: PlanShape, say: (line: string) => void): Promise<Prepared> {
+export async function prepare(shape: PlanShape, log: (line: string) => void): Promise<Prepared> {
 	const native = await prepareNative(() => undefined);
 	const testParameters = await prepareParameters(native, () => undefined);
 	const plan = await makePlan(native, shape);
@@ -22,7 +22,7 @@ export async function prepare(shape: PlanShape, say: (line: string) => void): Pr
 		storage: plan.sealed.get(miner)?.dir ?? '',
 	}));
 	await prepareProofs({ native, testParameters, folder: proofs }, orders, (left) => {
-		if (left % 20 === 0) say(`${left} proofs are still to be made`);
+		if (left % 20 === 0) log(`${left} proofs left to compute`);
 	});
 	return { plan, native, testParameters, proofs };
 }

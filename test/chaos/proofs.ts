@@ -1,4 +1,4 @@
-/** Makes the proofs of a run beforehand, with the real worker. */
+/** Precomputes a run's proofs with the real worker. */
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,23 +13,23 @@ import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { keep, proofName } from './proofs-cache.ts';
 
-export interface ProofKitchen {
+export interface ProofTools {
 	readonly native: string;
 	readonly testParameters: string;
 	/** Where the proofs are kept. */
 	readonly folder: string;
 }
 
-export interface ProofOrder {
+export interface ProofRequest {
 	readonly statement: PostStatement;
 	/** Storage folder that holds its sectors. */
 	readonly storage: string;
 }
 
-/** Makes what is missing, one after another. `onMade` is called after each. */
+/** Computes the missing proofs one by one, calling `onMade` after each. */
 export async function prepareProofs(
-	{ native, testParameters, folder }: ProofKitchen,
-	orders: readonly ProofOrder[],
+	{ native, testParameters, folder }: ProofTools,
+	orders: readonly ProofRequest[],
 	onMade: (left: number) => void,
 ): Promise<void> {
 	await mkdir(folder, { recursive: true });
@@ -74,7 +74,7 @@ async function prove(statement: PostStatement, { source, checker, slot }: Worker
 	const { signal } = new AbortController();
 	const session = await checker.begin(statement, spool);
 	for await (const opened of source.open(statement, signal)) {
-		if ('failure' in opened) throw new Error(`sector ${opened.sector} cannot be opened: ${opened.detail}`);
+		if ('failure' in opened) throw new Error(`no vanilla proof for sector ${opened.sector}: ${opened.detail}`);
 		const verdict = await session.check(opened.sector, opened.proof);
 		if (!verdict.ok) throw new Error(`sector ${opened.sector} fails the check: ${verdict.detail}`);
 	}

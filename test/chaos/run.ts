@@ -1,4 +1,4 @@
-/** One chaos run from start to judgement. */
+/** Runs one chaos test and builds its report. */
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { ClaimRow } from '../../src/node/control/api.ts';
@@ -15,14 +15,14 @@ import { Works } from './works.ts';
 
 export interface ChaosOptions {
 	readonly seed: number;
-	/** Minutes in which deadlines open. */
+	/** How long new deadlines keep opening. */
 	readonly minutes: number;
 	readonly kinds: readonly FaultKind[];
 	/** Mean time between two faults. */
 	readonly gapMs: number;
 	/** Median of the drawn proving times. */
 	readonly proveMs: number;
-	/** Keeps logs and homes; they are kept anyway when something is wrong. */
+	/** Keep logs and homes even if the run passes. */
 	readonly keep: boolean;
 }
 
@@ -32,7 +32,7 @@ export interface ChaosReport {
 	readonly seeds: 1;
 	readonly kind: 'chaos';
 	readonly nodes: number;
-	/** Of the wall clock. */
+	/** Wall-clock seconds. The name matches the simulator's report. */
 	readonly virtualSeconds: number;
 	readonly items: number;
 	readonly missed: number;
@@ -53,34 +53,34 @@ export interface ChaosReport {
 	readonly injected: Counts;
 	readonly survived: Counts;
 	readonly notInjected: Readonly<Record<string, string>>;
-	/** Losses of a lease that are no measure of the takeover, by cause and outcome. */
+	/** Lost leases that are excluded from the takeover latency, by cause and outcome. */
 	readonly takeoverApart: Counts;
-	/** What was wrong, for people. */
+	/** Human-readable failures. */
 	readonly problems: readonly string[];
 }
 
-/** Deadlines of this shape keep a small machine busy for a third of its time, the faults aside. */
+/** Without faults, this load keeps a small machine about one-third busy. */
 const MINERS = 4;
 const PARTITIONS = 6;
 const EPOCH_MS = 1_000;
 const STRAGGLER_PERMILLE = 20;
-/** The last of the run is without faults: before the last deadlines close. */
+/** No faults are injected in the last epochs of the run. */
 const CALM_EPOCHS = 45;
-/** Every link is this slow at all times: a network of one region. */
+/** Baseline latency of every link, as within one region. */
 const LINK = { delayMs: 2, jitterMs: 20 };
-/** For the oracle: the longest proof that is drawn is 1.5 times three times the median, and a takeover comes before. */
+/** For the oracle: the slowest proof takes 1.5 x 3 times the median, and may follow a takeover. */
 const LONGEST_PROOF = 4.5;
 const BEFORE_PROOF_MS = 20_000;
 
-export async function runChaos(options: ChaosOptions, say: (line: string) => void): Promise<ChaosReport> {
+export async function runChaos(options: ChaosOptions, log: (line: string) => void): Promise<ChaosReport> {
 	const shape = { miners: MINERS, deadlines: options.minutes, partitions: PARTITIONS, epochMs: EPOCH_MS };
-	const prepared = await prepare(shape, say);
+	const prepared = await prepare(shape, log);
 	const { plan } = prepared;
 	const mesh = await ChaosMesh.found({
 		...{ prepared, shape: EIGHT, seed: options.seed, proveMs: options.proveMs },
 		...{ stragglerPermille: STRAGGLER_PERMILLE, smallDisks: options.kinds.includes('disk-full') },
 	});
-	say(`files of this run: ${mesh.folder}`);
+	log(`files of this run: ${mesh.folder}`);
 	const { chain } = mesh.cluster;
 	const observer = await mesh.observe();
 	slowLinks(mesh);
@@ -101,7 +101,7 @@ export async function runChaos(options: ChaosOptions, say: (line: string) => voi
 	};
 	try {
 		await mesh.start();
-		say('everyone is connected');
+		log('all nodes are connected');
 		note(started);
 		await chain.call('Devnet.Resume');
 		const breaking = nemesis.run();
@@ -109,7 +109,7 @@ export async function runChaos(options: ChaosOptions, say: (line: string) => voi
 		await chain.until(plan.endEpoch - CALM_EPOCHS);
 		await nemesis.calm();
 		await breaking;
-		say('the faults are over');
+		log('all faults are healed');
 		await chain.until(plan.endEpoch + 2);
 		note(ended);
 		over.abort();
@@ -128,7 +128,7 @@ export async function runChaos(options: ChaosOptions, say: (line: string) => voi
 		left = await mesh.close();
 	}
 	const report = reportOf(options, mesh, nemesis.faults, judgement, left, works.rows, started, ended);
-	if (options.keep || report.problems.length > 0) say(`logs and homes: ${mesh.folder}`);
+	if (options.keep || report.problems.length > 0) log(`logs and homes: ${mesh.folder}`);
 	else await mesh.remove();
 	return report;
 }
@@ -164,7 +164,7 @@ function reportOf(
 	const takeovers = takeoversOf(mesh.events, faults, mesh.shape);
 	const { gpuPermille, startsPer1000 } = duplicates(mesh.events, faults);
 	const failures = faults.flatMap(({ kind, failure }) => (failure === undefined ? [] : [`${kind}: ${failure}`]));
-	const violations = [...judgement.violations, ...failures, ...left.map((pid) => `process ${pid} is left`)];
+	const violations = [...judgement.violations, ...failures, ...left.map((pid) => `process ${pid} leaked`)];
 	const injected = countBy(faults.map(({ kind }) => kind));
 	return {
 		seeds: 1,
@@ -195,7 +195,7 @@ function reportOf(
 	};
 }
 
-/** Nothing that measures the rule. */
+/** Labels a lost lease that is excluded from the takeover latency. */
 function apart({ cause, outcome, apart: why }: Takeover): readonly string[] {
 	if (outcome === 'taken' && why === undefined) return [];
 	return [`${cause}, ${why === undefined ? outcome : `${why}, ${outcome}`}`];
@@ -208,9 +208,9 @@ function notInjected(
 ): Readonly<Record<string, string>> {
 	const missing = FAULT_KINDS.filter((kind) => !faults.some((fault) => fault.kind === kind));
 	const why = (kind: FaultKind): string => {
-		if (!kinds.includes(kind)) return 'not asked for';
+		if (!kinds.includes(kind)) return 'not requested';
 		if (kind === 'disk-full' && diskRefusal !== undefined) return diskRefusal;
-		return 'its turn did not come, or no victim could be spared';
+		return 'never drawn, or no node could be spared';
 	};
 	const told = Object.fromEntries(missing.map((kind) => [kind, why(kind)]));
 	return { ...told, reorder: 'TCP keeps the order within a link; over different links messages overtake each other' };

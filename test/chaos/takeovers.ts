@@ -1,6 +1,6 @@
 /**
- * How long the mesh takes to go on with what a lost node had claimed: from the signal that killed or stopped it to the
- * first claim of another node. A pure function of what was seen, so that a run can be judged again.
+ * Measures takeover latency, from the signal that kills or pauses a node to another node's first claim. It uses only
+ * recorded events, so a run can be analyzed again.
  */
 import { DEATHS, type Fault, SILENCES } from './faults.ts';
 import type { NodeShape, SeenEvent } from './mesh.ts';
@@ -11,18 +11,18 @@ export interface Takeover {
 	readonly victim: string;
 	readonly atMs: number;
 	/**
-	 * `taken`: by another node, after `ms`. `finished`: its result was out. `came-back`: it spoke again, or claimed anew,
-	 * before anybody else did. `open`: none of these until the end.
+	 * `taken`: another node claimed after `ms`. `finished`: the victim had published its result. `came-back`: the victim
+	 * resumed or claimed again first. `open`: none of these happened.
 	 */
 	outcome: 'taken' | 'finished' | 'came-back' | 'open';
 	ms: number | undefined;
-	/** Why the time is no measure of the rule: no slot was free, many provers were lost at once. */
+	/** Why this takeover is excluded from the latency figures. */
 	readonly apart: 'no-free-slot' | 'mass-loss' | undefined;
 }
 
 export const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];
 const ENDS: readonly string[] = ['release', 'yield', 'result-stored'];
-/** From so many silent provers on the mesh waits for a network that may be split (`limits.massLossLeast`). */
+/** With this many silent provers, the mesh assumes a network partition and waits. */
 const MASS = 3;
 
 type Moment =

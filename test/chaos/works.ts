@@ -1,15 +1,15 @@
 /**
- * Which work item is which partition: what nodes tell of their decisions names works alone, and they show what is open, so
- * they are asked all through the run.
+ * Maps work IDs to partitions. Events carry only the ID and nodes list only open partitions, so this polls throughout
+ * the run.
  */
 import { isPosterError } from '../../src/domain/errors.ts';
 import type { ClaimRow, ClaimsReport } from '../../src/node/control/api.ts';
 import { pause } from './nemesis.ts';
 
-/** A partition is shown for its 80 epochs of a second. */
-const LOOK_MS = 15_000;
+/** Well below the 80 s for which a partition is listed. */
+const POLL_MS = 15_000;
 
-/** A node that may be asked; one that is down or stands still rejects. */
+/** A node to poll. A stopped or paused node rejects. */
 export interface Witness {
 	readonly running: boolean;
 	claims(): Promise<ClaimsReport>;
@@ -23,20 +23,20 @@ export class Works {
 		this.#witnesses = witnesses;
 	}
 
-	/** One of each work that was ever shown. */
+	/** One row per work ID seen so far. */
 	get rows(): readonly ClaimRow[] {
 		return [...this.#rows.values()];
 	}
 
-	/** Asks until the signal. */
+	/** Polls until the signal aborts. */
 	async watch(over: AbortSignal): Promise<void> {
 		while (!over.aborted) {
 			await this.look();
-			await pause(LOOK_MS, over);
+			await pause(POLL_MS, over);
 		}
 	}
 
-	/** Asks the first node that answers. */
+	/** Reads the claims of the first node that responds. */
 	async look(): Promise<void> {
 		for (const witness of this.#witnesses()) {
 			if (!witness.running) continue;
