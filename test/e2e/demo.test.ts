@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
+import { assertReleasedJson } from '../support/release.ts';
 
 const PARTITIONS = 4;
 const STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify', 'submit'];
@@ -28,6 +29,7 @@ test('a prover is killed, all is proven and paid once, accepted proofs survive, 
 	const summary = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
 	assert.deepEqual(summary.failures, [], told);
 	assert.equal(code, 0);
+	assertReleasedJson('demo', summary);
 	const { stageMs, takeovers, takeoverMs, victims, wallMs, ...counted } = summary;
 	assert.deepEqual(counted, {
 		ok: true,

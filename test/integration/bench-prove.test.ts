@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import type { BenchResult } from '../../src/node/prover/bench-prove.ts';
 import { cli } from '../support/cli.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
+import { assertReleasedJson } from '../support/release.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-bench-cli-'));
 after(() => rm(root, { recursive: true, force: true }));
@@ -17,6 +18,7 @@ test('after the self-test our prover is measured, then the library in the same s
 	const words = ['bench', 'prove', '--home', home, '--test-parameters', await ensureParams()];
 	const { code, stdout, stderr } = await cli(...words, '--repeat', '1', '--self-test', '--json');
 	assert.equal(code, 0, stderr);
+	assertReleasedJson('bench prove', JSON.parse(stdout));
 	const { kept, selfTests, results } = JSON.parse(stdout) as {
 		readonly kept: boolean;
 		readonly selfTests: readonly { readonly on: string; readonly proofType: number }[];

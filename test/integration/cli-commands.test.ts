@@ -14,6 +14,7 @@ import { loadRoster } from '../../src/node/membership/roster-file.ts';
 import { FakeControlSource } from '../fakes/control-source.ts';
 import { CLI_MAIN, cli } from '../support/cli.ts';
 import { found, SENDER } from '../support/founder.ts';
+import { assertReleasedJson } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { until } from '../support/until.ts';
 import { holder, item, computeRun as run, view } from '../support/views.ts';
@@ -385,7 +386,9 @@ test('bans are shown, and lifted by name; who is not banned cannot be', async (t
 	const shown = await cli('bans', '--home', home, '--json');
 	assert.deepEqual(JSON.parse(shown.stdout).bans[0].name, 'op');
 	assert.match((await cli('bans', '--home', home)).stdout, /op +garbage +59s +1/);
-	assert.equal((await cli('bans', 'lift', 'op', '--home', home)).code, 0);
+	const lifted = await cli('bans', 'lift', 'op', '--home', home, '--json');
+	assert.equal(lifted.code, 0);
+	assertReleasedJson('bans lift', JSON.parse(lifted.stdout));
 	assert.deepEqual(source.banned, []);
 	const again = await cli('bans', 'lift', 'op', '--home', home);
 	assert.equal(again.code, 1);

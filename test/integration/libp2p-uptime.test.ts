@@ -12,8 +12,7 @@ test('a node that joins a mesh after seven hours learns the addresses of all mem
 	const [hub, holder] = await Promise.all([createNode(1), createNode(2)]);
 	const nodes = [hub, holder];
 	t.after(() => stopAll(nodes));
-	const findsHolder = async ({ directory }: typeof hub) =>
-		(await Array.fromAsync(directory.find(miner, 0, { timeoutMs: 2_000, limit: 1 }))).includes(holder.id);
+	const findsHolder = async ({ directory }: typeof hub) => (await directory.find(miner, 2_000)).includes(holder.id);
 	await connectAll(nodes);
 	holder.directory.provide(miner, [0]);
 	await until('the record is published', () => findsHolder(hub), 60_000, 200);

@@ -52,8 +52,8 @@ test('what cannot be checked here is not proven for us', () => {
 
 test('a prover section must name a prover, and a Damocles prover needs sectors', () => {
 	const parse = (text: string) => () => parseConfig(text, '/etc/config.toml');
-	assert.throws(parse('[prover]\nslots = 0'), /slots: needs at least 1, but it is 0, and no external prover/);
+	assert.throws(parse('[prover]\nslots = 0'), /slots: must be at least 1 unless prover.external/);
 	assert.throws(parse('[prover]\nexternal = [{ bin = "/p", protocol = "damocles" }]'), /needs \[storage\]/);
-	assert.throws(parse('[prover]\nexternal = [{ bin = "/p", proof_types = ["32GiB"] }]'), /is none of window-2KiB/);
-	assert.throws(parse('[prover]\nexternal = [{ bin = "/p", env = { "A B" = "c" } }]'), /by names of variables/);
+	assert.throws(parse('[prover]\nexternal = [{ bin = "/p", proof_types = ["32GiB"] }]'), /expected one of window-2KiB/);
+	assert.throws(parse('[prover]\nexternal = [{ bin = "/p", env = { "A B" = "c" } }]'), /only letters, digits and _/);
 });
