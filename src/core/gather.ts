@@ -221,7 +221,9 @@ function assign(
 function sourcesOf(state: State, job: Job, work: Work, open: Bitfield) {
 	const { miner } = work.item;
 	const { self } = state.config;
-	const ids = holdersOf(state, miner, open).filter((id) => isReachable(state, id));
+	// Lookups are cached per set, and the manifest stays the same while `open` changes.
+	const manifest = manifestOf(state, work) ?? open;
+	const ids = holdersOf(state, miner, manifest).filter((id) => isReachable(state, id));
 	const busy = (id: NodeId): boolean => {
 		const share = job.shares.get(id);
 		return share !== undefined && share.owed.size > 0;
@@ -231,9 +233,10 @@ function sourcesOf(state: State, job: Job, work: Work, open: Bitfield) {
 		.map((id) => ({
 			id,
 			self: id === self,
-			holds: holdingsOf(state, id, miner)?.intersect(open) ?? Bitfield.empty,
+			holds: holdingsOf(state, id, miner)?.intersect(manifest).intersect(open) ?? Bitfield.empty,
 			asked: job.asked.get(id),
-		}));
+		}))
+		.filter(({ holds }) => holds.size > 0);
 	// Whoever has nothing to give at the moment takes nobody's place.
 	const ready = sources.filter(({ holds, asked }) => {
 		const untried = holds.subtract(asked?.once ?? Bitfield.empty);

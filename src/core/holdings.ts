@@ -45,6 +45,15 @@ export function isHoldingsPage({ key }: Extension): boolean {
 	return PAGE_KEY.test(key);
 }
 
+interface PagedHoldings extends SectorSet {
+	readonly pages: Pages;
+	/** The HOLD that all of the pages are newer than. */
+	readonly hold: StatementOf<'hold'> | undefined;
+}
+
+/** A cache outside the state, keyed by all of a member's pages for one miner. */
+const pagedCache = new WeakMap<Pages, PagedHoldings>();
+
 const pagesByMiner = derived((statements: readonly StatementOf<'ext'>[]): ReadonlyMap<number, Pages> => {
 	const miners = new Map<number, Map<number, StatementOf<'ext'>['envelope']>>();
 	for (const { envelope } of statements) {
@@ -57,22 +66,36 @@ const pagesByMiner = derived((statements: readonly StatementOf<'ext'>[]): Readon
 });
 
 /** Returns the pages that the member published after its last HOLD, or null if there are none. */
-function currentPages(state: State, id: NodeId, miner: ActorId): Pages | null {
+function pagedHoldings(state: State, id: NodeId, miner: ActorId): PagedHoldings | null {
 	const extensions = state.extensions.get(id);
-	const pages = extensions && pagesByMiner(extensions).get(miner);
-	if (pages === undefined) return null;
-	const hold = state.holdings.statements.get(`${id}/${miner}`)?.envelope;
-	const current = hold === undefined ? pages : new Map([...pages].filter(([, page]) => isNewer(page, hold)));
-	return current.size > 0 ? current : null;
+	const all = extensions && pagesByMiner(extensions).get(miner);
+	if (all === undefined) return null;
+	const hold = state.holdings.statements.get(`${id}/${miner}`);
+	let paged = pagedCache.get(all);
+	if (paged === undefined || paged.hold !== hold) {
+		const pages = new Map([...all].filter(([, page]) => hold === undefined || isNewer(page, hold.envelope)));
+		paged = { pages, hold, intersect: cachedLookup(pages) };
+		pagedCache.set(all, paged);
+	}
+	return paged.pages.size > 0 ? paged : null;
+}
+
+/** The rules look up the same manifest in every round, which would take tens of milliseconds with 100 members. */
+function cachedLookup(pages: Pages): SectorSet['intersect'] {
+	const results = new WeakMap<Bitfield, Bitfield>();
+	return (sectors) => {
+		const listed = results.get(sectors) ?? intersectPages((index) => pages.get(index)?.body.data, sectors);
+		results.set(sectors, listed);
+		return listed;
+	};
 }
 
 /** Sectors of the miner that the member told of within the last 7 days, null when it told nothing that counts. */
 export function holdingsOf(state: State, id: NodeId, miner: ActorId): SectorSet | null {
 	if (!hasRole(state, id, 'storage', miner)) return null;
 	if (id === state.config.self) return state.holdings.own.get(miner) ?? null;
-	const pages = currentPages(state, id, miner);
-	if (pages !== null)
-		return { intersect: (sectors) => intersectPages((index) => pages.get(index)?.body.data, sectors) };
+	const paged = pagedHoldings(state, id, miner);
+	if (paged !== null) return paged;
 	const envelope = state.holdings.statements.get(`${id}/${miner}`)?.envelope;
 	if (envelope === undefined) return null;
 	// What was said before any epoch was known ages from when one was known here.
@@ -189,7 +212,7 @@ function isFresh(publishedAt: number, epoch: number): boolean {
 function publishHold(state: State, miner: ActorId, sectors: Bitfield): boolean {
 	const { self } = state.config;
 	const key = `${self}/${miner}`;
-	const known = currentPages(state, self, miner) === null ? state.holdings.statements.get(key)?.envelope : undefined;
+	const known = pagedHoldings(state, self, miner) === null ? state.holdings.statements.get(key)?.envelope : undefined;
 	if (known !== undefined && isFresh(known.epoch, epochNow(state)) && known.body.sectors.equals(sectors)) return true;
 	const fits =
 		sectors.size <= limits.bitfieldMembers &&
@@ -213,7 +236,7 @@ function publishPages(state: State, miner: ActorId, sectors: Bitfield): boolean 
 	const epoch = epochNow(state);
 	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known.
 	if (epoch < 0) return true;
-	const published = currentPages(state, self, miner);
+	const published = pagedHoldings(state, self, miner)?.pages;
 	// A page that lost its last sector is published empty once and then expires.
 	for (const [index, { body }] of published ?? []) {
 		if (!pages.has(index) && body.data.length > 0) pages.set(index, new Uint8Array());
