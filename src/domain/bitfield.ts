@@ -41,15 +41,22 @@ export class Bitfield {
 	/** Like `ofRuns`, for a flat list of starts and ends. */
 	static ofBounds(flat: ArrayLike<number>): Bitfield {
 		const bounds: number[] = [];
-		appendAll(bounds, flat);
+		for (let i = 0; i < flat.length; i += 2) append(bounds, flat[i] as number, flat[i + 1] as number);
 		return Bitfield.#wrap(bounds);
 	}
 
-	/** The union of sets that cover ascending ranges. */
+	/** The union of sets that cover disjoint, ascending ranges. Copies their runs in bulk. */
 	static concat(parts: Iterable<Bitfield>): Bitfield {
-		const bounds: number[] = [];
-		for (const part of parts) appendAll(bounds, part.bounds);
-		return Bitfield.#wrap(bounds);
+		const pieces: (readonly number[])[] = [];
+		let end = -1;
+		for (const { bounds } of parts) {
+			if (bounds.length === 0) continue;
+			assert((bounds[0] as number) >= end, 'parts are ordered');
+			if (bounds[0] === end) pieces.push((pieces.pop() ?? []).slice(0, -1), bounds.slice(1));
+			else pieces.push(bounds);
+			end = bounds.at(-1) as number;
+		}
+		return new Bitfield(Bitfield.empty.bounds.concat(...pieces));
 	}
 
 	/** The copy drops the spare capacity of an array that grew by `push`. */
@@ -85,13 +92,13 @@ export class Bitfield {
 
 	union(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
-		if (this.size === 0) return other;
-		const bounds: number[] = [];
-		for (let i = 0, j = 0; i < this.bounds.length || j < other.bounds.length; ) {
-			if (this.#at(i) <= other.#at(j)) append(bounds, this.#at(i++), this.#at(i++));
-			else append(bounds, other.#at(j++), other.#at(j++));
-		}
-		return Bitfield.#wrap(bounds);
+		if (this.runCount < other.runCount) return other.union(this);
+		return this.#rewrite(other, (from, to, bounds) => {
+			for (let i = from, j = 0; i < to || j < other.bounds.length; ) {
+				if (this.#at(i) <= other.#at(j)) append(bounds, this.#at(i++), this.#at(i++));
+				else append(bounds, other.#at(j++), other.#at(j++));
+			}
+		});
 	}
 
 	/** Walks the set with fewer runs and searches the other, so one partition against all holdings is cheap. */
@@ -111,18 +118,18 @@ export class Bitfield {
 
 	subtract(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
-		const bounds: number[] = [];
-		for (let i = 0, first = 0; i < this.bounds.length; i += 2) {
-			let start = this.#at(i);
-			const end = this.#at(i + 1);
-			first = other.#seek(start, first);
-			for (let j = first; other.#at(j) < end; j += 2) {
-				if (other.#at(j) > start) bounds.push(start, other.#at(j));
-				start = other.#at(j + 1);
+		return this.#rewrite(other, (from, to, bounds) => {
+			for (let i = from, first = 0; i < to; i += 2) {
+				let start = this.#at(i);
+				const end = this.#at(i + 1);
+				first = other.#seek(start, first);
+				for (let j = first; other.#at(j) < end; j += 2) {
+					if (other.#at(j) > start) bounds.push(start, other.#at(j));
+					start = other.#at(j + 1);
+				}
+				if (start < end) bounds.push(start, end);
 			}
-			if (start < end) bounds.push(start, end);
-		}
-		return Bitfield.#wrap(bounds);
+		});
 	}
 
 	equals(other: Bitfield): boolean {
@@ -132,6 +139,16 @@ export class Bitfield {
 
 	isSubsetOf(other: Bitfield): boolean {
 		return this.size <= other.size && this.subtract(other).size === 0;
+	}
+
+	/** Lets `fill` replace the runs that touch the range of `other`, and copies the rest in bulk. */
+	#rewrite(other: Bitfield, fill: (from: number, to: number, bounds: number[]) => void): Bitfield {
+		const from = this.#seek(other.#at(0) - 1);
+		const to = Math.min(this.bounds.length, this.#seek(other.#at(other.bounds.length - 1), from) + 2);
+		const middle: number[] = [];
+		fill(from, to, middle);
+		const bounds = this.bounds.slice(0, from).concat(middle, this.bounds.slice(to));
+		return bounds.length === 0 ? Bitfield.empty : new Bitfield(bounds);
 	}
 
 	/** Infinity past the last run, which ends every walk. */
@@ -159,8 +176,4 @@ function append(bounds: number[], start: number, end: number): void {
 	}
 	assert(start >= (bounds[last - 1] as number), 'runs are ordered');
 	bounds[last] = Math.max(bounds[last] as number, end);
-}
-
-function appendAll(bounds: number[], flat: ArrayLike<number>): void {
-	for (let i = 0; i < flat.length; i += 2) append(bounds, flat[i] as number, flat[i + 1] as number);
 }

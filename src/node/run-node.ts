@@ -91,14 +91,15 @@ function tellManifests({ stack, state, fatal }: Context, manifests: ManifestExch
 	});
 }
 
-function startHoldings({ options, outside, stack, keeper, enqueue, fatal }: Context): void {
+function startHoldings({ options, outside, stack, keeper, rosterListeners, alarms, enqueue, fatal }: Context): void {
 	const { workers, clock, log, net } = outside;
 	if (workers.source === undefined) return;
 	const miners = () => servedMiners(keeper.current.roster, options.home.identity.id).map(({ miner }) => miner);
 	const watch = new HoldingsWatch(
-		{ source: workers.source, directory: net.directory, clock, log },
+		{ source: workers.source, directory: net.directory, alarms, clock, log },
 		{ miners, enqueue },
 	);
 	watch.start(fatal);
+	rosterListeners.add(() => watch.rescan());
 	stack.defer(() => watch.stop());
 }

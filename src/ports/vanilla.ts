@@ -1,3 +1,4 @@
+import type { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../domain/ids.ts';
 import type { OpenRequest, SectorFailure } from '../domain/vanilla.ts';
 
@@ -5,12 +6,26 @@ export type OpenedSector =
 	| { readonly sector: SectorNumber; readonly proof: Uint8Array }
 	| { readonly sector: SectorNumber; readonly failure: SectorFailure; readonly detail: string };
 
+export interface StorageProblem {
+	readonly path: string;
+	/** `slow` or `unavailable`. An unknown kind counts as `unavailable`. */
+	readonly kind: string;
+	readonly reason: string;
+}
+
+export interface Holdings {
+	/** The sectors, split by number range so that callers can work in short steps. A higher key has higher sectors. */
+	readonly pages: ReadonlyMap<number, Bitfield>;
+	/** A storage path with a problem keeps its last known sectors. */
+	readonly problems: readonly StorageProblem[];
+}
+
 /** The sealed sectors of this machine. */
 export interface VanillaSource {
 	/** Generates one vanilla proof or failure per sector, at the consumer's pace. Rejects with `vanilla-unavailable`. */
 	open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector>;
-	/** Sector numbers of the miner whose files are present, ascending. */
-	holdings(miner: ActorId): Promise<readonly SectorNumber[]>;
+	/** The miner's sectors whose files are present. Calls for one miner must not overlap. */
+	holdings(miner: ActorId): Promise<Holdings>;
 	/** The index of the storage path in which `holdings` last found the sector. */
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined;
 	close(): Promise<void>;

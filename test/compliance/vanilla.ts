@@ -91,14 +91,11 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		assert.equal((await proofs(source, request)).length, request.sectors.length);
 	});
 
-	rule('holdings are the numbers of the sectors that are there, ascending', async ({ source, request }) => {
-		const held = await source.holdings(request.miner);
-		for (const { number } of request.sectors) assert.ok(held.includes(number));
-		assert.deepEqual(
-			held,
-			[...held].sort((a, b) => a - b),
-		);
-		assert.deepEqual(await source.holdings((request.miner + 1) as typeof request.miner), []);
+	rule('holdings list the stored sectors of the miner only', async ({ source, request }) => {
+		const { pages, problems } = await source.holdings(request.miner);
+		for (const { number } of request.sectors) assert.ok(pages.values().some((page) => page.has(number)));
+		assert.deepEqual(problems, []);
+		assert.equal((await source.holdings((request.miner + 1) as typeof request.miner)).pages.size, 0);
 	});
 
 	rule('nothing but the right proof of the right sector gets into the spool', async (subject) => {

@@ -1,5 +1,6 @@
 /** The vanilla ports without the native worker: sectors that a test lists, damages, holds back or makes fatal. */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
+import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../src/domain/ids.ts';
 import type { CommittedSector } from '../../src/domain/manifest.ts';
@@ -8,6 +9,7 @@ import type { OpenRequest, SectorFailure } from '../../src/domain/vanilla.ts';
 import { unlessAborted } from '../../src/ports/unless-aborted.ts';
 import type {
 	CheckVerdict,
+	Holdings,
 	OpenedSector,
 	Spool,
 	SpoolSession,
@@ -75,9 +77,9 @@ export class FakeVanillaSource implements VanillaSource {
 		return { sector: number, proof: fakeVanilla(request, held) };
 	}
 
-	async holdings(miner: ActorId): Promise<readonly SectorNumber[]> {
+	async holdings(miner: ActorId): Promise<Holdings> {
 		if (this.#closed) throw new PosterError('vanilla-unavailable', 'closed');
-		return miner === this.#miner ? [...this.#sectors.keys()].sort((a, b) => a - b) : [];
+		return { pages: new Map(miner === this.#miner ? [[0, Bitfield.of(this.#sectors.keys())]] : []), problems: [] };
 	}
 
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {

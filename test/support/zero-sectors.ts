@@ -88,8 +88,8 @@ export class ZeroSectorSource implements VanillaSource {
 		}
 	}
 
-	async holdings(_miner: ActorId): Promise<readonly SectorNumber[]> {
-		return [];
+	async holdings(_miner: ActorId) {
+		return { pages: new Map(), problems: [] };
 	}
 
 	folderOf(): undefined {

@@ -5,22 +5,29 @@ import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
 import { type OpenRequest, SECTOR_FAILURES, type SectorFailure } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { OpenedSector, VanillaSource } from '../../ports/vanilla.ts';
+import type { Holdings, OpenedSector, VanillaSource } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { type NativeChild, stuck } from './native-child.ts';
+import { SectorIndex } from './sector-index.ts';
 import { encodeSectorList } from './sector-list.ts';
 import { SilenceWatch } from './silence-watch.ts';
 
 const FAILURES: ReadonlySet<string> = new Set(SECTOR_FAILURES);
+/** A worker that replies in the list format checks every file on every scan, so it is asked less often. */
+const FULL_SCAN_PAUSE_MS = 60_000;
 
 export class NativeVanillaSource implements VanillaSource {
 	readonly #child: NativeChild;
 	readonly #silence: SilenceWatch;
-	/** By miner and sector. */
-	readonly #folders = new Map<ActorId, ReadonlyMap<SectorNumber, number>>();
+	readonly #clock: Clock;
+	readonly #indexDir: string | undefined;
+	readonly #indexes = new Map<ActorId, { readonly index: SectorIndex; readonly freshUntil: number }>();
 
-	constructor(child: NativeChild, clock: Clock) {
+	/** The worker keeps its sector index in `indexDir` across restarts. */
+	constructor(child: NativeChild, clock: Clock, indexDir?: string) {
 		this.#child = child;
+		this.#clock = clock;
+		this.#indexDir = indexDir;
 		this.#silence = new SilenceWatch(clock, limits.vanillaSilenceMs);
 	}
 
@@ -35,20 +42,24 @@ export class NativeVanillaSource implements VanillaSource {
 		}
 	}
 
-	async holdings(miner: ActorId): Promise<readonly SectorNumber[]> {
+	async holdings(miner: ActorId): Promise<Holdings> {
+		const { index, freshUntil } = this.#indexes.get(miner) ?? { index: new SectorIndex(), freshUntil: 0 };
+		if (this.#clock.now() < freshUntil) return index.holdings;
 		try {
-			const header = { type: 'scan', minerId: miner };
-			const answer = await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs);
-			const folders = readHoldings(answer);
-			this.#folders.set(miner, folders);
-			return [...folders.keys()];
+			const header = { type: 'scan', minerId: miner, since: index.version, index: this.#indexDir };
+			// If this scan fails, the next one must ask for all pages.
+			index.version = 0;
+			await index.apply(await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs));
+			const isIncremental = index.version > 0;
+			this.#indexes.set(miner, { index, freshUntil: isIncremental ? 0 : this.#clock.now() + FULL_SCAN_PAUSE_MS });
+			return index.holdings;
 		} catch (cause) {
 			throw unavailable(cause);
 		}
 	}
 
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {
-		return this.#folders.get(miner)?.get(sector);
+		return this.#indexes.get(miner)?.index.folderOf(sector);
 	}
 
 	close(): Promise<void> {
@@ -126,20 +137,6 @@ function readOpened({ header, body }: NativeFrame, missing: Set<SectorNumber>, v
 	const code = textField(header, 'code');
 	if (type !== 'sector-failed' || !FAILURES.has(code)) throw frameError(`a "${type}" frame with the code "${code}"`);
 	return { sector, failure: code as SectorFailure, detail: textField(header, 'detail') };
-}
-
-/** Pairs of a sector number and the place of its storage folder among all of them. */
-function readHoldings({ header, body }: NativeFrame): Map<SectorNumber, number> {
-	const folders = numberField(header, 'folders');
-	if (body.length % 16 !== 0) throw frameError(`holdings of ${body.length} bytes`);
-	const view = new DataView(body.buffer, body.byteOffset, body.length);
-	const pairs = Array.from({ length: body.length / 16 }, (_, i): [SectorNumber, number] => {
-		const [number, folder] = [view.getBigUint64(16 * i, true), view.getBigUint64(16 * i + 8, true)];
-		if (number > BigInt(Number.MAX_SAFE_INTEGER)) throw frameError(`sector number ${number}`);
-		if (folder >= folders) throw frameError(`storage folder ${folder} of ${folders}`);
-		return [sectorNumber(Number(number)), Number(folder)];
-	});
-	return new Map(pairs);
 }
 
 function unavailable(cause: unknown): PosterError {

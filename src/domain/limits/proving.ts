@@ -78,8 +78,8 @@ export const provingLimits = {
 	sectorsNamed: 10,
 	/** One peer's answer to the question for a manifest of at most 112 KiB; then the next peer is asked. */
 	manifestAnswerMs: 5_000,
-	/** Pause between two looks at which sectors lie in the storage folders: names only, but some 100,000 of them. */
-	holdingsScanMs: 60_000,
+	/** Pause between incremental scans of the storage paths. A new sector must be findable within 60 s. */
+	holdingsScanMs: 10_000,
 	/**
 	 * One such look. 100,000 sectors on a busy share take minutes (two round trips each), during which the same worker opens
 	 * sectors for proofs: it is killed only for a disk that hangs.

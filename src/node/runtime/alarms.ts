@@ -9,7 +9,11 @@ export type NodeAlarmCode =
 	/** A full node's API token lacks a permission that this node needs. */
 	| 'chain-permission'
 	/** A miner has no chain, storage, prover or submitter node. */
-	| 'role-missing';
+	| 'role-missing'
+	/** Scans or sector reads of a storage path take too long. */
+	| 'storage-slow'
+	/** A storage path hangs, returns I/O errors or is not mounted. */
+	| 'storage-unavailable';
 
 /** What is wrong, how to fix it, and any figures that help. */
 export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };

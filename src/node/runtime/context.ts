@@ -27,6 +27,8 @@ export interface Context {
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;
+	/** Called after each roster change. */
+	readonly rosterListeners: Set<() => void>;
 	readonly loop: Loop;
 	readonly enqueue: (event: Event) => void;
 	readonly fatal: (error: unknown) => void;

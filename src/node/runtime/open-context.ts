@@ -63,14 +63,30 @@ export async function openContext(
 	);
 	const hub = new EventHub(clock, log, metrics, (work) => state.works.get(work)?.item);
 	const alarms = new NodeAlarms(hub);
+	const rosterListeners = new Set<() => void>();
 	const changed = (newest: Roster): void => {
 		inbound.setRoster(newest);
 		wallet?.setRoster(newest);
 		alarms.replace('role-missing', missingRoles(options.config, newest, home.identity.id));
+		for (const listener of rosterListeners) listener();
 	};
 	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
-	const context = { options, outside, stack, state, hub, alarms, times, inbound, keeper, loop, enqueue, fatal };
+	const context = {
+		options,
+		outside,
+		stack,
+		state,
+		hub,
+		alarms,
+		times,
+		inbound,
+		keeper,
+		rosterListeners,
+		loop,
+		enqueue,
+		fatal,
+	};
 	return { context, aside };
 }
 

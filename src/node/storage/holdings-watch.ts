@@ -1,4 +1,5 @@
-/** Tells the core, and the directory, which sectors lie on this machine: at start and whenever they changed. */
+/** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { EventOf } from '../../core/api.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -8,26 +9,36 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Directory } from '../../ports/directory.ts';
 import type { Log } from '../../ports/log.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
-import type { VanillaSource } from '../../ports/vanilla.ts';
+import type { Holdings, StorageProblem, VanillaSource } from '../../ports/vanilla.ts';
+import type { AlarmFacts, NodeAlarms } from '../runtime/alarms.ts';
+
+const UNAVAILABLE_ADVICE =
+	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths.';
+const SLOW_ADVICE = 'Check the load on the disk, the file server and the network.';
+const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
 
 export interface HoldingsPorts {
-	readonly source: VanillaSource;
-	readonly directory: Directory;
+	readonly source: Pick<VanillaSource, 'holdings'>;
+	readonly directory: Pick<Directory, 'provide'>;
+	readonly alarms: NodeAlarms;
 	readonly clock: Clock;
 	readonly log: Log;
 }
 
 export interface HoldingsOptions {
-	/** Miners this node serves, by the roster of the moment. */
+	/** The miners that this node serves under the current roster. */
 	readonly miners: () => readonly ActorId[];
-	readonly enqueue: (event: EventOf<'holdings'>) => void;
+	readonly enqueue: (event: EventOf<'holdings' | 'holdings-changed'>) => void;
 }
+
+type Pages = Holdings['pages'];
 
 export class HoldingsWatch {
 	readonly #ports: HoldingsPorts;
 	readonly #options: HoldingsOptions;
-	readonly #known = new Map<ActorId, Bitfield>();
+	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
+	#wake = (): void => undefined;
 	#running: Promise<void> = Promise.resolve();
 
 	constructor(ports: HoldingsPorts, options: HoldingsOptions) {
@@ -41,49 +52,93 @@ export class HoldingsWatch {
 		});
 	}
 
-	/** Waits for no disk that hangs. */
+	/** Starts a scan now, or as soon as the running one ends. */
+	rescan(): void {
+		this.#wake();
+	}
+
+	/** Does not wait for a hung scan. */
 	async stop(): Promise<void> {
 		this.#abort.abort();
+		this.#wake();
 		await this.#running;
 	}
 
 	async #run(): Promise<void> {
-		const { signal } = this.#abort;
-		while (!signal.aborted) {
-			for (const miner of this.#options.miners()) await this.#look(miner);
-			await this.#ports.clock.sleep(limits.holdingsScanMs, signal);
+		while (!this.#abort.signal.aborted) {
+			const next = Promise.withResolvers<void>();
+			this.#wake = next.resolve;
+			await this.#scan();
+			const cancel = this.#ports.clock.after(limits.holdingsScanMs, next.resolve);
+			await next.promise;
+			cancel();
 		}
 	}
 
-	async #look(miner: ActorId): Promise<void> {
-		const { source, directory, log } = this.#ports;
-		try {
-			const sectors = Bitfield.of(await unlessAborted(source.holdings(miner), this.#abort.signal));
-			const before = this.#known.get(miner);
-			if (before?.equals(sectors)) return;
-			this.#known.set(miner, sectors);
-			log.info({ miner, sectors: sectors.size }, 'sectors on this machine');
-			const gone = [...(before ?? Bitfield.empty).subtract(sectors)];
-			if (gone.length > 0) {
-				const first = gone.slice(0, limits.sectorsNamed);
-				log.warn({ miner, gone: gone.length, first }, 'sectors are no longer on this machine');
+	async #scan(): Promise<void> {
+		const { source, alarms, log } = this.#ports;
+		const unavailable = new Map<string, AlarmFacts>();
+		const slow = new Map<string, AlarmFacts>();
+		const note = ({ path, kind, reason }: StorageProblem): void => {
+			if (kind === 'slow') slow.set(path, { reason, advice: SLOW_ADVICE });
+			else unavailable.set(path, { reason, advice: UNAVAILABLE_ADVICE });
+		};
+		for (const miner of this.#options.miners()) {
+			try {
+				const { pages, problems } = await unlessAborted(source.holdings(miner), this.#abort.signal);
+				problems.forEach(note);
+				await this.#report(miner, pages);
+			} catch (error) {
+				// The last reported holdings stay valid until a scan succeeds.
+				if (!isPosterError(error)) throw error;
+				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
+				unavailable.set('worker', { reason: error.message, advice: error.advice ?? WORKER_ADVICE });
 			}
-			this.#options.enqueue({ type: 'holdings', miner, sectors });
-			directory.provide(miner, blocksOf(sectors));
-		} catch (error) {
-			// The folders are looked at again; until then the last answer stands.
-			if (!isPosterError(error)) throw error;
-			log.error({ error, code: error.code, miner }, 'the sector folders could not be read');
 		}
+		alarms.replace('storage-unavailable', unavailable);
+		alarms.replace('storage-slow', slow);
+	}
+
+	async #report(miner: ActorId, pages: Pages): Promise<void> {
+		const { directory, log } = this.#ports;
+		const before = this.#reported.get(miner);
+		const added = await difference(pages, before ?? new Map());
+		const removed = await difference(before ?? new Map(), pages);
+		this.#reported.set(miner, pages);
+		if (before !== undefined && added.size + removed.size === 0) return;
+		directory.provide(miner, await blocksOf(pages));
+		const sectors = pages.values().reduce((sum, { size }) => sum + size, 0);
+		log.info({ miner, sectors }, 'sectors on this machine');
+		if (removed.size > 0) {
+			const first = Iterator.from(removed).take(limits.sectorsNamed).toArray();
+			log.warn({ miner, gone: removed.size, first }, 'sectors are no longer on this machine');
+		}
+		if (before === undefined) this.#options.enqueue({ type: 'holdings', miner, sectors: added });
+		else this.#options.enqueue({ type: 'holdings-changed', miner, added, removed });
 	}
 }
 
-/** Blocks of 1,024 sector numbers that hold at least one sector: the directory's keys. */
-function blocksOf(sectors: Bitfield): readonly number[] {
+/** The sectors of `pages` that `others` lacks. */
+async function difference(pages: Pages, others: Pages): Promise<Bitfield> {
+	const parts: Bitfield[] = [];
+	for (const [page, sectors] of [...pages].sort(([a], [b]) => a - b)) {
+		const other = others.get(page) ?? Bitfield.empty;
+		if (sectors === other) continue;
+		parts.push(sectors.subtract(other));
+		await nextTurn();
+	}
+	return Bitfield.concat(parts);
+}
+
+/** The DHT blocks that contain at least one of the sectors. */
+async function blocksOf(pages: Pages): Promise<readonly number[]> {
 	const blocks = new Set<number>();
-	for (const { start, end } of sectors.runs) {
-		const last = Math.floor((end - 1) / limits.directoryBlockSectors);
-		for (let block = Math.floor(start / limits.directoryBlockSectors); block <= last; block++) blocks.add(block);
+	for (const { bounds } of pages.values()) {
+		for (let i = 0, block = 0; i < bounds.length; i += 2) {
+			block = Math.max(block, Math.floor((bounds[i] as number) / limits.directoryBlockSectors));
+			while (block * limits.directoryBlockSectors < (bounds[i + 1] as number)) blocks.add(block++);
+		}
+		await nextTurn();
 	}
 	return [...blocks];
 }

@@ -30,7 +30,13 @@ export async function openWorkers(
 	const commands = { command, gpuCommand: await gpuCommand(config, log, signal) };
 	const workers = startWorkers(
 		{ clock, log },
-		{ config, ...commands, scratch: join(home.paths.root, 'workers'), decoded: home.paths.decoded },
+		{
+			config,
+			...commands,
+			scratch: join(home.paths.root, 'workers'),
+			sectorIndex: join(home.paths.root, 'sector-index'),
+			decoded: home.paths.decoded,
+		},
 	);
 	stack.defer(() => workers.close());
 	const keys = verifies(config) ? await unlessAborted(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;

@@ -41,6 +41,8 @@ export interface Workers {
 export interface WorkersOptions extends NativeCommands {
 	/** Folder for working directories and TMPDIRs, emptied at each start of a child. */
 	readonly scratch: string;
+	/** Directory in which the built-in vanilla worker keeps its sector index. */
+	readonly sectorIndex?: string;
 }
 
 export function startWorkers(components: NativeComponents, options: WorkersOptions): Workers {
@@ -63,7 +65,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const checker = takesSectors
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;
-	const source = storage && openSource(command, storage, open, clock);
+	const source = storage && openSource(options, storage, open, clock);
 	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
 	return {
 		verifier,
@@ -108,7 +110,7 @@ function openWinning(
 }
 
 function openSource(
-	command: readonly string[],
+	{ command, sectorIndex }: WorkersOptions,
 	{ worker, paths, threads }: NonNullable<Config['storage']>,
 	open: OpenChild,
 	clock: Clock,
@@ -116,7 +118,11 @@ function openSource(
 	const folders = paths.flatMap((path) => ['--storage', path]);
 	const own = [...command, 'vanilla', ...folders, ...(threads === undefined ? [] : ['--threads', String(threads)])];
 	const place = { isForeign: worker !== undefined, isReplaceable: true };
-	return new NativeVanillaSource(open('vanilla', worker ?? own, place), clock);
+	return new NativeVanillaSource(
+		open('vanilla', worker ?? own, place),
+		clock,
+		place.isForeign ? undefined : sectorIndex,
+	);
 }
 
 type Command = readonly [string, ...string[]];

@@ -4,17 +4,27 @@ use std::fs;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
+use frames::limits::INTEGER_MAX;
+
+use super::failure::OpenFailure;
+use super::filesystem::fresh_metadata;
+
 /// Pairs of folders that belong together: sealed sectors, and Snap updates.
 pub const KINDS: [(&str, &str); 2] = [("sealed", "cache"), ("update", "update-cache")];
 
-/// One of these folders, and the number of a sector with a file there.
-pub type Holding = (&'static str, u64);
+/// The subdirectories of a storage path.
+pub const DIRECTORIES: [&str; 4] = [KINDS[0].0, KINDS[0].1, KINDS[1].0, KINDS[1].1];
 
-/// Whether there is any of the folders that sectors lie in: a storage folder may have a part of them only.
-pub fn holds_kinds(folder: &Path) -> bool {
-    KINDS
-        .iter()
-        .any(|(sealed, cache)| folder.join(sealed).is_dir() || folder.join(cache).is_dir())
+/// Describes a path for which [`looks_unmounted`] is true.
+pub const UNMOUNTED: &str =
+    "has no sealed/, cache/, update/ or update-cache/: is it mounted, and is it the right path?";
+
+/// Whether all subdirectories are missing, as in an empty mount point.
+pub fn looks_unmounted(root: &Path) -> bool {
+    // Expires cached negative lookups, so that the first sector of an NFS path is seen at once.
+    let _ = fresh_metadata(root);
+    let is_missing = |name: &&str| matches!(root.join(name).try_exists(), Ok(false));
+    DIRECTORIES.iter().all(is_missing)
 }
 
 /// Names of a sector's files, as Lotus and Curio write them: with the address prefix of test networks, or of mainnet.
@@ -31,32 +41,35 @@ pub fn sector_of_name(name: &str, miner: u64) -> Option<u64> {
         .strip_prefix("s-t0")
         .or_else(|| name.strip_prefix("s-f0"))?;
     let (owner, number) = rest.split_once('-')?;
-    // Numbers are compared as text too, so that "+7" or "007" do not pass.
-    let sector: u64 = number.parse().ok()?;
-    (owner == miner.to_string() && number == sector.to_string()).then_some(sector)
+    decimal(number).filter(|sector| *sector <= INTEGER_MAX && decimal(owner) == Some(miner))
+}
+
+/// Rejects non-canonical forms such as "+7" and "007".
+fn decimal(text: &str) -> Option<u64> {
+    let is_canonical = text == "0" || !text.starts_with(['0', '+']);
+    text.parse().ok().filter(|_| is_canonical)
 }
 
 /// The name of the folder (`sealed`, `cache`, …), the path there, and what keeps the system from saying whether it exists.
-pub type Entry = (&'static str, PathBuf, Option<io::Error>);
+pub type Entry = (&'static str, PathBuf);
 
 /// All entries of a sector in one storage folder.
-pub fn entries(root: &Path, miner: u64, sector: u64) -> Vec<Entry> {
+pub fn entries(root: &Path, miner: u64, sector: u64) -> Vec<Result<Entry, OpenFailure>> {
     let names = sector_names(miner, sector);
-    KINDS
-        .iter()
-        .flat_map(|(sealed, cache)| [*sealed, *cache])
+    DIRECTORIES
+        .into_iter()
         .flat_map(|folder| names.iter().map(move |name| (folder, name)))
         .map(|(folder, name)| (folder, root.join(folder).join(name)))
-        .filter_map(|(folder, path)| match place(&path) {
-            Ok(place) => Some((folder, place, None)),
+        .filter_map(|(folder, path)| match resolve_link(&path) {
+            Ok(target) => Some(Ok((folder, target))),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
-            Err(error) => Some((folder, path, Some(error))),
+            Err(error) => Some(Err(OpenFailure::io(&path, &error))),
         })
         .collect()
 }
 
 /// Where an entry lies. A link is not followed but replaced by what it names: that may be on a mount that hangs.
-pub fn place(path: &Path) -> io::Result<PathBuf> {
+pub fn resolve_link(path: &Path) -> io::Result<PathBuf> {
     match fs::read_link(path) {
         Ok(target) => Ok(path.with_file_name(target)),
         // No link.
@@ -72,10 +85,10 @@ mod tests {
     #[test]
     fn a_storage_folder_is_known_by_any_of_its_kinds() {
         let folder = tempfile::tempdir().unwrap();
-        assert!(!holds_kinds(folder.path()));
+        assert!(looks_unmounted(folder.path()));
         fs::create_dir_all(folder.path().join("sealed/sealed")).unwrap();
-        assert!(holds_kinds(folder.path()));
-        assert!(!holds_kinds(&folder.path().join("sealed/sealed")));
+        assert!(!looks_unmounted(folder.path()));
+        assert!(looks_unmounted(&folder.path().join("sealed/sealed")));
     }
 
     #[test]
@@ -89,6 +102,7 @@ mod tests {
             "s-t01000-",
             "s-t01000-7.tmp",
             "s-t1000-7",
+            "s-t01000-9007199254740992",
             "t01000-7",
         ] {
             assert_eq!(sector_of_name(name, 1000), None, "{name}");

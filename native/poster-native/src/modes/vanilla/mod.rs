@@ -1,10 +1,16 @@
 //! Mode `vanilla`: opens sectors from storage folders and streams their vanilla proofs.
 
+mod directory;
+mod failure;
+mod filesystem;
+mod holdings;
+mod index;
 mod locate;
 mod open;
 mod reader;
 mod scan;
 mod scheduler;
+mod sector_set;
 mod storage;
 
 use std::sync::mpsc::{sync_channel, SyncSender, TrySendError};
@@ -14,7 +20,7 @@ use frames::limits::OPEN_SECTORS_MAX;
 use frames::PostKind;
 use proofs_core::warm_up;
 use serde::Deserialize;
-use serde_json::{json, Map};
+use serde_json::Map;
 
 use crate::error::Failure;
 use crate::job_error::{Code, JobError};
@@ -24,6 +30,7 @@ use crate::resident::{prepare, Mode, Refusal, Started};
 use crate::system::spawn_essential;
 use open::OpenJob;
 use reader::Reader;
+use scan::ScanRequest;
 pub use scan::Scanner;
 use scheduler::Scheduler;
 pub use storage::Storage;
@@ -33,7 +40,7 @@ const SCANS_MAX: usize = 16;
 
 struct Vanilla {
     scheduler: Arc<Scheduler>,
-    scans: SyncSender<(u32, u64)>,
+    scans: SyncSender<(u32, ScanRequest)>,
 }
 
 #[derive(Deserialize)]
@@ -42,12 +49,6 @@ struct OpenFields {
     proof_type: u64,
     miner_id: u64,
     randomness: String,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct ScanFields {
-    miner_id: u64,
 }
 
 /// Starts the mode: `--storage DIR... [--threads N]`.
@@ -85,9 +86,9 @@ impl Mode for Vanilla {
 
 impl Vanilla {
     fn scan(&self, request: &Request) -> Result<(), JobError> {
-        let fields: ScanFields = request.fields()?;
-        let miner = request::integer("minerId", fields.miner_id)?;
-        match self.scans.try_send((request.job, miner)) {
+        let fields: ScanRequest = request.fields()?;
+        request::integer("minerId", fields.miner_id)?;
+        match self.scans.try_send((request.job, fields)) {
             Ok(()) => Ok(()),
             Err(TrySendError::Full(_)) => Err(JobError::new(
                 Code::QueueFull,
@@ -116,22 +117,15 @@ fn open_job(request: &Request) -> Result<OpenJob, JobError> {
 }
 
 /// Scans run on their own thread: a folder on a slow network must not keep stdin from being read.
-fn spawn_scanner(storage: Arc<Storage>, output: Arc<Output>) -> SyncSender<(u32, u64)> {
+fn spawn_scanner(storage: Arc<Storage>, output: Arc<Output>) -> SyncSender<(u32, ScanRequest)> {
     let (sender, receiver) = sync_channel(SCANS_MAX);
+    let inspector = Scanner::new(&storage);
+    spawn_essential(move || inspector.warn());
     spawn_essential(move || {
-        let scanner = Scanner::new(&storage);
-        scanner.warn();
-        for (job, miner) in receiver {
-            let places = storage.replica_places(miner, scanner.holdings(miner));
-            let words = places
-                .into_iter()
-                .flat_map(|(sector, place)| [sector, place as u64]);
-            let body: Vec<u8> = words.flat_map(u64::to_le_bytes).collect();
-            let folders = storage.roots.len();
-            output.send(
-                json!({"type": "holdings", "job": job, "folders": folders}),
-                &body,
-            );
+        let mut scanner = Scanner::new(&storage);
+        for (job, request) in receiver {
+            let (header, body) = scanner.reply(job, &request);
+            output.send(header, &body);
         }
     });
     sender

@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 use std::fs::{self, File};
-use std::io::{self, ErrorKind, Read};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,8 +13,9 @@ use frames::{
 };
 use proofs_core::{check_merkle, comm_r, open_sector, tree_files, OpenRequest};
 
-use super::locate::{entries, Entry, KINDS};
-use super::reader::{side_by_side, Reader};
+use super::failure::{OpenCode, OpenFailure};
+use super::locate::{entries, looks_unmounted, Entry, KINDS, UNMOUNTED};
+use super::reader::{for_each_root, Reader};
 use super::storage::Storage;
 
 /// What one `open` asks for.
@@ -27,81 +28,6 @@ pub struct OpenJob {
     pub randomness: Randomness,
     /// Ascending.
     pub sectors: Vec<Sector>,
-}
-
-/// Why a sector cannot be opened. The order is that of usefulness: of several candidates the greatest is reported.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum OpenCode {
-    /// No replica, no cache, or no tree file.
-    Missing,
-    /// Files are there, but none belongs to this comm_r.
-    Mismatch,
-    /// A file is shorter than it must be.
-    Short,
-    /// The system refuses to read.
-    Unreadable,
-    /// The content is damaged.
-    Failed,
-    /// A folder where it may lie does not answer or is gone for now, or this process lacks files or memory: nobody knows.
-    Unavailable,
-}
-
-impl OpenCode {
-    /// The code of `sector-failed`.
-    pub fn text(self) -> &'static str {
-        match self {
-            Self::Missing => "missing",
-            Self::Mismatch => "mismatch",
-            Self::Short => "short",
-            Self::Unreadable => "unreadable",
-            Self::Failed => "failed",
-            Self::Unavailable => "unavailable",
-        }
-    }
-}
-
-/// Errors of the system that pass, as they end in text: memory and open files that lack (ENOMEM, ENFILE, EMFILE), and a file
-/// server or mount that is gone for now (ENETDOWN, ENETUNREACH, ECONNRESET, ENOTCONN, ESHUTDOWN, ETIMEDOUT, ECONNREFUSED,
-/// EHOSTDOWN, EHOSTUNREACH, ESTALE).
-const PASSING: [u8; 13] = [12, 23, 24, 100, 101, 104, 107, 108, 110, 111, 112, 113, 116];
-
-/// A sector's failure.
-#[derive(Debug)]
-pub struct OpenFailure {
-    /// Kind of failure.
-    pub code: OpenCode,
-    /// What was found, with the path.
-    pub detail: String,
-}
-
-impl OpenFailure {
-    fn new(code: OpenCode, detail: impl Into<String>) -> Self {
-        Self {
-            code,
-            detail: detail.into(),
-        }
-    }
-
-    fn silent(path: &Path) -> Self {
-        let detail = format!("{} does not answer", path.display());
-        Self::new(OpenCode::Unavailable, detail)
-    }
-
-    fn io(path: &Path, error: &io::Error) -> Self {
-        let code = match error.kind() {
-            ErrorKind::NotFound => OpenCode::Missing,
-            _ => OpenCode::Unreadable,
-        };
-        Self::told(code, path, error)
-    }
-
-    /// What passes says nothing of the sector; the library tells of it in words only.
-    fn told(code: OpenCode, path: &Path, reason: &dyn Display) -> Self {
-        let detail = format!("{}: {reason}", path.display());
-        let is_passing = |error| detail.contains(&format!("(os error {error})"));
-        let passes = PASSING.iter().any(is_passing);
-        Self::new(if passes { OpenCode::Unavailable } else { code }, detail)
-    }
 }
 
 /// Makes the vanilla proof of one sector. It is looked for first where it was last listed: a busy file server takes long to
@@ -130,12 +56,12 @@ fn open_in(
     for (sealed, cache) in KINDS {
         for (_, cache) in in_folder(cache) {
             if let Err(failure) = check_cache(cache, sector, job.proof_type.size, reader) {
-                keep_greater(&mut worst, failure);
+                keep_worst(&mut worst, failure);
                 continue;
             }
             if in_folder(sealed).next().is_none() {
                 let detail = format!("{} has no replica in any folder", cache.display());
-                keep_greater(&mut worst, OpenFailure::new(OpenCode::Missing, detail));
+                keep_worst(&mut worst, OpenFailure::new(OpenCode::Missing, detail));
             }
             for (_, replica) in in_folder(sealed) {
                 if tried == CANDIDATES_MAX {
@@ -144,7 +70,7 @@ fn open_in(
                 tried += 1;
                 match open_candidate(job, sector, cache, replica, reader) {
                     Ok(proof) => return Ok(proof),
-                    Err(failure) => keep_greater(&mut worst, failure),
+                    Err(failure) => keep_worst(&mut worst, failure),
                 }
             }
         }
@@ -159,46 +85,57 @@ fn locate(
     sector: u64,
     reader: &mut Reader,
     worst: &mut OpenFailure,
-) -> Vec<(&'static str, PathBuf)> {
+) -> Vec<Entry> {
     let mut found = Vec::new();
     let storage = Arc::clone(&reader.storage);
     for root in roots {
-        let is_known = storage.hangs(root);
+        let is_known = storage.is_hung(root);
         let Some(entries) = look_up(miner, sector, reader, root) else {
-            keep_greater(worst, OpenFailure::silent(root));
+            keep_worst(worst, OpenFailure::timeout(root));
             if !is_known {
-                look_everywhere(miner, sector, &storage);
+                probe_all_roots(miner, sector, &storage);
             }
             continue;
         };
-        for (folder, path, error) in entries {
-            match error {
-                None => found.push((folder, path)),
-                Some(error) => keep_greater(worst, OpenFailure::io(&path, &error)),
+        for entry in entries {
+            match entry {
+                Ok(entry) => found.push(entry),
+                Err(failure) => keep_worst(worst, failure),
             }
         }
     }
     found
 }
 
-fn look_up(miner: u64, sector: u64, reader: &mut Reader, root: &Path) -> Option<Vec<Entry>> {
-    let folder = root.to_path_buf();
-    reader.ask(&[root], LOOK_PATIENCE, move || {
-        entries(&folder, miner, sector)
+fn look_up(
+    miner: u64,
+    sector: u64,
+    reader: &mut Reader,
+    root: &Path,
+) -> Option<Vec<Result<Entry, OpenFailure>>> {
+    let (path, storage) = (root.to_path_buf(), Arc::clone(&reader.storage));
+    reader.call(&[root], LOOK_PATIENCE, move || {
+        let found = entries(&path, miner, sector);
+        let is_indexed = || storage.is_indexed(&path, miner, sector);
+        if found.is_empty() && is_indexed() && looks_unmounted(&path) {
+            let detail = format!("{} {UNMOUNTED}", path.display());
+            return vec![Err(OpenFailure::new(OpenCode::Unavailable, detail))];
+        }
+        found
     })
 }
 
 /// Where one folder hangs others may, of the same server: one thread finds out for all, in the time that one folder takes.
-fn look_everywhere(miner: u64, sector: u64, storage: &Arc<Storage>) {
-    match storage.search.try_lock() {
-        Ok(_search) => drop(side_by_side(storage, |reader, root| {
+fn probe_all_roots(miner: u64, sector: u64, storage: &Arc<Storage>) {
+    match storage.probe.try_lock() {
+        Ok(_probe) => drop(for_each_root(storage, |reader, root| {
             look_up(miner, sector, reader, root)
         })),
-        Err(_) => drop(storage.search.lock()),
+        Err(_) => drop(storage.probe.lock()),
     }
 }
 
-fn keep_greater(worst: &mut OpenFailure, failure: OpenFailure) {
+fn keep_worst(worst: &mut OpenFailure, failure: OpenFailure) {
     if failure.code >= worst.code {
         *worst = failure;
     }
@@ -212,14 +149,14 @@ fn check_cache(
 ) -> Result<(), OpenFailure> {
     let folder = cache.to_path_buf();
     reader
-        .ask(&[cache], READ_PATIENCE, move || {
-            is_of(&folder, &sector, size)
+        .call(&[cache], READ_PATIENCE, move || {
+            validate_cache(&folder, &sector, size)
         })
-        .unwrap_or_else(|| Err(OpenFailure::silent(cache)))
+        .unwrap_or_else(|| Err(OpenFailure::timeout(cache)))
 }
 
 /// The cache belongs to this comm_r, and its tree files are there in full length.
-fn is_of(cache: &Path, sector: &Sector, size: SectorSize) -> Result<(), OpenFailure> {
+fn validate_cache(cache: &Path, sector: &Sector, size: SectorSize) -> Result<(), OpenFailure> {
     let path = cache.join("p_aux");
     let [comm_c, comm_r_last] = read_p_aux(&path)?;
     if comm_r(&comm_c, &comm_r_last) != Some(sector.comm_r) {
@@ -287,19 +224,25 @@ fn open_candidate(
             cache: &folder,
             replica: &file,
         })?;
-        storage.has_served(&[&file, &folder], Instant::now());
+        storage.record_read(&[&file, &folder], Instant::now());
         Ok(proof)
     };
     reader
-        .ask(&[replica, cache], READ_PATIENCE, read)
-        .unwrap_or_else(|| Err(OpenFailure::silent(replica)))
+        .call(&[replica, cache], READ_PATIENCE, read)
+        .unwrap_or_else(|| Err(OpenFailure::timeout(replica)))
 }
 
 fn read_candidate(request: &OpenRequest<'_>) -> Result<Vec<u8>, OpenFailure> {
     check_length(request.replica, request.proof_type.size.bytes())?;
-    let damaged =
-        |reason: &dyn Display| OpenFailure::told(OpenCode::Failed, request.replica, reason);
-    let proof = open_sector(request).map_err(|error| damaged(&error))?;
+    let damaged = |reason: &dyn Display| {
+        OpenFailure::classify(OpenCode::Failed, &[request.replica, request.cache], reason)
+    };
+    let proof = open_sector(request).or_else(|error| {
+        // rust-fil-proofs calls `Path::exists`, which hides I/O errors. Rule out an outage first.
+        check_length(request.replica, request.proof_type.size.bytes())?;
+        validate_cache(request.cache, &request.sector, request.proof_type.size)?;
+        Err(damaged(&error))
+    })?;
     let expected = Expected {
         layout: request.proof_type.layout(),
         sector: request.sector,
@@ -314,7 +257,6 @@ fn read_candidate(request: &OpenRequest<'_>) -> Result<Vec<u8>, OpenFailure> {
 mod tests {
     use std::os::unix::fs::symlink;
 
-    use proofs_core::CoreError;
     use serde_json::Value;
 
     use super::super::scan::Scanner;
@@ -360,7 +302,7 @@ mod tests {
         let storage = Storage::new(vec!["/hangs".into(), RECORDED.into()]);
         assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
         let look = Arc::new(());
-        storage.give_up(&[Path::new("/hangs")], Arc::downgrade(&look));
+        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&look));
         assert_eq!(codes(&storage), ["open", "unavailable", "unavailable"]);
         drop(look);
         assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
@@ -393,18 +335,19 @@ mod tests {
     }
 
     #[test]
-    fn what_passes_is_no_damage() {
-        let path = Path::new("/a");
-        let code = |error| {
-            let error = io::Error::from_raw_os_error(error);
-            let library = CoreError::Library(format!("cannot open the tree: {error}"));
-            let failed = OpenFailure::told(OpenCode::Failed, path, &library);
-            [OpenFailure::io(path, &error), failed].map(|failure| failure.code)
-        };
-        for error in PASSING {
-            assert_eq!(code(error.into()), [OpenCode::Unavailable; 2], "{error}");
-        }
-        assert_eq!(code(5), [OpenCode::Unreadable, OpenCode::Failed]);
+    fn the_sectors_of_an_unmounted_path_are_unavailable_not_missing() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().join("mount");
+        symlink(fs::canonicalize(RECORDED).unwrap(), &root).unwrap();
+        let storage = Storage::new(vec![root.clone()]);
+        let mut scanner = Scanner::new(&storage);
+        let held = scanner.holdings(1001);
+        fs::remove_file(&root).unwrap();
+        fs::create_dir(&root).unwrap();
+        assert_eq!(scanner.holdings(1001), held);
+        assert_eq!(codes(&storage), ["unavailable", "unavailable", "missing"]);
+        fs::create_dir(root.join("sealed")).unwrap();
+        assert_eq!(codes(&storage), ["missing"; 3]);
     }
 
     #[test]
@@ -415,7 +358,7 @@ mod tests {
         symlink("/hangs/cache/1", link).unwrap();
         let storage = Storage::new(vec![folder.path().into(), RECORDED.into()]);
         let look = Arc::new(());
-        storage.give_up(&[Path::new("/hangs")], Arc::downgrade(&look));
+        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&look));
         assert_eq!(codes(&storage), ["open", "mismatch", "unavailable"]);
     }
 }

@@ -27,28 +27,28 @@ impl Reader {
         }
     }
 
-    /// What `look` returns; `None` if that takes longer than `patience`, or if something hangs at one of the paths already.
-    pub fn ask<T: Send + 'static>(
+    /// What `look` returns; `None` if that takes longer than `timeout`, or if something hangs at one of the paths already.
+    pub fn call<T: Send + 'static>(
         &mut self,
         paths: &[&Path],
-        patience: Duration,
+        timeout: Duration,
         look: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
-        let answers = self.list(paths, patience, move |answer| {
+        let answers = self.collect(paths, timeout, move |answer| {
             // Nobody listens any more to one that took too long.
             let _ = answer.send(look());
         });
         answers?.pop()
     }
 
-    /// All that `look` sends; `patience` is for each of them.
-    pub fn list<T: Send + 'static>(
+    /// All that `look` sends; `timeout` is for each of them.
+    pub fn collect<T: Send + 'static>(
         &mut self,
         paths: &[&Path],
-        patience: Duration,
+        timeout: Duration,
         look: impl FnOnce(&Sender<T>) + Send + 'static,
     ) -> Option<Vec<T>> {
-        if paths.iter().any(|path| self.storage.hangs(path)) {
+        if paths.iter().any(|path| self.storage.is_hung(path)) {
             return None;
         }
         let (sender, receiver) = channel();
@@ -58,25 +58,25 @@ impl Reader {
             let _runs = runs;
             look(&sender);
         });
-        let answers = self.receive(&receiver, paths, patience);
+        let answers = self.receive(&receiver, paths, timeout);
         if answers.is_none() {
-            self.storage.give_up(paths, watch);
+            self.storage.mark_hung(paths, watch);
             self.helper = start_helper();
         }
         answers
     }
 
-    /// The patience begins anew while sectors are read from the folder: one disk serves the threads one after another.
+    /// The timeout begins anew while sectors are read from the folder: one disk serves the threads one after another.
     fn receive<T>(
         &self,
         receiver: &Receiver<T>,
         paths: &[&Path],
-        patience: Duration,
+        timeout: Duration,
     ) -> Option<Vec<T>> {
         let mut answers = Vec::new();
         let mut turns = 0;
         loop {
-            match receiver.recv_timeout(patience) {
+            match receiver.recv_timeout(timeout) {
                 Ok(answer) => {
                     turns = 0;
                     answers.push(answer);
@@ -84,7 +84,9 @@ impl Reader {
                 Err(RecvTimeoutError::Disconnected) => return Some(answers),
                 Err(RecvTimeoutError::Timeout) => {
                     turns += 1;
-                    if turns == PATIENCE_TURNS_MAX || !self.storage.serves(paths[0], patience) {
+                    if turns == PATIENCE_TURNS_MAX
+                        || !self.storage.was_read_within(paths[0], timeout)
+                    {
                         return None;
                     }
                 }
@@ -94,7 +96,7 @@ impl Reader {
 }
 
 /// What `look` returns of each storage folder. Each has a reader of its own: all that hang together cost the time of one.
-pub fn side_by_side<T: Send>(
+pub fn for_each_root<T: Send>(
     storage: &Arc<Storage>,
     look: impl Fn(&mut Reader, &Path) -> T + Sync,
 ) -> Vec<T> {
@@ -136,14 +138,14 @@ mod tests {
         let [bad, good] = ["/a/1", "/a/2"].map(Path::new);
         let (end, hanging) = channel::<()>();
         let hang = move || hanging.recv().is_ok();
-        assert_eq!(reader.ask(&[bad], Duration::ZERO, hang), None);
-        assert_eq!(reader.ask(&[good, bad], LONG, || 1), None);
-        assert_eq!(reader.ask(&[good], LONG, || 2), Some(2));
+        assert_eq!(reader.call(&[bad], Duration::ZERO, hang), None);
+        assert_eq!(reader.call(&[good, bad], LONG, || 1), None);
+        assert_eq!(reader.call(&[good], LONG, || 2), Some(2));
         drop(end);
-        while storage.hangs(bad) {
+        while storage.is_hung(bad) {
             thread::yield_now();
         }
-        assert_eq!(reader.ask(&[bad], LONG, || 3), Some(3));
+        assert_eq!(reader.call(&[bad], LONG, || 3), Some(3));
     }
 
     #[test]
@@ -151,26 +153,26 @@ mod tests {
         let storage = Storage::new(vec!["/a".into(), "/b".into()]);
         let mut reader = Reader::new(&storage);
         let [path, beside] = ["/a/1", "/b/1"].map(Path::new);
-        storage.has_served(&[Path::new("/a/2")], Instant::now() + LONG);
-        let patience = Duration::from_millis(300);
+        storage.record_read(&[Path::new("/a/2")], Instant::now() + LONG);
+        let timeout = Duration::from_millis(300);
         let slow = move || {
             let start = Instant::now();
-            while start.elapsed() < patience * 3 / 2 {
+            while start.elapsed() < timeout * 3 / 2 {
                 thread::yield_now();
             }
         };
-        assert_eq!(reader.ask(&[beside], patience, slow), None);
-        assert_eq!(reader.ask(&[path], patience, slow), Some(()));
+        assert_eq!(reader.call(&[beside], timeout, slow), None);
+        assert_eq!(reader.call(&[path], timeout, slow), Some(()));
         let (_end, hanging) = channel::<()>();
         let hang = move || hanging.recv().is_ok();
-        assert_eq!(reader.ask(&[path], Duration::from_millis(1), hang), None);
+        assert_eq!(reader.call(&[path], Duration::from_millis(1), hang), None);
     }
 
     #[test]
     fn folders_are_looked_at_side_by_side() {
         let storage = Storage::new(vec!["/a".into(), "/b".into(), "/c".into()]);
         let all = Barrier::new(3);
-        let looks = side_by_side(&storage, |_, root| {
+        let looks = for_each_root(&storage, |_, root| {
             all.wait();
             root.to_path_buf()
         });
@@ -180,7 +182,7 @@ mod tests {
     #[test]
     fn the_library_reads_with_no_thread_that_others_need() {
         let mut reader = Reader::new(&Storage::new(Vec::new()));
-        let threads = reader.ask(&[], LONG, rayon::current_num_threads);
+        let threads = reader.call(&[], LONG, rayon::current_num_threads);
         assert_eq!(threads, Some(SECTOR_READS));
     }
 }

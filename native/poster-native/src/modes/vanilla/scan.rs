@@ -1,190 +1,194 @@
-//! Which sectors lie in storage folders, by names and sizes only.
+//! Answers `scan` requests. Each storage path is refreshed on its own thread, so a slow mount does
+//! not delay the sectors of the others.
 
-use std::collections::{BTreeSet, HashMap, HashSet};
-use std::fs::{self, DirEntry};
-use std::io::{self, ErrorKind};
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::{SendError, Sender};
-use std::sync::Arc;
+use std::sync::mpsc::channel;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
-use frames::limits::{LIST_PATIENCE, LOOK_PATIENCE};
+use frames::limits::LOOK_PATIENCE;
+use serde::Deserialize;
+use serde_json::{json, Value};
 
-use super::locate::{holds_kinds, place, sector_of_name, Holding, KINDS};
-use super::reader::{side_by_side, Reader};
-use super::storage::Storage;
+use super::holdings::{self, Pages};
+use super::index::PathIndex;
+use super::locate::{looks_unmounted, UNMOUNTED};
+use super::reader::{for_each_root, Reader};
+use super::storage::{lock, Problem, Storage};
+use crate::system::spawn_essential;
 
-/// An entry of a storage folder, if it is a sector's; of a link, where it leads: nobody has looked there yet.
-type Listed = Option<(Holding, Option<PathBuf>)>;
+/// How long a reply waits for a refresh. A later reply carries the result of a slower one.
+const REFRESH_WAIT: Duration = Duration::from_secs(2);
+/// A longer refresh is reported as slow. The first reply waits this long for a path with no index.
+const SLOW_REFRESH: Duration = Duration::from_secs(30);
+/// Problems per reply, which keeps the header within its limit.
+const PROBLEMS_MAX: usize = 32;
 
-/// The same, or the folder whose list fails.
-type Found = Result<Listed, &'static str>;
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ScanRequest {
+    pub miner_id: u64,
+    /// Selects the page format: the `version` of the last reply that the parent applied, or 0.
+    since: Option<u64>,
+    /// The directory for index files.
+    index: Option<PathBuf>,
+}
 
-/// Lists the storage folders whenever it is asked.
 pub struct Scanner {
     storage: Arc<Storage>,
+    miners: HashMap<u64, MinerScan>,
+}
+
+struct MinerScan {
+    paths: Vec<Arc<PathScan>>,
+    pages: Pages,
+    /// Counts the replies in the page format.
+    version: u64,
+}
+
+struct PathScan {
+    index: Mutex<PathIndex>,
+    running_since: Mutex<Option<Instant>>,
+    /// From the last finished refresh.
+    problem: Mutex<Option<Problem>>,
 }
 
 impl Scanner {
-    /// Nothing is listed yet.
     pub fn new(storage: &Arc<Storage>) -> Self {
         Self {
             storage: Arc::clone(storage),
+            miners: HashMap::new(),
         }
     }
 
-    /// Says which storage folders are none, or not the right ones. No error: a disk may be mounted later, and the others are of use meanwhile.
+    /// Logs the paths that look misconfigured. This is not fatal: a disk may be mounted later.
     pub fn warn(&self) {
-        side_by_side(&self.storage, |reader, root| {
-            let folder = root.to_path_buf();
-            let look = move || match folder.is_dir() {
-                false => Some("is no folder; its sectors are missing"),
-                true if !holds_kinds(&folder) => Some(
-                    "has no sealed/, cache/, update/ or update-cache/: is it the right folder?",
-                ),
-                true => None,
+        for_each_root(&self.storage, |reader, root| {
+            let path = root.to_path_buf();
+            let inspect = move || match path.is_dir() {
+                false => Some("is not a directory"),
+                true => looks_unmounted(&path).then_some(UNMOUNTED),
             };
-            if let Some(Some(complaint)) = reader.ask(&[root], LOOK_PATIENCE, look) {
+            if let Some(Some(complaint)) = reader.call(&[root], LOOK_PATIENCE, inspect) {
                 log::warn!("{} {complaint}", root.display());
             }
         });
     }
 
-    /// Ascending numbers of this miner's sectors of which a p_aux and a replica of the same kind exist. Each folder is listed
-    /// once and each file looked at once: over a network a look takes a round trip, and there may be 100,000 sectors.
-    pub fn holdings(&self, miner: u64) -> BTreeSet<u64> {
-        let listed = side_by_side(&self.storage, |reader, root| {
-            let known = self.storage.listed(root, miner);
-            // A folder that does not answer has not lost its sectors.
-            let found = held(reader, root, miner, &known).map_or(known, Arc::new);
-            self.storage.has_listed(root, miner, &found);
-            found
+    /// Waits for every path and returns the miner's sector numbers, ascending.
+    pub fn holdings(&mut self, miner: u64) -> Vec<u64> {
+        self.refresh(miner, None, Duration::MAX);
+        let contents = self.storage.contents(miner);
+        holdings::sectors(&contents)
+            .map(|(sector, _)| sector)
+            .collect()
+    }
+
+    /// The header and body of the `holdings` frame.
+    pub fn reply(&mut self, job: u32, request: &ScanRequest) -> (Value, Vec<u8>) {
+        let storage = Arc::clone(&self.storage);
+        let wait = request.since.map_or(Duration::MAX, |_| REFRESH_WAIT);
+        let scan = self.refresh(request.miner_id, request.index.as_deref(), wait);
+        let contents = storage.contents(request.miner_id);
+        let mut header = json!({"type": "holdings", "job": job, "folders": storage.roots.len()});
+        let Some(since) = request.since else {
+            return (header, holdings::list(&contents));
+        };
+        let is_delta = since != 0 && since == scan.version;
+        if !is_delta {
+            scan.pages = Pages::default();
+        }
+        scan.version += 1;
+        let paths = scan.paths.iter().zip(&storage.roots);
+        let mut problems: Vec<_> = paths
+            .filter_map(|(path, root)| path.problem(root))
+            .collect();
+        problems.extend(storage.read_problems());
+        // One per path, the most severe.
+        problems.sort_by(|a, b| (&a.path, a.kind).cmp(&(&b.path, b.kind)));
+        problems.dedup_by(|a, b| a.path == b.path);
+        problems.truncate(PROBLEMS_MAX);
+        header["version"] = json!(scan.version);
+        header["delta"] = json!(is_delta);
+        header["problems"] = json!(problems);
+        (header, scan.pages.changes(contents))
+    }
+
+    /// Starts a refresh of each path that has none running, and waits for those.
+    fn refresh(
+        &mut self,
+        miner: u64,
+        index_dir: Option<&Path>,
+        mut wait: Duration,
+    ) -> &mut MinerScan {
+        let storage = &self.storage;
+        let load = |(position, root): (usize, &PathBuf)| {
+            let index = PathIndex::load(root, miner, index_dir);
+            storage.set_contents(miner, position, index.contents());
+            if !index.restored {
+                wait = wait.max(SLOW_REFRESH);
+            }
+            Arc::new(PathScan {
+                index: Mutex::new(index),
+                running_since: Mutex::default(),
+                problem: Mutex::default(),
+            })
+        };
+        let scan = self.miners.entry(miner).or_insert_with(|| MinerScan {
+            paths: storage.roots.iter().enumerate().map(load).collect(),
+            pages: Pages::default(),
+            version: 0,
         });
-        let found: HashSet<_> = listed.iter().flat_map(|found| found.iter()).collect();
-        let has_both = |&&(folder, sector): &&Holding| {
-            let mut kinds = KINDS.iter();
-            kinds.any(|(sealed, cache)| *cache == folder && found.contains(&(*sealed, sector)))
-        };
-        let whole = found.iter().copied().filter(has_both);
-        whole.map(|(_, sector)| *sector).collect()
-    }
-}
-
-/// What lies in one storage folder; `None` if it does not answer. Of a folder in it whose list fails what is known counts.
-fn held(
-    reader: &mut Reader,
-    root: &Path,
-    miner: u64,
-    known: &HashSet<Holding>,
-) -> Option<HashSet<Holding>> {
-    let folder = root.to_path_buf();
-    let look = move |found: &Sender<_>| {
-        // Ends early when nobody listens any more.
-        let _ = list(&folder, miner, found);
-    };
-    // A name of its own: a list that takes long keeps nobody from the sectors.
-    let listed = reader.list(&[&root.join("*")], LIST_PATIENCE, look)?;
-    let mut held = HashSet::new();
-    let mut links = HashMap::<_, Vec<_>>::new();
-    for found in listed {
-        match found {
-            Ok(None) => (),
-            Ok(Some((holding, None))) => drop(held.insert(holding)),
-            Ok(Some((holding, Some(path)))) => {
-                let beside = links.entry(path.with_file_name("*")).or_default();
-                beside.push((holding, path));
+        let (running, all_finished) = channel::<()>();
+        for (position, path) in scan.paths.iter().enumerate() {
+            if lock(&path.running_since).is_some() {
+                continue;
             }
-            Err(folder) => held.extend(known.iter().filter(|(kind, _)| *kind == folder)),
+            *lock(&path.running_since) = Some(Instant::now());
+            let (path, storage, running) = (Arc::clone(path), Arc::clone(storage), running.clone());
+            spawn_essential(move || {
+                path.refresh(&storage, miner, position);
+                drop(running);
+            });
         }
+        drop(running);
+        let _ = all_finished.recv_timeout(wait);
+        scan
     }
-    for (place, links) in links {
-        held.extend(linked(reader, &place, links, known));
-    }
-    Some(held)
 }
 
-/// Those of the links into one folder that lead to a sector's file; if it does not answer, those that did before.
-fn linked(
-    reader: &mut Reader,
-    place: &Path,
-    links: Vec<(Holding, PathBuf)>,
-    known: &HashSet<Holding>,
-) -> Vec<Holding> {
-    let mut before: Vec<_> = links.iter().map(|(holding, _)| *holding).collect();
-    let look = move |found: &Sender<_>| {
-        for (holding, path) in links {
-            let there = is_whole(holding.0, &path).then_some(holding);
-            if found.send(there).is_err() {
-                return;
-            }
+impl PathScan {
+    fn refresh(&self, storage: &Arc<Storage>, miner: u64, position: usize) {
+        let root = &storage.roots[position];
+        let mut index = lock(&self.index);
+        let error = index.refresh(&mut Reader::new(storage)).err();
+        if index.save_changes() {
+            storage.set_contents(miner, position, index.contents());
         }
-    };
-    if let Some(there) = reader.list(&[place], LOOK_PATIENCE, look) {
-        return there.into_iter().flatten().collect();
-    }
-    before.retain(|holding| known.contains(holding));
-    before
-}
-
-/// Sends `None` for what is no sector of this miner: whoever waits sees that the folder answers.
-fn list(root: &Path, miner: u64, found: &Sender<Found>) -> Result<(), SendError<Found>> {
-    for folder in KINDS.iter().flat_map(|(sealed, cache)| [*sealed, *cache]) {
-        for entry in entries(&root.join(folder)) {
-            let entry = entry.map(|entry| listed(folder, &entry, miner));
-            found.send(entry.map_err(|_| folder))?;
+        if let Some(error) = error.as_ref().filter(|_| lock(&self.problem).is_none()) {
+            log::warn!("{error}");
         }
+        let problem = error.map(|error| Problem::unavailable(root, &error));
+        *lock(&self.problem) = problem.or_else(|| self.overdue(root));
+        *lock(&self.running_since) = None;
     }
-    Ok(())
-}
 
-fn listed(folder: &'static str, entry: &DirEntry, miner: u64) -> Listed {
-    let sector = sector_of_name(entry.file_name().to_str()?, miner)?;
-    let (holding, path) = ((folder, sector), entry.path());
-    if entry.file_type().is_ok_and(|kind| kind.is_symlink()) {
-        return match place(&path) {
-            Ok(place) => Some((holding, Some(place))),
-            // As with a file that cannot be looked at: that says nothing of the sector.
-            Err(error) => (!is_answer(&error)).then_some((holding, None)),
-        };
+    fn problem(&self, root: &Path) -> Option<Problem> {
+        let last = lock(&self.problem).clone();
+        last.or_else(|| self.overdue(root))
     }
-    is_whole(folder, &path).then_some((holding, None))
-}
 
-/// That a folder is missing is normal (no updates, for example).
-fn entries(folder: &Path) -> impl Iterator<Item = io::Result<DirEntry>> {
-    let (entries, error) = match fs::read_dir(folder) {
-        Ok(entries) => (Some(entries), None),
-        Err(error) => (None, Some(error)),
-    };
-    if let Some(error) = error.as_ref().filter(|e| e.kind() != ErrorKind::NotFound) {
-        log::warn!("{} cannot be listed: {error}", folder.display());
-    }
-    let unknown = error.filter(|error| !is_answer(error)).map(Err);
-    entries.into_iter().flatten().chain(unknown)
-}
-
-/// Whether nothing can be opened there. Other errors pass: a file server starts again, or a line is cut.
-fn is_answer(error: &io::Error) -> bool {
-    use ErrorKind::{NotADirectory, NotFound, PermissionDenied};
-    matches!(error.kind(), NotFound | PermissionDenied | NotADirectory)
-}
-
-/// A replica that is not empty, or a cache with its p_aux.
-fn is_whole(folder: &str, path: &Path) -> bool {
-    match folder.ends_with("cache") {
-        true => has_length(&path.join("p_aux"), 64),
-        false => has_length(path, 1),
-    }
-}
-
-fn has_length(path: &Path, least: u64) -> bool {
-    match fs::metadata(path) {
-        Ok(metadata) => metadata.is_file() && metadata.len() >= least,
-        Err(error) => !is_answer(&error),
+    fn overdue(&self, root: &Path) -> Option<Problem> {
+        let since = (*lock(&self.running_since))?;
+        let reason = format!("a scan takes more than {} s", SLOW_REFRESH.as_secs());
+        (since.elapsed() >= SLOW_REFRESH).then(|| Problem::slow(root, &reason))
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::os::unix::fs::symlink;
 
     use super::*;
@@ -203,16 +207,16 @@ mod tests {
         let root = folder.path();
         add(root, 3);
         let storage = Storage::new(vec![root.to_path_buf()]);
-        let scanner = Scanner::new(&storage);
-        assert_eq!(scanner.holdings(1000), [3].into());
+        let mut scanner = Scanner::new(&storage);
+        assert_eq!(scanner.holdings(1000), [3]);
         fs::remove_file(root.join("sealed/s-t01000-3")).unwrap();
         // All of it, or only the list of its names.
         for place in [root.to_path_buf(), root.join("*")] {
             let look = Arc::new(());
-            storage.give_up(&[&place], Arc::downgrade(&look));
-            assert_eq!(scanner.holdings(1000), [3].into(), "{}", place.display());
+            storage.mark_hung(&[&place], Arc::downgrade(&look));
+            assert_eq!(scanner.holdings(1000), [3], "{}", place.display());
         }
-        assert_eq!(scanner.holdings(1000), [].into());
+        assert_eq!(scanner.holdings(1000), [0; 0]);
     }
 
     #[test]
@@ -220,16 +224,16 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         add(root, 3);
-        let scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
+        let mut scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
         for name in ["cache/s-t01000-3/p_aux", "sealed"] {
-            assert_eq!(scanner.holdings(1000), [3].into(), "{name}");
+            assert_eq!(scanner.holdings(1000), [3], "{name}");
             // A link to itself is neither there nor missing.
             let path = root.join(name);
             fs::rename(&path, root.join("before")).unwrap();
             symlink(&path, &path).unwrap();
-            assert_eq!(scanner.holdings(1000), [3].into(), "{name}");
+            assert_eq!(scanner.holdings(1000), [3], "{name}");
             fs::remove_file(&path).unwrap();
-            assert_eq!(scanner.holdings(1000), [].into(), "{name}");
+            assert_eq!(scanner.holdings(1000), [0; 0], "{name}");
             fs::rename(root.join("before"), &path).unwrap();
         }
     }
@@ -239,10 +243,10 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         symlink(root.join("update"), root.join("update")).unwrap();
-        let scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
+        let mut scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
         for sector in [3, 4] {
             add(root, sector);
-            assert_eq!(scanner.holdings(1000), (3..=sector).collect());
+            assert_eq!(scanner.holdings(1000), Vec::from_iter(3..=sector));
         }
     }
 
@@ -256,15 +260,35 @@ mod tests {
             symlink(elsewhere.join(name), root.join(name)).unwrap();
         }
         let storage = Storage::new(vec![root.to_path_buf()]);
-        let scanner = Scanner::new(&storage);
+        let mut scanner = Scanner::new(&storage);
         let look = Arc::new(());
-        storage.give_up(&[elsewhere], Arc::downgrade(&look));
-        assert_eq!(scanner.holdings(1000), [3].into());
+        storage.mark_hung(&[elsewhere], Arc::downgrade(&look));
+        assert_eq!(scanner.holdings(1000), [3]);
         drop(look);
-        assert_eq!(scanner.holdings(1000), [3, 4].into());
+        assert_eq!(scanner.holdings(1000), [3, 4]);
         add(root, 5);
         let look = Arc::new(());
-        storage.give_up(&[elsewhere], Arc::downgrade(&look));
-        assert_eq!(scanner.holdings(1000), [3, 4, 5].into());
+        storage.mark_hung(&[elsewhere], Arc::downgrade(&look));
+        assert_eq!(scanner.holdings(1000), [3, 4, 5]);
+    }
+
+    #[test]
+    fn a_restart_with_a_hung_mount_reports_the_saved_sectors_and_the_problem() {
+        let [root, index] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+        add(root.path(), 3);
+        let request = ScanRequest {
+            miner_id: 1000,
+            since: Some(0),
+            index: Some(index.path().into()),
+        };
+        let [before, after] = [(); 2].map(|()| Storage::new(vec![root.path().into()]));
+        let (header, saved) = Scanner::new(&before).reply(1, &request);
+        assert_eq!((&header["problems"], saved.len()), (&json!([]), 18));
+        let call = Arc::new(());
+        after.mark_hung(&[root.path()], Arc::downgrade(&call));
+        let (header, body) = Scanner::new(&after).reply(1, &request);
+        assert_eq!(body, saved);
+        assert_eq!(header["problems"][0]["kind"], "unavailable");
+        assert_eq!(header["problems"][0]["path"], json!(root.path()));
     }
 }

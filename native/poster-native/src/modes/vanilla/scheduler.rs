@@ -1,17 +1,18 @@
 //! Shares the opening threads between jobs: won blocks first, the others in turn, one sector each.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use frames::limits::{FOLDER_READS_MAX, OPEN_JOBS_MAX, QUICK_READ};
+use frames::limits::{FOLDER_READS_MAX, OPEN_JOBS_MAX, QUICK_READ, READ_PATIENCE};
 use frames::{PostKind, Sector};
 use serde_json::json;
 
-use super::open::{open, OpenFailure, OpenJob};
+use super::failure::OpenFailure;
+use super::open::{open, OpenJob};
 use super::reader::Reader;
-use super::storage::Storage;
+use super::storage::{Problem, Storage};
 use crate::job_error::{Code, JobError};
 use crate::output::{shorten, Output};
 
@@ -154,6 +155,9 @@ impl Scheduler {
             let start = Instant::now();
             let result = open(&job, sector, &mut reader);
             let took = start.elapsed();
+            if let Some(root) = &folder {
+                self.report_problem(root, &result, took);
+            }
             if !self.is_cancelled(id) {
                 self.answer(id, &sector, &result, took.as_micros() as u64);
             }
@@ -172,6 +176,21 @@ impl Scheduler {
                 .wait(state)
                 .expect("no thread panics while it holds the scheduler");
         }
+    }
+
+    fn report_problem(&self, root: &Path, result: &Result<Vec<u8>, OpenFailure>, took: Duration) {
+        self.storage.report(match result {
+            Err(OpenFailure {
+                outage: Some(file),
+                detail,
+                ..
+            }) => Problem::unavailable(self.storage.root_of(file), detail),
+            Ok(_) if took > READ_PATIENCE => Problem::slow(
+                root,
+                &format!("reading one sector took {} s", took.as_secs()),
+            ),
+            _ => return,
+        });
     }
 
     fn is_cancelled(&self, id: u32) -> bool {

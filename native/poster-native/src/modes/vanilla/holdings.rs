@@ -1,0 +1,117 @@
+//! Combines the indexes of all storage paths and encodes the body of a `holdings` frame.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use super::sector_set::{bits, SectorSet};
+use super::storage::Contents;
+
+/// Sector numbers per page, so that an offset fits a u16.
+const PAGE_SECTORS: u64 = 1 << 16;
+
+/// The first offset, the last offset and the storage path of consecutive sectors.
+type Run = [u16; 3];
+
+/// The sectors that have a replica and a cache of the same kind, ascending. Each comes with the
+/// position of the first storage path that has its replica.
+pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + '_ {
+    let [sealed, cache, update, update_cache] = std::array::from_fn(|directory| {
+        SectorSet::from_words(paths.iter().flat_map(|path| path.0[directory].words()))
+    });
+    let pairs = [(&sealed, &cache), (&update, &update_cache)];
+    let held = SectorSet::from_words(pairs.iter().flat_map(|(replicas, caches)| {
+        replicas.words().map(|(i, word)| (i, word & caches.word(i)))
+    }));
+    let words: Vec<_> = held.words().collect();
+    words.into_iter().flat_map(|(index, word)| {
+        let mut positions = [0; 64];
+        for (position, path) in paths.iter().enumerate().rev() {
+            for bit in bits(path.replicas(index)) {
+                positions[bit as usize] = position;
+            }
+        }
+        bits(word).map(move |bit| (index * 64 + bit, positions[bit as usize]))
+    })
+}
+
+/// The list format: two u64 per sector.
+pub fn list(paths: &[Arc<Contents>]) -> Vec<u8> {
+    let words = sectors(paths).flat_map(|(sector, position)| [sector, position as u64]);
+    words.flat_map(u64::to_le_bytes).collect()
+}
+
+/// The page format. Remembers what the parent has received for one miner.
+#[derive(Default)]
+pub struct Pages {
+    paths: Vec<Arc<Contents>>,
+    sent: BTreeMap<u64, Vec<Run>>,
+}
+
+impl Pages {
+    /// Encodes the pages that changed since the last call: u64 page number, u32 run count, runs.
+    pub fn changes(&mut self, paths: Vec<Arc<Contents>>) -> Vec<u8> {
+        let mut body = Vec::new();
+        if paths
+            .iter()
+            .map(Arc::as_ptr)
+            .eq(self.paths.iter().map(Arc::as_ptr))
+        {
+            return body;
+        }
+        let mut pages: BTreeMap<u64, Vec<Run>> =
+            self.sent.keys().map(|page| (*page, Vec::new())).collect();
+        for (sector, position) in sectors(&paths) {
+            let (offset, position) = ((sector % PAGE_SECTORS) as u16, position as u16);
+            let runs = pages.entry(sector / PAGE_SECTORS).or_default();
+            match runs.last_mut() {
+                Some([_, last, path]) if *last + 1 == offset && *path == position => *last = offset,
+                _ => runs.push([offset, offset, position]),
+            }
+        }
+        for (page, runs) in &pages {
+            if self.sent.get(page) != Some(runs) {
+                body.extend(page.to_le_bytes());
+                body.extend((runs.len() as u32).to_le_bytes());
+                body.extend(runs.iter().flatten().flat_map(|field| field.to_le_bytes()));
+            }
+        }
+        (self.paths, self.sent) = (paths, pages);
+        body
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn path(directories: [&[u64]; 4]) -> Arc<Contents> {
+        Arc::new(Contents(directories.map(|d| d.iter().copied().collect())))
+    }
+
+    #[test]
+    fn a_sector_needs_a_replica_and_a_cache_of_one_kind_in_any_paths() {
+        let paths = [
+            path([&[2, 3], &[1, 2], &[70], &[]]),
+            path([&[1, 2], &[4], &[], &[3, 70]]),
+        ];
+        assert_eq!(Vec::from_iter(sectors(&paths)), [(1, 1), (2, 0), (70, 0)]);
+    }
+
+    #[test]
+    fn only_changed_pages_are_sent() {
+        let mut pages = Pages::default();
+        let mut changes = |held: &[u64]| -> Vec<u16> {
+            let body = pages.changes(vec![path([held, held, &[], &[]])]);
+            body.chunks(2)
+                .map(|b| u16::from_le_bytes([b[0], b[1]]))
+                .collect()
+        };
+        let both = [
+            [0, 0, 0, 0, 1, 0, 65_534, 65_535, 0],
+            [1, 0, 0, 0, 1, 0, 0, 0, 0],
+        ];
+        assert_eq!(changes(&[65_534, 65_535, 65_536]), both.concat());
+        assert!(changes(&[65_534, 65_535, 65_536]).is_empty());
+        assert_eq!(changes(&[65_534, 65_535]), [1, 0, 0, 0, 0, 0]);
+    }
+}

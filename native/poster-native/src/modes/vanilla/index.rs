@@ -1,0 +1,101 @@
+//! The index of one storage path for one miner, kept in a file across restarts.
+
+use std::fs;
+use std::io::{self, ErrorKind};
+use std::mem;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Path, PathBuf};
+
+use super::directory::{scan_call, Directory};
+use super::locate::{looks_unmounted, DIRECTORIES, UNMOUNTED};
+use super::reader::Reader;
+use super::storage::Contents;
+
+pub struct PathIndex {
+    root: PathBuf,
+    miner: u64,
+    file: Option<PathBuf>,
+    /// In the order of [`DIRECTORIES`].
+    directories: [Directory; 4],
+    /// Whether a previous run left a readable index.
+    pub restored: bool,
+}
+
+impl PathIndex {
+    /// Does not touch the storage path. The index is a cache, so a damaged file is ignored.
+    pub fn load(root: &Path, miner: u64, index_dir: Option<&Path>) -> Self {
+        let hash = blake2b_simd::blake2b(root.as_os_str().as_bytes()).to_hex();
+        let file = index_dir.map(|dir| dir.join(format!("{miner}-{}.json", &hash[..16])));
+        let saved = file.as_deref().and_then(|file| {
+            let read = fs::read(file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
+            if let Some(error) = read
+                .as_ref()
+                .err()
+                .filter(|e| e.kind() != ErrorKind::NotFound)
+            {
+                log::warn!("rebuilding the sector index {}: {error}", file.display());
+            }
+            read.ok()
+        });
+        Self {
+            root: root.to_path_buf(),
+            miner,
+            file,
+            restored: saved.is_some(),
+            directories: saved.unwrap_or_default(),
+        }
+    }
+
+    pub fn contents(&self) -> Contents {
+        Contents(self.directories.each_ref().map(Directory::sectors))
+    }
+
+    /// Refreshes every directory and returns the first error.
+    pub fn refresh(&mut self, reader: &mut Reader) -> Result<(), String> {
+        let failed = |path: &Path, error| format!("cannot list {}: {error}", path.display());
+        let root = self.root.clone();
+        let probe = scan_call(reader, &root.join("*"), move |_, _| {
+            Ok(looks_unmounted(&root))
+        });
+        let is_unmounted = probe.map_err(|error| failed(&self.root, error))?;
+        if is_unmounted && !self.directories.iter().all(Directory::is_empty) {
+            return Err(format!("{} {UNMOUNTED}", self.root.display()));
+        }
+        let mut result = Ok(());
+        for (directory, name) in self.directories.iter_mut().zip(DIRECTORIES) {
+            let path = self.root.join(name);
+            let refreshed = directory.refresh(reader, &path, self.miner);
+            result = result.and(refreshed.map_err(|error| failed(&path, error)));
+        }
+        result
+    }
+
+    /// Saves the index if it changed, and returns whether it did change.
+    pub fn save_changes(&mut self) -> bool {
+        let flags = self
+            .directories
+            .each_mut()
+            .map(|d| mem::take(&mut d.changed));
+        let changed = flags.contains(&true);
+        if let Some(file) = self
+            .file
+            .as_deref()
+            .filter(|file| changed || !file.exists())
+        {
+            match self.save(file) {
+                Err(error) if changed => {
+                    log::warn!("cannot save the sector index {}: {error}", file.display());
+                }
+                _ => (),
+            }
+        }
+        changed
+    }
+
+    fn save(&self, file: &Path) -> io::Result<()> {
+        fs::create_dir_all(file.with_file_name(""))?;
+        let temporary = file.with_extension("tmp");
+        fs::write(&temporary, serde_json::to_vec(&self.directories)?)?;
+        fs::rename(temporary, file)
+    }
+}
