@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
+import { isPublicNetwork } from '../domain/network.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { Verifier } from '../ports/verifier.ts';
@@ -79,8 +80,6 @@ const SEED = 'poster-devnet';
 const GENESIS_TIMESTAMP = 1_785_245_223;
 const PORT_MAX = 65_535;
 const EPOCH_MS = { min: 50, max: 30_000, default: 1_000 } as const;
-/** On these networks, nodes accept only the published verifying keys. */
-const PUBLIC_NETWORKS: readonly string[] = ['mainnet', 'testnetnet', 'calibrationnet'];
 
 /** Rejects `devnet-options`, `devnet-genesis`, `devnet-listen`. */
 export async function startDevnet(options: DevnetOptions, ports: DevnetPorts): Promise<Devnet> {
@@ -202,7 +201,7 @@ function checkOptions(options: {
 	const { networkName, epochMs, startEpoch, fullNodes, port } = options;
 	const invalid = (message: string): PosterError =>
 		new PosterError('devnet-options', message, { advice: 'See `poster-node devnet --help` for the valid ranges.' });
-	if (PUBLIC_NETWORKS.includes(networkName)) throw invalid(`${networkName} is the name of a public network`);
+	if (isPublicNetwork(networkName)) throw invalid(`${networkName} is the name of a public network`);
 	if (!Number.isSafeInteger(epochMs) || epochMs < EPOCH_MS.min || epochMs > EPOCH_MS.max) {
 		throw invalid(`the epoch duration must be ${EPOCH_MS.min} to ${EPOCH_MS.max} ms, got ${epochMs}`);
 	}
