@@ -1,9 +1,10 @@
 /**
- * Vanilla proofs of 32 GiB sectors whose replica is all zeros: every row of their trees is one value, so the proofs are
- * made in microseconds and hold in full, structure, challenges and Merkle paths. For tests and benchmarks that need a
- * partition of the real size.
+ * 32 GiB sectors whose replica is all zeros, for tests that need full-size partitions. Each level of their Merkle tree
+ * holds one value, so valid vanilla proofs and tree files can be written without hashing.
  */
 import { createHash } from 'node:crypto';
+import { link, mkdir, symlink, truncate, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { type ActorId, type Hex32, hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import type { CommittedSector, Manifest } from '../../src/domain/manifest.ts';
 import { proofShape } from '../../src/domain/proof.ts';
@@ -77,6 +78,26 @@ function challengeOf(randomness: Hex32, sector: SectorNumber, index: number): bi
 	preimage.writeBigUInt64LE(BigInt(sector), 32);
 	preimage.writeBigUInt64LE(BigInt(index), 40);
 	return createHash('sha256').update(preimage).digest().readBigUInt64LE(0) % LEAVES;
+}
+
+/** Writes sectors in Lotus's layout to a new storage path. All link to one sparse replica and one 10 MB tree file. */
+export async function writeZeroSectors(path: string, miner: number, numbers: readonly number[]): Promise<void> {
+	for (const folder of ['zero', 'sealed', 'cache']) await mkdir(join(path, folder), { recursive: true });
+	const zero = (name: string) => join(path, 'zero', name);
+	await writeFile(zero('replica'), '');
+	await truncate(zero('replica'), proofShape(ZERO_SECTOR_TYPE).sectorSize);
+	await writeFile(zero('p_aux'), [COMM_C, ROWS[LEVELS] as Buffer]);
+	// Each of the 8 base trees is stored without its leaves and the two levels above them.
+	const stored = ROWS.slice(3, LEVELS);
+	await writeFile(
+		zero('tree'),
+		stored.map((node, i) => Buffer.alloc(node.length * 8 ** (stored.length - 1 - i), node)),
+	);
+	for (let tree = 0; tree < 8; tree++) await link(zero('tree'), zero(`sc-02-data-tree-r-last-${tree}.dat`));
+	for (const number of numbers) {
+		await link(zero('replica'), join(path, 'sealed', `s-t0${miner}-${number}`));
+		await symlink('../zero', join(path, 'cache', `s-t0${miner}-${number}`));
+	}
 }
 
 /** A disk full of zero sectors. */

@@ -99,15 +99,21 @@ export class DevnetClient {
 	 */
 	async disputeAll(miner: ActorId, deadline: DeadlineIndex): Promise<Disputes> {
 		const { disputes: before } = await this.stats();
+		const pushed = await this.pushDisputes(miner, deadline);
+		await Promise.all(pushed.map((cid) => this.#receipt(cid)));
+		const { disputes } = await this.stats();
+		return { made: pushed.length, survived: disputes.survived - before.survived, lost: disputes.lost - before.lost };
+	}
+
+	/** Pushes one dispute per proof to the mpool and returns their CIDs. */
+	async pushDisputes(miner: ActorId, deadline: DeadlineIndex): Promise<readonly unknown[]> {
 		const proofs = await this.disputable(miner, deadline);
 		const pushed: unknown[] = [];
 		for (let postIndex = 0; postIndex < proofs; postIndex++) {
 			const dispute = encodeDisputeWindowedPoSt({ deadline, postIndex });
 			pushed.push(await this.#push(this.started.faucet, miner, minerMethod.disputeWindowedPoSt, dispute));
 		}
-		await Promise.all(pushed.map((cid) => this.#receipt(cid)));
-		const { disputes } = await this.stats();
-		return { made: proofs, survived: disputes.survived - before.survived, lost: disputes.lost - before.lost };
+		return pushed;
 	}
 
 	/** Faulty sectors of the miner. */
