@@ -12,13 +12,13 @@ const root = await mkdtemp(join(tmpdir(), 'poster-params-cli-'));
 after(() => rm(root, { recursive: true, force: true }));
 const home = join(root, 'no-home');
 
-test('fetch needs to know what for', async () => {
+test('fetch requires --for without a config', async () => {
 	const { code, stderr } = await cli('params', 'fetch', '--home', home, '--dir', join(root, 'a'));
 	assert.equal(code, 2);
 	assert.match(stderr, /--for verify/);
 });
 
-test('a source that is neither a folder nor http is refused by its name', async () => {
+test('a source that is neither a folder nor http is refused and named in the error', async () => {
 	for (const source of ['ftp://h/', '']) {
 		const words = ['params', 'fetch', '--for', 'verify', '--dir', join(root, 'a'), '--source', source];
 		const { code, stderr } = await cli(...words);
@@ -27,7 +27,7 @@ test('a source that is neither a folder nor http is refused by its name', async 
 	}
 });
 
-test('fetch asks for the content id of the key, believes no other bytes, and says so', async (t) => {
+test('fetch requests the key by CID and reports a digest mismatch', async (t) => {
 	const server = new FileServer(Buffer.alloc(3_076));
 	t.after(() => server.stop());
 	const url = await server.start();
@@ -37,7 +37,7 @@ test('fetch asks for the content id of the key, believes no other bytes, and say
 	assert.equal(code, 1);
 	const { error } = JSON.parse(stdout);
 	assert.equal(error.code, 'params-unavailable');
-	assert.match(error.message, /has the digest [0-9a-f]{32}, published is 0e0958009936b9d5e515ec97b8cb792d/);
+	assert.match(error.message, /has digest [0-9a-f]{32}, expected 0e0958009936b9d5e515ec97b8cb792d/);
 	assert.deepEqual(server.paths, ['/ipfs/QmcS5JZs8X3TdtkEBpHAdUYjdNDqcL7fWQFtQz69mpnu2X']);
 	assert.deepEqual(
 		(await readdir(folder)).filter((name) => !name.endsWith('.part')),
@@ -45,7 +45,7 @@ test('fetch asks for the content id of the key, believes no other bytes, and say
 	);
 });
 
-test('verify tells test parameters and missing files apart from published ones', async () => {
+test('verify distinguishes test parameters and missing files from published ones', async () => {
 	const folder = await ensureParams();
 	const words = ['params', 'verify', '--home', home, '--dir', folder, '--json'];
 	const { code, stdout } = await cli(...words);
@@ -62,7 +62,7 @@ test('verify tells test parameters and missing files apart from published ones',
 	assert.match(empty.stderr, /holds no published parameter files/);
 });
 
-test('generate-test keeps out of a folder with published files, and says what it made', async () => {
+test('generate-test refuses a folder with published files and reports its results', async () => {
 	const folder = await ensureParams();
 	const { code, stdout } = await cli('params', 'generate-test', '--dir', folder);
 	assert.equal(code, 0);
@@ -73,7 +73,7 @@ test('generate-test keeps out of a folder with published files, and says what it
 	assert.equal(made.code, 2, 'large sizes take days');
 });
 
-test('a cut file is told before it is read', async () => {
+test('a truncated file is reported before it is hashed', async () => {
 	const [, file] = parameterFiles([10], true);
 	await writeFile(join(root, file?.name ?? ''), Buffer.alloc(1_000));
 	const { stdout } = await cli('params', 'verify', '--home', home, '--dir', root, '--json');

@@ -1,4 +1,4 @@
-/** A parameter file in miniature: a head like a verifying key's, five counted sections, and the entry that describes it. */
+/** A miniature parameter file with its catalog entry: a stand-in verifying key and five length-prefixed sections. */
 import { createHash } from 'node:crypto';
 import type { ParameterFile } from '../../src/domain/parameters.ts';
 
@@ -14,7 +14,7 @@ export function digestOf(bytes: Uint8Array): string {
 	return createHash('blake2b512').update(bytes).digest('hex').slice(0, 32);
 }
 
-/** `points` in every section; another `seed` is another circuit. */
+/** Each section has `points` points. Different seeds stand for different circuits. */
 export function madeParameters(seed: string, points = 2_000): MadeFile {
 	const sections = SECTIONS.flatMap((pointBytes, index) => {
 		const count = Buffer.alloc(4);
@@ -44,7 +44,7 @@ export function madeKey(seed: string): MadeFile {
 	};
 }
 
-/** Bytes that follow from the text alone. */
+/** Deterministic bytes derived from the text. */
 function noise(text: string, length: number): Buffer {
 	const word = createHash('sha512').update(text).digest();
 	const bytes = Buffer.alloc(length);

@@ -1,4 +1,4 @@
-//! The scalar field of BLS12-381, as far as a parser needs it.
+//! The range check for elements of the BLS12-381 scalar field.
 
 use crate::Word;
 
@@ -10,7 +10,7 @@ const MODULUS: [u64; 4] = [
     0x73ed_a753_299d_7d48,
 ];
 
-/// True for a little endian number below the modulus. The library panics on others.
+/// True if the little-endian number is below the modulus. rust-fil-proofs panics on other values.
 pub fn is_canonical(word: &Word) -> bool {
     for limb in (0..4).rev() {
         let mut bytes = [0; 8];
@@ -36,7 +36,7 @@ mod tests {
     }
 
     #[test]
-    fn border() {
+    fn the_modulus_is_the_first_invalid_value() {
         let mut word = modulus();
         assert!(!is_canonical(&word));
         word[0] -= 1;

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::limits::{FRAME_BYTES_MAX, HEADER_BYTES_MAX};
 
-/// One message of either direction.
+/// A request or a response.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Frame {
     /// The JSON object.
@@ -19,15 +19,15 @@ pub struct Frame {
 /// Why a stream cannot be read further.
 #[derive(Debug)]
 pub enum FrameError {
-    /// The announced length is above the bound, or too small to hold the header length.
+    /// The frame length exceeds the limit or is too small to hold the header length.
     FrameLength(u32),
-    /// The announced header length is above the bound or above the frame's.
+    /// The header length exceeds the limit or the frame length.
     HeaderLength(u32),
     /// The stream ended inside a frame.
     Truncated,
     /// The header is not JSON in UTF-8.
     Json(serde_json::Error),
-    /// The header is JSON, but no object.
+    /// The header is JSON but not an object.
     NotAnObject,
     /// Reading failed.
     Io(io::Error),
@@ -47,9 +47,9 @@ impl FrameError {
     }
 }
 
-/// Reads one frame; `None` if the stream ends before its first byte.
+/// Reads one frame. Returns `None` if the stream ends between frames.
 ///
-/// Memory grows with the bytes that arrive, never with the length that is announced.
+/// Memory is allocated as bytes arrive, so a false length prefix cannot exhaust it.
 pub fn read_frame<R: Read>(reader: &mut R) -> Result<Option<Frame>, FrameError> {
     let Some(total) = read_u32_or_end(reader)? else {
         return Ok(None);
@@ -70,10 +70,10 @@ pub fn read_frame<R: Read>(reader: &mut R) -> Result<Option<Frame>, FrameError> 
     }
 }
 
-/// Writes one frame and leaves flushing to the caller.
+/// Writes one frame without flushing.
 ///
 /// # Panics
-/// If the frame is longer than its bounds: the worker's own answers never are.
+/// If the frame exceeds the size limits. The worker's responses never do.
 pub fn write_frame<W: Write>(
     writer: &mut W,
     header: &Map<String, Value>,
@@ -120,15 +120,15 @@ impl fmt::Display for FrameError {
         match self {
             Self::FrameLength(length) => write!(
                 f,
-                "a frame announces {length} bytes, allowed are 4 to {FRAME_BYTES_MAX}"
+                "frame length {length} is outside the range 4 to {FRAME_BYTES_MAX}"
             ),
             Self::HeaderLength(length) => write!(
                 f,
-                "a header announces {length} bytes, allowed are the frame's and {HEADER_BYTES_MAX}"
+                "header length {length} exceeds the frame length or the limit of {HEADER_BYTES_MAX}"
             ),
             Self::Truncated => f.write_str("the stream ended inside a frame"),
             Self::Json(error) => write!(f, "the header is not JSON: {error}"),
-            Self::NotAnObject => f.write_str("the header is no JSON object"),
+            Self::NotAnObject => f.write_str("the header is not a JSON object"),
             Self::Io(error) => write!(f, "reading failed: {error}"),
         }
     }

@@ -1,8 +1,7 @@
-//! Everything of the proving worker that reads bytes from outside: the frame codec, sector lists and the strict parser of vanilla
-//! proofs, together with the derivation of challenges.
+//! Parsers for the worker's untrusted input (frames, sector lists and vanilla proofs), and challenge derivation.
 //!
-//! The crate does not know the proving library: it builds in seconds and can be fuzzed. The bytes are described in
-//! `docs/native-protocol.md`.
+//! This crate does not depend on rust-fil-proofs, so it builds in seconds and can be fuzzed. `docs/native-protocol.md`
+//! describes the formats.
 
 mod challenge;
 mod field;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// Which PoSt.
+/// WinningPoSt or WindowPoSt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum PostKind {
     /// One sector, 66 challenges, 30 seconds.
@@ -26,7 +26,7 @@ pub enum SectorSize {
     GiB64,
 }
 
-/// Kind and size; window means V1_1, the only one that the network accepts since version 19.
+/// A PoSt kind and sector size. WindowPoSt always means V1_1, the only version accepted since network version 19.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct ProofType {
     /// Winning or window.
@@ -35,18 +35,19 @@ pub struct ProofType {
     pub size: SectorSize,
 }
 
-/// The tree over a sector: oct levels of the base tree, then perhaps one oct level, then perhaps one binary level.
+/// The shape of a sector's Merkle tree: arity-8 base levels, an optional arity-8 sub level and an optional binary top
+/// level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shape {
-    /// Oct levels of one base tree.
+    /// Arity-8 levels in one base tree.
     pub base_levels: usize,
-    /// One more oct level over eight base trees.
+    /// Whether an arity-8 level joins eight base trees.
     pub sub: bool,
-    /// One binary level over two such trees. Only together with `sub`.
+    /// Whether a binary level joins two subtrees. Requires `sub`.
     pub top: bool,
 }
 
-/// What fixes every byte position of a vanilla proof.
+/// Determines the byte layout of a vanilla proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Layout {
     /// Tree of the sector.
@@ -55,12 +56,13 @@ pub struct Layout {
     pub challenges: usize,
 }
 
-/// Why a number is no proof type for this program.
+/// Why a proof type number is unsupported.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProofTypeError {
-    /// 5..=9: V1 windows, whose challenges depend on the position in the partition. The network has not accepted them since version 19.
+    /// WindowPoSt V1 (5 to 9), whose challenges depend on the sector's position in the partition. Obsolete since
+    /// network version 19.
     OldWindow(u64),
-    /// No number of go-state-types.
+    /// Not defined in go-state-types.
     Unknown(u64),
 }
 
@@ -112,14 +114,14 @@ impl SectorSize {
         }
     }
 
-    /// The size of that name.
+    /// Parses a name such as `32GiB`.
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|size| size.name() == name)
     }
 }
 
 impl PostKind {
-    /// The name in answers and command lines.
+    /// The name used in responses and on command lines.
     pub fn name(self) -> &'static str {
         match self {
             Self::Winning => "winning",
@@ -129,7 +131,7 @@ impl PostKind {
 }
 
 impl ProofType {
-    /// Takes the number of go-state-types (`RegisteredPoStProof`).
+    /// Converts from a go-state-types `RegisteredPoStProof`.
     pub fn from_number(number: u64) -> Result<Self, ProofTypeError> {
         let (kind, first) = match number {
             0..=4 => (PostKind::Winning, 0),
@@ -141,7 +143,7 @@ impl ProofType {
         Ok(Self { kind, size })
     }
 
-    /// The number of go-state-types.
+    /// The go-state-types `RegisteredPoStProof`.
     pub fn number(self) -> u64 {
         let first = match self.kind {
             PostKind::Winning => 0,
@@ -158,7 +160,7 @@ impl ProofType {
         }
     }
 
-    /// Most sectors in one proof (`WINDOW_POST_SECTOR_COUNT`).
+    /// Maximum sectors per proof (`WINDOW_POST_SECTOR_COUNT`).
     pub fn sectors_max(self) -> usize {
         match (self.kind, self.size) {
             (PostKind::Winning, _) => 1,
@@ -185,7 +187,7 @@ impl Shape {
             * if self.top { 2 } else { 1 }
     }
 
-    /// Trees on disk.
+    /// The number of base trees. Each has its own file.
     pub fn base_trees(self) -> usize {
         (if self.sub { 8 } else { 1 }) * (if self.top { 2 } else { 1 })
     }
@@ -238,7 +240,7 @@ impl fmt::Display for ProofTypeError {
         match self {
             Self::OldWindow(number) => write!(
                 f,
-                "proof type {number} is a window V1, which the network has not accepted since version 19"
+                "proof type {number} is WindowPoSt V1, which the network has not accepted since version 19"
             ),
             Self::Unknown(number) => write!(f, "proof type {number} is unknown"),
         }
@@ -252,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_are_those_of_go_state_types() {
+    fn numbers_match_go_state_types() {
         for number in (0..5).chain(10..15) {
             assert_eq!(
                 ProofType::from_number(number).map(ProofType::number),

@@ -1,4 +1,4 @@
-//! The randomness of a PoSt as the chain gives it, masked to a field element.
+//! PoSt challenge randomness from the chain, masked to a field element.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use crate::{from_hex, Word};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Randomness(Word);
 
-/// Why a text is no randomness.
+/// Why randomness is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RandomnessError {
     /// Not 64 hexadecimal characters.
@@ -18,14 +18,14 @@ pub enum RandomnessError {
 }
 
 impl Randomness {
-    /// Takes 64 hexadecimal characters. Unmasked bytes are refused instead of being masked: two sides that mask differently would
-    /// derive different challenges, and chain, node and worker must have the same 32 bytes.
+    /// Parses 64 hexadecimal characters. Unmasked input is refused, because the chain, the node and the worker must
+    /// derive their challenges from the same 32 bytes.
     pub fn from_hex(text: &str) -> Result<Self, RandomnessError> {
         let word: Word = from_hex(text).ok_or(RandomnessError::NotHex)?;
         Self::from_bytes(word)
     }
 
-    /// Takes 32 bytes, masked already.
+    /// Accepts 32 bytes that are already masked.
     pub fn from_bytes(word: Word) -> Result<Self, RandomnessError> {
         if word[31] & 0xc0 != 0 {
             return Err(RandomnessError::NotMasked);
@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn masks_are_demanded() {
+    fn unmasked_randomness_is_refused() {
         let good = "3f".repeat(32);
         assert!(Randomness::from_hex(&good).is_ok());
         for top in ["40", "80", "c0", "ff", "73"] {

@@ -1,4 +1,4 @@
-//! The binary list of sectors with their comm_r, as request bodies carry it.
+//! The binary list of sector numbers and CommRs in request bodies.
 
 use std::fmt;
 
@@ -7,7 +7,7 @@ use crate::{is_canonical, limits::INTEGER_MAX, Word};
 /// Bytes of one entry: u64 LE number ‖ comm_r.
 const ENTRY: usize = 40;
 
-/// A sector number and the commitment that the chain holds for it.
+/// A sector number and its on-chain commitment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sector {
     /// Sector number, at most 2^53 - 1.
@@ -16,12 +16,12 @@ pub struct Sector {
     pub comm_r: Word,
 }
 
-/// Why bytes are no sector list.
+/// Why a sector list is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SectorListError {
-    /// No sector at all.
+    /// The list is empty.
     Empty,
-    /// The length is no multiple of 40.
+    /// The length is not a multiple of 40.
     Length(usize),
     /// More sectors than the request allows.
     TooMany {
@@ -34,7 +34,7 @@ pub enum SectorListError {
     Order(usize),
     /// The number at this position is above 2^53 - 1.
     Number(usize),
-    /// The comm_r at this position is no field element.
+    /// The comm_r at this position is not a field element.
     CommR(usize),
 }
 
@@ -78,7 +78,7 @@ pub fn parse_sector_list(bytes: &[u8], max: usize) -> Result<Vec<Sector>, Sector
     Ok(sectors)
 }
 
-/// The inverse of [`parse_sector_list`]; the caller keeps the order.
+/// The inverse of [`parse_sector_list`]. The sectors must be in ascending order.
 pub fn encode_sector_list(sectors: &[Sector]) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(sectors.len() * ENTRY);
     for sector in sectors {
@@ -93,7 +93,10 @@ impl fmt::Display for SectorListError {
         match self {
             Self::Empty => f.write_str("the sector list is empty"),
             Self::Length(length) => {
-                write!(f, "{length} bytes are no list of entries of {ENTRY} bytes")
+                write!(
+                    f,
+                    "the sector list has {length} bytes, which is not a multiple of {ENTRY}"
+                )
             }
             Self::TooMany { found, max } => write!(f, "{found} sectors, at most {max} are allowed"),
             Self::Order(position) => {
@@ -106,7 +109,10 @@ impl fmt::Display for SectorListError {
                 )
             }
             Self::CommR(position) => {
-                write!(f, "the comm_r at position {position} is no field element")
+                write!(
+                    f,
+                    "the comm_r at position {position} is not a field element"
+                )
             }
         }
     }

@@ -1,21 +1,22 @@
-//! The strict parser of one sector's vanilla proof.
+//! A strict parser for one sector's vanilla proof.
 //!
-//! bincode accepts several byte strings for one proof, and the library panics on malformed ones (words >= r, indexes > 7, other
-//! vector lengths) or spends a whole proof on them (roots, order of sectors). So exactly one layout is accepted here, and everything
-//! that can be decided without hashing nodes is decided here. What is left for the Merkle check is whether the paths lead to the root.
+//! bincode accepts several encodings of one proof. rust-fil-proofs panics on some malformed proofs (words >= r, indexes
+//! > 7, wrong vector lengths) and wastes a whole SNARK on others (wrong roots or sector order). This parser accepts
+//! exactly one layout and checks everything that needs no hashing. The Merkle check then verifies that the paths lead
+//! to the root.
 
 use std::fmt;
 
 use crate::{is_canonical, Layout, Sector, Word};
 
-/// What the proof must be of.
+/// The sector and challenges that the proof must match.
 #[derive(Clone, Copy, Debug)]
 pub struct Expected<'a> {
     /// Layout of the proof type.
     pub layout: Layout,
     /// Sector number and comm_r of the manifest.
     pub sector: Sector,
-    /// Derived leaf indexes, as many as the layout has challenges.
+    /// The challenged leaf indexes. Their number must match the layout.
     pub challenges: &'a [u64],
 }
 
@@ -39,7 +40,7 @@ pub struct Inclusion<'a> {
     pub levels: Vec<Level<'a>>,
 }
 
-/// One step upwards: the siblings, and where among them the node stands.
+/// One level of a Merkle path: the siblings and the node's position among them.
 #[derive(Clone, Debug)]
 pub struct Level<'a> {
     /// 7 siblings, or 1 at the binary top.
@@ -48,27 +49,27 @@ pub struct Level<'a> {
     pub index: usize,
 }
 
-/// Why bytes are not the proof that was expected.
+/// Why a vanilla proof is invalid.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum VanillaError {
-    /// Not the exact length.
+    /// The proof has the wrong length.
     Length {
-        /// Bytes given.
+        /// The actual length.
         found: usize,
-        /// Bytes of the layout.
+        /// The layout's length.
         expected: usize,
     },
-    /// Of another sector.
+    /// The proof is for another sector.
     Sector(u64),
-    /// Of another replica.
+    /// The proof is for another replica.
     CommR,
-    /// A length, count or tag at this offset is not the constant.
+    /// The length, count or tag at this offset has an unexpected value.
     Structure(usize),
     /// The word at this offset is not below the modulus.
     NonCanonical(usize),
     /// The index at this offset is too large.
     Index(usize),
-    /// The path of this challenge is that of another leaf.
+    /// This challenge's path belongs to another leaf.
     Challenge(usize),
     /// The root of this challenge's path is not comm_r_last.
     Root(usize),
@@ -90,10 +91,10 @@ impl VanillaError {
     }
 }
 
-/// Parses the vanilla proof of one sector and compares it with what was asked.
+/// Parses one sector's vanilla proof and checks it against `expected`.
 ///
 /// # Panics
-/// If `expected.challenges` is not as long as the layout says: that is the caller's constant, not input.
+/// If the length of `expected.challenges` does not match the layout. That is a bug in the caller.
 pub fn parse_vanilla<'a>(
     expected: &Expected<'_>,
     bytes: &'a [u8],
@@ -151,7 +152,7 @@ fn parse_inclusion<'a>(
     cursor.tag(shape.tag())?;
     let mut levels =
         Vec::with_capacity(shape.base_levels + usize::from(shape.sub) + usize::from(shape.top));
-    // `Single` has root and leaf in front of its path, `Sub` and `Top` behind their paths.
+    // `Single` encodes root and leaf before its path. `Sub` and `Top` encode them after their paths.
     if !shape.sub {
         let root = cursor.word()?;
         let leaf = cursor.word()?;
@@ -178,7 +179,7 @@ fn leaf_index(inclusion: &Inclusion<'_>) -> u64 {
         .fold(0, |index, level| index << 3 | level.index as u64)
 }
 
-/// Reads constants and words. The length was compared with the layout before, so reading cannot run past the end.
+/// The caller has already checked the total length, so reads cannot run past the end.
 struct Cursor<'a> {
     bytes: &'a [u8],
     offset: usize,
@@ -256,20 +257,20 @@ impl fmt::Display for VanillaError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Length { found, expected } => {
-                write!(f, "{found} bytes, the proof of one sector has {expected}")
+                write!(f, "the vanilla proof has {found} bytes instead of {expected}")
             }
-            Self::Sector(number) => write!(f, "the proof is of sector {number}"),
-            Self::CommR => f.write_str("the proof is of another comm_r"),
+            Self::Sector(number) => write!(f, "the proof is for sector {number}"),
+            Self::CommR => f.write_str("the proof is for another comm_r"),
             Self::Structure(offset) => {
-                write!(f, "a length or tag at offset {offset} is not the constant")
+                write!(f, "unexpected length or tag at offset {offset}")
             }
             Self::NonCanonical(offset) => {
-                write!(f, "the word at offset {offset} is no field element")
+                write!(f, "the word at offset {offset} is not a field element")
             }
             Self::Index(offset) => write!(f, "the index at offset {offset} is too large"),
             Self::Challenge(position) => write!(
                 f,
-                "path {position} is not that of the challenged leaf: other randomness, or another proof type"
+                "path {position} is not for the challenged leaf: the randomness or the proof type differs"
             ),
             Self::Root(position) => write!(f, "the root of path {position} is not comm_r_last"),
         }

@@ -94,7 +94,7 @@ fn truncation_at_every_byte() {
 }
 
 #[test]
-fn the_largest_announcement_without_bytes_is_a_truncation() {
+fn a_maximal_length_without_data_is_a_truncation() {
     assert!(matches!(
         error(&prefixed(FRAME_BYTES_MAX as u32, 2, b"{}")),
         FrameError::Truncated
@@ -102,7 +102,7 @@ fn the_largest_announcement_without_bytes_is_a_truncation() {
 }
 
 #[test]
-fn headers_that_are_no_object() {
+fn a_header_must_be_an_object() {
     for text in ["[]", "1", "null", "\"x\""] {
         let bytes = prefixed(4 + text.len() as u32, text.len() as u32, text.as_bytes());
         assert!(matches!(error(&bytes), FrameError::NotAnObject), "{text}");

@@ -87,7 +87,7 @@ fn other_randomness_is_noticed() {
     );
 }
 
-/// Structure is decided here, nodes by hashing elsewhere: what passes may differ from the original in leaf, siblings and comm_c only.
+/// The parser does not hash, so an accepted mutation may differ only in leaves, siblings and comm_c.
 #[test]
 fn mutations_pass_only_in_hashed_words() {
     let recorded = Recorded::load();

@@ -1,7 +1,7 @@
-//! The folder with parameters and verifying keys, and which of its files count.
+//! The parameter folder, and the rules for accepting its files.
 //!
-//! Whoever accepts a test key accepts forgeries, so there are two kinds of folders that do not mix: of published files, each with the
-//! digest that the library ships, and of test files, none of which has a published digest.
+//! Anyone can forge proofs under a test key, so published and test files never share a folder. A production folder accepts only
+//! files with their published digests. A test folder accepts no file with a published digest.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -21,7 +21,7 @@ use sha2::{Digest as _, Sha256};
 use crate::error::Failure;
 use crate::job_error::{Code, JobError};
 
-/// Bytes of a verifying key before the count of its last vector: seven points.
+/// The size of the six fixed points at the start of a verifying key.
 const KEY_HEAD: u64 = 3 * 96 + 3 * 192;
 
 /// The list of published files.
@@ -31,13 +31,13 @@ struct Published {
     name_of: fn(&Digest) -> Option<&'static str>,
 }
 
-/// The list inside the library.
+/// The list shipped with rust-fil-proofs.
 const LIBRARY: Published = Published {
     digest_of: published_digest,
     name_of: published_name,
 };
 
-/// A folder of one of the two kinds.
+/// A production folder or a test folder.
 pub struct KeyFolder {
     path: PathBuf,
     test: bool,
@@ -46,7 +46,7 @@ pub struct KeyFolder {
 }
 
 impl KeyFolder {
-    /// Takes a folder; a test folder that holds a published key is refused.
+    /// Opens a folder. A test folder that contains a published key is refused.
     pub fn open(path: &Path, test: bool) -> Result<Self, Failure> {
         Self::open_with(path, test, LIBRARY)
     }
@@ -70,7 +70,7 @@ impl KeyFolder {
         })
     }
 
-    /// True if test keys count here.
+    /// True if this folder accepts test keys.
     pub fn is_test(&self) -> bool {
         self.test
     }
@@ -88,7 +88,7 @@ impl KeyFolder {
         Ok(key)
     }
 
-    /// Reads all keys that count, ahead of their first use. Those that do not are told by [`Self::list`] and again when they are needed.
+    /// Preloads all accepted keys. Refused keys are reported by [`Self::list`] and again when a job needs them.
     pub fn load_keys(&mut self) {
         for proof_type in proof_types() {
             if let Err(error) = self.key(proof_type) {
@@ -97,14 +97,14 @@ impl KeyFolder {
         }
     }
 
-    /// The parameters of a proof type, mapped. The verifying key at their head decides whether they count.
+    /// Maps the parameters of a proof type, if their embedded verifying key is accepted.
     pub fn parameters(&self, proof_type: ProofType) -> Result<MappedParameters, JobError> {
         let path = self.parameters_path(proof_type)?;
         MappedParameters::open(&path, proof_type)
             .map_err(|error| JobError::new(Code::BadParams, format!("{}: {error}", path.display())))
     }
 
-    /// The file of the parameters, if the verifying key at its head counts.
+    /// The path of the parameter file, if its embedded verifying key is accepted.
     pub fn parameters_path(&self, proof_type: ProofType) -> Result<PathBuf, JobError> {
         let stem = parameter_stem(proof_type)?;
         let path = self.path.join(format!("{stem}.params"));
@@ -115,17 +115,17 @@ impl KeyFolder {
             };
             JobError::new(code, format!("{}: {error}", path.display()))
         })?;
-        self.judge(&format!("{stem}.vk"), &Digest::of(&bytes))?;
+        self.check_digest(&format!("{stem}.vk"), &Digest::of(&bytes))?;
         Ok(path)
     }
 
-    /// Whether a whole parameter file counts, by its BLAKE2b-512.
+    /// Checks the BLAKE2b-512 hash of a whole parameter file.
     pub fn judge_parameters(&self, proof_type: ProofType, blake2b: &[u8]) -> Result<(), JobError> {
         let stem = parameter_stem(proof_type)?;
-        self.judge(&format!("{stem}.params"), &Digest::from_blake2b(blake2b))
+        self.check_digest(&format!("{stem}.params"), &Digest::from_blake2b(blake2b))
     }
 
-    /// The keys that count, for `ready` and `keys`, and the names of those that do not.
+    /// The accepted keys and the names of the refused keys, for the `ready` and `keys` frames.
     pub fn list(&self) -> Result<(Vec<Value>, Vec<String>), JobError> {
         let (mut accepted, mut refused) = (Vec::new(), Vec::new());
         for proof_type in proof_types() {
@@ -157,7 +157,7 @@ impl KeyFolder {
             };
             JobError::new(code, format!("{}: {error}", path.display()))
         })?;
-        self.judge(&name, &Digest::of(&bytes))?;
+        self.check_digest(&name, &Digest::of(&bytes))?;
         let expected = verifying_key_len(proof_type);
         if bytes.len() as u64 != expected {
             let reason = format!("{name} has {} bytes instead of {expected}", bytes.len());
@@ -166,14 +166,14 @@ impl KeyFolder {
         Ok((name, bytes))
     }
 
-    /// Without `--test-params` a file counts if its digest is the published one of its name; with it, if its digest is not published.
-    fn judge(&self, name: &str, digest: &Digest) -> Result<(), JobError> {
-        let counts = if self.test {
+    /// A file must have the published digest for its name. With `--test-params`, it must not have any published digest.
+    fn check_digest(&self, name: &str, digest: &Digest) -> Result<(), JobError> {
+        let accepted = if self.test {
             (self.published.name_of)(digest).is_none()
         } else {
             (self.published.digest_of)(name).as_ref() == Some(digest)
         };
-        if counts {
+        if accepted {
             return Ok(());
         }
         let reason = match self.test {
@@ -184,14 +184,14 @@ impl KeyFolder {
     }
 }
 
-/// All proof types that are proven here.
+/// All supported proof types.
 pub fn proof_types() -> impl Iterator<Item = ProofType> {
     (0..5)
         .chain(10..15)
         .filter_map(|number| ProofType::from_number(number).ok())
 }
 
-/// Fails if a file is a published key, or holds one at its head.
+/// Fails if a file is a published key, or starts with one.
 fn refuse_published(file: &Path, published: Published) -> Result<(), Failure> {
     let key = match file.extension().and_then(|extension| extension.to_str()) {
         Some("vk") => read_all(file),
@@ -200,7 +200,7 @@ fn refuse_published(file: &Path, published: Published) -> Result<(), Failure> {
     };
     let name = match key {
         Ok(bytes) => (published.name_of)(&Digest::of(&bytes)),
-        // A file too short for a key holds none.
+        // The file is too short to contain a key.
         Err(error) if error.kind() == ErrorKind::UnexpectedEof => None,
         Err(error) => return Err(Failure::io(format!("{}: {error}", file.display()))),
     };
@@ -212,12 +212,12 @@ fn refuse_published(file: &Path, published: Published) -> Result<(), Failure> {
                 "{} is the published {name}, and this is a folder of test keys",
                 file.display()
             ),
-            advice: "keep test parameters in a folder of their own",
+            advice: "keep test parameters in a separate folder",
         }),
     }
 }
 
-/// The verifying key at the head of any circuit's parameter file.
+/// The verifying key at the start of any circuit's parameter file.
 fn read_head_key(file: &Path) -> io::Result<Vec<u8>> {
     let head = read_limited(file, KEY_HEAD + 4)?;
     let mut count = [0; 4];
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_those_of_the_ceremony() {
+    fn file_names_match_the_published_ones() {
         for proof_type in proof_types() {
             let stem = parameter_stem(proof_type).unwrap();
             assert!(published_digest(&format!("{stem}.vk")).is_some(), "{stem}");
@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn a_test_key_counts_only_where_it_was_asked_for() {
+    fn a_test_key_is_accepted_only_in_a_test_folder() {
         let mut folder = KeyFolder::open(&vectors(), true).ok().unwrap();
         assert!(folder.key(window()).is_ok());
         assert!(folder.judge_parameters(window(), &[7; 64]).is_ok());
@@ -303,14 +303,14 @@ mod tests {
     }
 
     #[test]
-    fn a_published_key_counts_only_without_test_keys() {
+    fn a_published_key_is_accepted_only_in_a_production_folder() {
         let mut folder = KeyFolder::open_with(&vectors(), false, TEST_KEY_PUBLISHED)
             .ok()
             .unwrap();
         assert!(folder.key(window()).is_ok());
         let (accepted, _) = folder.list().unwrap();
         assert_eq!(accepted[0]["published"], true);
-        // Parameters behind a published key are still not the published ones.
+        // A published verifying key does not vouch for the rest of the parameter file.
         let judged = folder.judge_parameters(window(), &[7; 64]);
         assert_eq!(judged.err().unwrap().code, Code::KeyRefused);
         let failure = KeyFolder::open_with(&vectors(), true, TEST_KEY_PUBLISHED)

@@ -1,19 +1,19 @@
-//! The GPUs that the library proves on.
+//! Lists the GPUs available to bellperson.
 
-/// True in the build that has the library's GPU code.
+/// True if the build includes bellperson's GPU code.
 pub const HAS_GPU_CODE: bool = cfg!(feature = "cuda");
 
-/// A device of this process.
+/// A GPU visible to this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gpu {
-    /// As the driver names its model.
+    /// The model name reported by the driver.
     pub name: String,
-    /// Of this one device, wherever it sits: its UUID.
+    /// The device's UUID.
     pub id: String,
 }
 
-/// The devices in the driver's order. None without GPU code, without a driver that works, or where the environment keeps the
-/// library off GPUs. The first call starts the driver and opens a context on each device that it shows.
+/// The GPUs in driver order. Empty without GPU code, without a working driver, or with `BELLMAN_NO_GPU`. The first call
+/// initializes the driver and opens a context on each device.
 pub fn gpus() -> Vec<Gpu> {
     #[cfg(feature = "cuda")]
     if !is_disabled() {
@@ -28,7 +28,7 @@ pub fn gpus() -> Vec<Gpu> {
     Vec::new()
 }
 
-/// The library's own switch, read as it reads it.
+/// Reads `BELLMAN_NO_GPU` as bellperson does.
 #[cfg(feature = "cuda")]
 fn is_disabled() -> bool {
     std::env::var("BELLMAN_NO_GPU").is_ok_and(|value| value != "0")

@@ -1,13 +1,13 @@
-//! What can go wrong in the library.
+//! Errors from rust-fil-proofs and bellperson.
 
 use std::fmt;
 
 /// Failure of a library call.
 #[derive(Debug)]
 pub enum CoreError {
-    /// The library returned an error; its words, causes included.
+    /// The call returned an error. Holds its message and causes.
     Library(String),
-    /// The library panicked; its message.
+    /// The call panicked. Holds the panic message.
     Panic(String),
 }
 

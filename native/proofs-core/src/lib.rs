@@ -1,8 +1,8 @@
-//! Safe wrappers around the Filecoin proving library; the only crate that calls it.
+//! Safe wrappers around rust-fil-proofs and bellperson.
 //!
-//! Every call that runs library code on foreign input goes through [`guarded`]: the library panics on some inputs. The generic SNARK
-//! code is instantiated here, so a change costs the better part of a minute of rebuild: protocol, files and threads live in
-//! `poster-native`.
+//! These libraries panic on some inputs, so every call with untrusted input goes through [`guarded`]. This crate
+//! instantiates their generic SNARK code and takes about a minute to rebuild. Protocol, file and thread handling
+//! therefore belong in `poster-native`.
 
 mod device;
 mod error;

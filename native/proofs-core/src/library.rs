@@ -1,11 +1,11 @@
-//! Calling the library: versions, panics.
+//! Versions of the proving libraries, and panic handling for calls into them.
 
 use std::any::Any;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 
 use crate::CoreError;
 
-/// Versions of the crates that decide over proofs, as pinned in the workspace.
+/// The pinned versions of the crates that affect proofs.
 pub const CRATES: [(&str, &str); 7] = [
     ("bellperson", "0.27.0"),
     ("blstrs", "0.7.1"),
@@ -16,10 +16,10 @@ pub const CRATES: [(&str, &str); 7] = [
     ("storage-proofs-post", "19.1.0"),
 ];
 
-/// Runs library code; a panic becomes an error.
+/// Runs library code and converts a panic into an error.
 ///
-/// The library keeps no state that a panic could leave half-written, apart from poisoned locks of its caches, which this crate does
-/// not use for PoSt.
+/// A panic can poison the cache locks of rust-fil-proofs, but this crate does not use those caches for PoSt. No other
+/// state is affected.
 pub fn guarded<T>(call: impl FnOnce() -> anyhow::Result<T>) -> Result<T, CoreError> {
     match catch_unwind(AssertUnwindSafe(call)) {
         Ok(Ok(value)) => Ok(value),

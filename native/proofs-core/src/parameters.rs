@@ -21,7 +21,7 @@ use storage_proofs_post::fallback::FallbackPoStCompound;
 use crate::tree::{post_config, public_params, with_tree};
 use crate::{guarded, CoreError};
 
-/// File name without extension, as the library and the ceremony have it: `v28-proof-of-spacetime-fallback-…`.
+/// The published file name without its extension: `v28-proof-of-spacetime-fallback-…`.
 pub fn parameter_stem(proof_type: ProofType) -> Result<String, CoreError> {
     guarded(|| {
         let identifier = with_tree!(proof_type.size, cache_identifier(proof_type))?;
@@ -35,8 +35,8 @@ fn cache_identifier<Tree: 'static + MerkleTreeTrait>(
     post_config(proof_type).get_cache_identifier::<Tree>()
 }
 
-/// Bytes of the verifying key: seven fixed points, a count, and one point per public input. Inputs are the constant one and, per
-/// sector of the circuit, comm_r and one leaf index per challenge.
+/// The verifying key's size: six fixed points, a count and one point per public input. The inputs are the constant one,
+/// then each sector's comm_r and challenged leaf indexes.
 pub fn verifying_key_len(proof_type: ProofType) -> u64 {
     let (sectors, challenges) = match proof_type.kind {
         PostKind::Winning => (proof_type.challenges(), 1),
@@ -46,8 +46,8 @@ pub fn verifying_key_len(proof_type: ProofType) -> u64 {
     (3 * 96 + 3 * 192 + 4 + 96 * inputs) as u64
 }
 
-/// Generates **test** parameters into `writer` and returns the verifying key's bytes. Equal seeds give equal bytes, so the trapdoor
-/// of the result is public.
+/// Writes **test** parameters with bellperson's generator and returns the verifying key. The seed determines the
+/// trapdoor, so the trapdoor is public.
 pub fn generate_parameters(
     proof_type: ProofType,
     seed: u64,
@@ -70,8 +70,8 @@ fn generate<Tree: 'static + MerkleTreeTrait>(
     Ok(key)
 }
 
-/// Length that the counts inside a `.params` file announce, without reading its points. Mapping a file that is shorter would fault
-/// in the middle of a proof.
+/// The file length implied by the point counts. A shorter file would cause a memory fault during a proof once it is
+/// mapped.
 pub fn parameters_len(file: &mut File, proof_type: ProofType) -> io::Result<u64> {
     let mut offset = verifying_key_len(proof_type);
     for point in [96, 96, 96, 96, 192] {
@@ -83,11 +83,11 @@ pub fn parameters_len(file: &mut File, proof_type: ProofType) -> io::Result<u64>
     Ok(offset)
 }
 
-/// Parameters mapped into memory: several processes share the pages, the points are decoded at each proof.
+/// Memory-mapped parameters. Processes share the pages, and each proof decodes the points again.
 pub struct MappedParameters(pub Mapped<Bls12>);
 
 impl MappedParameters {
-    /// Maps a file. Points are not checked to be in their subgroups: that is what the digest at installation is for.
+    /// Maps a file. Subgroup checks are skipped, because the file's digest is checked when it is fetched.
     pub fn open(path: &Path, proof_type: ProofType) -> Result<Self, CoreError> {
         guarded(|| {
             let mut file = File::open(path).context("the parameter file cannot be opened")?;
@@ -96,7 +96,7 @@ impl MappedParameters {
                 parameters_len(&mut file, proof_type).context("the parameter file is too short")?;
             ensure!(
                 found == expected,
-                "the parameter file has {found} bytes, its counts announce {expected}"
+                "the parameter file has {found} bytes, but its point counts require {expected}"
             );
             let mapped = Parameters::build_mapped_parameters(path.to_path_buf(), false)?;
             Ok(Self(mapped))

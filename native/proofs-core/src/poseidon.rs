@@ -1,4 +1,4 @@
-//! The hashing half of the check of a vanilla proof.
+//! Verifies the Merkle paths and CommR of a parsed vanilla proof.
 
 use std::fmt;
 
@@ -35,7 +35,7 @@ pub fn warm_up() {
     Poseidon::new_with_preimage(&zero, &POSEIDON_CONSTANTS_8).hash();
 }
 
-/// comm_r = Poseidon(comm_c, comm_r_last). `None` if one of them is no field element.
+/// comm_r = Poseidon(comm_c, comm_r_last). Returns `None` if an input is not a field element.
 pub fn comm_r(comm_c: &Word, comm_r_last: &Word) -> Option<Word> {
     let preimage = [scalar(comm_c)?, scalar(comm_r_last)?];
     Some(

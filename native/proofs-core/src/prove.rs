@@ -1,8 +1,8 @@
-//! One Groth16 proof of one partition.
+//! Proves one partition with bellperson.
 //!
-//! The same steps as the library's `generate_single_window_post_with_vanilla` and `generate_winning_post_with_vanilla`, taken apart so
-//! that parameters stay mapped, phases can be told apart, and the library's repetition of the Merkle check (which mode `check` has
-//! done) is left out. `verify` of the library is the judge of the result.
+//! This follows `generate_single_window_post_with_vanilla` and `generate_winning_post_with_vanilla` of rust-fil-proofs.
+//! Unlike them, it keeps the parameters mapped, exposes separate phases and skips the Merkle check that `check` mode
+//! has already done.
 
 use anyhow::{ensure, Context};
 use bellperson::groth16::create_proof_batch_in_priority;
@@ -54,7 +54,7 @@ impl PartitionCircuit {
         })
     }
 
-    /// Synthesis, transforms and multi-exponentiations. The proof is randomised: two calls give two proofs.
+    /// Runs synthesis, FFTs and MSMs. Each call uses fresh randomness and returns a different proof.
     pub fn prove(self, parameters: &MappedParameters) -> Result<[u8; PROOF_BYTES], CoreError> {
         guarded(|| match self.0 {
             Trees::Base(circuit) => prove(circuit, parameters),
@@ -63,7 +63,7 @@ impl PartitionCircuit {
         })
     }
 
-    /// The same with given randomisers (r and s, little-endian): a function of its arguments, to compare another prover with.
+    /// Proves deterministically with the given r and s (little-endian), for comparison with another prover.
     pub fn prove_with(
         self,
         parameters: &MappedParameters,
@@ -131,7 +131,7 @@ where
     )
 }
 
-/// A winning PoSt is laid out as one sector with one challenge for each challenge of its only sector.
+/// WinningPoSt uses one circuit sector per challenge.
 fn one_per_challenge<P: storage_proofs_core::merkle::MerkleProofTrait>(
     sector: SectorProof<P>,
 ) -> impl Iterator<Item = SectorProof<P>> {
@@ -170,7 +170,7 @@ fn prove_with<C: bellperson::Circuit<Scalar> + Send>(
 
 /// A randomiser from its little-endian number.
 pub(crate) fn randomiser(word: &[u8; 32]) -> anyhow::Result<Scalar> {
-    Option::from(Scalar::from_repr(*word)).context("a randomiser is no field element")
+    Option::from(Scalar::from_repr(*word)).context("a randomiser is not a field element")
 }
 
 /// The three points, compressed.
@@ -181,5 +181,5 @@ pub(crate) fn proof_bytes(
     proof.write(&mut bytes)?;
     bytes
         .try_into()
-        .map_err(|_| anyhow::anyhow!("the library returned a proof of another length"))
+        .map_err(|_| anyhow::anyhow!("the library returned a proof of the wrong length"))
 }

@@ -1,4 +1,4 @@
-//! The digests of the ceremony's parameter files, from the `parameters.json` inside the library.
+//! Digests of the published parameter files, from `parameters.json` in rust-fil-proofs.
 
 use frames::to_hex;
 use storage_proofs_core::parameter_cache::{get_parameter_data_from_id, PARAMETERS};
@@ -7,11 +7,11 @@ use storage_proofs_core::parameter_cache::{get_parameter_data_from_id, PARAMETER
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Digest(pub String);
 
-/// Computes a [`Digest`] piece by piece.
+/// Computes a [`Digest`] incrementally.
 pub struct Digester(blake2b_simd::State);
 
 impl Digester {
-    /// Starts with nothing.
+    /// Creates an empty hasher.
     #[allow(clippy::new_without_default)]
     pub fn new() -> Self {
         Self(blake2b_simd::Params::new().to_state())
@@ -29,7 +29,7 @@ impl Digester {
 }
 
 impl Digest {
-    /// Of a BLAKE2b-512 that is known.
+    /// Truncates a BLAKE2b-512 hash.
     pub fn from_blake2b(hash: &[u8]) -> Self {
         Self(to_hex(&hash[..16]))
     }
@@ -47,7 +47,7 @@ pub fn published_digest(file_name: &str) -> Option<Digest> {
     get_parameter_data_from_id(file_name).map(|entry| Digest(entry.digest.clone()))
 }
 
-/// The published file that has this digest, whatever the file at hand is called.
+/// The name of the published file with this digest.
 pub fn published_name(digest: &Digest) -> Option<&'static str> {
     PARAMETERS
         .iter()

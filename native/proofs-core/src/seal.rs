@@ -1,4 +1,4 @@
-//! Real sealed sectors for tests and demonstrations: PC1 and PC2 of the library, and its empty-sector-update encoding.
+//! Seals real sectors for tests and demos, with PC1, PC2 and the SnapDeals encoding of rust-fil-proofs.
 
 use std::path::Path;
 
@@ -13,7 +13,7 @@ use frames::{SectorSize, Word};
 use crate::tree::prover_id;
 use crate::{guarded, CoreError};
 
-/// One sector to seal without data.
+/// A committed-capacity sector to seal.
 #[derive(Clone, Copy, Debug)]
 pub struct SealRequest<'a> {
     /// 2 KiB or 8 MiB.
@@ -22,7 +22,7 @@ pub struct SealRequest<'a> {
     pub miner: u64,
     /// Sector number.
     pub sector: u64,
-    /// Sealing ticket; with miner and number it fixes every byte of the result.
+    /// The sealing ticket. Together with the miner and sector number, it determines the replica.
     pub ticket: Word,
     /// Existing empty folder.
     pub cache: &'a Path,
@@ -55,7 +55,7 @@ pub fn seal_sector(request: &SealRequest<'_>) -> Result<Word, CoreError> {
         let phase1 = seal_pre_commit_phase1(
             seal_proof(request.size)?,
             request.cache,
-            // A sector without pieces is read as zeros from here, whatever its size.
+            // A sector without pieces contains only zeros.
             Path::new("/dev/zero"),
             request.replica,
             prover_id(request.miner),
@@ -105,7 +105,7 @@ fn seal_proof(size: SectorSize) -> anyhow::Result<RegisteredSealProof> {
     match size {
         SectorSize::KiB2 => Ok(RegisteredSealProof::StackedDrg2KiBV1_1),
         SectorSize::MiB8 => Ok(RegisteredSealProof::StackedDrg8MiBV1_1),
-        _ => bail!("only 2KiB and 8MiB are sealed here"),
+        _ => bail!("only 2KiB and 8MiB sectors can be sealed"),
     }
 }
 
@@ -113,6 +113,6 @@ fn update_proof(size: SectorSize) -> anyhow::Result<RegisteredUpdateProof> {
     match size {
         SectorSize::KiB2 => Ok(RegisteredUpdateProof::StackedDrg2KiBV1),
         SectorSize::MiB8 => Ok(RegisteredUpdateProof::StackedDrg8MiBV1),
-        _ => bail!("only 2KiB and 8MiB are updated here"),
+        _ => bail!("only 2KiB and 8MiB sectors can be updated"),
     }
 }

@@ -1,4 +1,4 @@
-//! The library's settings, which it reads once from the environment.
+//! Settings that the proving libraries read once from the environment.
 
 use std::env;
 use std::path::Path;
@@ -8,12 +8,12 @@ use rayon::ThreadPoolBuilder;
 
 use crate::{guarded, CoreError};
 
-/// What a process decides before its first library call.
+/// Must be applied before the first library call.
 #[derive(Clone, Copy, Debug)]
 pub struct Settings<'a> {
-    /// Computing threads.
+    /// The number of compute threads.
     pub threads: usize,
-    /// Folder for the parent graphs of sealing; `None` where nothing is sealed.
+    /// The SDR parent cache folder. Only sealing needs it.
     pub parent_cache: Option<&'a Path>,
 }
 
@@ -30,12 +30,12 @@ pub fn apply_settings(settings: &Settings<'_>) {
     }
 }
 
-/// Starts the threads that all library calls share. They would be started at first use, and if that failed never again.
+/// Starts rayon's global pool now. If it failed to start lazily, it could never be started again.
 pub fn start_threads() -> Result<(), CoreError> {
     guarded(|| Ok(ThreadPoolBuilder::new().build_global()?))
 }
 
-/// The same for those that the library's prover has beside them.
+/// Starts bellperson's separate pool now, for the same reason.
 pub fn start_prover_threads() -> Result<(), CoreError> {
     guarded(|| {
         let _started = &*THREAD_POOL;

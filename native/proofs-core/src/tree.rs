@@ -1,4 +1,4 @@
-//! From a proof type to the library's configuration and tree types.
+//! Maps a proof type to the configuration and tree types of rust-fil-proofs.
 
 use filecoin_proofs::parameters::{window_post_setup_params, winning_post_setup_params};
 use filecoin_proofs::types::PoStConfig;
@@ -20,7 +20,7 @@ macro_rules! with_tree {
 }
 pub(crate) use with_tree;
 
-/// The library's name of a proof type.
+/// The rust-fil-proofs enum value. Its WindowPoSt V1_2 is the chain's V1_1.
 pub(crate) fn registered(proof_type: ProofType) -> RegisteredPoStProof {
     use RegisteredPoStProof::*;
     match (proof_type.kind, proof_type.size) {
@@ -37,12 +37,11 @@ pub(crate) fn registered(proof_type: ProofType) -> RegisteredPoStProof {
     }
 }
 
-/// The library's configuration of a proof type.
 pub(crate) fn post_config(proof_type: ProofType) -> PoStConfig {
     registered(proof_type).as_v1_config()
 }
 
-/// What the circuit is built from: winning PoSt is laid out as 66 sectors with one challenge each.
+/// The circuit's dimensions. WinningPoSt is laid out as 66 sectors with one challenge each.
 pub(crate) fn setup_params(proof_type: ProofType) -> anyhow::Result<SetupParams> {
     let config = post_config(proof_type);
     match proof_type.kind {

@@ -1,4 +1,4 @@
-//! Opening a sector: its vanilla proof from replica and cache.
+//! Generates a sector's vanilla proof from its replica and cache.
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use storage_proofs_core::util::default_rows_to_discard;
 use crate::tree::{post_config, with_tree};
 use crate::{guarded, CoreError};
 
-/// One sector to open.
+/// The inputs for one vanilla proof.
 #[derive(Clone, Copy, Debug)]
 pub struct OpenRequest<'a> {
     /// Decides layout and challenges.
@@ -25,10 +25,10 @@ pub struct OpenRequest<'a> {
     pub replica: &'a Path,
 }
 
-/// Makes the vanilla proof of one sector.
+/// Generates one sector's vanilla proof.
 ///
-/// The library checks each path against the root in p_aux (a damaged replica or tree is an error), but neither comm_c nor comm_r:
-/// run the strict parser and [`crate::check_merkle`] over the result.
+/// rust-fil-proofs checks each path against the root in p_aux, so a damaged replica or tree is an error. It checks
+/// neither comm_c nor comm_r: run the strict parser and [`crate::check_merkle`] on the result.
 pub fn open_sector(request: &OpenRequest<'_>) -> Result<Vec<u8>, CoreError> {
     guarded(|| with_tree!(request.proof_type.size, open(request)))
 }
@@ -48,8 +48,8 @@ fn open<Tree: 'static + MerkleTreeTrait>(request: &OpenRequest<'_>) -> anyhow::R
     Ok(bincode::serialize(&proof)?)
 }
 
-/// Names and lengths in bytes of the files of the replica's tree. Their lower rows are left out (rebuilt from the replica):
-/// `FIL_PROOFS_ROWS_TO_DISCARD` (default 2) must be the value of the time of sealing.
+/// The names and sizes of the tree-r-last files. The files omit the lowest rows, which are rebuilt from the replica.
+/// `FIL_PROOFS_ROWS_TO_DISCARD` (default 2) must match the value used for sealing.
 pub fn tree_files(size: SectorSize) -> Vec<(String, u64)> {
     let shape = size.shape();
     let leaves = 8usize.pow(shape.base_levels as u32);

@@ -1,4 +1,4 @@
-//! Verification of one partition's proof under a key that the caller has vouched for.
+//! Verifies one partition's proof. The caller must have validated the verifying key.
 
 use anyhow::ensure;
 use bellperson::groth16::{self, Proof};
@@ -16,15 +16,15 @@ use storage_proofs_post::fallback::{FallbackPoStCompound, PublicInputs, PublicSe
 use crate::tree::{prover_id, setup_params, with_tree};
 use crate::{guarded, CoreError};
 
-/// A verifying key, parsed and prepared.
+/// A parsed and prepared verifying key.
 ///
-/// The library's own preparation makes a table of 255 multiples of each input's point: 632 MB and half a minute of work for a 32 GiB
-/// window, to save nothing beside a sum by buckets.
+/// bellperson's prepared key holds 255 multiples of each input point. For a 32 GiB WindowPoSt that costs 632 MB and
+/// half a minute, and it is no faster than a Pippenger MSM.
 pub struct VerifyingKey {
     alpha_beta: Gt,
     neg_gamma: G2Prepared,
     neg_delta: G2Prepared,
-    /// Of the constant 1, then of each public input.
+    /// One point for the constant one, then one per public input.
     inputs: Vec<G1Projective>,
 }
 
@@ -36,7 +36,7 @@ impl VerifyingKey {
             let key = groth16::VerifyingKey::<Bls12>::read(&mut rest)?;
             ensure!(
                 rest.is_empty(),
-                "{} bytes are left behind the verifying key",
+                "{} unexpected bytes follow the verifying key",
                 rest.len()
             );
             Ok(Self {
@@ -68,9 +68,9 @@ impl VerifyingKey {
     }
 }
 
-/// True if `proof` proves that the miner holds these sectors (ascending, at most one partition).
+/// True if `proof` is valid for these sectors (ascending, at most one partition).
 ///
-/// False and an error both mean that the proof is not valid; which of them the library gives depends on the kind of damage.
+/// Both `false` and an error mean that the proof is invalid.
 pub fn verify_proof(
     proof_type: ProofType,
     miner: u64,
@@ -150,7 +150,7 @@ mod tests {
 
     use super::*;
 
-    /// Knows the roots of public squares.
+    /// Proves knowledge of the square roots of the public inputs.
     #[derive(Clone)]
     struct Roots(Vec<Scalar>);
 
@@ -174,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_proof_is_judged_as_the_library_judges_it() {
+    fn verdicts_match_bellperson() {
         let mut rng = StdRng::seed_from_u64(7);
         let roots: Vec<Scalar> = (0..40).map(|i| Scalar::from(i * i)).collect();
         let params = generate_random_parameters::<Bls12, _, _>(Roots(roots.clone()), &mut rng)

@@ -92,16 +92,16 @@ fn open_and_check(number: u64) {
 }
 
 #[test]
-fn a_32_gib_sector_opens() {
+fn window_vanilla_proof_of_32_gib() {
     open_and_check(13);
 }
 
 #[test]
-fn a_64_gib_sector_opens() {
+fn window_vanilla_proof_of_64_gib() {
     open_and_check(14);
 }
 
 #[test]
-fn a_64_gib_sector_opens_for_winning() {
+fn winning_vanilla_proof_of_64_gib() {
     open_and_check(4);
 }

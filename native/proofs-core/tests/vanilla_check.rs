@@ -33,7 +33,7 @@ fn no_mutation_passes() {
 }
 
 #[test]
-fn hashes_are_told_apart() {
+fn comm_r_and_path_errors_are_distinct() {
     let recorded = Recorded::load();
     let check = |offset: usize| {
         let mut bytes = recorded.bytes.clone();
@@ -66,7 +66,7 @@ fn the_library_makes_the_recorded_proof() {
 }
 
 #[test]
-fn challenges_are_those_of_the_library() {
+fn challenges_match_rust_fil_proofs() {
     use RegisteredPoStProof::*;
     let types = [
         (0, StackedDrgWinning2KiBV1),

@@ -1,4 +1,4 @@
-//! The R1CS matrices of one sector, recorded from the proving library's circuit.
+//! The R1CS matrices of one sector, recorded from the rust-fil-proofs circuit.
 //!
 //! They do not come from our hand-written synthesis, so a proof that verifies is an independent check of that synthesis.
 

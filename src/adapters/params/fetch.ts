@@ -1,6 +1,6 @@
 /**
- * Brings one parameter file from the first source that has it. A source is believed nothing: what it sends counts when
- * the digest of the whole is the published one, and what came from another source before is not held against it.
+ * Downloads one parameter file from the first source that has it. Sources are untrusted: the file is accepted only if
+ * it has the published digest.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -13,27 +13,31 @@ export interface FetchStep {
 	readonly what: 'resuming' | 'fetching' | 'retrying' | 'next-source';
 	/** Empty while resuming. */
 	readonly source: string;
-	/** Why the source is left or asked again; empty otherwise. */
+	/** Why the source is retried or abandoned. Empty for other steps. */
 	readonly reason: string;
 	readonly done: number;
-	/** Bytes of the whole file; about, before a source has told. */
+	/** The file size. It is an estimate until a source has reported it. */
 	readonly total: number;
 }
 
 export interface FetchOptions {
-	/** Where the file goes; it grows as `PATH.part`. */
+	/** The destination. The download is written to `PATH.part` first. */
 	readonly path: string;
 	readonly sources: readonly ParameterSource[];
-	readonly tell: (step: FetchStep) => void;
+	readonly onStep: (step: FetchStep) => void;
 	readonly signal: AbortSignal;
 }
 
-/** Name of the source that completed it. Rejects `params-unavailable`, `params-io`, or the signal's reason. */
+/**
+ * Returns the name of the source that completed the file. Rejects with `params-unavailable`, `params-io` or the
+ * signal's reason.
+ */
 export async function fetchParameterFile(clock: Clock, file: ParameterFile, options: FetchOptions): Promise<string> {
-	const { path, sources, tell, signal } = options;
-	const resuming = (done: number): void => tell({ what: 'resuming', source: '', reason: '', done, total: file.bytes });
+	const { path, sources, onStep, signal } = options;
+	const resuming = (done: number): void =>
+		onStep({ what: 'resuming', source: '', reason: '', done, total: file.bytes });
 	const part = await PartFile.open(path, file, resuming, signal);
-	const complaints: string[] = [];
+	const failures: string[] = [];
 	try {
 		for (const source of sources) {
 			try {
@@ -42,17 +46,17 @@ export async function fetchParameterFile(clock: Clock, file: ParameterFile, opti
 				return source.name;
 			} catch (error) {
 				signal.throwIfAborted();
-				const left = isPosterError(error) && SOURCE_FAILED.has(error.code) ? error.message : undefined;
-				if (left === undefined) throw error;
-				complaints.push(`${source.name}: ${left}`);
-				tell({ what: 'next-source', source: source.name, reason: left, done: part.bytes, total: file.bytes });
+				const reason = isPosterError(error) && SOURCE_FAILED.has(error.code) ? error.message : undefined;
+				if (reason === undefined) throw error;
+				failures.push(`${source.name}: ${reason}`);
+				onStep({ what: 'next-source', source: source.name, reason, done: part.bytes, total: file.bytes });
 			}
 		}
 	} finally {
 		await part.close();
 	}
-	throw new PosterError('params-unavailable', `no source gave ${file.name}\n  ${complaints.join('\n  ')}`, {
-		advice: 'Name other sources with --source (a gateway URL or a folder); what came so far is kept and completed.',
+	throw new PosterError('params-unavailable', `could not fetch ${file.name}\n  ${failures.join('\n  ')}`, {
+		advice: 'Try another --source (a gateway URL or a folder). The download resumes where it stopped.',
 		meta: { file: file.name },
 	});
 }
@@ -64,7 +68,7 @@ const SOURCE_FAILED: ReadonlySet<string> = new Set([
 	'params-digest',
 ]);
 
-/** One file from one source. */
+/** Downloads one file from one source. */
 class Transfer {
 	readonly #clock: Clock;
 	readonly #file: ParameterFile;
@@ -80,71 +84,71 @@ class Transfer {
 		this.#options = options;
 	}
 
-	/** The part is the file when this resolves. */
+	/** Resolves when the partial file is complete and has the published digest. */
 	async complete(): Promise<void> {
 		let isMixed = this.#part.bytes > 0;
 		for (;;) {
 			try {
-				await this.#patiently();
+				await this.#downloadWithRetries();
 				this.#part.check();
 				return;
 			} catch (error) {
 				if (!isPosterError(error, 'params-digest', 'params-circuit')) throw error;
 				await this.#part.clear();
-				// What an earlier run or another source left may have been the wrong half: once more, from this one alone.
+				// The bad bytes may have come from an earlier run or another source, so retry once from the start.
 				if (!isMixed) throw error;
 				isMixed = false;
 			}
 		}
 	}
 
-	async #patiently(): Promise<void> {
-		const { signal, tell } = this.#options;
+	async #downloadWithRetries(): Promise<void> {
+		const { signal, onStep } = this.#options;
 		let failures = 0;
 		for (;;) {
 			const before = this.#part.bytes;
 			try {
-				return await this.#once();
+				return await this.#attempt();
 			} catch (error) {
 				if (!isPosterError(error, 'params-source-failed')) throw error;
 				failures = this.#part.bytes - before >= limits.paramsProgressBytes ? 0 : failures + 1;
 				if (failures >= limits.paramsTries) throw error;
 				const { bytes: done } = this.#part;
 				const { name: source } = this.#source;
-				tell({ what: 'retrying', source, reason: error.message, done, total: this.#file.bytes });
+				onStep({ what: 'retrying', source, reason: error.message, done, total: this.#file.bytes });
 				await this.#clock.sleep(Math.min(limits.paramsRetryMs * 2 ** failures, limits.paramsRetryMaxMs), signal);
 			}
 		}
 	}
 
-	async #once(): Promise<void> {
+	async #attempt(): Promise<void> {
 		const transfer = new AbortController();
 		try {
-			await this.#take(AbortSignal.any([this.#options.signal, transfer.signal]));
+			await this.#download(AbortSignal.any([this.#options.signal, transfer.signal]));
 		} finally {
-			// What is left in the middle, or not even begun, must not keep its connection.
+			// Close the connection of an unfinished response.
 			transfer.abort();
 		}
 	}
 
-	async #take(signal: AbortSignal): Promise<void> {
-		const { tell } = this.#options;
+	async #download(signal: AbortSignal): Promise<void> {
+		const { onStep } = this.#options;
 		const { total, offset, chunks } = await this.#source.open(this.#file, this.#part.bytes, signal);
 		if (this.#part.bytes > total) this.#part.check();
-		/** A source that begins at 0 whatever it is asked sends again what is here. */
+		/** A source that ignores the requested range resends bytes that we already have. */
 		let skip = this.#part.bytes - offset;
 		for await (const chunk of chunks) {
 			signal.throwIfAborted();
 			const fresh = chunk.subarray(Math.min(skip, chunk.length));
 			skip -= chunk.length - fresh.length;
 			if (this.#part.bytes + fresh.length > total) {
-				throw new PosterError('params-source-lacks', `it sends more than the ${total} bytes that it told`);
+				throw new PosterError('params-source-lacks', `the source sent more than the ${total} bytes it announced`);
 			}
 			await this.#part.append(fresh);
-			tell({ what: 'fetching', source: this.#source.name, reason: '', done: this.#part.bytes, total });
+			onStep({ what: 'fetching', source: this.#source.name, reason: '', done: this.#part.bytes, total });
 		}
 		if (this.#part.bytes < total) {
-			throw new PosterError('params-source-failed', `it ended ${total - this.#part.bytes} bytes early`);
+			throw new PosterError('params-source-failed', `the download ended ${total - this.#part.bytes} bytes early`);
 		}
 	}
 }

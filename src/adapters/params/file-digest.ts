@@ -1,14 +1,15 @@
 /**
- * Digests the bytes of one parameter file as they come, in order. The verifying key at the head of the parameters is
- * judged as soon as it is complete: a file of another circuit is known after megabytes, not after 57 GiB.
+ * Hashes a parameter file incrementally. The verifying key at its start is checked as soon as it is complete, so a file
+ * for the wrong circuit fails after megabytes instead of 57 GiB.
  */
+
+import { createHash, type Hash } from 'node:crypto';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS } from '../../domain/parameters.ts';
-import { ParameterDigest } from './digest.ts';
 
 export class FileDigest {
 	readonly #file: ParameterFile;
-	readonly #digest = new ParameterDigest();
+	readonly #hash: Hash = createHash('blake2b512');
 	#bytes = 0;
 
 	constructor(file: ParameterFile) {
@@ -19,7 +20,7 @@ export class FileDigest {
 		return this.#bytes;
 	}
 
-	/** Throws `params-circuit` at the end of a head that is not the published one. */
+	/** Throws `params-circuit` if the chunk completes a verifying key that is not the published one. */
 	update(chunk: Uint8Array): void {
 		const { head } = this.#file;
 		const rest = head === undefined ? 0 : head.bytes - this.#bytes;
@@ -28,18 +29,18 @@ export class FileDigest {
 			return;
 		}
 		this.#add(chunk.subarray(0, rest));
-		const found = this.#digest.soFar();
+		const found = this.#digest();
 		if (found !== head.digest) throw otherCircuit(this.#file, found);
 		this.#add(chunk.subarray(rest));
 	}
 
-	/** Throws `params-digest` unless all bytes so far are the file. */
+	/** Throws `params-digest` unless the bytes so far have the published digest. */
 	check(): void {
-		const found = this.#digest.soFar();
+		const found = this.#digest();
 		if (found === this.#file.digest) return;
 		throw new PosterError(
 			'params-digest',
-			`${this.#file.name} has the digest ${found}, published is ${this.#file.digest} (${this.#bytes} bytes)`,
+			`${this.#file.name} has digest ${found}, expected ${this.#file.digest} (${this.#bytes} bytes)`,
 			{
 				advice: 'Remove it and run `poster-node params fetch` again.',
 				meta: { file: this.#file.name, found, bytes: this.#bytes },
@@ -47,8 +48,13 @@ export class FileDigest {
 		);
 	}
 
+	/** The format of `parameters.json`: the first 16 bytes of BLAKE2b-512, in hexadecimal. */
+	#digest(): string {
+		return this.#hash.copy().digest().toString('hex', 0, 16);
+	}
+
 	#add(bytes: Uint8Array): void {
-		this.#digest.update(bytes);
+		this.#hash.update(bytes);
 		this.#bytes += bytes.length;
 	}
 }
@@ -56,12 +62,12 @@ export class FileDigest {
 function otherCircuit(file: ParameterFile, found: string): PosterError {
 	const known = PUBLISHED_PARAMETERS.find(({ digest }) => digest === found);
 	const whose =
-		known === undefined ? 'of an unknown circuit, or of test parameters' : `of ${circuitName(known.proofType)}`;
+		known === undefined ? 'for an unknown circuit or from a test setup' : `for ${circuitName(known.proofType)}`;
 	return new PosterError(
 		'params-circuit',
-		`${file.name} should hold the parameters of ${circuitName(file.proofType)}; its verifying key is ${whose}`,
+		`${file.name} should contain parameters for ${circuitName(file.proofType)}, but its verifying key is ${whose}`,
 		{
-			advice: 'Remove it and run `poster-node params fetch` again; test parameters belong into a folder of their own.',
+			advice: 'Remove it and run `poster-node params fetch` again. Keep test parameters in a separate folder.',
 			meta: { file: file.name, found },
 		},
 	);

@@ -1,7 +1,4 @@
-/**
- * Judges a parameter file that lies on disk, the cheap way first: the key at its head, what the counts behind it say about
- * its length, and only then the digest of all of it.
- */
+/** Validates a parameter file on disk. The cheap checks come first: verifying key, then length, then digest. */
 import { type FileHandle, open, readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { hasCode, PosterError } from '../../domain/errors.ts';
@@ -9,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
 import { FileDigest } from './file-digest.ts';
 
-/** Bytes of the points in the sections h, l, a and b_g1 (G1) and b_g2 (G2) after the verifying key, uncompressed. */
+/** Uncompressed point sizes of the sections after the verifying key: h, l, a and b_g1 in G1, then b_g2 in G2. */
 const SECTION_POINT_BYTES = [96, 96, 96, 96, 192] as const;
 const COUNT_BYTES = 4;
 
@@ -44,15 +41,15 @@ export async function inspectParameterFile(
 }
 
 /**
- * What can be told of parameters in a moment, also of test ones: they begin with the verifying key that lies beside them, and
- * are as long as their own counts say. Rejects like `inspectParameterFile`, but never `params-digest`.
+ * A quick check that also works for test parameters. The file must start with the key in `keyPath` and be as long as
+ * its point counts require. Rejects like `inspectParameterFile`, but never with `params-digest`.
  */
-export async function glanceAtParameters(path: string, keyPath: string): Promise<void> {
+export async function checkParameterLayout(path: string, keyPath: string): Promise<void> {
 	const handle = await openParameterFile(path);
 	try {
 		const key = await readFile(keyPath);
 		const { size } = await handle.stat();
-		if (size >= key.length && !key.equals(await readHead(handle, key.length))) throw notOfKey(path, keyPath);
+		if (size >= key.length && !key.equals(await readHead(handle, key.length))) throw keyMismatch(path, keyPath);
 		const wanted = await countedBytes(handle, key.length, size);
 		if (size < wanted) throw truncated(path, size, wanted);
 	} catch (error) {
@@ -79,12 +76,12 @@ export async function digestFile(
 	}
 }
 
-/** Failures of the file system with what to do about them; everything else as it is. */
+/** Wraps a file system error with advice. Returns other errors unchanged. */
 export function ioError(path: string, error: unknown): unknown {
 	if (error instanceof PosterError || !(error instanceof Error) || !('code' in error)) return error;
 	return new PosterError('params-io', `${path}: ${error.message}`, {
 		cause: error,
-		advice: 'Check the permissions of the folder and the free space, or name another folder with --dir.',
+		advice: "Check the folder's permissions and free space, or choose another folder with --dir.",
 		meta: { path, code: String(error.code) },
 	});
 }
@@ -94,7 +91,7 @@ async function openParameterFile(path: string): Promise<FileHandle> {
 		return await open(path, 'r');
 	} catch (error) {
 		if (!hasCode(error, 'ENOENT')) throw ioError(path, error);
-		throw new PosterError('params-missing', `${path} is not there`, {
+		throw new PosterError('params-missing', `${path} does not exist`, {
 			cause: error,
 			advice: 'Run `poster-node params fetch`.',
 			meta: { path },
@@ -108,7 +105,7 @@ async function readHead(handle: FileHandle, bytes: number): Promise<Buffer> {
 	return head;
 }
 
-/** Length that the file must have at least, as far as its own counts can be read: a damaged count is the digest's to find. */
+/** The minimum file length implied by the readable point counts. The digest check detects corrupt counts. */
 async function countedBytes(handle: FileHandle, headBytes: number, size: number): Promise<number> {
 	let end = headBytes;
 	for (const pointBytes of SECTION_POINT_BYTES) {
@@ -121,16 +118,16 @@ async function countedBytes(handle: FileHandle, headBytes: number, size: number)
 }
 
 function truncated(path: string, size: number, wanted: number): PosterError {
-	return new PosterError('params-truncated', `${path} is cut off: ${size} bytes of at least ${wanted}`, {
-		advice: `Remove it and run \`poster-node params fetch\`, or rename it to ${path}.part to have it completed.`,
+	return new PosterError('params-truncated', `${path} is truncated: ${size} bytes of at least ${wanted}`, {
+		advice: `Remove it, or rename it to ${path}.part to resume the download. Then run \`poster-node params fetch\`.`,
 		meta: { path, size, wanted },
 	});
 }
 
-function notOfKey(path: string, keyPath: string): PosterError {
+function keyMismatch(path: string, keyPath: string): PosterError {
 	return new PosterError('params-circuit', `${path} does not begin with the verifying key ${basename(keyPath)}`, {
 		advice:
-			'One of the two is of another circuit or another setup: `poster-node params verify` tells which of published ones.',
+			'The two files come from different circuits or setups. Run `poster-node params verify` to check them against the published digests.',
 		meta: { path },
 	});
 }

@@ -1,6 +1,6 @@
 /**
- * A parameter file on its way: `NAME.part` beside its place, digested as it grows, found again by the next run. It gets
- * its name only when all of it is the published file, so whoever looks for the name never finds less.
+ * A resumable download, stored as `NAME.part` and hashed as it grows. It is renamed only after its digest matches, so
+ * readers never see an incomplete file.
  */
 import { type FileHandle, open, rename } from 'node:fs/promises';
 import { hasCode, isPosterError } from '../../domain/errors.ts';
@@ -20,14 +20,14 @@ export class PartFile {
 	readonly #handle: FileHandle;
 	#digest: FileDigest;
 
-	/** With what an earlier run left, unless that is of another circuit. Rejects `params-io`, or the signal's reason. */
+	/** Resumes an earlier download unless it is for another circuit. Rejects with `params-io` or the signal's reason. */
 	static async open(
 		path: string,
 		file: ParameterFile,
 		onBytes: (done: number) => void,
 		signal: AbortSignal,
 	): Promise<PartFile> {
-		const handle = await opened(partPath(path));
+		const handle = await openOrCreate(partPath(path));
 		const part = new PartFile(path, file, handle);
 		try {
 			await digestFile(handle, part.#digest, onBytes, signal);
@@ -53,7 +53,7 @@ export class PartFile {
 		return this.#digest.bytes;
 	}
 
-	/** Rejects `params-io`, or `params-circuit`, after which only `clear` helps. */
+	/** Rejects with `params-io` or `params-circuit`. After `params-circuit`, the caller must call `clear`. */
 	async append(chunk: Uint8Array): Promise<void> {
 		try {
 			let written = 0;
@@ -67,18 +67,18 @@ export class PartFile {
 		this.#digest.update(chunk);
 	}
 
-	/** Throws `params-digest` unless it is complete and right. */
+	/** Throws `params-digest` unless the file is complete and valid. */
 	check(): void {
 		this.#digest.check();
 	}
 
-	/** Throws away what is there. */
+	/** Discards the downloaded bytes. */
 	async clear(): Promise<void> {
 		await this.#handle.truncate(0);
 		this.#digest = new FileDigest(this.#file);
 	}
 
-	/** Gives a checked file its name. */
+	/** Moves the file to its final name. Call `check` first. */
 	async finish(): Promise<void> {
 		try {
 			await this.#handle.sync();
@@ -93,10 +93,10 @@ export class PartFile {
 	}
 }
 
-/** Opened for reading and writing; what is there is kept. */
-async function opened(path: string): Promise<FileHandle> {
+/** Opens or creates the file for reading and writing, without truncating it. */
+async function openOrCreate(path: string): Promise<FileHandle> {
 	try {
-		// `a+` would write at the end, whatever position is named.
+		// Mode `a+` would ignore write positions.
 		return await open(path, 'r+').catch((error: unknown) => {
 			if (!hasCode(error, 'ENOENT')) throw error;
 			return open(path, 'wx+', FILE_MODE);

@@ -1,4 +1,4 @@
-/** Where parameter files come from: an HTTP server that names files by their content, or a folder of this machine. */
+/** Sources of parameter files: an HTTP server such as an IPFS gateway, or a local folder. */
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,19 +8,19 @@ import type { ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
 
 export interface OpenedFile {
-	/** Bytes of the whole file, as the source says. */
+	/** The file size that the source reported. */
 	readonly total: number;
-	/** Where `chunks` begins: at the offset asked for, or at 0 where the source cannot do that. */
+	/** Where `chunks` starts: the requested offset, or 0 if the source does not support ranges. */
 	readonly offset: number;
 	readonly chunks: AsyncIterable<Uint8Array>;
 }
 
 export interface ParameterSource {
-	/** For people. */
+	/** Shown to the operator. */
 	readonly name: string;
 	/**
-	 * Bytes from `offset` on. Rejects, also while the chunks are read, `params-source-lacks` (this source will not give
-	 * the file), `params-source-failed` (it may at another try), or the signal's reason.
+	 * Reads the file from `offset`. Both opening and reading reject with `params-source-lacks` (permanent),
+	 * `params-source-failed` (worth a retry) or the signal's reason.
 	 */
 	open(file: ParameterFile, offset: number, signal: AbortSignal): Promise<OpenedFile>;
 }
@@ -33,8 +33,8 @@ const HTTP = {
 	tooManyRequests: 429,
 	serverError: 500,
 } as const;
-/** It may answer otherwise in a moment: a node says 409 while it has lost the member with the file. */
-const PASSING: readonly number[] = [HTTP.partial, HTTP.conflict, HTTP.tooManyRequests];
+/** Statuses worth a retry. A node returns 409 while it is disconnected from the member that has the file. */
+const TRANSIENT: readonly number[] = [HTTP.partial, HTTP.conflict, HTTP.tooManyRequests];
 
 export interface HttpSourceOptions {
 	readonly name: string;
@@ -42,7 +42,7 @@ export interface HttpSourceOptions {
 	readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** An IPFS gateway, given by the URL that content ids follow: `https://proofs.filecoin.io/ipfs/`. */
+/** An IPFS gateway. CIDs are appended to the path of `base`, such as `https://proofs.filecoin.io/ipfs/`. */
 export function gatewaySource(clock: Clock, base: string): ParameterSource {
 	const root = base.endsWith('/') ? base : `${base}/`;
 	return httpSource(clock, { name: base, urlOf: ({ cid }) => `${root}${cid}` });
@@ -50,19 +50,19 @@ export function gatewaySource(clock: Clock, base: string): ParameterSource {
 
 export function httpSource(clock: Clock, { name, urlOf, headers = {} }: HttpSourceOptions): ParameterSource {
 	const open = async (file: ParameterFile, offset: number, signal: AbortSignal): Promise<OpenedFile> => {
-		const silence = new Silence(clock, signal);
+		const idle = new IdleTimeout(clock, signal);
 		try {
 			const response = await fetch(urlOf(file), {
-				// Compressed, its lengths would not be those of the file.
+				// With compression, the reported lengths would not match the file.
 				headers: { ...headers, 'accept-encoding': 'identity', ...(offset > 0 && { range: `bytes=${offset}-` }) },
-				signal: silence.signal,
+				signal: idle.signal,
 			});
-			const place = await lengths(response, offset);
-			// The body of a 416 is a text about it.
-			return { ...place, chunks: silence.watch(response.status === HTTP.notSatisfiable ? [] : (response.body ?? [])) };
+			const range = await lengths(response, offset);
+			// The body of a 416 response is an error message.
+			return { ...range, chunks: idle.watch(response.status === HTTP.notSatisfiable ? [] : (response.body ?? [])) };
 		} catch (error) {
-			silence.end();
-			throw silence.reasonOf(error);
+			idle.end();
+			throw idle.reasonOf(error);
 		}
 	};
 	return { name, open };
@@ -93,8 +93,8 @@ function unreadable(path: string, cause: unknown): PosterError {
 	return new PosterError('params-source-lacks', `${path} cannot be read${why}`, { cause });
 }
 
-/** Ends a request whose bytes stop coming: a connection alone may stay open for hours. */
-class Silence {
+/** Aborts a request that stops delivering bytes. An idle connection could otherwise stay open for hours. */
+class IdleTimeout {
 	readonly signal: AbortSignal;
 	readonly #clock: Clock;
 	readonly #caller: AbortSignal;
@@ -106,16 +106,16 @@ class Silence {
 		this.#caller = caller;
 		this.signal = AbortSignal.any([caller, this.#stalled.signal]);
 		caller.addEventListener('abort', () => this.end(), { once: true });
-		this.#heard();
+		this.#restart();
 	}
 
 	async *watch(body: AsyncIterable<Uint8Array> | readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
 		try {
 			for await (const chunk of body) {
-				// While the disk is slow, the source is not to blame.
+				// Time spent writing to disk does not count against the source.
 				this.end();
 				yield chunk;
-				this.#heard();
+				this.#restart();
 			}
 		} catch (error) {
 			throw this.reasonOf(error);
@@ -135,45 +135,49 @@ class Silence {
 		return new PosterError('params-source-failed', cause instanceof Error ? cause.message : String(cause), { cause });
 	}
 
-	#heard(): void {
+	#restart(): void {
 		this.#cancel();
 		this.#cancel = this.#clock.after(limits.paramsSilenceMs, () =>
 			this.#stalled.abort(
-				new PosterError('params-source-failed', `nothing came for ${limits.paramsSilenceMs / 1000} s`),
+				new PosterError('params-source-failed', `no data received for ${limits.paramsSilenceMs / 1000} s`),
 			),
 		);
 	}
 }
 
-async function lengths(response: Response, asked: number): Promise<{ total: number; offset: number }> {
+async function lengths(response: Response, requested: number): Promise<{ total: number; offset: number }> {
 	try {
-		return lengthsOf(response, asked);
+		return lengthsOf(response, requested);
 	} catch (error) {
 		await response.body?.cancel();
 		throw error;
 	}
 }
 
-function lengthsOf({ status, headers }: Response, asked: number): { total: number; offset: number } {
+function lengthsOf({ status, headers }: Response, requested: number): { total: number; offset: number } {
 	if (status === HTTP.ok) {
-		return { total: wholeNumber(headers.get('content-length') ?? ''), offset: 0 };
+		return { total: parseLength(headers.get('content-length') ?? ''), offset: 0 };
 	}
 	const range = /^bytes (?:(\d+)-\d+|\*)\/(\d+)$/.exec(headers.get('content-range') ?? '');
-	if (status === HTTP.partial && range?.[1] !== undefined && Number(range[1]) === asked) {
-		return { total: wholeNumber(range[2] ?? ''), offset: asked };
+	if (status === HTTP.partial && range?.[1] !== undefined && Number(range[1]) === requested) {
+		return { total: parseLength(range[2] ?? ''), offset: requested };
 	}
-	// Nothing is left to send: what is here is as long as the file there, or longer.
+	// The local file is already at least as long as the remote one.
 	if (status === HTTP.notSatisfiable && range?.[2] !== undefined) {
-		return { total: wholeNumber(range[2]), offset: asked };
+		return { total: parseLength(range[2]), offset: requested };
 	}
-	const passes = PASSING.includes(status) || status >= HTTP.serverError;
-	throw new PosterError(passes ? 'params-source-failed' : 'params-source-lacks', `it answered with HTTP ${status}`, {
-		meta: { status },
-	});
+	const isTransient = TRANSIENT.includes(status) || status >= HTTP.serverError;
+	throw new PosterError(
+		isTransient ? 'params-source-failed' : 'params-source-lacks',
+		`the source returned HTTP ${status}`,
+		{
+			meta: { status },
+		},
+	);
 }
 
-function wholeNumber(text: string): number {
+function parseLength(text: string): number {
 	const value = Number(text);
 	if (/^\d+$/.test(text) && value > 0 && value <= limits.paramsFileBytes) return value;
-	throw new PosterError('params-source-lacks', `it tells no sensible length ("${text.slice(0, 32)}")`);
+	throw new PosterError('params-source-lacks', `the source reported an invalid length ("${text.slice(0, 32)}")`);
 }

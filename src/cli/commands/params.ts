@@ -165,7 +165,7 @@ async function watched<T>(
 	);
 	const line = openLine(process.stderr);
 	try {
-		return await run({ ...what, tell: watchTransfer(line), signal: stop.signal });
+		return await run({ ...what, onStep: watchTransfer(line), signal: stop.signal });
 	} finally {
 		line.done();
 	}

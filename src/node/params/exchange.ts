@@ -1,7 +1,8 @@
 /**
- * `/poster/params/1`: published parameter files from member to member, in segments, so that vanilla proofs never wait
- * long behind one. Request: [name, offset]; answer: a frame with [bytes of the file, null when it is not held], then up
- * to a segment of it from the offset on. Who serves checks nothing: who fetches knows every digest.
+ * `/poster/params/1` transfers published parameter files between members. Files are sent in segments, so vanilla proofs
+ * never wait long behind one.
+ * The request is [name, offset]. The response is a frame with [file size, or null if absent], followed by at most one
+ * segment. The server does not validate the file, because the client checks its digest.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,7 +27,7 @@ export function serveParams(streams: Streams, folder: string): void {
 	streams.onPull(PARAMS_PROTOCOL, REQUEST_BYTES, async (_peer, request, writer, signal) => {
 		const { name, offset } = asRequest(() => readRequest(request));
 		const file = PUBLISHED_PARAMETERS.some((known) => known.name === name)
-			? await opened(join(folder, name))
+			? await openIfPresent(join(folder, name))
 			: undefined;
 		if (file === undefined) {
 			await writer.write(encodeCbor([null]));
@@ -43,13 +44,13 @@ export function serveParams(streams: Streams, folder: string): void {
 }
 
 export interface PeerFile {
-	/** Bytes of the whole file, as the member says. */
+	/** The file size that the member reported. */
 	readonly total: number;
-	/** All of it from the offset on. Rejects `stream-…`. */
+	/** The rest of the file from the offset. Rejects with `stream-…`. */
 	readonly chunks: AsyncIterable<Uint8Array>;
 }
 
-/** Undefined when the member does not hold the file. Rejects `stream-…`, `bad-cbor`. */
+/** Returns undefined if the member does not have the file. Rejects with `stream-…` or `bad-cbor`. */
 export async function pullParams(
 	streams: Streams,
 	peer: NodeId,
@@ -60,7 +61,7 @@ export async function pullParams(
 	const first = await pullSegment(streams, peer, name, offset, signal);
 	if (first === undefined) return undefined;
 	const { total } = first;
-	if (offset >= total) first.leave();
+	if (offset >= total) first.release();
 	const chunks = async function* (): AsyncGenerator<Uint8Array> {
 		let at = offset;
 		let segment: Segment | undefined = first;
@@ -71,14 +72,14 @@ export async function pullParams(
 					at += frame.length;
 					yield frame;
 				}
-				// A member that sends nothing has nothing more, whatever it said.
+				// An empty segment means that the member has no more data.
 				if (at === before) break;
 				if (at < total) segment = await pullSegment(streams, peer, name, at, signal);
 			}
 		} finally {
-			segment?.leave();
+			segment?.release();
 		}
-		if (at < total) throw new PosterError('stream-truncated', 'the member ended before the end of the file');
+		if (at < total) throw new PosterError('stream-truncated', 'the member stopped sending before the end of the file');
 	};
 	return { total, chunks: chunks() };
 }
@@ -86,8 +87,8 @@ export async function pullParams(
 interface Segment {
 	readonly total: number;
 	readonly frames: AsyncIterable<Uint8Array>;
-	/** Frees the stream if its frames are not read to their end. */
-	readonly leave: () => void;
+	/** Releases a stream that was not read to its end. */
+	readonly release: () => void;
 }
 
 async function pullSegment(
@@ -102,16 +103,16 @@ async function pullSegment(
 		timeoutMs: limits.paramsSilenceMs,
 		maxResponseBytes: limits.paramsSegmentBytes + ANSWER_BYTES,
 	});
-	const leave = (): void => reader.abort(new PosterError('stream-aborted', 'the rest of the file is not wanted'));
+	const release = (): void => reader.abort(new PosterError('stream-aborted', 'the rest of the file is not wanted'));
 	let total: number | undefined;
 	try {
 		const head = await reader.read();
-		const [told] = cborTuple(decodeCbor(head ?? new Uint8Array(), ANSWER_BYTES, 'params'), 1, 'params');
-		if (told !== null) total = cborInteger(told, 0, limits.paramsFileBytes, 'file bytes');
+		const [size] = cborTuple(decodeCbor(head ?? new Uint8Array(), ANSWER_BYTES, 'params'), 1, 'params');
+		if (size !== null) total = cborInteger(size, 0, limits.paramsFileBytes, 'file bytes');
 	} finally {
-		if (total === undefined) leave();
+		if (total === undefined) release();
 	}
-	return total === undefined ? undefined : { total, frames: framesOf(reader), leave };
+	return total === undefined ? undefined : { total, frames: framesOf(reader), release };
 }
 
 async function sendSegment(
@@ -122,7 +123,7 @@ async function sendSegment(
 ): Promise<void> {
 	for (let at = from; at < to; ) {
 		signal.throwIfAborted();
-		// The transport keeps a frame until it is sent.
+		// Do not reuse the buffer: the transport holds it until it is sent.
 		const frame = Buffer.allocUnsafe(Math.min(limits.bulkFrameBytes, to - at));
 		const { bytesRead } = await file.read(frame, 0, frame.length, at);
 		if (bytesRead === 0) return;
@@ -131,7 +132,7 @@ async function sendSegment(
 	}
 }
 
-function opened(path: string): Promise<FileHandle | undefined> {
+function openIfPresent(path: string): Promise<FileHandle | undefined> {
 	return unlessMissing(open(path, 'r'), path);
 }
 

@@ -1,4 +1,4 @@
-/** Fetches and checks the parameter files of a folder: one process at a time, and never over what somebody else put there. */
+/** Fetches and verifies parameter files. One process at a time may fetch into a folder. */
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FetchStep, fetchParameterFile } from '../../adapters/params/fetch.ts';
@@ -13,7 +13,7 @@ import { makeFolder } from '../home/files.ts';
 import { takeLock } from '../home/lock.ts';
 import { bytesText } from '../runtime/bytes-text.ts';
 
-/** How far one file is. */
+/** The progress of one file. */
 export interface ParamsStep extends Omit<FetchStep, 'what'> {
 	readonly file: ParameterFile;
 	readonly what: FetchStep['what'] | 'checking';
@@ -22,27 +22,27 @@ export interface ParamsStep extends Omit<FetchStep, 'what'> {
 export interface ParamsOptions {
 	readonly folder: string;
 	readonly files: readonly ParameterFile[];
-	readonly tell: (step: ParamsStep) => void;
+	readonly onStep: (step: ParamsStep) => void;
 	readonly signal: AbortSignal;
 }
 
 export interface ParamsFinding {
 	readonly file: ParameterFile;
-	/** Undefined for a file that is as published; its code is one of `inspectParameterFile`. */
+	/** An error from `inspectParameterFile`, or undefined if the file is valid. */
 	readonly problem: PosterError | undefined;
 }
 
 export interface FetchedFile {
 	readonly file: ParameterFile;
-	/** Null for one that was there. */
+	/** Null if the file already existed. */
 	readonly source: string | null;
 }
 
-/** Not secret: other programs of this machine may read them. */
+/** Parameters are public, and other programs on this machine may share them. */
 const FOLDER_MODE = 0o755;
 const LOCK_NAME = '.poster-fetch.lock';
 
-/** Every file judged, whatever the others are. Rejects only with the signal's reason. */
+/** Checks every file, even after one has failed. Rejects only with the signal's reason. */
 export async function verifyParameters(options: ParamsOptions): Promise<readonly ParamsFinding[]> {
 	const findings: ParamsFinding[] = [];
 	for (const file of options.files) findings.push({ file, problem: await problemOf(file, options) });
@@ -50,15 +50,15 @@ export async function verifyParameters(options: ParamsOptions): Promise<readonly
 }
 
 /**
- * Fetches what is missing. A complete folder is only read. Rejects `params-…` and `params-in-use`; an existing file that
- * is not as published is a reason to stop, never overwritten.
+ * Fetches the missing files. A complete folder may be read-only. An invalid existing file is an error and is never
+ * overwritten. Rejects with `params-…`.
  */
 export async function fetchParameters(
 	clock: Clock,
 	sources: readonly ParameterSource[],
 	options: ParamsOptions,
 ): Promise<readonly FetchedFile[]> {
-	const { folder, files, tell, signal } = options;
+	const { folder, files, onStep, signal } = options;
 	const missing = await missingFiles(options);
 	if (missing.length === 0) return files.map((file) => ({ file, source: null }));
 	await makeFolder(folder, FOLDER_MODE).catch((error: unknown) => {
@@ -68,14 +68,14 @@ export async function fetchParameters(
 		throw isPosterError(error, 'file-io') ? ioError(folder, error.cause) : error;
 	});
 	try {
-		// Another process may have brought some of them in the meantime.
+		// Another process may have fetched some files before we took the lock.
 		const still = new Set(await missingFiles({ ...options, files: missing }));
 		await requireSpace(folder, [...still]);
 		const fetched: FetchedFile[] = [];
 		for (const file of files) {
 			const path = join(folder, file.name);
 			const source = still.has(file)
-				? await fetchParameterFile(clock, file, { path, sources, tell: (step) => tell({ ...step, file }), signal })
+				? await fetchParameterFile(clock, file, { path, sources, onStep: (step) => onStep({ ...step, file }), signal })
 				: null;
 			fetched.push({ file, source });
 		}
@@ -97,11 +97,11 @@ async function missingFiles(options: ParamsOptions): Promise<readonly ParameterF
 
 async function problemOf(
 	file: ParameterFile,
-	{ folder, tell, signal }: ParamsOptions,
+	{ folder, onStep, signal }: ParamsOptions,
 ): Promise<PosterError | undefined> {
 	try {
 		const checked = (done: number, total: number): void =>
-			tell({ file, what: 'checking', source: '', reason: '', done, total });
+			onStep({ file, what: 'checking', source: '', reason: '', done, total });
 		await inspectParameterFile(join(folder, file.name), file, checked, signal);
 		return undefined;
 	} catch (error) {
@@ -120,15 +120,15 @@ async function requireSpace(folder: string, files: readonly ParameterFile[]): Pr
 	const { bavail, bsize } = await statfs(folder);
 	const free = bavail * bsize;
 	if (free >= needed) return;
-	throw new PosterError('params-no-space', `${folder} has ${bytesText(free)} free, ${bytesText(needed)} are needed`, {
-		advice: 'Free some space, or name a folder on another disk with --dir and in [proofs] params.',
+	throw new PosterError('params-no-space', `${folder} has ${bytesText(free)} free but needs ${bytesText(needed)}`, {
+		advice: 'Free some space, or set --dir and [proofs] params to a folder on another disk.',
 		meta: { folder, free, needed },
 	});
 }
 
 function inUse(folder: string, pid: number): PosterError {
-	return new PosterError('params-in-use', `process ${pid} fetches into ${folder}`, {
-		advice: 'Wait for it; what it has brought is found by the next run.',
+	return new PosterError('params-in-use', `process ${pid} is already fetching into ${folder}`, {
+		advice: 'Wait for it to finish, then run the command again.',
 		meta: { folder, pid },
 	});
 }

@@ -1,7 +1,7 @@
-/** What this node can verify and prove: the accepted keys in the parameter folder, and which parameters lie beside them. */
+/** Determines from the parameter folder which proof types this node can verify and prove. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { glanceAtParameters } from '../../adapters/params/inspect.ts';
+import { checkParameterLayout } from '../../adapters/params/inspect.ts';
 import { sha256Hex } from '../../codec/work-id.ts';
 import type { SlotFilter } from '../../core/api.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -14,22 +14,25 @@ import type { Config } from '../config/config.ts';
 import { planSlots } from '../prover/slot-filters.ts';
 
 export interface ProofKeys {
-	/** SHA-256 over the sorted digests of the window keys in use; null when this node cannot verify. */
+	/** SHA-256 over the sorted digests of the WindowPoSt verifying keys. Null if there are none. */
 	readonly keysHash: Hex32 | null;
-	/** Window proof types that some slot proves; empty without the prover role. */
+	/** WindowPoSt types that at least one slot can prove. Empty without the prover role. */
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 }
 
 export const NO_KEYS: ProofKeys = { keysHash: null, proofTypes: [], slotFilters: [] };
 
-/** Rejects `config-params` for a folder that cannot be read, `prover-no-params` and `prover-no-key` for slots without what they need. */
+/**
+ * Rejects with `config-params` if the folder is unreadable, and with `prover-no-params` or `prover-no-key` if a slot
+ * lacks its files.
+ */
 export async function readProofKeys({ proofs, prover }: Config, verifier: Verifier, log: Log): Promise<ProofKeys> {
 	const [folder, option] =
 		proofs.testParameters === undefined ? [proofs.params, 'params'] : [proofs.testParameters, 'test_parameters'];
 	await requireFolder(folder, option);
 	const keys = await verifier.keys();
-	// Members compare it: keys of winning PoSt lie only where that is wanted.
+	// Members compare this hash. It excludes WinningPoSt keys, which only some members have.
 	const inUse = keys.filter(({ proofType }) => isWindowProofType(proofType));
 	const digests = inUse.map(({ sha256 }) => sha256).sort();
 	return {
@@ -44,15 +47,18 @@ export async function readProofKeys({ proofs, prover }: Config, verifier: Verifi
 	};
 }
 
-/** What a node can do of winning PoSt. */
+/** The WinningPoSt types that a node supports. */
 export interface WinningTypes {
-	/** Types whose parameters are here and that this node is to prove; empty without the prover role. */
+	/** Configured types whose parameters are present. Empty without the prover role. */
 	readonly provable: readonly PoStProofType[];
-	/** Types whose verifying key is here and accepted. */
+	/** Types with an accepted verifying key. */
 	readonly verifiable: readonly PoStProofType[];
 }
 
-/** Rejects `winning-no-key` where no winning proof can be verified, `winning-no-params` for a type that is to be proven. */
+/**
+ * Rejects with `winning-no-key` if there is no verifying key, and with `winning-no-params` if a configured type lacks
+ * parameters.
+ */
 export async function readWinningTypes(
 	{ proofs, prover, winning }: Config,
 	verifier: Verifier,
@@ -61,8 +67,8 @@ export async function readWinningTypes(
 	const folder = proofs.testParameters ?? proofs.params;
 	const keys = (await verifier.keys()).filter(({ proofType }) => !isWindowProofType(proofType));
 	if (keys.length === 0) {
-		throw new PosterError('winning-no-key', `${folder} holds no accepted key of a winning PoSt`, {
-			advice: '`poster-node params fetch --kind winning` brings it; or remove [winning] on this machine.',
+		throw new PosterError('winning-no-key', `${folder} has no accepted WinningPoSt verifying key`, {
+			advice: 'Run `poster-node params fetch --kind winning`, or remove [winning] on this machine.',
 			meta: { folder },
 		});
 	}
@@ -70,8 +76,8 @@ export async function readWinningTypes(
 	const wanted = winning?.proofTypes ?? present;
 	const missing = prover === undefined ? undefined : wanted.find((type) => !present.includes(type));
 	if (missing !== undefined) {
-		throw new PosterError('winning-no-params', `${folder} does not hold the parameters of ${circuitName(missing)}`, {
-			advice: '`poster-node params fetch --kind winning` brings them; or remove the type from [winning] proof_types.',
+		throw new PosterError('winning-no-params', `${folder} has no parameters for ${circuitName(missing)}`, {
+			advice: 'Run `poster-node params fetch --kind winning`, or remove the type from [winning] proof_types.',
 			meta: { folder, proofType: missing },
 		});
 	}
@@ -81,16 +87,16 @@ export async function readWinningTypes(
 	};
 }
 
-/** The worker would say so, too, without the option's name and only as the reason why it does not start. */
+/** The worker would also fail on this folder, but its error cannot name the config key. */
 async function requireFolder(folder: string, option: string): Promise<void> {
 	try {
 		await readdir(folder);
 	} catch (error) {
 		const { code } = error as NodeJS.ErrnoException;
 		const what = code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`;
-		throw new PosterError('config-params', `the folder of the proof parameters, ${folder}, ${what}`, {
+		throw new PosterError('config-params', `the proof parameter folder ${folder} ${what}`, {
 			cause: error,
-			advice: `Name the folder that holds them with [proofs] ${option}; \`poster-node params fetch\` brings the published files into it.`,
+			advice: `Set [proofs] ${option} to the right folder. \`poster-node params fetch\` downloads the published files.`,
 			meta: { folder },
 		});
 	}
@@ -107,17 +113,17 @@ async function provableTypes(
 	if (types.length > 0) return types;
 	throw new PosterError(
 		'prover-no-params',
-		`${folder} holds no whole parameters of a WindowPoSt with an accepted key`,
+		`${folder} has no complete WindowPoSt parameters with an accepted verifying key`,
 		{
-			advice: `Name the folder with [proofs] ${option}, or remove [prover] on this machine.`,
+			advice: `Set [proofs] ${option} to the right folder, or remove [prover] on this machine.`,
 			meta: { folder },
 		},
 	);
 }
 
 /**
- * Types of those keys whose parameters lie beside them, ascending. A file that is cut off or of another circuit is as good
- * as none: told now, and not when a deadline needs it. The others are of use all the same.
+ * Returns the proof types that have usable parameters, in ascending order. A truncated or mismatched file is logged at
+ * startup, before a deadline needs it, and disables only its own type.
  */
 async function withParameters(
 	folder: string,
@@ -127,16 +133,16 @@ async function withParameters(
 	const types: PoStProofType[] = [];
 	for (const { name, proofType } of keys) {
 		try {
-			await glanceAtParameters(join(folder, name.replace(/\.vk$/, '.params')), join(folder, name));
+			await checkParameterLayout(join(folder, name.replace(/\.vk$/, '.params')), join(folder, name));
 			types.push(proofType);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			if (error.code === 'params-missing') continue;
-			// A disk or a share that fails now may be well when the first deadline opens.
-			const isThere = error.code === 'params-io';
-			if (isThere) types.push(proofType);
-			const told = isThere ? 'cannot be read now' : 'is of no use, and its size not proven';
-			log.error({ error, code: error.code, proofType }, `a file of parameters ${told}`);
+			// A failing disk or mount may recover before the first deadline opens.
+			const isTransient = error.code === 'params-io';
+			if (isTransient) types.push(proofType);
+			const problem = isTransient ? 'cannot be read now' : 'is invalid, so this node will not prove its sector size';
+			log.error({ error, code: error.code, proofType }, `a parameter file ${problem}`);
 		}
 	}
 	return types.sort((a, b) => a - b);

@@ -1,4 +1,4 @@
-//! What several tests share: a small generator, the recorded vanilla proof, and mutations of it.
+//! Shared fixtures: a seeded random generator, a recorded vanilla proof and its mutations.
 
 // Each test binary uses its own part of this module.
 #![allow(dead_code)]
@@ -8,7 +8,7 @@ use std::path::PathBuf;
 
 use frames::{challenges, from_hex, Expected, ProofType, Randomness, Sector};
 
-/// SplitMix64: equal seeds, equal tests.
+/// SplitMix64, for reproducible tests.
 pub struct Random(pub u64);
 
 impl Random {
@@ -29,7 +29,7 @@ impl Random {
     }
 }
 
-/// The recorded proof with everything that it must be compared with.
+/// The recorded proof and its expected values.
 pub struct Recorded {
     pub proof_type: ProofType,
     pub sector: Sector,
@@ -68,7 +68,8 @@ impl Recorded {
     }
 }
 
-/// Cargo runs tests in the package's folder; a path compiled in may be that of another clone with the same target folder.
+/// Relative to the package folder, where Cargo runs tests. A compiled-in path could belong to another clone that shares
+/// the target folder.
 pub fn vectors() -> PathBuf {
     fs::canonicalize("../../test/vectors/native").unwrap()
 }

@@ -62,7 +62,7 @@ fn generate_test(words: &[String]) -> Result<(), Failure> {
     fs::create_dir_all(folder)
         .map_err(|error| Failure::io(format!("{}: {error}", folder.display())))?;
     let lock = lock(folder)?;
-    // A folder with published keys must not get test keys beside them.
+    // Refuse to mix test keys with published keys.
     KeyFolder::open(folder, true)?;
     for kind in kinds {
         let proof_type = ProofType { kind, size };
@@ -115,12 +115,12 @@ fn kinds(arguments: &Arguments) -> Result<Vec<PostKind>, Failure> {
         Some("winning") => Ok(vec![PostKind::Winning]),
         Some("both") => Ok(vec![PostKind::Window, PostKind::Winning]),
         Some(other) => Err(Failure::arguments(format!(
-            "--kind {other} is none of window, winning, both"
+            "--kind {other} is not one of window, winning, both"
         ))),
     }
 }
 
-/// One process generates, the others wait and then find the files.
+/// Concurrent processes wait on this lock and then find the finished files.
 fn lock(folder: &Path) -> Result<File, Failure> {
     let path = folder.join(".generate.lock");
     let failed = |error: io::Error| Failure::io(format!("{}: {error}", path.display()));
@@ -147,7 +147,7 @@ fn generate_one(folder: &Path, proof_type: ProofType, seed: u64) -> Result<(), F
             .map_err(|error| io::Error::other(error.to_string()))?;
         Ok(())
     })?;
-    // The key comes last: who sees it finds complete parameters.
+    // The key is written last, so a node that finds it also finds complete parameters.
     write_file(&key, |writer| writer.write_all(&key_bytes))?;
     event("done", Some(start));
     Ok(())
@@ -160,7 +160,7 @@ pub(super) fn print_event(event: &str, file: &str, proof_type: ProofType, start:
     }));
 }
 
-/// Both files parse and belong together.
+/// Checks that both files parse.
 fn check_pair(folder: &Path, proof_type: ProofType) -> Result<(), Failure> {
     let mut keys = KeyFolder::open(folder, true)?;
     keys.key(proof_type)
@@ -173,7 +173,7 @@ fn check_pair(folder: &Path, proof_type: ProofType) -> Result<(), Failure> {
         })
 }
 
-/// Writes beside the target, syncs, renames: a crash leaves no half file under the real name.
+/// Writes a temporary file, syncs it and renames it, so a crash never leaves a partial file under the final name.
 pub(super) fn write_file(
     path: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
@@ -187,7 +187,7 @@ pub(super) fn write_file(
             .map_err(|error| error.into_error())?
             .sync_all()?;
         fs::rename(&temporary, path)?;
-        // The name too must be on disk.
+        // Sync the folder to persist the rename.
         path.parent()
             .map_or(Ok(()), |folder| File::open(folder)?.sync_all())
     })();
@@ -231,9 +231,8 @@ fn verify(words: &[String]) -> Result<(), Failure> {
     }
     Err(Failure {
         code: "bad-params",
-        reason: format!("{bad} files are not as they must be"),
-        advice:
-            "fetch the published files again, or generate test parameters in a folder of their own",
+        reason: format!("{bad} files failed verification"),
+        advice: "fetch the published files again, or generate test parameters in a separate folder",
     })
 }
 

@@ -1,4 +1,4 @@
-//! `sample-vanilla`: a spool with the vanilla proof of one made-up sector, to measure a proof of any size with.
+//! `sample-vanilla`: writes a spool with one synthetic sector's vanilla proof, for benchmarking any proof type.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! `version`: this program and the crates that decide over proofs.
+//! `version`: prints the versions of this program and of the proving libraries.
 
 use proofs_core::{CRATES, HAS_GPU_CODE};
 use serde_json::{json, Map, Value};

@@ -16,13 +16,13 @@ const root = await mkdtemp(join(tmpdir(), 'poster-params-'));
 after(() => rm(root, { recursive: true, force: true }));
 let folders = 0;
 
-/** Pauses take no time here; silence is heard at once when a test says so. */
+/** A clock without retry delays. */
 const hasty: Clock = { ...systemClock, sleep: async () => undefined };
 const { signal } = new AbortController();
 
 const made = madeParameters('right');
 const lie = madeParameters('other');
-/** The right head, and then something else. */
+/** The correct verifying key, followed by wrong data. */
 const lateLie: Buffer = Buffer.concat([made.bytes.subarray(0, 200_000), lie.bytes.subarray(200_000)]);
 
 async function server(t: TestContext, ...answers: Answer[]): Promise<{ server: FileServer; source: ParameterSource }> {
@@ -44,12 +44,12 @@ async function run(file: ParameterFile = made.entry): Promise<Run> {
 	await mkdir(folder);
 	const path = join(folder, file.name);
 	const steps: FetchStep[] = [];
-	const tell = (step: FetchStep): void => void steps.push(step);
+	const onStep = (step: FetchStep): void => void steps.push(step);
 	return {
 		path,
 		steps,
 		folder,
-		fetch: (...sources) => fetchParameterFile(hasty, file, { path, sources, tell, signal }),
+		fetch: (...sources) => fetchParameterFile(hasty, file, { path, sources, onStep, signal }),
 	};
 }
 
@@ -58,7 +58,7 @@ async function arrived({ path, folder }: Run, { bytes, entry }: MadeFile = made)
 	assert.deepEqual(await readdir(folder), [entry.name], 'nothing else is left');
 }
 
-test('a file comes by its content id from an IPFS gateway', async (t) => {
+test('a file is fetched from an IPFS gateway by its CID', async (t) => {
 	const { server: serving, source } = await server(t);
 	const fetching = await run();
 	assert.equal(await fetching.fetch(source), source.name);
@@ -73,7 +73,7 @@ test('a file comes by its content id from an IPFS gateway', async (t) => {
 	});
 });
 
-test('a line that breaks is taken up where it broke', async (t) => {
+test('a broken download resumes at the same offset', async (t) => {
 	const { server: serving, source } = await server(t, { dropAfter: 300_000 }, { dropAfter: 200_000 }, {});
 	const fetching = await run();
 	await fetching.fetch(source);
@@ -86,14 +86,14 @@ test('a line that breaks is taken up where it broke', async (t) => {
 	);
 });
 
-test('a server that ignores ranges keeps what came before', async (t) => {
+test('downloaded bytes are kept when a server ignores ranges', async (t) => {
 	const { source } = await server(t, { dropAfter: 300_000 }, { ignoresRange: true });
 	const fetching = await run();
 	await fetching.fetch(source);
 	await arrived(fetching);
 });
 
-test('an earlier run that was cut off is completed, also by another source', async (t) => {
+test('an interrupted run resumes, even from another source', async (t) => {
 	const { server: serving, source } = await server(t);
 	const fetching = await run();
 	await writeFile(`${fetching.path}.part`, made.bytes.subarray(0, 500_000));
@@ -102,7 +102,7 @@ test('an earlier run that was cut off is completed, also by another source', asy
 	assert.deepEqual(serving.ranges, ['bytes=500000-']);
 });
 
-test('a part that is whole already is not fetched again', async (t) => {
+test('a complete partial file is not fetched again', async (t) => {
 	const { source } = await server(t);
 	const fetching = await run();
 	await writeFile(`${fetching.path}.part`, made.bytes);
@@ -110,7 +110,7 @@ test('a part that is whole already is not fetched again', async (t) => {
 	await arrived(fetching);
 });
 
-test('a part that is longer than the file, or of another circuit, begins anew', async (t) => {
+test('a partial file that is too long or for another circuit is discarded', async (t) => {
 	for (const left of [Buffer.concat([made.bytes, made.bytes]), lie.bytes]) {
 		const { source } = await server(t);
 		const fetching = await run();
@@ -120,7 +120,7 @@ test('a part that is longer than the file, or of another circuit, begins anew', 
 	}
 });
 
-test('a source of another circuit is left at the head of the file', async (t) => {
+test('a source with another circuit is abandoned right after the verifying key', async (t) => {
 	const liar = await server(t, { bytes: lie.bytes });
 	const honest = await server(t);
 	const fetching = await run();
@@ -129,10 +129,10 @@ test('a source of another circuit is left at the head of the file', async (t) =>
 	const taken = fetching.steps.filter(({ what, source }) => what === 'fetching' && source === liar.source.name);
 	assert.deepEqual(taken, [], 'the first chunk tells');
 	const left = fetching.steps.find(({ what }) => what === 'next-source');
-	assert.match(left?.reason ?? '', /its verifying key is of an unknown circuit/);
+	assert.match(left?.reason ?? '', /its verifying key is for an unknown circuit/);
 });
 
-test('a source that lies further on is left for the next one', async (t) => {
+test('a source with corrupt data is abandoned for the next one', async (t) => {
 	const liar = await server(t, { bytes: lateLie });
 	const honest = await server(t);
 	const fetching = await run();
@@ -141,7 +141,7 @@ test('a source that lies further on is left for the next one', async (t) => {
 	assert.deepEqual(honest.server.ranges, [''], 'nothing of the lie is kept');
 });
 
-test('an honest source is not blamed for what another one left', async (t) => {
+test('a good source is retried when an earlier source left corrupt data', async (t) => {
 	const { server: serving, source } = await server(t);
 	const fetching = await run();
 	await writeFile(`${fetching.path}.part`, lateLie.subarray(0, 400_000));
@@ -150,7 +150,7 @@ test('an honest source is not blamed for what another one left', async (t) => {
 	assert.deepEqual(serving.ranges, ['bytes=400000-', ''], 'once more, from this source alone');
 });
 
-test('a source with a truncated file is left, and so is one that sends too much', async (t) => {
+test('a source that sends too little or too much is abandoned', async (t) => {
 	const short = await server(t, { bytes: made.bytes.subarray(0, 700_000) });
 	const long = await server(t, { bytes: Buffer.concat([made.bytes, Buffer.alloc(10)]) });
 	const honest = await server(t);
@@ -159,7 +159,7 @@ test('a source with a truncated file is left, and so is one that sends too much'
 	await arrived(fetching);
 });
 
-test('a range that is not the one asked for is not written', async (t) => {
+test('a response with the wrong range is not written', async (t) => {
 	const { source } = await server(t, { contentRange: `bytes 0-9/${made.bytes.length}` });
 	const honest = await server(t);
 	const fetching = await run();
@@ -168,7 +168,7 @@ test('a range that is not the one asked for is not written', async (t) => {
 	await arrived(fetching);
 });
 
-test('a busy server is asked again, one without the file is not', async (t) => {
+test('a busy server is retried, but a server without the file is not', async (t) => {
 	const busy = await server(t, { status: 503 }, { status: 429 }, { status: 409 }, {});
 	const without = await server(t, { status: 404 });
 	const fetching = await run();
@@ -177,7 +177,7 @@ test('a busy server is asked again, one without the file is not', async (t) => {
 	assert.equal(busy.server.ranges.length, 4);
 });
 
-test('a source that falls silent is left', { timeout: 120_000 }, async (t) => {
+test('a stalled source is abandoned', { timeout: 120_000 }, async (t) => {
 	const silent = await server(t, { silent: true });
 	const honest = await server(t);
 	const impatient: Clock = { ...hasty, after: (_, call) => systemClock.after(20, call) };
@@ -185,10 +185,10 @@ test('a source that falls silent is left', { timeout: 120_000 }, async (t) => {
 	const fetching = await run();
 	assert.equal(await fetching.fetch(gatewaySource(impatient, address), honest.source), honest.source.name);
 	await arrived(fetching);
-	assert.match(fetching.steps.find(({ what }) => what === 'next-source')?.reason ?? '', /nothing came/);
+	assert.match(fetching.steps.find(({ what }) => what === 'next-source')?.reason ?? '', /no data received/);
 });
 
-test('when no source has it, each one tells why and what came is kept', async (t) => {
+test('when all sources fail, each reason is reported and the partial file is kept', async (t) => {
 	const dead = await server(t, { dropAfter: 300_000 }, { dropAfter: 0 });
 	const fetching = await run();
 	const missing = folderSource(join(root, 'nowhere'));
@@ -201,7 +201,7 @@ test('when no source has it, each one tells why and what came is kept', async (t
 	assert.ok((await stat(`${fetching.path}.part`)).size > 0);
 });
 
-test('a folder is a source like any other, and a false file in it is not believed', async () => {
+test('a folder works as a source, and its files are verified too', async () => {
 	const [good, bad] = [join(root, 'good'), join(root, 'bad')];
 	await mkdir(good);
 	await mkdir(bad);
@@ -212,7 +212,7 @@ test('a folder is a source like any other, and a false file in it is not believe
 	await arrived(fetching);
 });
 
-test('keys are fetched like parameters', async (t) => {
+test('verifying keys are fetched like parameters', async (t) => {
 	const key = madeKey('key');
 	const serving = new FileServer(key.bytes);
 	t.after(() => serving.stop());
@@ -221,7 +221,7 @@ test('keys are fetched like parameters', async (t) => {
 	await arrived(fetching, key);
 });
 
-test('an abort ends the transfer and keeps what came', async (t) => {
+test('an abort stops the download and keeps the partial file', async (t) => {
 	const { source } = await server(t, { dropAfter: 400_000 }, { silent: true });
 	const folder = join(root, `run-${folders++}`);
 	await mkdir(folder);
@@ -231,7 +231,7 @@ test('an abort ends the transfer and keeps what came', async (t) => {
 	const fetching = fetchParameterFile(clock, made.entry, {
 		path,
 		sources: [source],
-		tell: () => undefined,
+		onStep: () => undefined,
 		signal: abort.signal,
 	});
 	await assert.rejects(fetching, { message: 'enough' });

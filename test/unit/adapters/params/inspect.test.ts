@@ -25,7 +25,7 @@ async function verdict(file: ParameterFile, bytes: Uint8Array): Promise<string> 
 	}
 }
 
-test('a file is judged by its length, its circuit, its digest', async () => {
+test('a file is checked for length, circuit and digest', async () => {
 	const { bytes, entry } = made;
 	assert.equal(await verdict(entry, bytes), 'good');
 	assert.equal(await verdict(key.entry, key.bytes), 'good');
@@ -35,7 +35,7 @@ test('a file is judged by its length, its circuit, its digest', async () => {
 	}
 	const other = madeParameters('other').bytes;
 	assert.equal(await verdict(entry, other), 'params-circuit');
-	// Behind a longer or shorter key there are no counts where ours are.
+	// A key of another length shifts the point counts.
 	const shifted = Buffer.concat([other.subarray(0, 1_000), Buffer.alloc(2_100, 0xff), other.subarray(1_000)]);
 	assert.equal(await verdict(entry, shifted), 'params-circuit');
 	const damaged = Buffer.from(bytes);
@@ -45,7 +45,7 @@ test('a file is judged by its length, its circuit, its digest', async () => {
 	assert.equal(await verdict(key.entry, madeKey('another').bytes), 'params-digest');
 });
 
-test('a file that is not there is missing, not broken', async () => {
+test('an absent file is reported as missing', async () => {
 	const looking = inspectParameterFile(join(root, 'none'), made.entry, () => undefined, new AbortController().signal);
 	await assert.rejects(looking, (error) => isPosterError(error, 'params-missing'));
 });

@@ -1,4 +1,4 @@
-/** Parameter files from member to member, and from a running node to the command that fetches. */
+/** Parameter transfer between members, and from a running node to `params fetch`. */
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -39,7 +39,7 @@ async function read(chunks: AsyncIterable<Uint8Array>): Promise<Buffer> {
 	return Buffer.concat(await Array.fromAsync(chunks));
 }
 
-test('a member serves a published file from any offset on, over as many segments as it takes', async () => {
+test('a member serves a published file from any offset, across segments', async () => {
 	const { mine, theirs } = pair();
 	const folder = join(root, 'folder');
 	await mkdir(folder);
@@ -52,13 +52,13 @@ test('a member serves a published file from any offset on, over as many segments
 		assert.equal(file?.total, bytes.length);
 		assert.ok((await read(file.chunks)).equals(bytes.subarray(offset)), `from ${offset}`);
 	}
-	// Who has all of the file reads no chunk, and others may leave early.
+	// A client may read no chunk at all, or stop early.
 	await pullParams(mine, them, NAME, bytes.length, signal);
 	for await (const _ of (await pullParams(mine, them, NAME, 0, signal))?.chunks ?? []) break;
 	assert.equal(mine.open.size, 0, 'no stream is left');
 });
 
-test('what is not published is not served, whatever its path', async () => {
+test('only published file names are served', async () => {
 	const { mine, theirs } = pair();
 	await writeFile(join(root, 'secret'), 'secret');
 	await mkdir(join(root, 'served'));
@@ -69,14 +69,14 @@ test('what is not published is not served, whatever its path', async () => {
 	assert.equal(mine.open.size, 0);
 });
 
-test('an answer that is none leaves no stream', async () => {
+test('a malformed response does not leak its stream', async () => {
 	const { mine, theirs } = pair();
 	theirs.onPull(PARAMS_PROTOCOL, 256, (_peer, _request, writer) => writer.write(new Uint8Array(5)));
 	await assert.rejects(pullParams(mine, them, NAME, 0, signal), { code: 'bad-cbor' });
 	assert.equal(mine.open.size, 0);
 });
 
-test('a member that ends early, or changes its mind about the length, is told', async () => {
+test('a transfer fails if the member stops early or changes the file size', async () => {
 	for (const totals of [
 		[100, 100],
 		[100, 200],
@@ -94,7 +94,7 @@ test('a member that ends early, or changes its mind about the length, is told', 
 	}
 });
 
-test('a fetch through a running node is resumed where it broke, and goes on with another source', async (t) => {
+test('a fetch through a running node resumes after a failure and falls back to another source', async (t) => {
 	const made = madeParameters('mesh');
 	const operator = Ed25519Identity.generate();
 	const roster = signRoster({ network: 'testing', version: 1, miners: [], peers: [] }, operator);
@@ -126,7 +126,7 @@ test('a fetch through a running node is resumed where it broke, and goes on with
 	await fetchParameterFile(clock, made.entry, {
 		path,
 		sources: [member],
-		tell: ({ done }) => steps.push(done),
+		onStep: ({ done }) => steps.push(done),
 		signal,
 	});
 	assert.ok((await readFile(path)).equals(made.bytes));
@@ -136,7 +136,7 @@ test('a fetch through a running node is resumed where it broke, and goes on with
 	);
 	const missing = { ...made.entry, name: 'v28-missing.params' };
 	await assert.rejects(
-		fetchParameterFile(clock, missing, { path: join(root, 'x'), sources: [member], tell: () => undefined, signal }),
+		fetchParameterFile(clock, missing, { path: join(root, 'x'), sources: [member], onStep: () => undefined, signal }),
 		{ code: 'params-unavailable' },
 	);
 });

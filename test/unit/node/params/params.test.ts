@@ -31,11 +31,11 @@ async function newFolder(...present: readonly number[]): Promise<string> {
 const options = (folder: string, wanted: readonly ParameterFile[] = files) => ({
 	folder,
 	files: wanted,
-	tell: () => undefined,
+	onStep: () => undefined,
 	signal: new AbortController().signal,
 });
 
-test('only what is missing is fetched, and nothing but the files stays in the folder', async () => {
+test('only missing files are fetched, and no temporary files remain', async () => {
 	const [folder, source] = [await newFolder(0), await newFolder(0, 1)];
 	const fetched = await fetchParameters(systemClock, [folderSource(source)], options(folder));
 	assert.deepEqual(
@@ -45,17 +45,17 @@ test('only what is missing is fetched, and nothing but the files stays in the fo
 	assert.deepEqual((await readdir(folder)).sort(), files.map(({ name }) => name).sort());
 });
 
-test('a complete folder is only read: it may belong to somebody else', async (t) => {
+test('a complete folder may be read-only', async (t) => {
 	const folder = await newFolder(0, 1);
 	await chmod(folder, 0o555);
-	// Else only root could remove it.
+	// Restore write access so that cleanup works without root.
 	t.after(() => chmod(folder, 0o755));
 	const fetched = await fetchParameters(systemClock, [], options(folder));
 	assert.ok(fetched.every(({ source }) => source === null));
 	assert.equal((await readdir(folder)).length, files.length);
 });
 
-test('a file that is not as published is never written over', async () => {
+test('an invalid existing file is never overwritten', async () => {
 	const [folder, source] = [await newFolder(), await newFolder(0, 1)];
 	await writeFile(join(folder, files[1]?.name ?? ''), 'something else');
 	await assert.rejects(fetchParameters(systemClock, [folderSource(source)], options(folder)), (error) =>
@@ -64,28 +64,28 @@ test('a file that is not as published is never written over', async () => {
 	assert.equal(await readFile(join(folder, files[1]?.name ?? ''), 'utf8'), 'something else');
 });
 
-test('what cannot fit is not begun', async () => {
+test('a fetch does not start without enough disk space', async () => {
 	const folder = await newFolder();
 	const huge = { ...(files[1] as ParameterFile), bytes: 1e18 };
 	await assert.rejects(fetchParameters(systemClock, [], options(folder, [huge])), (error) => {
 		assert.ok(isPosterError(error, 'params-no-space'));
-		assert.match(error.message, /free, 1000000000\.\d GB are needed/);
+		assert.match(error.message, /free but needs 1000000000\.\d GB/);
 		return true;
 	});
 });
 
-test('a folder that cannot be made is said at once', { skip: process.platform !== 'linux' }, async () => {
+test('a folder that cannot be created is reported at once', { skip: process.platform !== 'linux' }, async () => {
 	await assert.rejects(fetchParameters(systemClock, [], options('/proc/poster')), { code: 'params-io' });
 });
 
-test('a folder is made with those above it, for other programs of the machine to read', async () => {
+test('the folder and its parents are created world-readable', async () => {
 	const [folder, source] = [join(root, 'above', 'new'), await newFolder(0, 1)];
 	await fetchParameters(systemClock, [folderSource(source)], options(folder));
 	const mode = (await stat(folder)).mode & 0o777;
 	assert.equal(mode, 0o755 & ~process.umask());
 });
 
-test('a folder has one fetcher at a time', async () => {
+test('only one process fetches into a folder at a time', async () => {
 	const folder = await newFolder();
 	const lock = await lockHome(join(folder, '.poster-fetch.lock'));
 	await assert.rejects(fetchParameters(systemClock, [], options(folder)), (error) => {
@@ -96,7 +96,7 @@ test('a folder has one fetcher at a time', async () => {
 	await lock.release();
 });
 
-test('verify judges every file, whatever the others are', async () => {
+test('verify checks every file, even after a failure', async () => {
 	const folder = await newFolder(1);
 	const findings = await verifyParameters(options(folder));
 	assert.deepEqual(
@@ -105,7 +105,7 @@ test('verify judges every file, whatever the others are', async () => {
 	);
 });
 
-test('a verifier needs the keys alone', () => {
+test('a verifier needs only the verifying keys', () => {
 	const keys = parameterFiles([13], false);
 	assert.deepEqual(
 		keys.map(({ part, bytes }) => [part, bytes]),

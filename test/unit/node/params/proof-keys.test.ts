@@ -19,13 +19,13 @@ function config(text: string): Config {
 	return parseConfig(text, join(root, 'config.toml'));
 }
 
-/** A verifying key, and beside it what `change` makes of its parameters. */
+/** Writes a verifying key and its parameters, modified by `change`. */
 async function putParameters(name: string, change = (bytes: Buffer): Buffer => bytes): Promise<void> {
 	await writeFile(join(root, `${name}.vk`), madeKey(name).bytes);
 	await writeFile(join(root, `${name}.params`), change(madeParameters(name).bytes));
 }
 
-test('a folder of parameters that cannot be read is told with its path and its option', async () => {
+test('an unreadable parameter folder is reported with its path and config key', async () => {
 	await writeFile(join(root, 'file'), '');
 	const cases = [
 		['params', join(root, 'none'), 'does not exist'],
@@ -36,14 +36,14 @@ test('a folder of parameters that cannot be read is told with its path and its o
 		const failed = readProofKeys(config(`[proofs]\n${option} = "${folder}"\n`), new FakeVerifier(), silentLog);
 		await assert.rejects(failed, (error) => {
 			assert.ok(isPosterError(error, 'config-params'));
-			assert.ok(error.message.includes(`${folder}, ${what}`), error.message);
-			assert.match(error.advice ?? '', new RegExp(`\\[proofs\\] ${option};`));
+			assert.ok(error.message.includes(`${folder} ${what}`), error.message);
+			assert.match(error.advice ?? '', new RegExp(`\\[proofs\\] ${option} to`));
 			return true;
 		});
 	}
 });
 
-test('who only verifies needs the keys alone, a prover the parameters beside them', async () => {
+test('a verifier needs only keys, and a prover also needs parameters', async () => {
 	const folder = `[proofs]\nparams = "${root}"\n`;
 	const { keysHash, proofTypes } = await readProofKeys(config(folder), new FakeVerifier(), silentLog);
 	assert.match(keysHash ?? '', /^[0-9a-f]{64}$/);
@@ -54,7 +54,7 @@ test('who only verifies needs the keys alone, a prover the parameters beside the
 	assert.deepEqual((await readProofKeys(prover, new FakeVerifier(), silentLog)).proofTypes, [10]);
 });
 
-/** Keys of winning PoSt as well, for 2 KiB and 32 GiB. */
+/** Adds WinningPoSt keys for 2 KiB and 32 GiB. */
 function withWinningKeys(): FakeVerifier {
 	const verifier = new FakeVerifier();
 	verifier.keys = async () =>
@@ -67,7 +67,7 @@ function withWinningKeys(): FakeVerifier {
 	return verifier;
 }
 
-test('parameters that are cut off or of another circuit prove nothing, and the log says why; the others do', async () => {
+test('truncated or mismatched parameters are logged and disable only their own type', async () => {
 	const folder = `[proofs]\nparams = "${root}"\n`;
 	const bad = { 'params-truncated': cutOff, 'params-circuit': () => madeParameters('another').bytes };
 	for (const [code, change] of Object.entries(bad)) {
@@ -91,7 +91,7 @@ function cutOff(bytes: Buffer): Buffer {
 	return bytes.subarray(0, -1);
 }
 
-test('winning PoSt is proven where its parameters are, for the sizes that are wanted; without a key nothing starts', async () => {
+test('WinningPoSt needs a verifying key to start and parameters for each configured size', async () => {
 	const folder = `[proofs]\nparams = "${root}"\n`;
 	await putParameters('key-0');
 	const asker = config(`[winning]\n${folder}`);

@@ -13,7 +13,7 @@ const KEY = 'window 32GiB key';
 const OWN = [KEY, 'window 32GiB parameters'];
 const OTHERS = '[prover]\nslots = 0\nexternal = [{ bin = "/opt/p" }]';
 
-test('who proves in own slots needs parameters, who verifies or has a prover of others the key alone', () => {
+test('only built-in slots need parameters', () => {
 	assert.deepEqual(wanted(''), [KEY]);
 	assert.deepEqual(wanted('[storage]\npaths = ["/mnt"]'), [KEY]);
 	assert.deepEqual(wanted('[prover]'), OWN);
@@ -22,7 +22,7 @@ test('who proves in own slots needs parameters, who verifies or has a prover of 
 	assert.deepEqual(wanted('[prover]', { proves: false }), [KEY]);
 });
 
-test('the sizes are those of the slots, unless others are named', () => {
+test('sector sizes default to those of the slots', () => {
 	const mixed = `[prover]
 slots = [{ kind = "cpu", proof_types = ["window-64GiB"] }]
 external = [{ bin = "/opt/p", proof_types = ["window-8MiB", "window-64GiB"] }]`;
@@ -33,7 +33,7 @@ external = [{ bin = "/opt/p", proof_types = ["window-8MiB", "window-64GiB"] }]`;
 	}
 });
 
-test('winning PoSt is brought where it is on, or asked for', () => {
+test('WinningPoSt files are included when configured or requested', () => {
 	const block = ['winning 32GiB key', 'winning 32GiB parameters'];
 	assert.deepEqual(wanted('[prover]\n[winning]'), [...OWN, ...block]);
 	assert.deepEqual(wanted('[winning]'), [KEY, 'winning 32GiB key']);

@@ -1,4 +1,4 @@
-//! `manifest.json`: what lies in a folder of sealed sectors.
+//! `manifest.json` lists the sealed sectors in a folder.
 
 use std::fs::{self, File};
 use std::io::{self, Write};
@@ -11,7 +11,7 @@ use crate::error::Failure;
 
 const FILE: &str = "manifest.json";
 
-/// Fails if the folder holds sectors of another miner or size: they would have the same names in the manifest.
+/// Fails if the folder has sectors of another miner or size, because their numbers would collide in the manifest.
 pub fn check_owner(out: &Path, miner: u64, size: SectorSize) -> Result<(), Failure> {
     let manifest = read(out).map_err(|error| failed(out, &error))?;
     let fits = |name: &str, value: u64| manifest.get(name).is_none_or(|found| *found == value);
@@ -21,11 +21,11 @@ pub fn check_owner(out: &Path, miner: u64, size: SectorSize) -> Result<(), Failu
     Err(Failure {
         code: "bad-arguments",
         reason: format!("{} holds sectors of another miner or size", out.display()),
-        advice: "seal into a folder of its own for each miner and size",
+        advice: "use a separate folder for each miner and sector size",
     })
 }
 
-/// Adds a sector. Other processes may do the same: under a lock, by rename.
+/// Adds a sector. A lock and an atomic rename make this safe across processes.
 pub fn add_sector(out: &Path, miner: u64, size: SectorSize, entry: &Value) -> Result<(), Failure> {
     add(out, miner, size, entry).map_err(|error| failed(out, &error))
 }
@@ -33,7 +33,7 @@ pub fn add_sector(out: &Path, miner: u64, size: SectorSize, entry: &Value) -> Re
 fn add(out: &Path, miner: u64, size: SectorSize, entry: &Value) -> io::Result<()> {
     let lock = File::create(out.join(".manifest.lock"))?;
     lock.lock()?;
-    // The map sorts the sectors: its keys are numbers as text of equal length.
+    // Zero-padded keys keep the sectors in numeric order.
     let mut sectors: Map<String, Value> = read(out)?
         .get("sectors")
         .and_then(Value::as_array)

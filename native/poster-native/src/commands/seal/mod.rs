@@ -1,4 +1,4 @@
-//! `seal`: real sealed sectors for tests and demonstrations, equal for equal arguments.
+//! `seal`: deterministically seals real sectors for tests and demos.
 
 mod cid;
 mod manifest;
@@ -28,7 +28,7 @@ struct Plan {
     size: SectorSize,
     seed: String,
     sectors: Vec<u64>,
-    /// So many of the first sectors are updated with data.
+    /// The number of leading sectors that get a SnapDeals update.
     snap: usize,
 }
 
@@ -59,7 +59,7 @@ fn plan(arguments: &Arguments) -> Result<Plan, String> {
     let sectors = sector_numbers(arguments.required("sectors")?)?;
     let snap = arguments.number("snap")?.unwrap_or(0) as usize;
     if snap > sectors.len() {
-        return Err(format!("--snap {snap} is more than the sectors"));
+        return Err(format!("--snap {snap} exceeds the number of sectors"));
     }
     Ok(Plan {
         out: PathBuf::from(arguments.required("out")?),
@@ -172,7 +172,7 @@ fn fresh(cache: &Path, replica: &Path, length: u64) -> io::Result<()> {
     File::create(replica)?.set_len(length)
 }
 
-/// Moves replica and cache into place; of the cache only what PoSt reads.
+/// Moves the replica and cache into place. Keeps only the cache files that PoSt reads.
 fn publish(
     plan: &Plan,
     cache: &Path,
@@ -216,7 +216,7 @@ fn derive(seed: &str, purpose: &str, sector: u64, counter: u64) -> Word {
     word
 }
 
-/// As many bytes as fit into a sector before padding.
+/// Deterministic data of the sector's unpadded size.
 fn data(plan: &Plan, sector: u64) -> Vec<u8> {
     let length = (plan.size.bytes() / 128 * 127) as usize;
     let mut bytes: Vec<u8> = (0..length.div_ceil(32) as u64)
