@@ -2,6 +2,7 @@
 import { createReadStream } from 'node:fs';
 import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import { unescape as percentDecode } from 'node:querystring';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
@@ -44,8 +45,17 @@ export interface HttpSourceOptions {
 
 /** An IPFS gateway. CIDs are appended to the path of `base`, such as `https://proofs.filecoin.io/ipfs/`. */
 export function gatewaySource(clock: Clock, base: string): ParameterSource {
-	const root = base.endsWith('/') ? base : `${base}/`;
-	return httpSource(clock, { name: base, urlOf: ({ cid }) => `${root}${cid}` });
+	// Credentials and the query may be secret. They must stay out of the name, and `fetch` would quote credentials in its error.
+	const url = URL.parse(base);
+	if (url === null) {
+		const invalid = new PosterError('params-source-lacks', 'the URL is invalid');
+		return { name: 'gateway', open: () => Promise.reject(invalid) };
+	}
+	const name = `${url.origin}${url.pathname}`;
+	const root = name.endsWith('/') ? name : `${name}/`;
+	const login = percentDecode(`${url.username}:${url.password}`);
+	const headers = login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
+	return httpSource(clock, { name, urlOf: ({ cid }) => `${root}${cid}${url.search}`, headers });
 }
 
 export function httpSource(clock: Clock, { name, urlOf, headers = {} }: HttpSourceOptions): ParameterSource {

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -236,4 +239,23 @@ test('an abort stops the download and keeps the partial file', async (t) => {
 	});
 	await assert.rejects(fetching, { message: 'enough' });
 	assert.ok((await stat(`${path}.part`)).size > 0);
+});
+
+test('gateway credentials are sent to the gateway and never reported', async (t) => {
+	const requests: unknown[] = [];
+	const gateway = createServer(({ url, headers }, response) => {
+		requests.push([url, headers.authorization]);
+		response.writeHead(403).end();
+	});
+	await once(gateway.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => gateway.close());
+	const { port } = gateway.address() as AddressInfo;
+	const sources = [port, 'invalid'].map((at) =>
+		gatewaySource(hasty, `http://me:secret%40@127.0.0.1:${at}/ipfs?key=secret`),
+	);
+	const fetching = await run();
+	const message = await fetching.fetch(...sources).catch(String);
+	assert.match(message, /HTTP 403.*URL is invalid/s);
+	assert.doesNotMatch(message + JSON.stringify(fetching.steps), /secret/);
+	assert.deepEqual(requests, [['/ipfs/Qmright?key=secret', `Basic ${btoa('me:secret@')}`]]);
 });
