@@ -22,8 +22,8 @@ const SECOND = { deadline: 2, sectors: [4, 5, 6, 7] };
 const PARTITIONS = 2;
 const SECTORS_OF_PARTITION = 2;
 const WINDOW_2KIB = 10;
-/** One sector in three, so that its bitfield compresses badly: more than `limits.bitfieldBytes`. */
-const SCATTERED = { from: 1_002, step: 3, count: 40_000 };
+/** One sector per page: too large for a HOLD, and more pages than `limits.holdingsPages`. */
+const SCATTERED = { from: 1_002, step: 70_000, count: 10_000 };
 const PROVERS = ['prover-1', 'prover-2'];
 const HELD_PROVER = resolve(import.meta.dirname, '../fakes/held-prover.ts');
 /** The phase in which a proof spends most of its time. */

@@ -1,0 +1,121 @@
+/**
+ * Release 0.1 nodes and current nodes prove a deadline together. The old source comes from git history. It runs with the
+ * current node_modules and the current native worker, whose protocol stays compatible.
+ */
+import assert from 'node:assert/strict';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { test } from 'node:test';
+import { openStore } from '../../src/adapters/level/store.ts';
+import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
+import { actorId } from '../../src/domain/ids.ts';
+import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { sectorFarm } from '../support/sector-farm.ts';
+
+const RELEASE = '713b965';
+const ROOT = resolve(import.meta.dirname, '../..');
+/** Each prover serves one miner, so both must read from storage nodes of both versions. */
+const [OLD_PROVER_MINER, NEW_PROVER_MINER] = [1100, 1101];
+const MINERS = [OLD_PROVER_MINER, NEW_PROVER_MINER];
+const DEADLINE = 1;
+
+const hasHistory = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0;
+const skip = !hasHistory && `needs release 0.1 (commit ${RELEASE}) in the git history: use a full clone`;
+
+test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
+	const bench = await MeshBench.start(
+		t,
+		MINERS.map((id) => ({ id, deadlines: { [DEADLINE]: [0, 1] } })),
+	);
+	const { cluster } = bench;
+	const oldMain = extractRelease(join(bench.folder, 'release'));
+	await bench.found(bench.mesh(await members(bench)));
+	const names: string[] = [];
+	const start = async (name: string) => {
+		const node = cluster.node(name);
+		const main = name.startsWith('old') ? oldMain : join(ROOT, 'src/cli/main.ts');
+		const peers = names
+			.flatMap((other) => cluster.node(other).addresses)
+			.flatMap((address) => ['--bootstrap', address]);
+		const command = [process.execPath, main, 'start', '--json', '--home', node.home.paths.root, ...peers] as const;
+		await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: bench.native }));
+		names.push(name);
+	};
+	for (const name of ['old-storage', 'old-prover', 'new-storage']) await start(name);
+	await cluster.untilConnected(names, PATIENCE_MS);
+	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
+	// Pages wait for the first epoch, so they are gossiped while the old nodes are connected.
+	await start('old-chain');
+	await cluster.untilConnected(names, PATIENCE_MS);
+	// This node missed that gossip and depends on anti-entropy.
+	await start('new-prover');
+	await cluster.untilConnected(names, PATIENCE_MS);
+	await cluster.chain.call('Devnet.Resume');
+	await bench.closed('old-chain', DEADLINE, MINERS.length);
+
+	await bench.rule(t, 'provers of both versions prove every sector', async () => {
+		for (const miner of MINERS) {
+			await bench.assertProven(miner, DEADLINE, 1);
+			assert.deepEqual(await bench.faults(miner), []);
+		}
+	});
+	await bench.rule(t, 'no node refuses a statement or penalizes a peer', async () => {
+		for (const name of names) {
+			assert.equal(cluster.node(name).died, undefined);
+			assert.ok((await bench.metric(name, 'poster_gossip_received_total', /accept/)) > 0, name);
+			for (const metric of ['poster_statements_refused_total', 'poster_mesh_garbage_total', 'poster_mesh_bans_total']) {
+				assert.equal(await bench.metric(name, metric), 0, `${metric} of ${name}`);
+			}
+		}
+	});
+	await bench.rule(t, 'current nodes get pages, and all nodes get the holdings that fit in a HOLD', async () => {
+		const author = cluster.node('new-storage').home.identity.id;
+		const storedBy = async (name: string) => {
+			const node = cluster.node(name);
+			await node.stop();
+			const store = await openStore(node.home.paths.store, node.home.identity.id);
+			const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
+			await store.close();
+			return [`h/${author}/${OLD_PROVER_MINER}`, `ext/${author}/holdings/${NEW_PROVER_MINER}/0`].map((key) =>
+				keys.includes(key),
+			);
+		};
+		assert.deepEqual(await storedBy('new-prover'), [true, true]);
+		assert.deepEqual(await storedBy('old-prover'), [true, false]);
+	});
+	bench.finish();
+});
+
+/** Returns the entry point of release 0.1. */
+function extractRelease(folder: string) {
+	mkdirSync(folder);
+	execFileSync('git', ['archive', '-o', join(folder, 'source.tar'), RELEASE, 'src', 'package.json'], { cwd: ROOT });
+	execFileSync('tar', ['xf', 'source.tar'], { cwd: folder });
+	symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+	return join(folder, 'src/cli/main.ts');
+}
+
+async function members(bench: MeshBench): Promise<MemberPlan[]> {
+	const storage = async (name: string, sector: number, more: string[]): Promise<MemberPlan> => {
+		const path = await bench.storage(name, Object.fromEntries(MINERS.map((miner) => [miner, [sector]])));
+		return { name, example: 'storage', roles: ['storage'], config: { storage: { paths: [path, ...more] } } };
+	};
+	const prover = (name: string, miner: number): MemberPlan => ({
+		name,
+		example: 'prover',
+		roles: ['prover'],
+		slots: 1,
+		miners: [actorId(miner)],
+		config: { prover: { slots: 1 } },
+	});
+	// A random half of these sectors encodes to 35 KB, which is too large for a HOLD.
+	const farm = sectorFarm(join(bench.folder, 'farm'), { miner: NEW_PROVER_MINER, sectors: 160_000, nodes: 2 });
+	return [
+		{ name: 'old-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
+		await storage('old-storage', 0, []),
+		await storage('new-storage', 1, farm.slice(0, 1)),
+		prover('old-prover', OLD_PROVER_MINER),
+		prover('new-prover', NEW_PROVER_MINER),
+	];
+}
