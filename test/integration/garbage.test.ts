@@ -39,6 +39,8 @@ type Form = Framed | 'echo' | 'told';
 const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/sync/1': 'cbor',
 	'/poster/pull/1': 'cbor',
+	'/poster/sync/2': 'cbor',
+	'/poster/pull/2': 'cbor',
 	'/poster/manifest/1': 'plain',
 	'/poster/probe/1': 'plain',
 	'/poster/times/1': 'cbor',

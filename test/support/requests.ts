@@ -88,7 +88,9 @@ const kad = (type: number, ...more: readonly Uint8Array[]): Buffer =>
 /** Everything that is sent on one stream. `null`: whoever opens the stream says nothing. */
 const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>> = {
 	'/poster/sync/1': () => framed(largestDigest()),
+	'/poster/sync/2': () => framed(largestDigest()),
 	'/poster/pull/1': () => framed(largestPull()),
+	'/poster/pull/2': () => framed(largestPull()),
 	'/poster/manifest/1': () => framed(randomBytes(32)),
 	'/poster/probe/1': (other) => framed(Buffer.from(other)),
 	'/poster/times/1': () => framed(encodeCbor(randomBytes(32))),

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ed25519Identity } from '../../../../src/adapters/identity/ed25519.ts';
 import { decodeEnvelope, sealEnvelope } from '../../../../src/codec/envelope.ts';
+import { encodeDigest, encodePull, encodePullAnswer } from '../../../../src/codec/sync.ts';
 import type { Event, EventOf } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import type { Envelope } from '../../../../src/domain/envelope.ts';
@@ -21,7 +22,13 @@ import type { Challenge } from '../../../../src/domain/work.ts';
 import type { DryRun, DryRunRequest } from '../../../../src/node/chain/dry-run.ts';
 import { askDryRun, serveDryRuns, takeBackDryRun } from '../../../../src/node/chain/dry-run-exchange.ts';
 import { Prober } from '../../../../src/node/membership/prober.ts';
-import { PULL_PROTOCOL, SYNC_PROTOCOL, SyncExchange } from '../../../../src/node/membership/sync-exchange.ts';
+import {
+	PULL_PROTOCOL,
+	PULL_PROTOCOL_V1,
+	SYNC_PROTOCOL,
+	SYNC_PROTOCOL_V1,
+	SyncExchange,
+} from '../../../../src/node/membership/sync-exchange.ts';
 import { askStepTimes, StepTimes } from '../../../../src/node/runtime/step-times.ts';
 import { MemoryNetwork, type MemoryNode } from '../../../fakes/memory-mesh.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -93,6 +100,35 @@ test('a digest is answered by the digest that the other core gives', async () =>
 	await asking.sync.sync({ type: 'sync', peer: b.id, digest });
 	const answered = asking.events[0] as EventOf<'sync-answered'>;
 	assert.equal(answered.digest?.rosterVersion, 4);
+});
+
+test('digests and pulls carry extensions only between nodes that speak version 2', async () => {
+	const [a, b, old] = (await connected('a', 'b', 'old')) as [MemoryNode, MemoryNode, MemoryNode];
+	const extended = { ...digest, extensions: [{ author: a.id, hash: digest.holdings }] };
+	const asking = exchange(a);
+	exchange(b, (event, sync) => {
+		if (event.type === 'sync-asked') sync.answer({ type: 'answer-sync', request: event.request, digest: extended });
+	});
+	const received: Uint8Array[] = [];
+	const answers = {
+		[SYNC_PROTOCOL_V1]: encodeDigest(digest),
+		[PULL_PROTOCOL_V1]: encodePullAnswer({ statements: [], roster: null, more: false }),
+	};
+	for (const [protocol, answer] of Object.entries(answers)) {
+		old.streams.onCall(protocol, 1024, async (_, request) => {
+			received.push(request);
+			return answer;
+		});
+	}
+	for (const { id } of [b, old]) await asking.sync.sync({ type: 'sync', peer: id, digest: extended });
+	assert.deepEqual(
+		asking.events.map((event) => 'digest' in event && event.digest),
+		[extended, digest],
+	);
+	await asking.sync.pull({ type: 'pull', peer: old.id, pull: { ...emptyPull, extensions: [] } });
+	assert.deepEqual(received, [encodeDigest(digest), encodePull(emptyPull)]);
+	const options = { timeoutMs: 60_000, maxResponseBytes: 1024 };
+	assert.deepEqual(await old.streams.call(b.id, SYNC_PROTOCOL_V1, encodeDigest(digest), options), encodeDigest(digest));
 });
 
 test('a pull brings the statements, their age and the roster, then says that it is over', async () => {
