@@ -4,6 +4,7 @@
  */
 import { blake2b } from '@noble/hashes/blake2.js';
 import { concatBytes } from '@noble/hashes/utils.js';
+import { varint } from 'multiformats';
 import { base32 } from 'multiformats/bases/base32';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId } from '../domain/ids.ts';
@@ -52,7 +53,7 @@ export function addressText({ protocol, payload }: Address): string {
 	return `f${protocol}${protocol === 4 ? `${namespace.value}f` : ''}${base32.baseEncode(tail)}`;
 }
 
-/** Bytes as they stand in CBOR: the protocol, then the payload. */
+/** The binary form: the protocol byte, then the payload. */
 export function addressBytes({ protocol, payload }: Address): Uint8Array {
 	return concatBytes(Uint8Array.of(protocol), payload);
 }
@@ -119,25 +120,19 @@ function parseDecimal(digits: string, text: string): number {
 }
 
 function encodeLeb128(value: number): Uint8Array {
-	const bytes: number[] = [];
-	let rest = value;
-	for (; rest >= 0x80; rest = Math.floor(rest / 0x80)) bytes.push((rest % 0x80) | 0x80);
-	return Uint8Array.from([...bytes, rest]);
+	return varint.encodeTo(value, new Uint8Array(varint.encodingLength(value)));
 }
 
-/** The number at the start of `bytes` in its shortest form, and how many bytes it takes. */
+/** Reads a minimally encoded u53 from the start of `bytes`. */
 function decodeLeb128(bytes: Uint8Array, text: string): { readonly value: number; readonly length: number } {
-	let value = 0;
-	let factor = 1;
-	for (const [i, byte] of bytes.entries()) {
-		value += (byte & 0x7f) * factor;
-		factor *= 0x80;
-		if (!Number.isSafeInteger(value)) break;
-		if (byte >= 0x80) continue;
-		if (byte === 0 && i > 0) break;
-		return { value, length: i + 1 };
+	let cause: unknown;
+	try {
+		const [value, length] = varint.decode(bytes);
+		if (Number.isSafeInteger(value) && length === varint.encodingLength(value)) return { value, length };
+	} catch (error) {
+		cause = error;
 	}
-	throw badAddress(text, 'its number is not a u53 in LEB128');
+	throw badAddress(text, 'its number is not a u53 in LEB128', cause);
 }
 
 function decodeBase32(characters: string, text: string): Uint8Array {

@@ -1,4 +1,4 @@
-/** ANN and TOMB bodies: what is due under a challenge, and what no longer is. */
+/** The ANN body lists the partitions that are due for a challenge. The TOMB body retracts them. */
 import { type Announcement, TOMBSTONE_REASONS, type Tombstone } from '../domain/announcement.ts';
 import { actorId, deadlineIndex, partitionIndex } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
@@ -25,7 +25,7 @@ export function announcementTuple({ challenge, items }: Announcement): readonly 
 export function readAnnouncement(value: unknown): Announcement {
 	const [challenge, items] = cborTuple(value, 2, 'announcement');
 	const read = cborAscending(items, limits.announcementItems, 'items', readDue, ({ partition }) => partition);
-	if (read.length === 0) throw badCbor('an announcement has no items');
+	if (read.length === 0) throw badCbor('the announcement lists no partitions');
 	return { challenge: readChallenge(challenge), items: read };
 }
 
@@ -37,7 +37,7 @@ export function readTombstone(value: unknown): Tombstone {
 	const [challenge, reason, works] = cborTuple(value, 3, 'tombstone');
 	const readWork = (work: unknown) => cborWorkId(work, 'work id');
 	const read = cborAscending(works, limits.announcementItems, 'works', readWork, (work) => work);
-	if (read.length === 0) throw badCbor('a tombstone names no work');
+	if (read.length === 0) throw badCbor('the tombstone lists no work ids');
 	return { challenge: readChallenge(challenge), reason: cborName(reason, TOMBSTONE_REASONS, 'reason'), works: read };
 }
 
@@ -60,7 +60,8 @@ function readChallenge(value: unknown): Challenge {
 		proofType: cborWindowProofType(proofType),
 	};
 	if (!(read.challenge <= read.open && read.open < read.close)) throw badCbor('the epochs are out of order');
-	if ((read.kind === 'post') !== (read.nonce === 0)) throw badCbor('the nonce does not fit the kind');
+	if ((read.kind === 'post') !== (read.nonce === 0))
+		throw badCbor('the nonce must be zero for a WindowPoSt and non-zero for a dry run');
 	return read;
 }
 

@@ -1,6 +1,6 @@
 /**
- * Deterministic CBOR in the form that Filecoin uses: tuples as arrays, integers shortest, definite lengths. Decoding
- * accepts exactly what encoding produces, so that equal values have equal bytes and one hash.
+ * Canonical CBOR as Filecoin uses it: tuples as arrays, minimal integers and definite lengths. The decoder rejects any
+ * other encoding, so equal values have equal hashes.
  */
 import { decode, encode } from '@ipld/dag-cbor';
 import { PosterError } from '../domain/errors.ts';
@@ -9,7 +9,7 @@ export function encodeCbor(value: unknown): Uint8Array {
 	return plainBytes(encode(value));
 }
 
-/** The value of canonical CBOR of at most `maxBytes`; throws `bad-cbor` naming `what`. */
+/** Throws `bad-cbor` for oversized or non-canonical input. `what` names the value in errors. */
 export function decodeCbor(bytes: Uint8Array, maxBytes: number, what: string): unknown {
 	if (bytes.length > maxBytes) throw badCbor(`${what} has ${bytes.length} bytes, at most ${maxBytes} are allowed`);
 	let value: unknown;
@@ -24,16 +24,14 @@ export function decodeCbor(bytes: Uint8Array, maxBytes: number, what: string): u
 	return value;
 }
 
-/** An array of exactly `length` members. */
 export function cborTuple(value: unknown, length: number, what: string): readonly unknown[] {
 	if (!Array.isArray(value) || value.length !== length) throw badCbor(`${what} is not a tuple of ${length}`);
 	return value;
 }
 
-/** An array of at most `maxLength` members. */
 export function cborList(value: unknown, maxLength: number, what: string): readonly unknown[] {
 	if (!Array.isArray(value)) throw badCbor(`${what} is not a list`);
-	if (value.length > maxLength) throw badCbor(`${what} has ${value.length} members, at most ${maxLength} are allowed`);
+	if (value.length > maxLength) throw badCbor(`${what} has ${value.length} entries, at most ${maxLength} are allowed`);
 	return value;
 }
 
@@ -45,7 +43,6 @@ export function cborInteger(value: unknown, min: number, max: number, what: stri
 	return value;
 }
 
-/** A byte string of `minLength` to `maxLength` bytes. */
 export function cborBytes(value: unknown, minLength: number, maxLength: number, what: string): Uint8Array {
 	if (!(value instanceof Uint8Array) || value.length < minLength || value.length > maxLength) {
 		throw badCbor(`${what} is not a byte string of ${minLength} to ${maxLength} bytes`);
@@ -53,7 +50,7 @@ export function cborBytes(value: unknown, minLength: number, maxLength: number, 
 	return value;
 }
 
-/** The same bytes as a plain Uint8Array: cborg hands out Node Buffers, whose `slice` does not copy. */
+/** Returns a plain Uint8Array view. cborg returns Node Buffers, whose `slice` does not copy. */
 function plainBytes(bytes: Uint8Array): Uint8Array {
 	return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }

@@ -1,7 +1,6 @@
 /**
- * Envelopes: [payload, signature]. The payload is signed as bytes with a prefix of its own, so that a signature made
- * for one purpose is worth nothing for another. Whoever receives an envelope decodes it here, then checks network,
- * roster, quota and signature; the signature itself is the business of the caller's identity port.
+ * An envelope is [payload, signature], signed with a domain separation prefix. This module only encodes and decodes.
+ * The receiver must check the network, membership, quota and signature.
  */
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { BODY_KINDS, type Envelope, type EnvelopeBody } from '../domain/envelope.ts';
@@ -20,12 +19,11 @@ const SIGNING_PREFIX = utf8ToBytes('poster-node/envelope/1\0');
 
 export interface DecodedEnvelope {
 	readonly envelope: Envelope;
-	/** What `signature` must be valid for, by the key in `envelope.from`. */
+	/** The bytes that `envelope.from` signed. */
 	readonly signingBytes: Uint8Array;
 	readonly signature: Uint8Array;
 }
 
-/** The payload of an envelope: what is signed and stored. */
 export function encodePayload(envelope: Envelope): Uint8Array {
 	return encodeCbor([
 		VERSION,
@@ -62,7 +60,7 @@ export function envelopeSigningBytes(payload: Uint8Array): Uint8Array {
 	return concatBytes(SIGNING_PREFIX, payload);
 }
 
-/** The envelope's bytes as they travel; `sign` is the sender's Ed25519 key. */
+/** Encodes and signs an envelope. `sign` uses the author's Ed25519 key. */
 export function sealEnvelope(envelope: Envelope, sign: (bytes: Uint8Array) => Uint8Array): Uint8Array {
 	const payload = encodePayload(envelope);
 	return encodeCbor([payload, sign(envelopeSigningBytes(payload))]);

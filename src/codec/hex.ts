@@ -1,10 +1,10 @@
 /**
- * Bytes as hex digits, in one piece. A string that is built by appending, as libraries do it, stays a tree of its parts
- * until somebody reads it: ten times the memory for each of the thousands of hashes that a node keeps.
+ * Hex encoding into a flat string. Libraries append digit by digit, which V8 stores as a rope with ten times the
+ * memory, and a node keeps thousands of hashes.
  */
 const DIGITS = '0123456789abcdef';
 
-/** Lower case, two digits for each byte. For hashes and the like: the digits are arguments of one call. */
+/** Lower case. Only for short inputs such as hashes, because every digit is a call argument. */
 export function toHex(bytes: Uint8Array): string {
 	const codes = new Array<number>(bytes.length * 2);
 	for (let i = 0; i < bytes.length; i++) {

@@ -1,10 +1,10 @@
-/** Checked reading of parsed JSON: what is not of the expected shape throws `bad-json` with the path to it. */
+/** Readers for parsed JSON. An unexpected value throws `bad-json` with its path. */
 import { base64pad } from 'multiformats/bases/base64';
 import { PosterError } from '../domain/errors.ts';
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
-/** Undefined for a text that is no JSON. */
+/** Returns undefined for invalid JSON. */
 export function parseJson(text: string): unknown {
 	try {
 		return JSON.parse(text);
@@ -48,7 +48,7 @@ export function readBigInt(value: unknown, path: string): bigint {
 	return BigInt(value);
 }
 
-/** Bytes in padded base64; `null` is none. */
+/** Padded base64. `null` means empty. */
 export function readBytes(value: unknown, path: string): Uint8Array {
 	if (value === null) return new Uint8Array();
 	try {
@@ -66,7 +66,9 @@ export function badJson(path: string, expected: string, value: unknown, cause?: 
 	return new PosterError('bad-json', `${path} should be ${expected}, not ${describeJson(value)}`, { cause });
 }
 
-/** For errors. Lists and objects are named only: what is nested deeply enough cannot be written out. */
+/**
+ * Describes a value for an error. Lists and objects are not serialized, because deep nesting would overflow the stack.
+ */
 export function describeJson(value: unknown): string {
 	if (Array.isArray(value)) return `a list of ${value.length}`;
 	if (typeof value === 'object' && value !== null) return 'an object';

@@ -1,6 +1,6 @@
 /**
- * Lotus's JSON of tipsets and of the state of miners and messages, and back where the embedded chain answers in it.
- * Everything malformed throws `bad-json` with the path to it.
+ * Lotus JSON for tipsets, miner state and message lookups. The devnet uses the encoders. Malformed input throws
+ * `bad-json` with its path.
  */
 import type { Bitfield } from '../domain/bitfield.ts';
 import type {

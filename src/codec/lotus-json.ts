@@ -1,6 +1,6 @@
 /**
- * Lotus's JSON of messages and of the scalars in it: CIDs are `{"/": text}`, bytes base64, token amounts decimal
- * strings, a tipset key a list of CIDs. Everything malformed throws `bad-json` with the path to it.
+ * Lotus JSON for messages and scalars. A CID is `{"/": text}`, bytes are base64, token amounts are decimal strings and
+ * a tipset key is a list of CIDs. Malformed input throws `bad-json` with its path.
  */
 import type { TipSetKey } from '../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../domain/ids.ts';
@@ -55,7 +55,7 @@ export function hex32FromJson(value: unknown, path: string): Hex32 {
 	return hex32(toHex(bytes));
 }
 
-/** At least one CID: an empty key means "the head", which this project never leaves to the node. */
+/** Rejects the empty key, which Lotus reads as the current head. Queries always name their tipset. */
 export function tipSetKeyFromJson(value: unknown, path: string): TipSetKey {
 	const cids = readList(value, path);
 	if (cids.length === 0 || cids.length > limits.tipSetBlocks) throw badJson(path, 'a tipset key', value);
@@ -105,8 +105,7 @@ export function messageToJson(message: Message): JsonObject {
 }
 
 /**
- * Also takes signatures of types that this project never makes (delegated, 3): the pool of a full node holds
- * everybody's messages. They answer undefined.
+ * Returns undefined for other signature types, such as delegated (3), because the mpool holds messages of all senders.
  */
 export function pooledMessageFromJson(value: unknown, path: string): SignedMessage | undefined {
 	const { Type } = readObject(readObject(value, path)['Signature'], `${path}.Signature`);

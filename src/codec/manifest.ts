@@ -1,6 +1,6 @@
 /**
- * The sector list of one partition on the wire and its root. 2,349 sectors take about 94 KB, too much for gossip, so
- * announcements carry the root and the list travels on a stream of its own.
+ * A manifest lists a partition's sectors. 2,349 sectors take about 94 KB, which is too large for gossip. Announcements
+ * therefore carry only its hash (the root), and nodes fetch the list over a stream.
  */
 import type { Hex32 } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';

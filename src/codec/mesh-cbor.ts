@@ -1,4 +1,4 @@
-/** Readers of the scalars that the mesh's bodies are made of; each throws `bad-cbor` naming `what`. */
+/** Readers for the fields of mesh messages. Each throws `bad-cbor`, and `what` names the field in the error. */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import type { Bitfield } from '../domain/bitfield.ts';
 import {
@@ -22,7 +22,7 @@ import { type BitfieldBounds, decodeBitfield } from './rle-plus.ts';
 
 export const U32_MAX = 0xffff_ffff;
 export const U53_MAX = Number.MAX_SAFE_INTEGER;
-/** First bytes of a hash where an accidental meeting costs one needless transfer and nothing else. */
+/** Truncated hashes are used only where a collision is harmless. */
 export const SHORT_HASH_BYTES = 8;
 export const CHALLENGE_KEY_BYTES = 16;
 
@@ -33,7 +33,7 @@ const BASE58 = /^[1-9A-HJ-NP-Za-km-z]+$/;
 
 export function cborText(value: unknown, maxLength: number, what: string): string {
 	if (typeof value !== 'string' || value.length > maxLength) {
-		throw badCbor(`${what} is not a text of at most ${maxLength} characters`);
+		throw badCbor(`${what} is not a string of at most ${maxLength} characters`);
 	}
 	return value;
 }
@@ -52,14 +52,14 @@ export const cborWorkId = (value: unknown, what: string): WorkId => workIdOf(cbo
 export const cborShortHash = (value: unknown, what: string): string => cborHex(value, SHORT_HASH_BYTES, what);
 export const cborEpoch = (value: unknown, what: string): Epoch => epoch(cborInteger(value, -U53_MAX, U53_MAX, what));
 
-/** Less than the largest integer: a bitfield tells the end of a run, which is the number behind its last one. */
+/** Excludes the largest safe integer, because a bitfield stores the exclusive end of each run. */
 export const cborSectorNumber = (value: unknown): SectorNumber =>
 	sectorNumber(cborInteger(value, 0, U53_MAX - 1, 'sector number'));
 
 export const cborChallengeKey = (value: unknown): ChallengeKey =>
 	challengeKeyOf(cborHex(value, CHALLENGE_KEY_BYTES, 'challenge key'));
 
-/** Of a challenge, masked. */
+/** Challenge randomness, which must already be masked. */
 export function cborRandomness(value: unknown): Hex32 {
 	const bytes = cborBytes(value, HASH_BYTES, HASH_BYTES, 'randomness');
 	if (((bytes.at(-1) as number) & UNMASKED_BITS) !== 0) throw badCbor('the randomness is not masked');
@@ -68,7 +68,7 @@ export function cborRandomness(value: unknown): Hex32 {
 
 export function cborWindowProofType(value: unknown): PoStProofType {
 	const type = cborInteger(value, 0, U32_MAX, 'proof type');
-	if (!isWindowProofType(type)) throw badCbor('the proof type is no window proof');
+	if (!isWindowProofType(type)) throw badCbor('the proof type is not a WindowPoSt type');
 	return type;
 }
 
@@ -82,7 +82,7 @@ export function cborBitfield(value: unknown, bounds: BitfieldBounds, what: strin
 	return decodeBitfield(cborBytes(value, 0, bounds.maxBytes, what), bounds);
 }
 
-/** A list whose members' keys strictly ascend, so that a set has one encoding. */
+/** Reads a list with strictly ascending keys, so that a set has exactly one encoding. */
 export function cborAscending<T>(
 	value: unknown,
 	maxLength: number,
@@ -97,7 +97,7 @@ export function cborAscending<T>(
 	return members;
 }
 
-/** Index into a closed list of names. */
+/** Reads an enum that is encoded as an index into `names`. */
 export function cborName<T extends string>(value: unknown, names: readonly T[], what: string): T {
 	return names[cborInteger(value, 0, names.length - 1, what)] as T;
 }

@@ -1,6 +1,6 @@
 /**
- * Chain messages in CBOR, their CIDs and what is signed of them. Source: Lotus `chain/types/message.go`,
- * `signedmessage.go` and `cbor_gen.go`; go-state-types `big/int.go`, `crypto/signature.go`.
+ * CBOR encoding, CIDs and signing bytes of chain messages. Source: Lotus `chain/types/message.go`, `signedmessage.go`
+ * and `cbor_gen.go`; go-state-types `big/int.go`, `crypto/signature.go`.
  */
 import { concatBytes } from '@noble/hashes/utils.js';
 import { assert } from '../domain/errors.ts';
@@ -47,7 +47,7 @@ export function messageCid(message: Message): CidText {
 	return cidOfCbor(encodeMessage(message));
 }
 
-/** CID under which the chain knows a signed message: BLS messages are stored without their signature. */
+/** The on-chain CID. BLS messages are stored without their signature. */
 export function signedMessageCid(signed: SignedMessage): CidText {
 	return signed.signatureType === 2 ? messageCid(signed.message) : cidOfCbor(encodeSignedMessage(signed));
 }
@@ -68,7 +68,7 @@ export function encodeBigInt(value: bigint): Uint8Array {
 	return Uint8Array.from(bytes);
 }
 
-/** Throws `bad-cbor` unless the form is the shortest. */
+/** Throws `bad-cbor` unless the encoding is minimal. */
 export function decodeBigInt(value: unknown, what: string): bigint {
 	const bytes = cborBytes(value, 0, limits.bigIntBytes, what);
 	if (bytes.length === 0) return 0n;

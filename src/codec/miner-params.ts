@@ -1,5 +1,5 @@
 /**
- * CBOR parameters of the miner actor's methods that this project sends or judges.
+ * CBOR parameters of the miner actor methods that poster-node sends or validates.
  * Source: go-state-types `builtin/v18/miner/miner_types.go` (tuples in field order).
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
@@ -29,13 +29,13 @@ export const minerMethod = {
 	disputeWindowedPoSt: 24,
 } as const;
 
-/** SubmitWindowedPoSt in full: the chain takes up to 3 partitions, this project sends exactly one. */
+/** The chain accepts up to 3 partitions per message. poster-node sends exactly one. */
 export interface SubmitWindowedPoStParams {
 	readonly deadline: DeadlineIndex;
 	readonly partitions: readonly { readonly index: PartitionIndex; readonly skipped: Bitfield }[];
 	readonly proofs: readonly { readonly type: PoStProofType; readonly bytes: Uint8Array }[];
 	readonly commitEpoch: Epoch;
-	/** Hex of any length: that it has 32 bytes is for the actor to say, in its own words. */
+	/** Hex of any length, so that the devnet's actor can reject a wrong length as the real actor does. */
 	readonly commitRandomness: string;
 }
 
@@ -60,9 +60,9 @@ export function encodeMinerCall(call: MinerCall): { readonly method: number; rea
 }
 
 /**
- * The call that this project could have sent; throws `bad-params` for another method, for a submission of more or less
- * than one partition and one proof or with randomness of another length, `bad-cbor` and `bad-bitfield` for malformed
- * parameters.
+ * Decodes a call of the kind that poster-node sends. Throws `bad-params` for other methods, and for a submission
+ * without exactly one partition, one proof and 32 bytes of randomness. Throws `bad-cbor` or `bad-bitfield` for
+ * malformed parameters.
  */
 export function decodeMinerCall(method: number, params: Uint8Array): MinerCall {
 	switch (method) {
@@ -73,7 +73,7 @@ export function decodeMinerCall(method: number, params: Uint8Array): MinerCall {
 		case minerMethod.declareFaultsRecovered:
 			return { kind: 'declare-recovered', declarations: decodeDeclarations(params) };
 		default:
-			throw new PosterError('bad-params', `method ${method} is none of this project's`, { meta: { method } });
+			throw new PosterError('bad-params', `unsupported miner actor method ${method}`, { meta: { method } });
 	}
 }
 
@@ -160,10 +160,10 @@ function onePartition(params: SubmitWindowedPoStParams): PostParams {
 	const [partition] = params.partitions;
 	const [proof] = params.proofs;
 	if (partition === undefined || proof === undefined || params.partitions.length + params.proofs.length !== 2) {
-		throw new PosterError('bad-params', 'a submission holds exactly one partition and one proof');
+		throw new PosterError('bad-params', 'a submission must have exactly one partition and one proof');
 	}
 	if (params.commitRandomness.length !== RANDOMNESS_HEX) {
-		throw new PosterError('bad-params', 'commit randomness has 32 bytes');
+		throw new PosterError('bad-params', 'commit randomness must be 32 bytes long');
 	}
 	return {
 		deadline: params.deadline,

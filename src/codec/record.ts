@@ -1,4 +1,4 @@
-/** REC body: everything one node says of itself. */
+/** The REC body: a node's heartbeat record. */
 import { LEASE_PHASES, type Lease, RELEASE_REASONS } from '../domain/lease.ts';
 import { limits } from '../domain/limits.ts';
 import { estimateKey, type NodeRecord, type Objection, type ProofEstimate } from '../domain/record.ts';
@@ -21,7 +21,7 @@ import {
 import { encodeBitfield } from './rle-plus.ts';
 
 const PERMILLE_MAX = 1000;
-/** A deadline has at most 3,000 partitions; every second one set takes 750 bytes. */
+/** A deadline has at most 3,000 partitions. */
 const HAVE_BOUNDS = { maxBytes: limits.recordHaveBytes, maxRuns: 3000, maxSize: 3000 };
 
 export function recordTuple(record: NodeRecord): readonly unknown[] {

@@ -1,4 +1,4 @@
-/** RES, REF and HOLD bodies: proofs, refusals, and who holds which sectors. */
+/** The RES, REF and HOLD bodies: results, refusals and holdings. */
 import { actorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { PROOF_BYTES } from '../domain/proof.ts';

@@ -12,7 +12,7 @@ import { equalBytes } from './cbor.ts';
 export interface BitfieldBounds {
 	readonly maxBytes: number;
 	readonly maxRuns: number;
-	/** Most members; whoever iterates over the field relies on it. */
+	/** The maximum number of set bits, which bounds the cost of iterating. */
 	readonly maxSize: number;
 }
 
@@ -22,7 +22,7 @@ const DEFAULT_BOUNDS: BitfieldBounds = {
 	maxSize: limits.bitfieldMembers,
 };
 
-/** Canonical bytes; the empty set has none. */
+/** The canonical encoding. The empty set has no bytes. */
 export function encodeBitfield(field: Bitfield): Uint8Array {
 	const lengths = runLengths(field);
 	if (lengths.length === 0) return new Uint8Array();
@@ -150,7 +150,7 @@ class BitReader {
 		this.#bytes = bytes;
 	}
 
-	/** True when only padding is left: every block holds a one, except a run of zero length, which is not canonical. */
+	/** True when only zero padding is left. Every canonical block contains a set bit. */
 	atEnd(): boolean {
 		const byte = this.#bits >>> 3;
 		return (

@@ -1,6 +1,6 @@
 /**
- * The roster file: [payload, signature], signed by the operator's key with a prefix of its own. Its hash is SHA-256 of
- * the payload, so a roster that was signed twice is one roster.
+ * The roster file is [payload, signature], signed by the operator key with a domain separation prefix. Its hash is the
+ * SHA-256 of the payload and does not depend on the signature.
  */
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
 import { actorId, type Hex32 } from '../domain/ids.ts';
@@ -19,12 +19,12 @@ const WEIGHT_MAX = 64;
 export interface DecodedRoster {
 	readonly roster: Roster;
 	readonly hash: Hex32;
-	/** What `signature` must be valid for, by the operator's key. */
+	/** The bytes that the operator key signed. */
 	readonly signingBytes: Uint8Array;
 	readonly signature: Uint8Array;
 }
 
-/** The signed file's bytes. Throws `bad-cbor` when the roster breaks a rule that readers enforce. */
+/** Encodes and signs a roster. Throws `bad-cbor` if readers would reject it. */
 export function sealRoster(roster: Roster, sign: (bytes: Uint8Array) => Uint8Array): Uint8Array {
 	const payload = encodeCbor([
 		FORMAT,
@@ -64,7 +64,7 @@ function rosterSigningBytes(payload: Uint8Array): Uint8Array {
 function readPayload(payload: Uint8Array): Roster {
 	const value = decodeCbor(payload, limits.rosterBytes, 'roster payload');
 	const [format, network, version, miners, peers] = cborTuple(value, 5, 'roster payload');
-	if (format !== FORMAT) throw badCbor('this is not a roster of a known format');
+	if (format !== FORMAT) throw badCbor('unknown roster format');
 	const roster: Roster = {
 		network: cborText(network, limits.networkNameChars, 'network'),
 		version: cborInteger(version, 1, U32_MAX, 'version'),
@@ -73,7 +73,7 @@ function readPayload(payload: Uint8Array): Roster {
 	};
 	const names = new Set(roster.peers.map(({ name }) => name));
 	if (names.size !== roster.peers.length) throw badCbor('two peers of the roster have the same name');
-	// Nonces are the fence against paying twice, and each miner's submitters count them on their own.
+	// Nonces prevent duplicate messages, and each miner's submitters track them independently.
 	const senders = new Set(roster.miners.map(({ sender }) => sender));
 	if (senders.size !== roster.miners.length) throw badCbor('two miners of the roster have the same sender');
 	return roster;
@@ -82,7 +82,7 @@ function readPayload(payload: Uint8Array): Roster {
 function readMiner(value: unknown): RosterMiner {
 	const [miner, sender] = cborTuple(value, 2, 'miner');
 	const address = cborText(sender, limits.addressChars, 'sender');
-	if (normalizeAddress(address) !== address) throw badCbor('the sender is not in normal form');
+	if (normalizeAddress(address) !== address) throw badCbor('the sender address is not in canonical form');
 	return { miner: actorId(cborInteger(miner, 0, U53_MAX, 'miner')), sender: address };
 }
 

@@ -1,4 +1,4 @@
-/** SUB body: the signed bytes of a chain message. Everything else about it is read from these bytes. */
+/** The SUB body is a work id and a signed chain message. The other fields are derived from the message. */
 import type { WorkId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { SignedMessage } from '../domain/message.ts';
@@ -18,7 +18,7 @@ export function readSubmission(value: unknown): Submission {
 	return submissionOf(cborWorkId(work, 'work id'), decodeSignedMessage(signed));
 }
 
-/** Throws `bad-params` when the message is no call that this project sends. */
+/** Throws `bad-params` unless the message is a call that poster-node sends. */
 export function submissionOf(work: WorkId, signed: SignedMessage): Submission {
 	return {
 		work,

@@ -26,11 +26,11 @@ import {
 } from './mesh-cbor.ts';
 
 export interface PullAnswer {
-	/** Envelopes as they travel, each with how long the answering node has had it. */
+	/** Signed envelopes, each with the time since the responder received it. */
 	readonly statements: readonly { readonly bytes: Uint8Array; readonly ageMs: number }[];
 	/** The signed roster file, when asked for. */
 	readonly roster: Uint8Array | null;
-	/** True when more was asked for than one answer holds. */
+	/** True if the response was truncated. */
 	readonly more: boolean;
 }
 

@@ -1,11 +1,12 @@
 /**
- * `/poster/vanilla/1`: who asks names the challenge and the sectors with their commitments, and is answered with a
- * stream of records, one per sector in any order, cut into bulk frames regardless of their borders. Nothing else is
- * needed to open a sector, so a storage node answers for deadlines that it has not heard of. Resuming is asking again
- * for what is missing.
+ * `/poster/vanilla/1`. The request gives the challenge and the sectors with their commitments. It is self-contained, so
+ * a storage node can serve a deadline that it does not know. The response has one record per sector, in any order, and
+ * records may span bulk frames. To resume, request the missing sectors again.
  *
- * Record: kind u8 ‖ sector u64 LE ‖ length u32 LE ‖ content. Kind 1: vanilla proof of exactly the bytes of the proof
- * type; 2: one byte, the index of the reason in `SECTOR_FAILURES`; 0: the end, sector and length 0, nothing after it.
+ * Record: kind u8 ‖ sector u64 LE ‖ length u32 LE ‖ content.
+ * - Kind 0 ends the stream. Its sector and length are 0.
+ * - Kind 1 is a vanilla proof, whose size the proof type fixes.
+ * - Kind 2 is a failure: one byte that indexes `SECTOR_FAILURES`.
  */
 import { PosterError } from '../domain/errors.ts';
 import { actorId, type SectorNumber, sectorNumber } from '../domain/ids.ts';
@@ -62,14 +63,14 @@ function readSector(value: unknown): OpenRequest['sectors'][number] {
 	};
 }
 
-/** Most bytes of the answer to a request. */
+/** The maximum size of the response. */
 export function vanillaAnswerBytes(request: OpenRequest): number {
 	return (
 		(request.sectors.length + 1) * HEAD_BYTES + request.sectors.length * proofShape(request.proofType).vanillaBytes
 	);
 }
 
-/** The record in pieces, so that the proof is copied once, into the frame. */
+/** Returns header and content separately, so that the proof is copied only once, into the frame. */
 export function encodeVanillaRecord(record: VanillaRecord): readonly Uint8Array[] {
 	if ('proof' in record) return [head(PROOF, record.sector, record.proof.length), record.proof];
 	return [head(FAILURE, record.sector, 1), Uint8Array.of(SECTOR_FAILURES.indexOf(record.failure))];
@@ -89,14 +90,14 @@ function head(kind: number, sector: number, length: number): Uint8Array {
 }
 
 /**
- * Cuts the frames of an answer into records. Lengths are known beforehand, so a prefix allocates at most one vanilla
- * proof; a proof that lies in one frame is a view of it. Throws `bad-vanilla-stream` at the first byte out of place.
+ * Splits response frames into records. It buffers at most one vanilla proof and returns a view for a proof within one
+ * frame. Throws `bad-vanilla-stream` for malformed input.
  */
 export class VanillaRecordReader {
 	readonly #vanillaBytes: number;
-	/** Bytes of what comes next: a head, or the content that the last head announced. */
+	/** The length of the next header or content. */
 	#length = HEAD_BYTES;
-	/** The part of it that came in earlier frames. */
+	/** The bytes of it that arrived in earlier frames. */
 	#begun: Uint8Array | undefined;
 	#filled = 0;
 	#head: { readonly kind: number; readonly sector: SectorNumber } | undefined;
@@ -124,7 +125,7 @@ export class VanillaRecordReader {
 		}
 	}
 
-	/** The whole of what is being read, once its last piece is there. */
+	/** Adds a piece and returns the header or content once it is complete. */
 	#complete(piece: Uint8Array): Uint8Array | undefined {
 		if (this.#begun === undefined && piece.length === this.#length) return piece;
 		this.#begun ??= new Uint8Array(this.#length);
@@ -145,7 +146,7 @@ export class VanillaRecordReader {
 		if (kind > FAILURE || sector >= BigInt(U53_MAX)) throw badStream(`a record of kind ${kind} for sector ${sector}`);
 		if (length !== this.#lengthOf(kind)) throw badStream(`a record of kind ${kind} with ${length} bytes`);
 		if (kind === END) {
-			if (sector !== 0n) throw badStream('an end with a sector');
+			if (sector !== 0n) throw badStream('an end record with a sector number');
 			this.#ended = true;
 			return;
 		}
@@ -163,11 +164,11 @@ export class VanillaRecordReader {
 		this.#length = HEAD_BYTES;
 		if (kind === PROOF) return { sector, proof: content };
 		const failure = SECTOR_FAILURES[content[0] as number];
-		if (failure === undefined) throw badStream(`the unknown reason ${content[0]}`);
+		if (failure === undefined) throw badStream(`unknown failure code ${content[0]}`);
 		return { sector, failure };
 	}
 }
 
 function badStream(what: string): PosterError {
-	return new PosterError('bad-vanilla-stream', `a stream of vanilla proofs holds ${what}`);
+	return new PosterError('bad-vanilla-stream', `malformed vanilla proof stream: ${what}`);
 }

@@ -1,8 +1,10 @@
 /**
- * `/poster/winning/1`: winning PoSt between members. Three questions, each a CBOR tuple that begins with its kind:
- * [0, proof type, miner, randomness, sector, comm_r] open this sector; [1, proof type, miner] how soon could you prove;
- * [2, …as 0, vanilla proof] prove it. The answer is [0, content] or [1, code]: a vanilla proof of exactly the bytes of
- * the proof type, the usual milliseconds, 192 bytes of proof, or why not.
+ * `/poster/winning/1` carries WinningPoSt requests between members, as CBOR tuples:
+ * - [0, proof type, miner, randomness, sector, comm_r] returns the sector's vanilla proof.
+ * - [1, proof type, miner] returns the typical proving time in milliseconds.
+ * - [2, the fields of 0, vanilla proof] returns the 192-byte SNARK.
+ *
+ * The response is [0, content] or [1, error code].
  */
 import { PosterError } from '../domain/errors.ts';
 import { actorId } from '../domain/ids.ts';
@@ -21,7 +23,6 @@ const GOOD = 0;
 const REFUSED = 1;
 const CODE_CHARS = 64;
 const WINNING_TYPE_MAX = 4;
-/** An hour: nobody waits longer. */
 const USUAL_MS_MAX = 3_600_000;
 
 export function encodeWinningAsk(ask: WinningAsk): Uint8Array {
@@ -33,13 +34,13 @@ export function encodeWinningAsk(ask: WinningAsk): Uint8Array {
 
 /** Throws `bad-cbor`. */
 export function decodeWinningAsk(bytes: Uint8Array): WinningAsk {
-	const fields = cborList(decodeCbor(bytes, limits.winningBytes, 'winning question'), 7, 'winning question');
+	const fields = cborList(decodeCbor(bytes, limits.winningBytes, 'WinningPoSt request'), 7, 'WinningPoSt request');
 	const kind = cborInteger(fields[0], OPEN, PROVE, 'kind');
 	if (kind === OFFER) {
 		const [, type, miner] = cborTuple(fields, 3, 'offer');
 		return { kind: 'offer', proofType: winningType(type), miner: minerOf(miner) };
 	}
-	if (kind === OPEN) return { kind: 'open', challenge: readChallenge(cborTuple(fields, 6, 'opening')) };
+	if (kind === OPEN) return { kind: 'open', challenge: readChallenge(cborTuple(fields, 6, 'vanilla request')) };
 	const challenge = readChallenge(cborTuple(fields, 7, 'proving'));
 	const { vanillaBytes } = proofShape(challenge.proofType);
 	return { kind: 'prove', challenge, vanilla: cborBytes(fields[6], vanillaBytes, vanillaBytes, 'vanilla proof') };
@@ -79,17 +80,21 @@ export function decodeProofAnswer(bytes: Uint8Array): Uint8Array {
 	return cborBytes(contentOf(bytes), PROOF_BYTES, PROOF_BYTES, 'proof');
 }
 
-/** Usual milliseconds of a proof. Throws `winning-refused` (meta.code), `bad-cbor`. */
+/** Returns the typical proving time in milliseconds. Throws `winning-refused` (meta.code) or `bad-cbor`. */
 export function decodeOfferAnswer(bytes: Uint8Array): number {
-	return cborInteger(contentOf(bytes), 0, USUAL_MS_MAX, 'usual time');
+	return cborInteger(contentOf(bytes), 0, USUAL_MS_MAX, 'proving time');
 }
 
 function contentOf(bytes: Uint8Array): unknown {
-	const [outcome, content] = cborTuple(decodeCbor(bytes, limits.winningBytes, 'winning answer'), 2, 'winning answer');
+	const [outcome, content] = cborTuple(
+		decodeCbor(bytes, limits.winningBytes, 'WinningPoSt response'),
+		2,
+		'WinningPoSt response',
+	);
 	if (cborInteger(outcome, GOOD, REFUSED, 'outcome') === GOOD) return content;
 	const code = cborText(content, CODE_CHARS, 'code');
 	throw new PosterError('winning-refused', `the member refused: ${code}`, {
-		advice: 'Its log and `poster-node status` there say more; others are asked meanwhile.',
+		advice: "Check that member's log and `poster-node status`. Other members are tried automatically.",
 		meta: { code },
 	});
 }

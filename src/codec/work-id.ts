@@ -1,7 +1,6 @@
 /**
- * Identities that every node computes for itself: of a challenge, of a work item, of bytes. An identity covers every
- * field that decides what has to be proven and by when, so two announcers of the same item make the same id and a
- * false field makes another one.
+ * Content-derived ids of challenges, partitions and results. A work id covers every field that determines what to prove
+ * and by when. Announcers that agree compute the same id, and any wrong field changes it.
  */
 import type { Bitfield } from '../domain/bitfield.ts';
 import { type Hex32, hex32, type WorkId, workIdOf } from '../domain/ids.ts';
@@ -29,8 +28,8 @@ export function shortHash(bytes: Uint8Array): string {
 }
 
 /**
- * Identity of a result among those of its work item, and the order between equally good ones: SHA-256 over the proof and
- * the sectors it leaves out, so that true bytes under false skips are another result.
+ * Identifies a result and breaks ties between equally good ones. It covers the skipped sectors, so a valid proof with a
+ * wrong skip list is a different result.
  */
 export function resultHash(proof: Uint8Array, skipped: Bitfield): Hex32 {
 	return sha256Hex(encodeCbor([proof, encodeBitfield(skipped)]));
@@ -51,7 +50,7 @@ export function challengeTuple(challenge: Challenge): readonly unknown[] {
 	];
 }
 
-/** Keys of challenges that are still at hand: each of the thousands of partitions of one asks for it. */
+/** Cached, because up to 3,000 partitions share one challenge. */
 const keysOf = new WeakMap<Challenge, { readonly network: string; readonly key: ChallengeKey }>();
 
 export function challengeKey(network: string, challenge: Challenge): ChallengeKey {
@@ -63,7 +62,7 @@ export function challengeKey(network: string, challenge: Challenge): ChallengeKe
 	return key;
 }
 
-/** Identity of one work item: SHA-256 over the network, the challenge, the partition, its sector count and root. */
+/** SHA-256 over the network, the challenge, the partition index, its sector count and its manifest root. */
 export function workId(network: string, challenge: Challenge, due: DuePartition): WorkId {
 	const identity = [
 		WORK_DOMAIN,

@@ -1,7 +1,4 @@
-/**
- * The libp2p node under the ports. Every option of libp2p that matters to a private mesh is set here and in `gossip.ts`;
- * `docs/network.md` has the measurements behind them.
- */
+/** Configures libp2p for a private mesh. The gossipsub options are in `gossip/gossip.ts`. See docs/network.md. */
 import type { ServerOpts } from 'node:net';
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
@@ -25,24 +22,36 @@ import type { CloneWatch } from './connections/clone-watch.ts';
 import { watchUpgrades } from './connections/connection-guard.ts';
 import type { Membership } from './connections/membership.ts';
 import { boundPeerStore } from './connections/peer-store-guard.ts';
-import type { Libp2pMeshOptions } from './create-mesh.ts';
 import type { ProviderRecords } from './dht/provider-records.ts';
 import { gossip, type TopicNames } from './gossip/gossip.ts';
-import { type HostPatience, RefusedHosts } from './limits/handshake-limiter.ts';
+import { type HandshakeLimiter, RefusedHosts } from './limits/handshake-limiter.ts';
 import type { Quota } from './limits/peer-quotas.ts';
 import { boundBytes, boundFrames, boundPush, guarded } from './limits/registrar-guard.ts';
 import type { StreamWatch } from './limits/stream-watch.ts';
-import type { Conduct } from './limits/violations.ts';
+import type { Violations } from './limits/violations.ts';
 import type { YamuxGuard } from './limits/yamux-guard.ts';
 import { componentLogger } from './logger.ts';
 
 const MESH_KEY_BYTES = 32;
 const KAD_PROTOCOL = '/poster/kad/1.0.0';
-/** Two connections to one peer identify at the same time, and the repair of gossip may do it once more. */
+/** Two connections to one peer may identify at once, and gossip repair may add a third request. */
 const IDENTIFY_STREAMS = { maxInboundStreams: 4, maxOutboundStreams: 4 };
 const PING_STREAMS = { maxInboundStreams: limits.pingStreams, maxOutboundStreams: limits.pingStreams };
-/** The longest timer that Node has: 24 days. */
+/** Node's longest timer, about 24 days. */
 const NEVER_MS = 2 ** 31 - 1;
+
+export interface NodeOptions {
+	/** An Ed25519 key in libp2p's protobuf encoding. */
+	readonly privateKey: Uint8Array;
+	/** The mesh's 32-byte shared secret. */
+	readonly meshKey: Uint8Array;
+	/** Multiaddrs. Without any, the node only dials. */
+	readonly listen: readonly string[];
+	/** Multiaddrs to advertise instead of the listen addresses, for a node behind NAT. */
+	readonly announce?: readonly string[];
+	/** False disables the DHT. */
+	readonly dht?: boolean;
+}
 
 export interface NodeComponents {
 	readonly key: Ed25519PrivateKey;
@@ -50,9 +59,9 @@ export interface NodeComponents {
 	readonly log: Log;
 	readonly metrics: Metrics;
 	readonly membership: Membership;
-	readonly conduct: Conduct;
+	readonly violations: Violations;
 	readonly clones: CloneWatch;
-	readonly hosts: HostPatience;
+	readonly hosts: HandshakeLimiter;
 	readonly yamux: YamuxGuard;
 }
 
@@ -66,21 +75,21 @@ export interface PosterServices {
 
 export async function createNode(
 	components: NodeComponents,
-	options: Libp2pMeshOptions,
+	options: NodeOptions,
 	topics: TopicNames,
 	records: ProviderRecords,
 ): Promise<Libp2p<PosterServices>> {
-	const { key, log, metrics, clock, membership, conduct, clones, hosts, yamux } = components;
+	const { key, log, metrics, clock, membership, violations, clones, hosts, yamux } = components;
 	const garbage: StreamWatch['garbage'] = ({ remotePeer }, protocol, reason) =>
-		conduct.garbage(nodeId(remotePeer.toString()), protocol, reason);
+		violations.garbage(nodeId(remotePeer.toString()), protocol, reason);
 	const spending =
 		(quota: Quota) =>
 		({ remotePeer }: Connection, protocol: string, cost: number): boolean =>
-			conduct.spend(nodeId(remotePeer.toString()), protocol, quota, cost);
+			violations.spend(nodeId(remotePeer.toString()), protocol, quota, cost);
 	const late = (): void => metrics.count('poster_stream_failures_total', { side: 'server', reason: 'stream-timeout' });
 	const watch: StreamWatch = { clock, late, garbage };
 	const blockList = new RefusedHosts((host) => {
-		if (hosts.hasPatience(host)) return false;
+		if (hosts.allows(host)) return false;
 		metrics.count('poster_mesh_refused_total', { reason: 'host' });
 		return true;
 	});
@@ -93,7 +102,7 @@ export async function createNode(
 		nodeInfo: { userAgent: 'poster-node' },
 		addresses: { listen: [...options.listen], announce: [...(options.announce ?? [])] },
 		transports: [tcp({ listenOpts })],
-		// The mesh key in the prologue and no pnet: pnet 3.0.27 leaks shared memory per connection and costs 60 % of the speed.
+		// The mesh key is the Noise prologue. pnet 3.0.27 leaks shared memory per connection and costs 60 % of throughput.
 		connectionEncrypters: [noise({ prologueBytes: readMeshKey(options.meshKey) })],
 		streamMuxers: [yamux.muxer],
 		connectionGater: membership.gater(),
@@ -109,7 +118,7 @@ export async function createNode(
 			addressDialTimeout: limits.dialAddressMs,
 			maxParallelDials: 2 * limits.parallelDials,
 			connectionCloseTimeout: limits.closeMs,
-			// The dialer keeps the mesh; libp2p's own queue would give up after five tries.
+			// `Dialer` reconnects instead, because libp2p gives up after five attempts.
 			reconnectRetries: 0,
 		},
 		connectionMonitor: {
@@ -128,21 +137,21 @@ export async function createNode(
 			),
 			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(...bounds)),
 			ping: guarded<PingComponents, Ping>(ping(PING_STREAMS), boundBytes(watch, spending('ping-bytes'))),
-			pubsub: gossip({ topics, metrics, conduct, watch }),
+			pubsub: gossip({ topics, metrics, violations, watch }),
 			publicAddresses: announceListened,
 			...(options.dht === false ? {} : { dht: guarded(dht(records), boundFrames(...bounds)) }),
 		},
 	});
 }
 
-/** Three traps of kad-dht's defaults: private addresses dropped, client mode, queries that wait for a first peer. */
+/** By default, kad-dht drops private addresses, starts in client mode and holds queries until it has a peer. */
 function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 	const create = kadDHT({
 		protocol: KAD_PROTOCOL,
 		clientMode: false,
 		peerInfoMapper: passthroughMapper,
 		allowQueryWithZeroPeers: true,
-		// Of 10 at a time, that would be a flood to everybody else: the directory renews its keys itself, in step.
+		// kad-dht reprovides 10 keys at a time, which exceeds the peers' quotas. `DhtDirectory` paces renewals instead.
 		reprovide: { interval: NEVER_MS },
 	});
 	return (components) => create(Object.create(components, { datastore: { value: records.datastore } }));
@@ -152,7 +161,7 @@ export interface PublicAddresses {
 	confirm(): void;
 }
 
-/** libp2p announces a public address it listens at only after AutoNAT confirmed it; a private mesh has none. */
+/** libp2p announces a public listen address only after AutoNAT confirms it, and a private mesh has no AutoNAT. */
 function announceListened({
 	addressManager,
 	transportManager,
@@ -171,7 +180,7 @@ function announceListened({
 
 function readMeshKey(bytes: Uint8Array): Uint8Array {
 	if (bytes.byteLength === MESH_KEY_BYTES) return bytes;
-	throw new PosterError('mesh-bad-key', 'the mesh key has not 32 bytes', { meta: { bytes: bytes.byteLength } });
+	throw new PosterError('mesh-bad-key', 'the mesh key must be 32 bytes long', { meta: { bytes: bytes.byteLength } });
 }
 
 /** Throws `mesh-bad-key`. */
@@ -181,6 +190,6 @@ export function readPrivateKey(bytes: Uint8Array): Ed25519PrivateKey {
 		assert(key.type === 'Ed25519', 'the key is an Ed25519 key');
 		return key;
 	} catch (cause) {
-		throw new PosterError('mesh-bad-key', 'the identity key is no Ed25519 key in protobuf form', { cause });
+		throw new PosterError('mesh-bad-key', 'the identity key is not a protobuf-encoded Ed25519 key', { cause });
 	}
 }

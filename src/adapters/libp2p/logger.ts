@@ -1,6 +1,6 @@
 /**
- * libp2p's logger on top of ours. libp2p logs every failed dial as an error, so its errors become debug lines; its
- * plain lines and traces are off, because they are formatted for every frame.
+ * Forwards libp2p's errors to the log at debug level, because libp2p logs every failed dial as an error. Its other
+ * output is disabled, because it would be formatted for every frame.
  */
 import { format } from 'node:util';
 import type { ComponentLogger, Logger } from '@libp2p/interface';
@@ -22,7 +22,7 @@ function scopedLogger(log: Log, component: string): Logger {
 	});
 }
 
-/** libp2p's placeholders %e %p %a %c %b %t %m %k are all "print this thing"; an error becomes its message. */
+/** Formats all of libp2p's placeholders (%e, %p, %a and so on) as strings. */
 function printf(formatter: unknown, args: readonly unknown[]): string {
 	const text = typeof formatter === 'string' ? formatter.replace(/%[a-z]/g, '%s') : String(formatter);
 	return format(text, ...args.map((arg) => (arg instanceof Error ? `${arg.name}: ${arg.message}` : String(arg))));

@@ -1,24 +1,24 @@
-/** Sizes of what is on the wire and of what is remembered of it. */
+/** Sizes of protocol messages and of replicated state. */
 import { KIB } from './units.ts';
 
 export const protocolLimits = {
 	// Statements and chain.
-	/** Largest gossip message. An ANN page of 256 items is the largest: about 256 x 150 B = 38 KiB. */
+	/** Size of a gossip message. */
 	gossipBytes: 64 * KIB,
-	/** Work items of one ANN message, so that it stays below `gossipBytes`. */
+	/** Partitions per ANN. At about 150 bytes each, they fit `gossipBytes`. */
 	announcementItems: 256,
 	/**
-	 * Payload of one bulk frame: near 64 KiB is the fastest under a 256 KiB window, and with the headers of frame (4) and
-	 * yamux (12) it must fit the 65,519 bytes of one noise message: a second one for the rest costs a sixth of the speed.
+	 * Payload of a bulk frame. With the frame header (4 bytes) and the yamux header (12), it fits the 65,519 bytes of one
+	 * Noise message. Spilling into a second message costs a sixth of the throughput.
 	 */
 	bulkFrameBytes: 65_500,
-	/** yamux receive window, initial = maximum: a paused stream is aborted above 4 MiB of unread bytes. */
+	/** The fixed yamux receive window. libp2p aborts a paused stream above 4 MiB of unread data. */
 	streamWindowBytes: 256 * KIB,
 	/** Encoded bitfield: `MAX_ENCODED_SIZE` of the chain. */
 	bitfieldBytes: 32 * KIB,
 	/** Runs of ones in a bitfield: a worst case of 64 Ki scattered faults. */
 	bitfieldRuns: 64 * KIB,
-	/** Members of a bitfield, so that iterating over one takes milliseconds: 32 PiB of 32 GiB sectors. */
+	/** Set bits in a decoded bitfield, so that iterating over it takes milliseconds. */
 	bitfieldMembers: KIB * KIB,
 	/** A signed message: the chain's own bound (Lotus `MaxMessageSize`). */
 	messageBytes: 64 * KIB,
@@ -26,70 +26,73 @@ export const protocolLimits = {
 	bigIntBytes: 128,
 	/** Declarations or partitions of one actor call (builtin-actors `ADDRESSED_PARTITIONS_MAX`). */
 	addressedPartitions: 3000,
-	/** Proof bytes of one entry in a SubmitWindowedPoSt; the chain refuses more than 192 for each of 3 partitions itself. */
+	/** Size of one proof entry in SubmitWindowedPoSt. The chain accepts at most 192 bytes for each of 3 partitions. */
 	postProofBytes: 4 * KIB,
 
 	// Mesh protocol.
-	/** StateNetworkName; the longest known has 16. */
+	/** Length of `StateNetworkName`. The longest known name has 16 characters. */
 	networkNameChars: 64,
-	/** Text of a Filecoin address: f4 at its longest. */
+	/** Length of the longest Filecoin address, an f4. */
 	addressChars: 120,
-	/** Members of one roster, and miners: the whole network has 622 miner ids. */
+	/** Members and miners per roster, and the length of a member's name. */
 	rosterPeers: 4096,
 	rosterMiners: 1024,
 	rosterNameChars: 64,
 	/** Proving slots of one node. */
 	slots: 64,
-	/** Sectors of one partition: 2,349 is the largest shape. */
+	/** Sectors in the largest partition. */
 	manifestSectors: 2349,
 	/** 2,349 entries of [u53, 32 bytes, flag] take at most 46 bytes each. */
 	manifestBytes: 112 * KIB,
-	/** RLE+ of any set of sectors of one partition: 2,349 lone members far apart take 10 bytes each. */
+	/** RLE+ size of any subset of a partition. Widely spaced sectors take 10 bytes each. */
 	partitionSetBytes: 24 * KIB,
-	/** Terms on the wire are of 32 bits. */
+	/** Lease terms are u32 on the wire. */
 	leaseTerm: 2 ** 32 - 1,
-	/** A REC lists the leases within the roster's slots and one prefetch, and as many that wait for their sectors. */
+	/**
+	 * Leases and timing estimates per REC. There is one lease per slot, one prefetch, and as many again for stalled
+	 * gathers.
+	 */
 	recordLeases: 130,
 	recordEstimates: 8,
-	/** Of the name of a device; the longest that drivers give have 40. */
+	/** Length of a device name. The longest known driver name has 40 characters. */
 	deviceChars: 64,
-	/** Released leases told again, the newest that many: enough for people and for the claim rule to see the reason. */
+	/** Recently released leases per REC. They show peers why a lease ended. */
 	recordEnded: 32,
-	/** Challenges whose results a REC names, newest first; older ones are acknowledged by sync alone. */
+	/** Challenges whose results a REC acknowledges, newest first. Anti-entropy covers older ones. */
 	recordHave: 96,
-	/** One of them: the worst of 3,000 partitions, every second pair of them, takes 1,126. */
+	/** Size of one acknowledgement. The worst case for 3,000 partitions is 1,126 bytes. */
 	recordHaveBytes: 1152,
-	/** All of them in one REC, so that the whole stays below `gossipBytes`; the rest takes under 20 KiB. */
+	/** Size of all acknowledgements in a REC. The other fields take under 20 KiB, so the REC fits `gossipBytes`. */
 	recordHavesBytes: 40 * KIB,
-	/** SUBs whose receipt a REC acknowledges: signing waits for the newest one only. */
+	/** Acknowledged SUBs, objections and suspected peers per REC. Signing waits only for the newest SUB. */
 	recordSubmissions: 64,
 	recordObjections: 32,
 	recordSuspects: 8,
-	/** Holders' refusals in one RES, and the bytes of one: a set of one partition's sectors and its envelope. */
+	/** Refusals per RES, and the size of each with its envelope. */
 	resultRefusals: 8,
 	refusalBytes: 4 * KIB,
-	/** Signed message inside a SUB: proof 192 B, skips and addresses; most by far have under 600 B. */
+	/** Size of the signed message in a SUB. Most are under 600 bytes. */
 	submissionBytes: 32 * KIB,
 	/** Challenges open at a time, dry runs included: 512 miners with two deadlines each. */
 	openChallenges: 1024,
-	/** Partitions of a deadline (builtin-actors: 3,000), some under two roots after a reorg. */
+	/** Work IDs per challenge. A deadline has at most 3,000 partitions, and a reorg may add variants. */
 	challengeWorks: 4096,
 	/** ANN pages and TOMBs of one challenge from all announcers. */
 	challengeStatements: 256,
-	/** SUBs of one challenge: each partition once, some replaced. */
+	/** SUBs per challenge: one per partition, plus replacements. */
 	challengeSubmissions: 4096,
-	/** REFs of one challenge: one per holder and item. */
+	/** REFs per challenge: one per holder and partition. */
 	challengeRefusals: 4096,
 	/** Digest: 4,096 records of 60 B and 1,024 challenges of 150 B. */
 	digestBytes: 512 * KIB,
-	/** Pull: what is known of a deadline of 3,000 partitions, twice. */
+	/** Size of a pull request, enough for two deadlines of 3,000 partitions. */
 	pullBytes: 1024 * KIB,
-	/** One answer to a pull; the rest comes with the next one. */
+	/** Size of a pull response. The requester pulls again for the rest. */
 	pullAnswerBytes: 2 * 1024 * KIB,
 	pullAnswerStatements: 4096,
-	/** (peer, miner) pairs of holdings. */
+	/** Stored HOLD statements, one per member and miner. */
 	holdingsKnown: 8192,
-	/** Runs in the holdings of one member, all its miners together: 25 MB on every node, and eight miners of the worst case. */
+	/** Runs in all HOLD statements of one member, enough for eight miners in the worst case. */
 	holdingsRuns: 512 * KIB,
 	/** Holdings pages of one node over all its miners: 67 million sector numbers in at most 8 MiB. */
 	holdingsPages: 1024,

@@ -1,4 +1,4 @@
-/** What a node needs to take sectors from others, by its roles: gathers of a prover, questions of a submitter. */
+/** Builds the components that fetch vanilla proofs for the prover and submitter roles. */
 import { join } from 'node:path';
 import type { Context } from '../runtime/context.ts';
 import { Gatherer } from './gatherer.ts';

@@ -1,4 +1,4 @@
-/** All gathers of this node by work item: effects of the core in, events for it out. Bulk bytes stay in here. */
+/** Runs the core's gather effects, with one `WorkGather` per partition. Vanilla proofs never pass through the core. */
 import type { EffectOf } from '../../core/api.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
@@ -17,7 +17,7 @@ export interface GathererPorts extends GatherPorts {
 }
 
 export interface GathererOptions {
-	/** This node: its shares are read from the own disk. */
+	/** Shares assigned to this id are read from local storage. */
 	readonly self: NodeId;
 	readonly enqueue: (event: GatherEvent) => void;
 }
@@ -27,7 +27,7 @@ export class Gatherer {
 	readonly #options: GathererOptions;
 	readonly #streams = new Semaphore(limits.gatherStreams);
 	readonly #works = new Map<WorkId, WorkGather>();
-	/** A spool is closed before it is opened again. */
+	/** Gathers that are still closing their spool. A new gather of the same partition waits for that. */
 	readonly #stopping = new Map<WorkId, Promise<void>>();
 
 	constructor(ports: GathererPorts, options: GathererOptions) {
@@ -46,7 +46,7 @@ export class Gatherer {
 				self: this.#options.self,
 				streams: this.#streams,
 				emit: (event) => {
-					// A checker that died leaves a file that is worth taking up again.
+					// After a checker crash, keep the spool so that a retry can resume it.
 					if (event.type === 'gather-lost') void this.#stop(work.id, event.code === 'check-unavailable');
 					this.#options.enqueue(event);
 				},
@@ -60,12 +60,15 @@ export class Gatherer {
 	async stop({ work, keep, ready = false }: EffectOf<'gather-stop'>): Promise<void> {
 		const active = this.#works.has(work);
 		await this.#stop(work, keep, ready);
-		// What an earlier stop kept for the proof is given up now, unless it is being gathered anew.
+		// Release a spool that an earlier stop reserved for proving, unless a new gather uses it.
 		if (active || ready || (keep && this.#works.has(work))) return;
-		await this.#ports.spools.release(work, keep).catch((error) => this.#stays(work, error));
+		await this.#ports.spools.release(work, keep).catch((error) => this.#reportDeleteFailure(work, error));
 	}
 
-	/** The spool of a work, closed for writing. Rejects `spool-missing`, `check-unavailable`, `spool-io`, or the signal's reason. */
+	/**
+	 * Closes and returns a partition's spool. Rejects with `spool-missing`, `check-unavailable`, `spool-io` or the
+	 * signal's reason.
+	 */
 	async spool(work: WorkItem, signal: AbortSignal): Promise<Spool> {
 		const gather = this.#works.get(work.id);
 		if (gather !== undefined) {
@@ -73,14 +76,14 @@ export class Gatherer {
 			await gather.finish();
 		}
 		await this.#stopping.get(work.id);
-		// Whoever gave it up has released the spool by now.
+		// A cancelled job has already released the spool and must not reserve it again.
 		signal.throwIfAborted();
 		const { spools, book } = this.#ports;
-		if (!spools.use(work.id)) throw new PosterError('spool-missing', 'the gathered sectors are gone');
+		if (!spools.use(work.id)) throw new PosterError('spool-missing', "the partition's spool file no longer exists");
 		return spoolOf(spools.path(work.id), await book.require(work.sectorRoot));
 	}
 
-	/** Stops all; the spools are kept. */
+	/** Stops all gathers and keeps their spools. */
 	async close(): Promise<void> {
 		for (const work of [...this.#works.keys()]) void this.#stop(work, true);
 		await Promise.all(this.#stopping.values());
@@ -93,7 +96,7 @@ export class Gatherer {
 		if (keep) this.#noteTimes(work, gather);
 		const stopped = gather
 			.stop(keep, ready)
-			.catch((error) => this.#stays(work, error))
+			.catch((error) => this.#reportDeleteFailure(work, error))
 			.finally(() => {
 				if (this.#stopping.get(work) === stopped) this.#stopping.delete(work);
 			});
@@ -101,11 +104,11 @@ export class Gatherer {
 		return stopped;
 	}
 
-	/** The folder's bound counts a file that could not be removed; it goes when its room is needed. */
-	#stays(work: WorkId, error: unknown): void {
+	/** A file that could not be deleted still counts towards the size limit. Eviction tries again. */
+	#reportDeleteFailure(work: WorkId, error: unknown): void {
 		if (!isPosterError(error)) throw error;
 		this.#ports.metrics.count('poster_spool_failed_total', { code: error.code });
-		this.#ports.log.warn({ error, code: error.code, work }, 'a spool file stays');
+		this.#ports.log.warn({ error, code: error.code, work }, 'cannot delete a spool file');
 	}
 
 	#noteTimes(work: WorkId, { times: { openMs, transferMs, checkMs } }: WorkGather): void {

@@ -1,6 +1,6 @@
 /**
- * A submitter's questions: can this holder open sectors that a result leaves out? They come over the same stream and
- * through the same check as for a proof, each question into a file of its own that nobody proves from.
+ * Lets a submitter test whether a holder can serve sectors that a result skips. The vanilla proofs are fetched and
+ * checked as for proving, into a temporary spool.
  */
 import type { EffectOf, EventOf } from '../../core/api.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -17,7 +17,7 @@ export interface HolderQuestionsPorts extends Omit<GatherPorts, 'local' | 'spool
 
 export interface HolderQuestionsOptions {
 	readonly self: NodeId;
-	/** Folder of their files, theirs alone: emptied at the start. */
+	/** A dedicated spool directory, which is emptied at startup. */
 	readonly folder: string;
 	readonly enqueue: (event: EventOf<'holder-answered'>) => void;
 }
@@ -27,7 +27,7 @@ export class HolderQuestions {
 	readonly #options: HolderQuestionsOptions;
 	readonly #spools: SpoolFolder;
 	readonly #streams = new Semaphore(limits.questions);
-	/** Questions under way. */
+	/** Requests in progress. */
 	readonly #open = new Map<WorkId, { readonly cancel: () => void; readonly ended: Promise<void> }>();
 
 	private constructor(ports: HolderQuestionsPorts, options: HolderQuestionsOptions, spools: SpoolFolder) {
@@ -38,12 +38,12 @@ export class HolderQuestions {
 
 	/** Rejects `spool-io`. */
 	static async create(ports: HolderQuestionsPorts, options: HolderQuestionsOptions): Promise<HolderQuestions> {
-		// What an earlier run left there came from holders that nobody remembers.
+		// Spools of a previous run do not record which holder sent them.
 		const spools = await SpoolFolder.open(options.folder, limits.questionSpoolBytes, { empty: true });
 		return new HolderQuestions(ports, options, spools);
 	}
 
-	/** Effect `ask-holder`. Answer: `holder-answered`, after `limits.questionMs` with what came until then. */
+	/** Effect `ask-holder`. Emits `holder-answered` with the sectors received within `limits.questionMs`. */
 	async ask({ work, peer, sectors }: EffectOf<'ask-holder'>): Promise<void> {
 		const { book, clock } = this.#ports;
 		const over = Promise.withResolvers<boolean>();
@@ -57,7 +57,7 @@ export class HolderQuestions {
 				self: this.#options.self,
 				streams: this.#streams,
 				emit: (event) => {
-					// Only what this holder sent is its answer.
+					// Count only sectors that this holder sent.
 					if (event.type !== 'gathered') over.resolve(event.type === 'gather-ended');
 					else if (event.peer === peer) ok = ok.union(event.ok);
 				},
@@ -74,7 +74,7 @@ export class HolderQuestions {
 		this.#options.enqueue({ type: 'holder-answered', work: work.id, peer, ok, asked });
 	}
 
-	/** Ends all of them and removes their files. */
+	/** Cancels all requests and deletes their spools. */
 	async close(): Promise<void> {
 		const open = [...this.#open.values()];
 		for (const { cancel } of open) cancel();

@@ -1,6 +1,6 @@
 /**
- * Outcomes of single sectors, handed on in batches: the core hears of a partition in some dozens of events, not in
- * thousands. A batch goes out when it is full, when it is old, or when its owner says so.
+ * Batches per-sector outcomes, so that a partition causes dozens of core events instead of thousands. A batch is
+ * emitted when it is full, after a timeout or on `flush`.
  */
 import type { SectorFault } from '../../core/api.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -10,7 +10,7 @@ import type { Clock } from '../../ports/clock.ts';
 
 export interface SectorOutcomes {
 	readonly ok: Bitfield;
-	/** Ascending by sector; the last word on each. */
+	/** The latest failure of each sector, in ascending order. */
 	readonly failed: readonly SectorFault[];
 }
 
@@ -26,7 +26,7 @@ export class SectorBatch {
 		this.#emit = emit;
 	}
 
-	/** `code` undefined: the sector is good. */
+	/** Omit `code` for a good sector. */
 	add(sector: SectorNumber, code?: string): void {
 		if (code === undefined) this.#ok.push(sector);
 		else this.#failed.set(sector, code);
@@ -34,7 +34,6 @@ export class SectorBatch {
 		else this.#cancelTimer ??= this.#clock.after(limits.sectorBatchMs, () => this.flush());
 	}
 
-	/** Hands on what is there, if anything. */
 	flush(): void {
 		this.#cancelTimer?.();
 		this.#cancelTimer = undefined;
@@ -46,7 +45,7 @@ export class SectorBatch {
 		this.#emit(outcomes);
 	}
 
-	/** Forgets what was not handed on. */
+	/** Discards the pending outcomes. */
 	drop(): void {
 		this.#ok = [];
 		this.#failed = new Map();

@@ -1,6 +1,6 @@
 /**
- * The folder of spool files: one file per work item, all of them together bounded. Spools that were kept for later, also
- * those of an earlier run, are removed when their room is needed, oldest first.
+ * The spool directory holds one file per partition within a total size limit. Unused spools, including those of a
+ * previous run, are evicted oldest first.
  */
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,7 +20,7 @@ export function spoolOf(path: string, manifest: Manifest): Spool {
 export class SpoolFolder {
 	readonly #folder: string;
 	readonly #maxBytes: number;
-	/** Files by work, oldest use first. */
+	/** Least recently reserved first. */
 	readonly #files = new Map<WorkId, { readonly bytes: number; inUse: boolean }>();
 
 	private constructor(folder: string, maxBytes: number) {
@@ -28,7 +28,10 @@ export class SpoolFolder {
 		this.#maxBytes = maxBytes;
 	}
 
-	/** Makes the folder if needed and finds what an earlier run left there, or removes it. Rejects `spool-io`. */
+	/**
+	 * Creates the directory if necessary. Adopts existing spools, or deletes them if `empty` is set. Rejects with
+	 * `spool-io`.
+	 */
 	static async open(folder: string, maxBytes: number, { empty = false } = {}): Promise<SpoolFolder> {
 		const spools = new SpoolFolder(folder, maxBytes);
 		try {
@@ -48,7 +51,7 @@ export class SpoolFolder {
 		return join(this.#folder, `${work}.vanilla`);
 	}
 
-	/** Room for a file of so many bytes, until `release`. Rejects `spool-full`, `spool-io`. */
+	/** Reserves space until `release`. Rejects with `spool-full` or `spool-io`. */
 	async reserve(work: WorkId, bytes: number): Promise<void> {
 		const before = this.#files.get(work);
 		this.#files.delete(work);
@@ -59,7 +62,7 @@ export class SpoolFolder {
 			try {
 				await this.#remove(oldest);
 			} catch (error) {
-				// It takes its room still.
+				// The file still occupies its space.
 				this.#files.set(oldest, file);
 				if (before !== undefined) this.#files.set(work, before);
 				throw error;
@@ -75,14 +78,14 @@ export class SpoolFolder {
 		this.#files.set(work, { bytes, inUse: true });
 	}
 
-	/** Keeps the file of a work from being removed for others; false when there is none. */
+	/** Protects the file from eviction. Returns false if it does not exist. */
 	use(work: WorkId): boolean {
 		const file = this.#files.get(work);
 		if (file !== undefined) file.inUse = true;
 		return file !== undefined;
 	}
 
-	/** The file stays until its room is needed (`keep`), or goes now. Rejects `spool-io`. */
+	/** Deletes the file, or with `keep` makes it evictable. Rejects with `spool-io`. */
 	async release(work: WorkId, keep: boolean): Promise<void> {
 		const file = this.#files.get(work);
 		if (keep) {

@@ -1,4 +1,4 @@
-/** Reads vanilla proofs of one peer: pulled frame by frame, so that a slow check stops the peer and fills no memory. */
+/** Reads vanilla proofs from one peer with backpressure, so a slow checker pauses the sender. */
 import { pipe } from 'it-pipe';
 import {
 	encodeVanillaRequest,
@@ -33,7 +33,7 @@ export async function* pullVanilla(
 		yield* pipe(framesOf(reader), (frames) => recordsOf(frames, vanillaBytes));
 		whole = true;
 	} finally {
-		if (!whole) reader.abort(new PosterError('stream-aborted', 'the rest of the answer is not wanted'));
+		if (!whole) reader.abort(new PosterError('stream-aborted', 'this node cancelled the request'));
 	}
 }
 
@@ -43,5 +43,5 @@ async function* recordsOf(
 ): AsyncGenerator<readonly VanillaRecord[]> {
 	const records = new VanillaRecordReader(vanillaBytes);
 	for await (const frame of frames) yield [...records.push(frame)];
-	if (!records.ended) throw new PosterError('bad-vanilla-stream', 'a stream of vanilla proofs ended before its end');
+	if (!records.ended) throw new PosterError('bad-vanilla-stream', 'the vanilla proof stream has no end record');
 }

@@ -1,6 +1,6 @@
 /**
- * Gathering for one work item: several peers' streams into one checked spool. Each share of the plan runs by itself; a
- * peer that lies or dies costs its own share. What decides where to ask next is the core.
+ * Fetches one partition's vanilla proofs from several peers, checks them and writes them to a spool. Each peer's share
+ * runs independently, so a failing peer affects only its own. The core decides whom to ask.
  */
 import type { VanillaRecord } from '../../codec/vanilla-wire.ts';
 import type { EventOf, GatherShare } from '../../core/api.ts';
@@ -37,27 +37,27 @@ export interface GatherPorts {
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
-	/** Hears of a bug in a gather. */
+	/** Called for an unexpected error. */
 	readonly fatal: (error: unknown) => void;
 }
 
-/** Milliseconds of the steps of a gather, for people: they overlap, so they are counted from event to event. */
+/** Stage durations for reports. The stages overlap, so each is measured between two events. */
 export interface GatherTimes {
 	/** From the first request to the first sector. */
 	readonly openMs: number;
 	/** From the first sector to the last. */
 	readonly transferMs: number;
-	/** From the last sector to the last verdict. */
+	/** From the last sector to the end of its check. */
 	readonly checkMs: number;
 }
 
 export interface WorkGatherOptions {
 	readonly work: WorkItem;
 	readonly manifest: Promise<Manifest>;
-	/** An earlier gather of the same work, which closes its spool first. */
+	/** Resolves when an earlier gather of this partition has closed the spool. */
 	readonly before: Promise<void> | undefined;
 	readonly self: NodeId;
-	/** Bounds the network streams that all gathers begin at a time. */
+	/** Limits concurrent streams across all gathers. */
 	readonly streams: Semaphore;
 	readonly emit: (event: GatherEvent) => void;
 }
@@ -81,7 +81,7 @@ export class WorkGather {
 		this.#options = options;
 		this.#log = ports.log.child({ work: options.work.id });
 		this.#beganMs = ports.clock.now();
-		// Whoever begins the session hears of it.
+		// `#open` reports the rejection.
 		options.manifest.catch(() => undefined);
 	}
 
@@ -94,7 +94,7 @@ export class WorkGather {
 		};
 	}
 
-	/** Streams more shares. Their events end with one `gather-ended` each, or one `gather-lost` for all. */
+	/** Starts more shares. Each ends with `gather-ended`, unless `gather-lost` ends them all. */
 	add(shares: readonly GatherShare[]): void {
 		for (const share of shares) {
 			const run = this.#run(share)
@@ -104,14 +104,17 @@ export class WorkGather {
 		}
 	}
 
-	/** Closes the spool for writing, for the prover. More shares may be added later, they open it again. */
+	/** Closes the spool so that the prover can read it. A later share reopens it. */
 	async finish(): Promise<void> {
 		const session = await this.#begin();
 		await session.finish();
 		this.#session = undefined;
 	}
 
-	/** Ends everything; no event follows. Idempotent: the first call decides about the file, which stays in use if `ready`. */
+	/**
+	 * Stops all shares and emits no further events. Only the first call's arguments apply. `ready` keeps the spool
+	 * reserved.
+	 */
 	stop(keep: boolean, ready = false): Promise<void> {
 		this.#stop.abort(new PosterError('gather-stopped', 'gathering was stopped'));
 		this.#stopped ??= this.#close(keep, ready);
@@ -126,12 +129,12 @@ export class WorkGather {
 			if (keep) await session?.finish();
 			else await session?.drop();
 		} catch (cause) {
-			// The checker is gone or the spool never came to be. What lies in a file is checked again when it is taken up.
-			this.#log.debug({ error: cause }, 'spool session did not end in order');
+			// The checker exited or the spool was never created. A resumed spool is checked again, so this is safe.
+			this.#log.debug({ error: cause }, 'cannot close the spool session');
 		}
 		if (ready) return;
 		await spools.release(this.#options.work.id, keep).catch((cause: unknown) => {
-			this.#log.error({ error: cause }, 'a spool file stays behind');
+			this.#log.error({ error: cause }, 'cannot delete a spool file');
 		});
 	}
 
@@ -152,7 +155,7 @@ export class WorkGather {
 				return;
 			}
 			code = error.code;
-			if (!this.#stop.signal.aborted) this.#log.info({ peer, error }, 'a stream of vanilla proofs broke off');
+			if (!this.#stop.signal.aborted) this.#log.info({ peer, error }, 'vanilla proof stream failed');
 		}
 		batch.flush();
 		this.#emit({ type: 'gather-ended', work: this.#options.work.id, peer, code });
@@ -193,14 +196,14 @@ export class WorkGather {
 		const open = new Set(sectors.map(({ number }) => number));
 		const checks = new ShareChecks(session, (sector, code) => this.#checked(peer, sector, code, batch));
 		const { self, streams } = this.#options;
-		const giveBack = peer === self ? undefined : await this.#takePlace(streams);
+		const giveBack = peer === self ? undefined : await this.#acquirePermit(streams);
 		try {
 			for await (const records of this.#records(peer, request)) {
 				this.#lastMs = this.#ports.clock.now();
 				this.#firstMs ||= this.#lastMs;
 				for (const record of records) {
 					if (!open.delete(record.sector)) {
-						throw new PosterError('bad-vanilla-stream', `sector ${record.sector} was not asked for, or came twice`);
+						throw new PosterError('bad-vanilla-stream', `sector ${record.sector} was not requested or was sent twice`);
 					}
 					if ('proof' in record) await checks.add(record.sector, record.proof);
 					else batch.add(record.sector, record.failure);
@@ -214,10 +217,10 @@ export class WorkGather {
 	}
 
 	/**
-	 * A stream that takes long makes room for another one, and goes on: a holder that hangs, or has others to serve first, keeps
-	 * nobody from asking the next.
+	 * A slow stream releases its permit after `gatherPlaceMs` and keeps running, so that a stalled or busy holder does
+	 * not block requests to others.
 	 */
-	async #takePlace(streams: Semaphore): Promise<() => void> {
+	async #acquirePermit(streams: Semaphore): Promise<() => void> {
 		const release = await streams.take(this.#stop.signal);
 		let isHeld = true;
 		const giveBack = (): void => {
@@ -243,19 +246,19 @@ export class WorkGather {
 		this.#checkedMs = clock.now();
 		metrics.count('poster_gather_sectors_total', { outcome: code ?? 'ok' });
 		if (code === undefined) this.#good.add(sector);
-		else this.#log.warn({ peer, sector, code }, 'a peer served a vanilla proof that does not hold');
+		else this.#log.warn({ peer, sector, code }, 'peer sent an invalid vanilla proof');
 		batch.add(sector, code);
 	}
 
-	/** Nothing can be gathered any more: whoever hears of it stops the rest. */
+	/** Reports a local failure that affects every share. The listener stops the gather. */
 	#lose(error: PosterError): void {
 		if (this.#stop.signal.aborted) return;
-		this.#log.error({ error }, 'gathering lost its spool');
+		this.#log.error({ error }, 'cannot check or spool vanilla proofs');
 		this.#emit({ type: 'gather-lost', work: this.#options.work.id, code: error.code });
 	}
 }
 
-/** The checks of one share that are under way: bounded, and with one place where their errors come out. */
+/** Runs a bounded number of checks for one share and keeps the first error. */
 class ShareChecks {
 	readonly #session: SpoolSession;
 	readonly #report: (sector: SectorNumber, code: string | undefined) => void;
@@ -268,7 +271,7 @@ class ShareChecks {
 		this.#report = report;
 	}
 
-	/** Resolves when there is room for the next one. */
+	/** Resolves when another check may start. */
 	async add(sector: SectorNumber, proof: Uint8Array): Promise<void> {
 		const check = this.#check(sector, proof).finally(() => this.#running.delete(check));
 		this.#running.add(check);
@@ -287,7 +290,7 @@ class ShareChecks {
 	async #check(sector: SectorNumber, proof: Uint8Array): Promise<void> {
 		try {
 			const verdict = await this.#session.check(sector, proof);
-			// Another stream was faster.
+			// `duplicate` means that another stream delivered the sector first.
 			if (verdict.ok || verdict.code === 'duplicate') this.#report(sector, undefined);
 			else this.#refused(sector, verdict.code);
 		} catch (cause) {
@@ -299,6 +302,6 @@ class ShareChecks {
 		this.#report(sector, code);
 		this.#forged++;
 		if (this.#forged < limits.gatherForged) return;
-		this.#failure ??= new PosterError('vanilla-forged', `${this.#forged} vanilla proofs of one peer do not hold`);
+		this.#failure ??= new PosterError('vanilla-forged', `the peer sent ${this.#forged} invalid vanilla proofs`);
 	}
 }

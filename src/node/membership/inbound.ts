@@ -1,6 +1,6 @@
 /**
- * The gate for statements of others: decode, network, membership, quota, signature, in the order of their cost. Only
- * what passes reaches the core; what fails is counted by its reason, and the relay learns no more than a verdict.
+ * Validates statements from peers before they reach the core: encoding, network, membership, quota and signature. Cheap
+ * checks run first. Failures are counted by reason.
  */
 import { type Rate, TokenBucket } from '../../adapters/libp2p/limits/token-bucket.ts';
 import { type DecodedEnvelope, decodeEnvelope } from '../../codec/envelope.ts';
@@ -24,24 +24,24 @@ export interface InboundPorts {
 
 export interface InboundOptions {
 	readonly network: string;
-	/** SHA-256 of statements that made the core fail before: see quarantine.ts. */
+	/** True for the SHA-256 of a statement that crashed the core before. See quarantine.ts. */
 	readonly quarantined: (hash: string) => boolean;
 	readonly enqueue: (event: EventOf<'statement'>) => void;
 }
 
 /**
- * What one author may say. What it hands over itself and what others relay of it are counted apart: a member that
- * replays another's old statements must not use up the other's quota.
+ * Statements that an author sends directly and those that others relay have separate quotas. Otherwise a member could
+ * exhaust an author's quota by replaying its old statements.
  */
 interface AuthorQuota {
 	readonly direct: TokenBucket;
 	readonly relayed: TokenBucket;
-	/** What this member hands over of others. */
-	readonly handedOver: TokenBucket;
+	/** Statements of other authors that this member relays. */
+	readonly forwarded: TokenBucket;
 }
 
-/** How a statement came: by gossip, within another one that did, or as the answer to a question of this node. */
-type Way = 'gossip' | 'enclosed' | 'pulled';
+/** `enclosed` means inside a gossiped result. */
+type Delivery = 'gossip' | 'enclosed' | 'pulled';
 
 export class Inbound {
 	readonly #ports: InboundPorts;
@@ -59,54 +59,57 @@ export class Inbound {
 		const fresh = (): AuthorQuota => ({
 			direct: bucket(limits.authorStatements),
 			relayed: bucket(limits.authorStatements),
-			handedOver: bucket(limits.relayStatements),
+			forwarded: bucket(limits.relayStatements),
 		});
 		this.#authors = new Map(roster.peers.map(({ id }) => [id, this.#authors.get(id) ?? fresh()]));
 	}
 
-	/** By gossip. Never throws: bad bytes are a verdict. */
+	/** Validates a gossiped statement. Malformed input returns a verdict and does not throw. */
 	take(relay: NodeId, raw: Uint8Array): GossipVerdict {
 		return this.#take(relay, raw, 0, 'gossip');
 	}
 
-	/** Asked for by sync; `ageMs`: how long the peer has had it. No quota: this node bounds what it asks for. */
+	/**
+	 * Validates a statement from anti-entropy that the peer has had for `ageMs`. No quota applies, because this node
+	 * asked for it.
+	 */
 	takePulled(relay: NodeId, raw: Uint8Array, ageMs: number): GossipVerdict {
 		return this.#take(relay, raw, ageMs, 'pulled');
 	}
 
-	#take(relay: NodeId, raw: Uint8Array, ageMs: number, way: Way): GossipVerdict {
+	#take(relay: NodeId, raw: Uint8Array, ageMs: number, delivery: Delivery): GossipVerdict {
 		const decoded = this.#decode(raw);
 		if (decoded === undefined) return 'reject';
 		const { envelope, signingBytes, signature } = decoded;
 		if (envelope.network !== this.#options.network) return this.#refuse('reject', 'network');
 		const quota = this.#authors.get(envelope.from);
-		// The relay may have an older or a newer roster than we: no lie on its side.
+		// The relay may have a different roster version, so it is not penalized.
 		if (quota === undefined) return this.#refuse('ignore', 'not-member');
 		if (this.#options.quarantined(sha256Hex(raw))) return this.#refuse('ignore', 'quarantined');
 		const direct = relay === envelope.from;
 		const cost = costOf(envelope);
-		if (way === 'gossip' && !direct && this.#authors.get(relay)?.handedOver.take(cost) === false) {
+		if (delivery === 'gossip' && !direct && this.#authors.get(relay)?.forwarded.take(cost) === false) {
 			return this.#refuse('flood', 'relay-quota');
 		}
-		// Before the author's quota: what nobody signed is the relay's, and uses up nothing of the one whose name it bears.
+		// Verify first, so that a forged statement is not charged to its claimed author.
 		if (!this.#ports.identity.verify(envelope.from, signingBytes, signature)) {
 			return this.#refuse('reject', 'signature');
 		}
-		// What a result brings along was charged to its author.
-		if (way === 'gossip' && !(direct ? quota.direct : quota.relayed).take(cost)) {
+		// Enclosed refusals were already charged to the result's author.
+		if (delivery === 'gossip' && !(direct ? quota.direct : quota.relayed).take(cost)) {
 			return this.#refuse(direct ? 'flood' : 'ignore', 'quota');
 		}
 		if (envelope.kind === 'res') {
-			for (const refusal of envelope.body.refusals) this.#takeRefusal(relay, refusal, ageMs, way);
+			for (const refusal of envelope.body.refusals) this.#takeRefusal(relay, refusal, ageMs, delivery);
 		}
 		this.#options.enqueue({ type: 'statement', envelope, raw, relay, ageMs });
 		return 'accept';
 	}
 
-	/** Holders' words that a result brings along count like any other statement, and only refusals may come this way. */
-	#takeRefusal(relay: NodeId, raw: Uint8Array, ageMs: number, way: Way): void {
+	/** A result may enclose only refusals. Each is validated like any other statement. */
+	#takeRefusal(relay: NodeId, raw: Uint8Array, ageMs: number, delivery: Delivery): void {
 		const kind = this.#decode(raw)?.envelope.kind;
-		if (kind === 'ref') this.#take(relay, raw, ageMs, way === 'pulled' ? way : 'enclosed');
+		if (kind === 'ref') this.#take(relay, raw, ageMs, delivery === 'pulled' ? delivery : 'enclosed');
 		else if (kind !== undefined) this.#refuse('reject', 'not-a-refusal');
 	}
 
@@ -126,7 +129,7 @@ export class Inbound {
 	}
 }
 
-/** In statements of the usual kind: what has to be decoded, and each signature within it. */
+/** The quota cost in units of an ordinary statement. Enclosed signatures and large bitfields cost extra. */
 function costOf(envelope: Envelope): number {
 	if (envelope.kind === 'res') return 1 + envelope.body.refusals.length;
 	const runs =

@@ -1,4 +1,4 @@
-/** The invitation: all that a new machine needs to find the mesh and to know its operator. It holds the mesh key. */
+/** An invitation tells a new machine how to join the mesh. It is secret, because it contains the mesh key. */
 import { z } from 'zod';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -12,7 +12,7 @@ import { type SignedRoster, verifyRoster } from './roster-file.ts';
 const FORMAT = 'poster-node/invite/1';
 const InviteShape = z.strictObject({
 	format: z.literal(FORMAT),
-	/** Three lines of a swarm key. */
+	/** In libp2p's three-line swarm key format. */
 	meshKey: z.string(),
 	/** Peer id of the operator's key. */
 	operator: z.string(),
@@ -29,7 +29,7 @@ export interface Invite {
 	readonly addresses: readonly string[];
 }
 
-/** Replaces an older invitation, but nothing else. Of many addresses it holds the first ones. Rejects `file-exists`. */
+/** Overwrites only another invitation, and otherwise rejects with `file-exists`. Drops addresses over the limit. */
 export async function writeInvite(
 	file: string,
 	home: Home,
@@ -38,8 +38,8 @@ export async function writeInvite(
 ): Promise<void> {
 	const there = await readSmallFile(file, limits.inviteBytes);
 	if (there !== undefined && !there.toString('utf8').includes(FORMAT)) {
-		throw new PosterError('file-exists', `${file} is there already, and is no invitation`, {
-			advice: 'Name another file with --out.',
+		throw new PosterError('file-exists', `${file} already exists and is not an invitation`, {
+			advice: 'Choose another file with --out.',
 			meta: { file },
 		});
 	}
@@ -58,13 +58,14 @@ export async function readInvite(file: string): Promise<Invite> {
 	const bytes = await readSecretFile(file, limits.inviteBytes);
 	if (bytes === undefined) {
 		throw new PosterError('invite-missing', `${file} does not exist`, {
-			advice: 'The operator writes it with `poster-node roster invite --out FILE`; copy it to this machine.',
+			advice:
+				'Create an invitation with `poster-node roster invite --out FILE` on a mesh node and copy it to this machine.',
 			meta: { file },
 		});
 	}
 	const content = parse(bytes.toString('utf8'), file);
 	const operator = nodeId(content.operator);
-	// Any key can check a signature; the operator's own is not here.
+	// Verifying needs only the operator's public key, so a throwaway identity does it.
 	const roster = verifyRoster(Buffer.from(content.roster, 'base64'), operator, Ed25519Identity.generate(), file);
 	return { meshKey: decodeMeshKey(Buffer.from(content.meshKey), file), operator, roster, addresses: content.addresses };
 }
@@ -74,9 +75,9 @@ function parse(text: string, file: string): z.infer<typeof InviteShape> {
 		return InviteShape.parse(JSON.parse(text));
 	} catch (error) {
 		if (!(error instanceof SyntaxError) && !(error instanceof z.ZodError)) throw error;
-		throw new PosterError('invite-bad', `${file} is no invitation of this program`, {
+		throw new PosterError('invite-bad', `${file} is not a poster-node invitation`, {
 			cause: error,
-			advice: 'Make one on a node of the mesh: poster-node roster invite --out FILE',
+			advice: 'Create one on a mesh node: poster-node roster invite --out FILE',
 		});
 	}
 }

@@ -1,6 +1,6 @@
 /**
- * Is a silent peer really gone? It is asked directly and through others at the same time, so that one cut link is not
- * taken for a death (SWIM, Das et al. 2002).
+ * Probes a silent peer directly and through other members at once, so that one broken link is not mistaken for a failed
+ * node (SWIM, Das et al. 2002).
  */
 import { cborNodeId } from '../../codec/mesh-cbor.ts';
 import type { EffectOf, Event } from '../../core/api.ts';
@@ -27,7 +27,7 @@ export class Prober {
 	readonly #streams: Streams;
 	readonly #clock: Clock;
 	readonly #enqueue: (event: Event) => void;
-	/** Probes for others, of connected members only: bounded by those. */
+	/** Recent indirect probes by target. Bounded by the number of connected members. */
 	readonly #asked = new Map<NodeId, { readonly at: number; readonly alive: Promise<boolean> }>();
 
 	constructor({ mesh, streams, clock }: ProberPorts, enqueue: (event: Event) => void) {
@@ -37,7 +37,7 @@ export class Prober {
 		this.#enqueue = enqueue;
 	}
 
-	/** Asks in another's name. The request is the peer id's text. */
+	/** Serves indirect probes. The request is the target's peer id as text. */
 	serve(): void {
 		this.#streams.onCall(PROBE_PROTOCOL, limits.peerIdChars, async (_asking, request) => {
 			const target = asRequest(() => cborNodeId(Buffer.from(request).toString('latin1'), 'peer'));
@@ -46,7 +46,7 @@ export class Prober {
 		});
 	}
 
-	/** One ping answers all who ask at about the same time: nobody can make this node ping a third one without end. */
+	/** Requests that arrive close together share one ping, so a peer cannot make this node flood the target. */
 	#probeForOthers(target: NodeId): Promise<boolean> {
 		const now = this.#clock.now();
 		for (const [peer, { at }] of this.#asked) if (now - at >= limits.probeReuseMs) this.#asked.delete(peer);

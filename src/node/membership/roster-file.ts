@@ -1,6 +1,6 @@
 /**
- * The operator-signed membership: checked before it counts, kept in the home. Nobody but the operator can admit a machine,
- * so nothing here trusts what a file or a peer says of itself.
+ * Signs, verifies, loads and saves the roster. Only the operator can admit a node, so every roster is verified before
+ * use.
  */
 import { decodeRoster, sealRoster } from '../../codec/roster.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -20,8 +20,8 @@ export interface SignedRoster {
 }
 
 /**
- * `source` names the bytes in errors: a file, or who sent them. Throws `roster-bad` (no roster at all), `roster-signature`
- * (not by this mesh's operator).
+ * `source` describes the origin of the bytes in errors. Throws `roster-bad` for a malformed roster and
+ * `roster-signature` if this mesh's operator did not sign it.
  */
 export function verifyRoster(bytes: Uint8Array, operator: NodeId, identity: Identity, source: string): SignedRoster {
 	const { roster, hash, signingBytes, signature } = decoded(bytes, source);
@@ -30,7 +30,7 @@ export function verifyRoster(bytes: Uint8Array, operator: NodeId, identity: Iden
 			'roster-signature',
 			`${source}: roster version ${roster.version} is not signed by the operator ${operator}`,
 			{
-				advice: "Take the roster from a node of this mesh, or check that operator.pub is your mesh's operator.",
+				advice: 'Copy the roster from a node of this mesh, or check that operator.pub belongs to this mesh.',
 				meta: { version: roster.version, operator },
 			},
 		);
@@ -38,18 +38,18 @@ export function verifyRoster(bytes: Uint8Array, operator: NodeId, identity: Iden
 	return { bytes, roster, hash };
 }
 
-/** Throws `roster-bad` when the roster breaks a rule, e.g. two peers of one name. */
+/** Throws `roster-bad` for an invalid roster, such as one with duplicate names. */
 export function signRoster(roster: Roster, operator: Identity): SignedRoster {
 	const source = `version ${roster.version}`;
 	try {
 		const bytes = sealRoster(roster, (payload) => operator.sign(payload));
 		return verifyRoster(bytes, operator.id, operator, source);
 	} catch (error) {
-		throw rosterError(error, source, 'Nothing was changed: correct what the text names, and try again.');
+		throw rosterError(error, source, 'Nothing was changed. Correct the value and try again.');
 	}
 }
 
-/** The highest version wins; of two equal ones the lower hash, so that all nodes end with the same. */
+/** The higher version wins. The lower hash breaks a tie, so that all nodes converge. */
 export function supersedes(candidate: SignedRoster, current: SignedRoster): boolean {
 	if (candidate.roster.version !== current.roster.version) return candidate.roster.version > current.roster.version;
 	return candidate.hash < current.hash;
@@ -71,11 +71,11 @@ export function saveRoster(home: Home, signed: SignedRoster): Promise<void> {
 	return writeFileAtomic(home.paths.roster, signed.bytes, 0o644);
 }
 
-/** This node's entry. Rejects `not-in-roster`: the operator has not admitted it, or this is the home of another node. */
+/** Returns this node's entry, or throws `not-in-roster`. */
 export function ownEntry(roster: Roster, self: NodeId): RosterPeer {
 	const peer = roster.peers.find(({ id }) => id === self);
 	if (peer !== undefined) return peer;
-	throw new PosterError('not-in-roster', `roster version ${roster.version} does not name this node (${self})`, {
+	throw new PosterError('not-in-roster', `this node (${self}) is not in roster version ${roster.version}`, {
 		advice: `On the operator's machine: poster-node roster add --id ${self} --name NAME --roles ROLES`,
 		meta: { version: roster.version, self },
 	});
@@ -91,7 +91,7 @@ function decoded(bytes: Uint8Array, source: string): ReturnType<typeof decodeRos
 
 function rosterError(error: unknown, source: string, advice: string): unknown {
 	if (!isPosterError(error, 'bad-cbor', 'bad-address')) return error;
-	return new PosterError('roster-bad', `${source} is no valid roster: ${error.message}`, {
+	return new PosterError('roster-bad', `${source} is not a valid roster: ${error.message}`, {
 		cause: error,
 		advice,
 		meta: { source },

@@ -1,4 +1,4 @@
-/** The newest roster this node knows: a better one is checked, stored, and only then followed. */
+/** Holds the current roster. A newer one is verified and saved before it takes effect. */
 import type { EventOf } from '../../core/api.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { NodeId } from '../../domain/ids.ts';
@@ -13,16 +13,16 @@ export interface RosterKeeperOptions {
 	readonly mesh: Mesh;
 	readonly log: Log;
 	readonly enqueue: (event: EventOf<'roster'>) => void;
-	/** Everything that goes by membership, e.g. the gate for statements. */
+	/** Updates the components that depend on membership. */
 	readonly changed: (roster: Roster) => void;
-	/** The mesh is on another chain now: this node must end, and begin anew with the roster that lies in its home. */
+	/** Called when a saved roster names a different network. The node must restart. */
 	readonly moved: (reason: PosterError) => void;
 }
 
 export class RosterKeeper {
 	readonly #options: RosterKeeperOptions;
 	#current: SignedRoster;
-	/** Offers are taken one after another: two files at once must not end with the older one on disk. */
+	/** Serializes updates, so that an older roster cannot overwrite a newer one on disk. */
 	#last: Promise<unknown> = Promise.resolve();
 
 	constructor(options: RosterKeeperOptions, current: SignedRoster) {
@@ -34,17 +34,17 @@ export class RosterKeeper {
 		return this.#current;
 	}
 
-	/** From a peer: a file that does not hold is logged, one that is not newer ignored. */
+	/** Handles a roster from a peer. An invalid one is logged and an outdated one is ignored. */
 	async offer(bytes: Uint8Array): Promise<void> {
 		try {
 			await this.accept(bytes);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#options.log.warn({ code: error.code, error }, 'a roster from the mesh was refused');
+			this.#options.log.warn({ code: error.code, error }, 'cannot accept a roster from a peer');
 		}
 	}
 
-	/** Rejects `roster-bad`, `roster-signature`, `file-io`. Answers with the roster that is followed afterwards. */
+	/** Returns the roster in force afterwards. Rejects with `roster-bad`, `roster-signature` or `file-io`. */
 	accept(bytes: Uint8Array): Promise<SignedRoster> {
 		const accepted = this.#last.then(() => this.#accept(bytes));
 		this.#last = accepted.catch(() => undefined);
@@ -53,7 +53,7 @@ export class RosterKeeper {
 
 	async #accept(bytes: Uint8Array): Promise<SignedRoster> {
 		const { home, log, enqueue, moved } = this.#options;
-		const candidate = verifyRoster(bytes, home.operatorId, home.identity, 'a roster that was offered');
+		const candidate = verifyRoster(bytes, home.operatorId, home.identity, 'the received roster');
 		const before = this.#current.roster.network;
 		if (!supersedes(candidate, this.#current)) return this.#current;
 		await saveRoster(home, candidate);
@@ -68,7 +68,7 @@ export class RosterKeeper {
 		return candidate;
 	}
 
-	/** Makes the network follow the current roster. */
+	/** Applies the current member list to the mesh. */
 	apply(): void {
 		const { roster } = this.#current;
 		const self: NodeId = this.#options.home.identity.id;
@@ -81,9 +81,9 @@ export class RosterKeeper {
 function movedError(before: string, { version, network }: Roster): PosterError {
 	return new PosterError(
 		'network-changed',
-		`the mesh went from ${before} to ${network} with roster version ${version}`,
+		`roster version ${version} changed the network from ${before} to ${network}`,
 		{
-			advice: 'Start this node again: its home has the new roster. A supervisor that restarts failed programs does so.',
+			advice: 'Restart this node, unless a service manager does so. The new roster is already saved.',
 			meta: { before, network, version },
 		},
 	);

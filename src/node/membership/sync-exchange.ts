@@ -1,6 +1,6 @@
 /**
- * Anti-entropy over direct streams: digest for digest, then a pull of what was shown to be newer. The core decides what
- * to ask and what to answer; here are only the bytes and the waiting.
+ * The transport for anti-entropy: peers exchange digests and then pull what differs. The core builds the requests and
+ * responses.
  */
 import { setImmediate } from 'node:timers/promises';
 import { sealEnvelope } from '../../codec/envelope.ts';
@@ -27,7 +27,7 @@ export const PULL_PROTOCOL = '/poster/pull/2';
 export const SYNC_PROTOCOL_V1 = '/poster/sync/1';
 export const PULL_PROTOCOL_V1 = '/poster/pull/1';
 
-/** Of the statements of an answer in one turn of the event loop: some thirty, or one with a large bitfield. */
+/** Pulled bytes to validate per event loop turn: about thirty statements, or one large one. */
 const TURN_BYTES = 8 * 1024;
 
 export interface SyncPorts {
@@ -38,11 +38,11 @@ export interface SyncPorts {
 
 export interface SyncOptions {
 	readonly enqueue: (event: Event) => void;
-	/** Gate for pulled statements; see inbound.ts. */
+	/** Validates a pulled statement. See inbound.ts. */
 	readonly take: (relay: NodeId, raw: Uint8Array, ageMs: number) => unknown;
-	/** The signed roster file that this node follows. */
+	/** The current signed roster file. */
 	readonly roster: () => Uint8Array;
-	/** A roster file came with an answer: checked there. */
+	/** Receives an unverified roster file from a pull response. */
 	readonly offerRoster: (bytes: Uint8Array) => Promise<void>;
 }
 
@@ -51,7 +51,7 @@ type Answer = EffectOf<'answer-sync'> | EffectOf<'answer-pull'>;
 export class SyncExchange {
 	readonly #ports: SyncPorts;
 	readonly #options: SyncOptions;
-	/** Questions of others that the core has not answered yet. */
+	/** Inbound requests that wait for the core. */
 	readonly #waiting = new Map<number, (answer: Answer) => void>();
 	#nextRequest = 1;
 
@@ -84,7 +84,7 @@ export class SyncExchange {
 		return this.#pullAnswer(answer);
 	}
 
-	/** Effects `answer-sync` and `answer-pull`; too late for a stream that has gone. */
+	/** Effects `answer-sync` and `answer-pull`. Does nothing if the stream has closed. */
 	answer(effect: Answer): void {
 		this.#waiting.get(effect.request)?.(effect);
 	}
@@ -122,8 +122,8 @@ export class SyncExchange {
 
 	#ask(event: (request: number) => Event, signal: AbortSignal): Promise<Answer> {
 		if (this.#waiting.size >= limits.syncQuestions) {
-			throw new PosterError('sync-busy', 'too many questions of others wait for an answer', {
-				advice: 'This node is overloaded or its disk does not write; the others ask again by themselves.',
+			throw new PosterError('sync-busy', 'too many sync requests are pending', {
+				advice: 'This node is overloaded or its disk is stalled. Peers retry automatically.',
 			});
 		}
 		const request = this.#nextRequest++;
@@ -160,7 +160,7 @@ export class SyncExchange {
 			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: limits.syncAnswerMs });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.debug({ peer, protocol, code: error.code }, 'an exchange failed');
+			this.#ports.log.debug({ peer, protocol, code: error.code }, 'sync request failed');
 			return undefined;
 		}
 	}
@@ -170,7 +170,7 @@ export class SyncExchange {
 			return decode();
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ peer, code: error.code }, 'a member answers with garbage');
+			this.#ports.log.warn({ peer, code: error.code }, 'peer sent a malformed sync response');
 			return null;
 		}
 	}
@@ -181,5 +181,5 @@ function toV1<T extends { readonly extensions?: unknown }>({ extensions: _, ...r
 }
 
 function mixedUp(): PosterError {
-	return new PosterError('sync-mixed-up', 'the core answered another question');
+	return new PosterError('sync-mixed-up', "the core's response does not match the sync request");
 }

@@ -1,6 +1,6 @@
 /**
- * Where members were reached last, kept over restarts: a node whose bootstrap addresses are all dead finds the mesh by
- * any member that it knew. Only addresses of members that proved their identity on a connection are kept.
+ * Persists the addresses of connected members, so that a restarted node finds the mesh even if all its bootstrap peers
+ * are down.
  */
 import type { Connection, Libp2p } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -12,31 +12,31 @@ import type { Log } from '../../../ports/log.ts';
 import { parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import type { Membership } from './membership.ts';
 
-/** Multiaddrs with `/p2p/ID`, as they were written last. */
+/** Stores multiaddrs that end in `/p2p/ID`. */
 export interface AddressFile {
 	read(): Promise<readonly string[]>;
 	write(addresses: readonly string[]): Promise<void>;
 }
 
-export interface RememberedAddressesComponents {
+export interface AddressBookComponents {
 	readonly node: Libp2p;
 	readonly membership: Membership;
 	readonly file: AddressFile | undefined;
 	readonly log: Log;
 }
 
-export class RememberedAddresses {
-	readonly #components: RememberedAddressesComponents;
-	/** Members only when written, and so many as a roster has. */
+export class AddressBook {
+	readonly #components: AddressBookComponents;
+	/** Non-members are removed before each write, so the roster bounds the size. */
 	readonly #known = new Map<NodeId, readonly Multiaddr[]>();
 	#written = '';
 	#busy = false;
 
-	constructor(components: RememberedAddressesComponents) {
+	constructor(components: AddressBookComponents) {
 		this.#components = components;
 	}
 
-	/** What cannot be read is left out: without it a node still has its bootstrap addresses. */
+	/** Skips unreadable entries, since the node still has its bootstrap addresses. */
 	async load(): Promise<void> {
 		const { log } = this.#components;
 		for (const text of await this.#read()) {
@@ -46,7 +46,7 @@ export class RememberedAddresses {
 				if (id !== undefined) this.#known.set(id, bounded([...this.of(id), withoutPeer(address)]));
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
-				log.warn({ text, error }, 'a remembered address is left out');
+				log.warn({ text, error }, 'ignoring an invalid saved peer address');
 			}
 		}
 		this.#written = this.#lines().join('\n');
@@ -57,7 +57,7 @@ export class RememberedAddresses {
 			return (await this.#components.file?.read()) ?? [];
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#components.log.warn({ error }, 'the remembered addresses cannot be read');
+			this.#components.log.warn({ error }, 'cannot read the saved peer addresses');
 			return [];
 		}
 	}
@@ -66,14 +66,14 @@ export class RememberedAddresses {
 		return this.#known.get(id) ?? [];
 	}
 
-	/** Takes down where the connected members are, if that has changed. */
+	/** Saves the addresses of the connected members if they changed. */
 	async update(): Promise<void> {
 		const { membership, file, log } = this.#components;
-		// Before the roster is known nobody is a member.
+		// Before the roster is loaded, an update would erase every address.
 		if (file === undefined || this.#busy || membership.size === 0) return;
 		this.#busy = true;
 		try {
-			await this.#takeDown();
+			await this.#collect();
 			const lines = this.#lines();
 			const text = lines.join('\n');
 			if (text === this.#written) return;
@@ -81,13 +81,13 @@ export class RememberedAddresses {
 			this.#written = text;
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			log.warn({ error }, 'addresses of members cannot be remembered');
+			log.warn({ error }, 'cannot save peer addresses');
 		} finally {
 			this.#busy = false;
 		}
 	}
 
-	async #takeDown(): Promise<void> {
+	async #collect(): Promise<void> {
 		const { node, membership } = this.#components;
 		for (const peer of node.getPeers()) {
 			const addresses = await this.#addressesOf(nodeId(peer.toString()));
@@ -96,7 +96,7 @@ export class RememberedAddresses {
 		for (const id of this.#known.keys()) if (!membership.has(id)) this.#known.delete(id);
 	}
 
-	/** Those that this node itself dialled with success go first, then what the member signed. */
+	/** Successfully dialled addresses come first, then certified ones. */
 	async #addressesOf(id: NodeId): Promise<readonly Multiaddr[]> {
 		const { node } = this.#components;
 		const peer = peerIdFromString(id);

@@ -1,10 +1,12 @@
 /**
- * Notices a second process with this node's identity. They meet directly when one dials the other: libp2p refuses a
- * connection to the own id on both sides. A process that dials itself through another address of its machine meets
- * itself in both directions, a clone in one. They meet through others by the instance number that each process sends
- * with the exchange of addresses (`peer-exchange.ts`). Nobody's word counts there: whoever sees two processes has the
- * other one sign this one's number with the identity that both hold. This process never signs its own number, and it is
- * drawn anew at each start, so that nothing that an earlier process signed proves anything.
+ * Detects a second process that uses this node's identity, in two ways.
+ *
+ * Directly: libp2p refuses a handshake with its own peer id on both sides. A process that dials itself sees one inbound
+ * and one outbound refusal. An unmatched refusal means a clone.
+ *
+ * Through a peer: each process sends a random instance id in the peer exchange. A peer that sees two instances asks one
+ * to sign the other's id. A process never signs its own id and picks a new one at each start, so a valid signature
+ * proves a live clone.
  */
 import { randomBytes } from 'node:crypto';
 import type { Ed25519PrivateKey } from '@libp2p/interface';
@@ -14,23 +16,23 @@ import type { NodeId } from '../../../domain/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
 /**
- * The two ends of a connection to oneself fail within a round trip of each other. The wait has two halves: a process
- * whose event loop stood still sees the first one end before it reads what came meanwhile.
+ * Both ends of a self-dial fail within a round trip. The wait uses two timers in a row, because after an event loop
+ * stall the first one fires before pending I/O is read.
  */
 const HALF_SETTLE_MS = 1_000;
 export const INSTANCE_BYTES = 16;
-/** Ed25519. */
+/** An Ed25519 signature. */
 export const PROOF_BYTES = 64;
-/** Ends with a zero byte, as the prefixes of all that identities sign. */
+/** Domain separation. Like every signing prefix, it ends with a zero byte. */
 const PROOF_PREFIX = Buffer.from('poster-node/instance/1\0');
 
 export class CloneWatch {
-	/** This process among those with the same identity. */
+	/** Distinguishes this process from others with the same identity. */
 	readonly instance: Uint8Array = randomBytes(INSTANCE_BYTES);
 	readonly #key: Ed25519PrivateKey;
 	readonly #clock: Clock;
 	readonly #onCloned: (error: PosterError) => void;
-	/** Handshakes with the own id that were dialled here, less those that were accepted here. */
+	/** Outbound minus inbound handshakes with this node's own peer id. */
 	#unmatched = 0;
 	#cancel: (() => void) | undefined;
 
@@ -40,7 +42,7 @@ export class CloneWatch {
 		this.#onCloned = onCloned;
 	}
 
-	/** A handshake ended at the own id. */
+	/** Records a handshake in which the remote had this node's peer id. */
 	met(direction: 'inbound' | 'outbound'): void {
 		this.#unmatched += direction === 'outbound' ? 1 : -1;
 		if (this.#unmatched === 0) this.#settle();
@@ -59,12 +61,12 @@ export class CloneWatch {
 		this.#unmatched = 0;
 	}
 
-	/** Tells the process with that instance number that this one lives, too; undefined when it is this one. */
+	/** Signs another process's instance id. Returns undefined for this process's own id. */
 	async proveTo(instance: Uint8Array): Promise<Uint8Array | undefined> {
 		return equalBytes(instance, this.instance) ? undefined : await this.#key.sign(proven(instance));
 	}
 
-	/** A peer has a proof that another process with this node's identity lives; false when it proves nothing. */
+	/** Reports a clone if the proof is valid. Returns false otherwise. */
 	async seenBy(peer: NodeId, proof: Uint8Array): Promise<boolean> {
 		const valid = await this.#key.publicKey.verify(proven(this.instance), proof);
 		if (valid) this.#report({ seenBy: peer });
@@ -77,8 +79,8 @@ export class CloneWatch {
 
 	#report(meta: { readonly seenBy: string }): void {
 		this.#onCloned(
-			new PosterError('mesh-cloned', 'another process runs with the identity of this node', {
-				advice: 'stop one of the two, or give it a home of its own with `init`',
+			new PosterError('mesh-cloned', "another process is using this node's identity", {
+				advice: 'Stop one of the two processes, or create a separate home for it with `poster-node init`.',
 				meta,
 			}),
 		);

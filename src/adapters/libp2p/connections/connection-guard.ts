@@ -1,12 +1,12 @@
-/** Refused and failed handshakes are counted, and two processes with one identity are noticed; libp2p only logs them. */
+/** Feeds failed handshakes, which libp2p only logs, to the metrics, the handshake limiter and clone detection. */
 import type { MultiaddrConnection, Upgrader } from '@libp2p/interface';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { HostPatience } from '../limits/handshake-limiter.ts';
+import type { HandshakeLimiter } from '../limits/handshake-limiter.ts';
 import type { CloneWatch } from './clone-watch.ts';
 
-/** The gater refused, and counted it. */
+/** A refusal by the connection gater, which counts it itself. */
 const INTERCEPTED = 'ConnectionInterceptedError';
-/** Reason label of a failed handshake by the name of libp2p's error. */
+/** Maps libp2p's error names to metric labels. */
 const REASONS: Readonly<Record<string, string | undefined>> = {
 	EncryptionFailedError: 'handshake',
 	MuxerUnavailableError: 'handshake',
@@ -15,10 +15,9 @@ const REASONS: Readonly<Record<string, string | undefined>> = {
 	[INTERCEPTED]: undefined,
 };
 
-/** Sees what fails between the accepted socket and the finished connection. */
 export function watchUpgrades(
 	upgrader: Upgrader,
-	{ metrics, clones, hosts }: { metrics: Metrics; clones: CloneWatch; hosts: HostPatience },
+	{ metrics, clones, hosts }: { metrics: Metrics; clones: CloneWatch; hosts: HandshakeLimiter },
 ): void {
 	const failed = (error: unknown, direction: 'inbound' | 'outbound'): void => {
 		const name = error instanceof Error ? error.name : '';

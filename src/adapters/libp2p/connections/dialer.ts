@@ -1,6 +1,6 @@
 /**
- * Keeps the mesh connected. libp2p 3 dials nothing by itself: discovery only fills the peer store. Members and bootstrap
- * addresses are dialled for ever, with doubled pauses and jitter, and at once when an address is learned or lost.
+ * Keeps the mesh connected, since libp2p 3 does not dial discovered peers. Members and bootstrap addresses are retried
+ * forever with exponential backoff and jitter. A new address or a lost connection triggers a dial at once.
  */
 import type { Libp2p, PeerId } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -12,19 +12,19 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { MeshMember } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { RememberedAddresses } from './address-book.ts';
+import type { AddressBook } from './address-book.ts';
 import { parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import type { Membership } from './membership.ts';
 
-/** The node with the higher id gives the other this long to dial first: two connections between two nodes are waste. */
+/** The node with the higher id waits this long before dialling, to avoid duplicate connections. */
 const YIELD_MS = 400;
-/** A refusal follows the handshake within a round trip: a connection that lived longer was a success. */
+/** A peer refuses a connection within a round trip of the handshake. One that lasted this long was accepted. */
 const SETTLED_MS = 1_000;
-/** Failed dials in a row after which the operator hears of it, once. */
+/** Consecutive failed dials after which one warning is logged. */
 const WARN_AFTER = 6;
 
 interface Target {
-	/** Undefined for a bootstrap address without peer id until it was reached. */
+	/** Undefined for a bootstrap address without a peer id until the first connection. */
 	id: NodeId | undefined;
 	/** From the config; kept while the roster changes. */
 	readonly bootstrap: Multiaddr[];
@@ -39,7 +39,7 @@ interface Target {
 export interface DialerComponents {
 	readonly node: Libp2p;
 	readonly membership: Membership;
-	readonly remembered: RememberedAddresses;
+	readonly addressBook: AddressBook;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
@@ -73,7 +73,7 @@ export class Dialer {
 		const listed = new Map<string, MeshMember>();
 		for (const member of members) if (member.id !== this.#self) listed.set(member.id, member);
 		for (const [key, target] of this.#targets) {
-			// Another key may be behind the address by now.
+			// The address may belong to a different peer by now.
 			if (isAnonymous(target) && target.id !== undefined && !listed.has(target.id)) target.id = undefined;
 			if (target.bootstrap.length > 0 || listed.has(key)) continue;
 			this.#cancel(target);
@@ -83,7 +83,7 @@ export class Dialer {
 		this.repair();
 	}
 
-	/** Schedules every target that is neither connected nor waiting: timers and events may get lost, this level does not. */
+	/** Schedules a dial for every target that is neither connected nor scheduled. This covers missed events. */
 	repair(): void {
 		for (const target of this.#targets.values()) this.#schedule(target, this.#firstPauseMs(target));
 	}
@@ -97,19 +97,19 @@ export class Dialer {
 
 	disconnected(id: NodeId): void {
 		for (const target of this.#of(id)) {
-			// Whoever is refused sees the connection open and close: only one that lasted counts as success.
+			// A refused connection opens and closes at once. It must not reset the backoff.
 			const lasted = this.#components.clock.now() - target.connectedAt >= SETTLED_MS;
 			target.failures = lasted ? 0 : target.failures + 1;
 			this.#schedule(target, lasted ? this.#firstPauseMs(target) : this.#pauseMs(target));
 		}
 	}
 
-	/** The target of a peer, and of a bootstrap address that led to it. */
+	/** A peer can have several targets: its own and those of bootstrap addresses without a peer id. */
 	#of(id: NodeId): Target[] {
 		return [...this.#targets.values()].filter((target) => target.id === id);
 	}
 
-	/** Addresses of a member from a peer; new ones are tried at once. */
+	/** Adds addresses from the peer exchange and dials new ones at once. */
 	async learned({ id, addresses: texts }: MeshMember): Promise<void> {
 		const target = this.#targets.get(id);
 		if (target === undefined || this.#isConnected(target)) return;
@@ -120,17 +120,17 @@ export class Dialer {
 		const fresh = addresses.filter((address) => !known.some((old) => old.multiaddr.equals(withoutPeer(address))));
 		if (fresh.length === 0) return;
 		await peerStore.merge(peer, { multiaddrs: fresh });
-		this.#startOver(target);
+		this.#resetBackoff(target);
 	}
 
 	#configure(target: Target, addresses: readonly Multiaddr[]): void {
 		const fresh = addresses.some((address) => !target.configured.some((old) => old.equals(address)));
 		target.configured = addresses;
-		if (fresh) this.#startOver(target);
+		if (fresh) this.#resetBackoff(target);
 	}
 
-	/** What was tried in vain says nothing about a new address. */
-	#startOver(target: Target): void {
+	/** Resets the backoff, because earlier failures say nothing about a new address. */
+	#resetBackoff(target: Target): void {
 		this.#cancel(target);
 		target.failures = 0;
 		this.#schedule(target, this.#firstPauseMs(target));
@@ -138,7 +138,7 @@ export class Dialer {
 
 	#addBootstrap(address: Multiaddr): void {
 		const id = peerOf(address);
-		// The own id among the bootstrap peers is this node itself, or its clone: dialled without the id to find out.
+		// An address with this node's own id leads to itself or to a clone. Dial it without the id to find out.
 		if (id === undefined || id === this.#self) {
 			const anonymous = withoutPeer(address);
 			this.#target(anonymous.toString(), undefined).bootstrap.push(anonymous);
@@ -173,7 +173,7 @@ export class Dialer {
 	#wanted(target: Target): boolean {
 		if (this.#isConnected(target) || this.#isOwn(target)) return false;
 		if (target.id !== undefined && this.#components.membership.refusal(target.id) !== undefined) return false;
-		// A large mesh is not a full one: gossip and directory reach the rest.
+		// A large mesh is not fully connected. Gossip and the DHT reach the other members.
 		const full = this.#components.membership.size > limits.fullMeshPeers;
 		return target.bootstrap.length > 0 || !full || this.#components.node.getPeers().length < limits.fullMeshPeers;
 	}
@@ -191,7 +191,7 @@ export class Dialer {
 		} catch (error) {
 			target.failures += 1;
 			metrics.count('poster_mesh_dial_failures_total');
-			this.#explain(target, error);
+			this.#logFailure(target, error);
 		} finally {
 			target.dialling = false;
 			this.#dials -= 1;
@@ -199,20 +199,22 @@ export class Dialer {
 		}
 	}
 
-	/** As many addresses as one dial has time for; without any the id, which libp2p looks up in the DHT. */
+	/** Returns as many addresses as fit in one dial timeout. Without any, returns the peer id for a DHT lookup. */
 	async #destination(target: Target): Promise<PeerId | Multiaddr[]> {
 		const { id, bootstrap, configured, failures } = target;
 		if (id === undefined || isAnonymous(target)) return bootstrap;
 		const peer = peerIdFromString(id);
-		const multiaddrs = [...this.#components.remembered.of(id), ...bootstrap, ...configured];
-		// Merged before each dial: addresses in the peer store expire after an hour.
+		const multiaddrs = [...this.#components.addressBook.of(id), ...bootstrap, ...configured];
+		// Merge before each dial, because the bounded peer store may have evicted these addresses.
 		const { addresses } = await this.#components.node.peerStore.merge(peer, { multiaddrs });
 		const all = [...multiaddrs, ...signedFirst(addresses)].map(withoutPeer);
 		const known = [...new Map(all.map((address) => [address.toString(), address])).values()];
-		return known.length === 0 ? peer : inTurn(known, failures).map((address) => address.encapsulate(`/p2p/${id}`));
+		return known.length === 0
+			? peer
+			: rotateAddresses(known, failures).map((address) => address.encapsulate(`/p2p/${id}`));
 	}
 
-	#explain(target: Target, error: unknown): void {
+	#logFailure(target: Target, error: unknown): void {
 		const facts = {
 			peer: target.id,
 			addresses: addressesOf(target).map(String),
@@ -220,14 +222,14 @@ export class Dialer {
 			error,
 		};
 		this.#components.log.debug(facts, 'dial failed');
-		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, 'peer cannot be reached, trying on');
+		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, 'peer cannot be reached, still retrying');
 	}
 
 	#isConnected({ id }: Target): boolean {
 		return id !== undefined && this.#components.node.getConnections(peerIdFromString(id)).length > 0;
 	}
 
-	/** A bootstrap address that this node itself listens at. */
+	/** True for a bootstrap address that this node listens on. */
 	#isOwn({ id, bootstrap }: Target): boolean {
 		if (id !== undefined) return false;
 		const own = this.#components.node.getMultiaddrs().map((address) => withoutPeer(address).toString());
@@ -243,7 +245,7 @@ export class Dialer {
 		return jitter(Math.min(limits.redialLastMs, limits.redialFirstMs * 2 ** Math.max(0, Math.min(failures - 1, 16))));
 	}
 
-	/** Configured and learned addresses of one peer: parsed, of that peer, bounded; the others are left out. */
+	/** Parses a bounded number of addresses. Drops invalid ones and those of another peer. */
 	#valid(id: NodeId, texts: readonly string[]): Multiaddr[] {
 		const valid: Multiaddr[] = [];
 		for (const text of texts.slice(0, limits.peerAddresses)) {
@@ -251,14 +253,14 @@ export class Dialer {
 				const address = parseAddress(text);
 				if ((peerOf(address) ?? id) === id) valid.push(address);
 			} catch (error) {
-				this.#components.log.debug({ peer: id, address: text, error }, 'address left out');
+				this.#components.log.debug({ peer: id, address: text, error }, 'ignoring an invalid peer address');
 			}
 		}
 		return valid;
 	}
 }
 
-/** A bootstrap address without a peer id: whoever answers there is the one. */
+/** True for a bootstrap address without a peer id, where any member may answer. */
 function isAnonymous({ bootstrap }: Target): boolean {
 	return bootstrap.some((address) => peerOf(address) === undefined);
 }
@@ -266,10 +268,10 @@ function isAnonymous({ bootstrap }: Target): boolean {
 const ADDRESSES_PER_DIAL = Math.floor(limits.dialMs / limits.dialAddressMs);
 
 /**
- * The first one, which worked last if any did, and after each failure the next ones of the others: what a member told of dead
- * interfaces, or somebody else in its name, must not be all that is ever tried.
+ * Always includes the first address, which worked last. Rotates through the others after each failure, so that dead
+ * addresses cannot hide a working one.
  */
-function inTurn([best, ...others]: readonly Multiaddr[], failures: number): Multiaddr[] {
+function rotateAddresses([best, ...others]: readonly Multiaddr[], failures: number): Multiaddr[] {
 	if (best === undefined) return [];
 	const count = ADDRESSES_PER_DIAL - 1;
 	const start = others.length === 0 ? 0 : (failures * count) % others.length;
@@ -280,7 +282,7 @@ function addressesOf({ bootstrap, configured }: Target): readonly Multiaddr[] {
 	return [...bootstrap, ...configured];
 }
 
-/** +-25 %, so that nodes that lost each other at the same moment do not dial in step. */
+/** Adds +-25 %, so that nodes that disconnected together do not redial together. */
 function jitter(ms: number): number {
 	return Math.round(ms * (0.75 + Math.random() / 2));
 }

@@ -1,6 +1,6 @@
 /**
- * Who may be connected: the roster's members less those banned for a while. libp2p asks the gater at each stage of a
- * connection; the remote identity is proven before the last two questions, so a stranger is refused there and sees an abort.
+ * Decides who may connect: roster members that are not banned. The gater refuses other peers after the Noise handshake
+ * has authenticated them.
  */
 import type { ConnectionGater, PeerId } from '@libp2p/interface';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -15,7 +15,7 @@ export type RefusalReason = 'not-member' | 'banned';
 interface BanRecord {
 	readonly reason: string;
 	readonly until: number;
-	/** Bans in a row, this one included. */
+	/** Consecutive bans, including this one. */
 	readonly times: number;
 }
 
@@ -23,7 +23,7 @@ export class Membership {
 	readonly #clock: Clock;
 	readonly #metrics: Metrics;
 	#members: ReadonlySet<NodeId> = new Set();
-	/** Keyed by members only, so the map is bounded by the roster. Kept after its end, for the length of the next one. */
+	/** Bounded by the roster. An expired ban is kept, because it determines the length of the next one. */
 	readonly #bans = new Map<NodeId, BanRecord>();
 
 	constructor(clock: Clock, metrics: Metrics) {
@@ -44,14 +44,14 @@ export class Membership {
 		for (const id of this.#bans.keys()) if (!this.#members.has(id)) this.#bans.delete(id);
 	}
 
-	/** Undefined when the peer may be connected. */
+	/** Returns undefined if the peer may connect. */
 	refusal(id: NodeId): RefusalReason | undefined {
 		if (!this.#members.has(id)) return 'not-member';
 		const ban = this.#bans.get(id);
 		return ban !== undefined && this.#clock.now() < ban.until ? 'banned' : undefined;
 	}
 
-	/** Answers with its length in milliseconds. */
+	/** Returns the length of the ban in milliseconds. */
 	ban(id: NodeId, reason: string): number {
 		const now = this.#clock.now();
 		const last = this.#bans.get(id);
@@ -61,7 +61,7 @@ export class Membership {
 		return lastsMs;
 	}
 
-	/** Those of the moment. */
+	/** The bans in force. */
 	bans(): readonly Ban[] {
 		const now = this.#clock.now();
 		return [...this.#bans]
@@ -69,7 +69,7 @@ export class Membership {
 			.map(([peer, { reason, until, times }]) => ({ peer, reason, leftMs: until - now, times }));
 	}
 
-	/** Lifts and forgets; false when the peer is not banned. */
+	/** Lifts a ban and clears its history. Returns false if the peer is not banned. */
 	pardon(id: NodeId): boolean {
 		const banned = this.refusal(id) === 'banned';
 		if (banned) this.#bans.delete(id);
@@ -83,7 +83,7 @@ export class Membership {
 			return reason !== undefined;
 		};
 		return {
-			// Not counted: the DHT and the peer store offer peers to dial that left the roster long ago.
+			// Not counted, because the DHT and the peer store keep suggesting removed members.
 			denyDialPeer: (peer) => this.refusal(nodeId(peer.toString())) !== undefined,
 			denyInboundEncryptedConnection: deny,
 			denyOutboundEncryptedConnection: deny,

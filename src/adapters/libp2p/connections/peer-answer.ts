@@ -1,7 +1,7 @@
 /**
- * The answer of `/poster/peers/1`: what a node knows of others, told to one that has to believe none of it.
+ * The response of `/poster/peers/1`. Its addresses are unverified hints.
  *
- *     dag-cbor [clone: bytes(64) | null, [[peer id: text, [multiaddr: text, ...]], ...]]
+ * dag-cbor [clone: bytes(64) | null, [[peer id: text, [multiaddr: text, ...]], ...]]
  */
 import { decode, encode } from '@ipld/dag-cbor';
 import { PosterError } from '../../../domain/errors.ts';
@@ -16,18 +16,18 @@ export interface KnownPeer {
 }
 
 export interface PeerAnswer {
-	/** Proof of another process of the asking identity. */
+	/** Proof that another process uses the requester's identity. */
 	readonly clone: Uint8Array | null;
 	readonly peers: readonly KnownPeer[];
 }
 
-/** Each peer's share of `peerExchangeBytes`, one more being for the rest. */
+/** Each peer's share of `peerExchangeBytes`. One share is reserved for the other fields. */
 const PEER_BYTES = Math.floor(limits.peerExchangeBytes / (limits.connections + 1));
-/** CBOR's heads of the lists around a text, and of the text itself. */
+/** CBOR header bytes of a peer's two lists, and of one string. */
 const LIST_BYTES = 2;
 const TEXT_BYTES = 3;
 
-/** Leaves out what has no room: of each peer the last addresses. */
+/** Drops the last addresses of a peer that exceeds its share. */
 export function encodePeerAnswer({ clone, peers }: PeerAnswer): Uint8Array {
 	const known = peers.slice(0, limits.connections).map(({ id, addresses }) => {
 		let bytes = LIST_BYTES + TEXT_BYTES + id.length;
@@ -43,7 +43,7 @@ export function encodePeerAnswer({ clone, peers }: PeerAnswer): Uint8Array {
 /** Throws `stream-bad-request`. */
 export function decodePeerAnswer(bytes: Uint8Array): PeerAnswer {
 	const bad = (cause?: unknown): PosterError =>
-		new PosterError('stream-bad-request', 'malformed answer of the address exchange', { cause });
+		new PosterError('stream-bad-request', 'malformed peer exchange response', { cause });
 	let value: unknown;
 	try {
 		value = decode(bytes);
@@ -60,7 +60,7 @@ export function decodePeerAnswer(bytes: Uint8Array): PeerAnswer {
 		const addresses: unknown[] = entry[1];
 		if (typeof id !== 'string' || id.length > limits.peerIdChars) throw bad();
 		if (addresses.length > limits.peerAddresses || !addresses.every((text) => typeof text === 'string')) throw bad();
-		// Whoever passes on what another member calls its address is not to blame for it.
+		// An overlong address is dropped without a penalty, because the responder only relays it.
 		return { id: nodeId(id), addresses: addresses.filter((text) => text.length <= limits.multiaddrChars) };
 	});
 	return { clone, peers };

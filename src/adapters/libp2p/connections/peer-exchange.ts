@@ -1,14 +1,9 @@
 /**
- * `/poster/peers/1`: on each connection, and from a random peer every few seconds, a node asks for the addresses of the
- * members that its peer is connected to. This forms the mesh from one bootstrap address, also when the DHT is dead.
- * Answers are hints: whoever answers at an address must still prove its identity.
+ * Peer exchange forms the mesh from one bootstrap address, even without the DHT. A node requests the addresses of a
+ * peer's connected members on every new connection, and from a random peer every few seconds.
  *
- *     request = 16 bytes, the instance of the asking process
- *     answer  = see `peer-answer.ts`
- *
- * Its `clone` is what another process of the asking identity answered, on a connection of its own, to
- *
- *     /poster/instance/1: request = the same 16 bytes, answer = signature over them (`clone-watch.ts`)
+ * `/poster/peers/1`: the request is the 16-byte instance id. `peer-answer.ts` defines the response.
+ * `/poster/instance/1`: forwards that id to a suspected clone, which responds with a signature (`clone-watch.ts`).
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { byteStream } from '@libp2p/utils';
@@ -17,8 +12,8 @@ import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { Conduct } from '../limits/violations.ts';
-import { FrameReader, isGarbage, writeFrame } from '../streams/frames.ts';
+import type { Violations } from '../limits/violations.ts';
+import { FrameReader, isViolation, writeFrame } from '../streams/frames.ts';
 import { type CloneWatch, INSTANCE_BYTES, PROOF_BYTES } from './clone-watch.ts';
 import { decodePeerAnswer, encodePeerAnswer, type KnownPeer } from './peer-answer.ts';
 
@@ -27,7 +22,7 @@ export const INSTANCE_PROTOCOL = '/poster/instance/1';
 const PING_PROTOCOL = '/ipfs/ping/1.0.0';
 const PING_BYTES = 32;
 
-/** True when the peer echoes over this very connection within the signal's time. */
+/** True if the peer answers a ping on this connection before the signal aborts. */
 export async function ping(connection: Connection, signal: AbortSignal): Promise<boolean> {
 	let stream: Stream | undefined;
 	try {
@@ -38,7 +33,6 @@ export async function ping(connection: Connection, signal: AbortSignal): Promise
 		await stream.close({ signal });
 		return Buffer.from(echo.subarray()).equals(sent);
 	} catch (error) {
-		// Every way to fail means the same: no echo in time.
 		stream?.abort(error instanceof Error ? error : new Error('ping failed', { cause: error }));
 		return false;
 	}
@@ -49,16 +43,16 @@ type Answer = (connection: Connection, instance: Uint8Array, signal: AbortSignal
 export interface PeerExchangeComponents {
 	readonly node: Libp2p;
 	readonly clones: CloneWatch;
-	readonly conduct: Conduct;
+	readonly violations: Violations;
 	readonly log: Log;
 	readonly metrics: Metrics;
-	/** Called for each peer of a valid answer. */
+	/** Called for each peer in a valid response. */
 	readonly learned: (peer: KnownPeer) => Promise<void>;
 }
 
 export class PeerExchange {
 	readonly #components: PeerExchangeComponents;
-	/** Which process of the remote identity is at the other end. */
+	/** The remote instance id of each connection. */
 	readonly #instances = new WeakMap<Connection, string>();
 
 	constructor(components: PeerExchangeComponents) {
@@ -78,13 +72,13 @@ export class PeerExchange {
 		await node.handle(INSTANCE_PROTOCOL, (stream, at) => this.#serve(INSTANCE_PROTOCOL, stream, at, prove), bounds);
 	}
 
-	/** A failed exchange is made up for by the next one. */
+	/** Does not retry, because exchanges repeat periodically. */
 	ask(connection: Connection): void {
 		this.#ask(connection).catch((error: unknown) => {
 			const peer = nodeId(connection.remotePeer.toString());
-			this.#components.log.debug({ peer, error }, 'address exchange failed');
-			if (isGarbage(error) && connection.status === 'open') {
-				this.#components.conduct.garbage(peer, PEERS_PROTOCOL, error.code);
+			this.#components.log.debug({ peer, error }, 'peer exchange failed');
+			if (isViolation(error) && connection.status === 'open') {
+				this.#components.violations.garbage(peer, PEERS_PROTOCOL, error.code);
 			}
 		});
 	}
@@ -97,23 +91,23 @@ export class PeerExchange {
 		const answer = decodePeerAnswer(bytes);
 		const from = nodeId(connection.remotePeer.toString());
 		if (answer.clone !== null && !(await clones.seenBy(from, answer.clone))) {
-			throw new PosterError('stream-bad-request', 'the proof of another process of this identity is none');
+			throw new PosterError('stream-bad-request', 'the peer sent an invalid clone proof');
 		}
 		for (const peer of answer.peers) await learned(peer);
 	}
 
-	/** Reads the instance of the asking process and sends what `answer` makes of it, if anything. */
+	/** Reads the requester's instance id and sends the result of `answer`, if any. */
 	async #serve(protocol: string, stream: Stream, connection: Connection, answer: Answer): Promise<void> {
 		const signal = AbortSignal.timeout(limits.requestReadMs);
 		const peer = nodeId(connection.remotePeer.toString());
 		try {
-			if (!this.#components.conduct.spend(peer, protocol, 'costly')) {
-				throw new PosterError('stream-busy', 'asked more often than allowed');
+			if (!this.#components.violations.spend(peer, protocol, 'costly')) {
+				throw new PosterError('stream-busy', 'the peer exceeded its request quota');
 			}
 			const instance = await new FrameReader(stream).readOnly(INSTANCE_BYTES, signal);
 			if (instance === undefined) throw new PosterError('stream-truncated', 'the stream ended without a request');
 			if (instance.byteLength !== INSTANCE_BYTES) {
-				throw new PosterError('stream-bad-request', 'an instance number has 16 bytes');
+				throw new PosterError('stream-bad-request', 'an instance id must be 16 bytes long');
 			}
 			const bytes = await answer(connection, instance, signal);
 			if (bytes !== undefined) await writeFrame(stream, bytes, signal);
@@ -122,14 +116,14 @@ export class PeerExchange {
 			const broken = error instanceof PosterError ? error.code : 'stream-reset';
 			const reason = signal.aborted ? 'stream-timeout' : broken;
 			this.#components.metrics.count('poster_stream_failures_total', { side: 'server', reason });
-			if (isGarbage(error) && connection.status === 'open') {
-				this.#components.conduct.garbage(peer, protocol, error.code);
+			if (isViolation(error) && connection.status === 'open') {
+				this.#components.violations.garbage(peer, protocol, error.code);
 			}
 			throw error;
 		}
 	}
 
-	/** Signed by another process of the same identity that answers on another connection right now; null without one. */
+	/** Returns a signature from another live process with the requester's identity, or null. */
 	async #proofOfClone(connection: Connection, instance: Uint8Array, signal: AbortSignal): Promise<Uint8Array | null> {
 		const text = Buffer.from(instance).toString('hex');
 		this.#instances.set(connection, text);
@@ -143,7 +137,7 @@ export class PeerExchange {
 			throw new PosterError('stream-reset', 'no proof');
 		});
 		return Promise.any(proofs).catch((error: unknown) => {
-			// Nobody there, or nobody that answers in time: the ordinary case of a connection that a restart left behind.
+			// No other process answered. This is normal for a stale connection after a restart.
 			if (error instanceof AggregateError) return null;
 			throw error;
 		});
@@ -162,7 +156,7 @@ export class PeerExchange {
 	}
 }
 
-/** One frame there, one frame back: undefined when the peer closed without one. */
+/** Sends one frame and reads one. Returns undefined if the peer closes without a response. */
 async function call(
 	connection: Connection,
 	protocol: string,

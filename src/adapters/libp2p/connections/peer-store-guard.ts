@@ -1,7 +1,6 @@
 /**
- * libp2p's peer store takes whatever addresses anybody tells of anybody, identify, the DHT and its answers alike. Here it
- * keeps those of members only, and of each a bounded number of bounded length: what a peer signed itself stays, then the
- * newest.
+ * libp2p's peer store accepts any address from identify and the DHT. This wrapper keeps only members and bounds the
+ * number and length of their addresses. Certified addresses have priority, then the newest.
  */
 import { type Address, KEEP_ALIVE, type Peer, type PeerData, type PeerId, type PeerStore } from '@libp2p/interface';
 import { nodeId } from '../../../domain/ids.ts';
@@ -28,7 +27,7 @@ export function boundPeerStore(store: PeerStore, self: PeerId, membership: Membe
 function bounded(data: PeerData): PeerData {
 	const multiaddrs = data.multiaddrs?.filter(isShort).slice(0, limits.peerAddresses);
 	const addresses = data.addresses?.filter(({ multiaddr }) => isShort(multiaddr)).slice(0, limits.peerAddresses);
-	// The DHT has libp2p dial its closest peers by tag, without a pause: whoever refused this node would take it for a flood.
+	// The DHT tags its closest peers as keep-alive. libp2p would redial them without backoff and exceed their quota.
 	const tags = data.tags && withoutKeepAlive(data.tags);
 	return { ...data, ...(multiaddrs && { multiaddrs }), ...(addresses && { addresses }), ...(tags && { tags }) };
 }
@@ -44,7 +43,7 @@ function newestFirst(all: readonly Address[], { multiaddrs = [] }: PeerData): Ad
 	return all.toSorted((a, b) => rank(a) - rank(b)).slice(0, limits.peerAddresses);
 }
 
-/** What libp2p hears of a peer that is not kept. */
+/** The record returned for a non-member. */
 function unknownPeer(id: PeerId): Peer {
 	return { id, addresses: [], protocols: [], metadata: new Map(), tags: new Map() };
 }

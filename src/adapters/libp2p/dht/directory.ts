@@ -35,7 +35,7 @@ export function holdingsKey(miner: ActorId, block: number): CID {
 }
 
 export interface DirectoryComponents {
-	/** Undefined when the DHT is switched off: provides nothing, finds nobody. */
+	/** Undefined if the DHT is disabled. */
 	readonly dht: KadDHT | undefined;
 	readonly self: PeerId;
 	readonly records: ProviderRecords;
@@ -53,12 +53,12 @@ interface Holding {
 
 export class DhtDirectory implements Directory {
 	readonly #components: DirectoryComponents;
-	/** What this node holds, by `miner/block`, in the order of turns. Bounded by `directoryKeys`. */
+	/** The keys to provide, by `miner/block`, in queue order. Bounded by `directoryKeys`. */
 	readonly #holdings = new Map<string, Holding>();
 	readonly #stop = new AbortController();
 	#cancel: (() => void) | undefined;
 	#busy = false;
-	/** Provides in a row that nobody took. */
+	/** Consecutive provides that reached no peer. */
 	#failures = 0;
 
 	constructor(components: DirectoryComponents) {
@@ -100,7 +100,7 @@ export class DhtDirectory implements Directory {
 				if (event.name === 'PROVIDER') for (const { id } of event.providers) found.add(id.toString());
 			}
 		} catch (error) {
-			// The DHT is a hint: no answer is none.
+			// The DHT is only a hint, so a failed lookup is not an error.
 			const reason = signal.aborted ? 'timeout' : 'failed';
 			metrics.count('poster_directory_failures_total', { operation: 'find', reason });
 			log.debug({ miner, error }, 'DHT lookup ended early');
@@ -136,7 +136,7 @@ export class DhtDirectory implements Directory {
 		}
 		this.#busy = true;
 		this.#failures++;
-		this.#giveTurn(next);
+		this.#requeue(next);
 		try {
 			if ((await this.#announce(next.cid)) > 0) {
 				next.providedAt = now;
@@ -149,18 +149,18 @@ export class DhtDirectory implements Directory {
 		} finally {
 			this.#busy = false;
 		}
-		// A node without peers in the DHT has nobody to tell, however often it tries.
+		// Back off while no peer accepts records.
 		this.#schedule(Math.min(limits.provideIntervalMs * 2 ** this.#failures, limits.provideRetryMaxMs));
 	}
 
-	/** The others come first now: one key that nobody takes must not hold them up. */
-	#giveTurn(holding: Holding): void {
+	/** Moves the key to the back of the queue. */
+	#requeue(holding: Holding): void {
 		const text = `${holding.miner}/${holding.block}`;
 		this.#holdings.delete(text);
 		this.#holdings.set(text, holding);
 	}
 
-	/** Nodes that took the record. None while nobody is in the routing table: libp2p counts that as success. */
+	/** Returns how many peers accepted the record. libp2p reports success even with an empty routing table. */
 	async #announce(cid: CID): Promise<number> {
 		const { dht } = this.#components;
 		const signal = AbortSignal.any([AbortSignal.timeout(limits.provideMs), this.#stop.signal]);

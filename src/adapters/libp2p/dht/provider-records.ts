@@ -1,7 +1,7 @@
 /**
- * The DHT's own store, in memory: who provides which key. kad-dht keeps whatever a peer sends, without a bound, for two
- * days, and looks through all of it for each question. Here a member has `directoryKeys` records at most, and a question
- * finds its key at once. Nothing is lost with a restart that the providers do not tell again.
+ * An in-memory datastore for provider records, indexed by key and limited to `directoryKeys` per member. By default
+ * kad-dht keeps unlimited records for two days and scans all of them for each query. Providers renew records that a
+ * restart loses.
  */
 import type { KadDHTComponents } from '@libp2p/kad-dht';
 import { base32 } from 'multiformats/bases/base32';
@@ -18,15 +18,15 @@ interface StoredRecord extends Pair {
 	readonly expires: number;
 }
 
-/** `/dht/provider/<multihash of 34 bytes in base32>/<peer id>`; of values there are none, no validator accepts one. */
+/** `/dht/provider/<34-byte multihash in base32>/<peer id>`. The DHT stores no values, because it has no validators. */
 const RECORD_KEY = /^(\/dht\/provider\/[a-z2-7]{55})\/([1-9A-HJ-NP-Za-km-z]{1,64})$/;
 
 export class ProviderRecords {
 	readonly #clock: Clock;
 	readonly #metrics: Metrics;
-	/** By the key that is asked for, then by provider. */
+	/** By content key, then by provider. */
 	readonly #records = new Map<string, Map<string, StoredRecord>>();
-	/** Records of each provider. */
+	/** The number of records per provider. */
 	readonly #counts = new Map<string, number>();
 	#size = 0;
 
@@ -35,7 +35,7 @@ export class ProviderRecords {
 		this.#metrics = metrics;
 	}
 
-	/** As much of a datastore as kad-dht uses. */
+	/** Implements only the methods that kad-dht calls. */
 	get datastore(): Datastore {
 		const store: Pick<Datastore, 'put' | 'get' | 'has' | 'delete' | 'query'> = {
 			put: (key, value) => {

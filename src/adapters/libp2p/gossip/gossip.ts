@@ -1,4 +1,4 @@
-/** gossipsub for a small private mesh: every option that is not a default has its reason here. */
+/** Configures gossipsub for a small private mesh. */
 import { createHash } from 'node:crypto';
 import type { GossipSub, GossipSubComponents, TopicValidatorFn } from '@chainsafe/libp2p-gossipsub';
 import { gossipsub, StrictNoSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
@@ -14,7 +14,7 @@ import { EntryCounter } from '../limits/entry-counter.ts';
 import { guarded } from '../limits/registrar-guard.ts';
 import { type StreamWatch, watchFrames } from '../limits/stream-watch.ts';
 import { TokenBucket } from '../limits/token-bucket.ts';
-import type { Conduct } from '../limits/violations.ts';
+import type { Violations } from '../limits/violations.ts';
 
 export const GOSSIP_PROTOCOLS: readonly string[] = ['/meshsub/1.0.0', '/meshsub/1.1.0', '/meshsub/1.2.0'];
 
@@ -27,19 +27,19 @@ export function topicNames(network: string): TopicNames {
 export interface GossipOptions {
 	readonly topics: TopicNames;
 	readonly metrics: Metrics;
-	readonly conduct: Conduct;
+	readonly violations: Violations;
 	readonly watch: StreamWatch;
 }
 
 const ENTRIES = limits.gossipRpcEntries;
-/** Label of its counters. */
+/** The protocol label in metrics. */
 const GOSSIP = 'gossip';
 
 export function gossip(options: GossipOptions): (components: GossipSubComponents) => GossipSub {
 	const create = gossipsub({
-		// Our envelope is signed once, by its author; signing again for each hop would cost 2 to 4 times the CPU.
+		// Envelopes are already signed. Gossipsub signatures would cost 2 to 4 times the CPU.
 		globalSignaturePolicy: StrictNoSign,
-		// Twenty observers that publish the same bytes make one message.
+		// Equal bytes are one message, whoever publishes them.
 		msgIdFn: ({ data }) => createHash('sha256').update(data).digest(),
 		ignoreDuplicatePublishError: true,
 		allowPublishToZeroTopicPeers: true,
@@ -49,7 +49,7 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		allowedTopics: Object.values(options.topics),
 		D: 8,
 		Dlo: 6,
-		// The hub of a star must hold all of a small mesh: above Dhi it prunes, with a minute of backoff.
+		// The hub of a small star must keep every peer. Above Dhi it prunes peers, with a one-minute backoff.
 		Dhi: 32,
 		maxInboundDataLength: limits.gossipRpcBytes,
 		maxOutboundBufferSize: limits.gossipOutboundBytes,
@@ -62,37 +62,37 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 			maxIdontwantMessageIDs: ENTRIES,
 			maxPeerInfos: 16,
 		},
-		// Many nodes share an address (one host, NAT); the default fines more than ten of them by the square. No
-		// parameters per topic: the default threshold of mesh deliveries punishes a topic that is merely quiet.
+		// Many nodes may share an IP address, and the default penalizes more than ten. There are no topic scores, because
+		// the default mesh delivery threshold penalizes peers on a quiet topic.
 		scoreParams: { IPColocationFactorWeight: 0 },
 	});
 	return guarded(create, {
 		watch: options.watch,
 		opened: (stream, connection) => {
 			const counter = new EntryCounter(limits.gossipRpcBytes);
-			watchQuota(stream, connection, counter, options.conduct);
+			watchQuota(stream, connection, counter, options.violations);
 			watchFrames(stream, connection, counter, options.watch);
 		},
 	});
 }
 
-/** Counted at the stream, before anything is parsed: gossipsub takes whatever arrives into an unbounded queue. */
-function watchQuota(stream: Stream, connection: Connection, counter: EntryCounter, conduct: Conduct): void {
+/** Enforces quotas before parsing, because gossipsub queues incoming data without a bound. */
+function watchQuota(stream: Stream, connection: Connection, counter: EntryCounter, violations: Violations): void {
 	const peer = nodeId(connection.remotePeer.toString());
 	stream.addEventListener('message', (event) => {
-		const spoiled = counter.spoiled;
+		const malformed = counter.malformed;
 		const entries = counter.count(event.data);
-		const readable = counter.spoiled === spoiled;
-		if (!readable) conduct.garbage(peer, GOSSIP, 'unparsable');
-		if (entries === undefined) conduct.flooded(peer, GOSSIP, 'stream-too-long');
+		const readable = counter.malformed === malformed;
+		if (!readable) violations.garbage(peer, GOSSIP, 'unparsable');
+		if (entries === undefined) violations.flooded(peer, GOSSIP, 'stream-too-long');
 		const allowed =
 			entries !== undefined &&
 			readable &&
-			conduct.spend(peer, GOSSIP, 'gossip-bytes', event.data.byteLength) &&
-			conduct.spend(peer, GOSSIP, 'gossip-entries', entries);
+			violations.spend(peer, GOSSIP, 'gossip-bytes', event.data.byteLength) &&
+			violations.spend(peer, GOSSIP, 'gossip-entries', entries);
 		if (allowed) return;
 		event.stopImmediatePropagation();
-		stream.abort(new PosterError('mesh-refused', 'unreadable gossip, or more than its quota'));
+		stream.abort(new PosterError('mesh-refused', 'the peer sent malformed gossip or exceeded its quota'));
 	});
 }
 
@@ -103,15 +103,15 @@ const RESULTS: Readonly<Record<GossipVerdict, TopicValidatorResult>> = {
 	flood: TopicValidatorResult.Ignore,
 };
 
-/** Joins the topic; `judge` sees each new message once, before it is passed on. */
+/** Subscribes to all topics. `judge` validates each new message once, before it is relayed. */
 export function joinTopics(
 	pubsub: GossipSub,
 	{
 		topics,
 		metrics,
-		conduct,
+		violations,
 		clock,
-	}: Pick<GossipOptions, 'topics' | 'metrics' | 'conduct'> & { readonly clock: Clock },
+	}: Pick<GossipOptions, 'topics' | 'metrics' | 'violations'> & { readonly clock: Clock },
 	judge: (relay: NodeId, bytes: Uint8Array) => GossipVerdict,
 ): void {
 	const relayed = {
@@ -123,9 +123,9 @@ export function joinTopics(
 		const tooLong = message.data.byteLength > limits.gossipBytes;
 		const verdict = tooLong ? 'reject' : judge(relay, message.data);
 		metrics.count('poster_gossip_received_total', { verdict });
-		// Whoever relays has judged by the same rules: what they refuse comes from a liar, not from a victim of one.
-		if (verdict === 'reject') conduct.garbage(relay, GOSSIP, tooLong ? 'stream-too-long' : 'rejected');
-		if (verdict === 'flood') conduct.flooded(relay, GOSSIP, 'flood-statements');
+		// An honest relay validates by the same rules, so it never forwards a message that this node rejects.
+		if (verdict === 'reject') violations.garbage(relay, GOSSIP, tooLong ? 'stream-too-long' : 'rejected');
+		if (verdict === 'flood') violations.flooded(relay, GOSSIP, 'flood-statements');
 		if (verdict === 'accept' && !(relayed.messages.take(1) && relayed.bytes.take(message.data.byteLength))) {
 			metrics.count('poster_gossip_not_relayed_total');
 			return TopicValidatorResult.Ignore;

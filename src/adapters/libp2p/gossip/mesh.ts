@@ -1,4 +1,4 @@
-/** The mesh port on libp2p: one topic, members only, who is connected and how a connection ended. */
+/** The mesh port on libp2p. It publishes gossip and tracks the connections to members. */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
 import type { Connection, Libp2p, StreamCloseEvent } from '@libp2p/interface';
@@ -10,14 +10,14 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { RememberedAddresses } from '../connections/address-book.ts';
+import type { AddressBook } from '../connections/address-book.ts';
 import type { Dialer } from '../connections/dialer.ts';
 import type { Membership } from '../connections/membership.ts';
 import type { PeerExchange } from '../connections/peer-exchange.ts';
 import { ping } from '../connections/peer-exchange.ts';
-import type { Conduct } from '../limits/violations.ts';
+import type { Violations } from '../limits/violations.ts';
 import type { YamuxGuard } from '../limits/yamux-guard.ts';
-import { saidGoodbye } from '../limits/yamux-guard.ts';
+import { receivedGoAway } from '../limits/yamux-guard.ts';
 import { GOSSIP_PROTOCOLS, joinTopics, type TopicNames } from './gossip.ts';
 
 export interface MeshComponents {
@@ -25,17 +25,17 @@ export interface MeshComponents {
 	readonly pubsub: GossipSub;
 	readonly identify: Identify;
 	readonly membership: Membership;
-	readonly conduct: Conduct;
+	readonly violations: Violations;
 	readonly yamux: YamuxGuard;
 	readonly dialer: Dialer;
-	readonly remembered: RememberedAddresses;
+	readonly addressBook: AddressBook;
 	readonly exchange: PeerExchange;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
-	/** Makes the addresses known that this node listens at by now: an interface may come, or get another one. */
+	/** Announces the current listen addresses, which change with the network interfaces. */
 	readonly announce: () => void;
-	/** Runs before the node hangs up. */
+	/** Runs at shutdown, before connections are closed. */
 	readonly stopping: () => void;
 }
 
@@ -43,9 +43,9 @@ export class Libp2pMesh implements Mesh {
 	readonly self: NodeId;
 	readonly #components: MeshComponents;
 	readonly #topics: TopicNames;
-	/** Open connections of each member; two while both sides dialled at once. */
+	/** A member has two connections if both sides dialled at once. */
 	readonly #connections = new Map<NodeId, Set<Connection>>();
-	/** Connections that this node closes in order. */
+	/** Connections that this node is closing on purpose. */
 	readonly #closing = new WeakSet<Connection>();
 	#handlers: MeshHandlers | undefined;
 	#cancelRepair: (() => void) | undefined;
@@ -64,9 +64,9 @@ export class Libp2pMesh implements Mesh {
 	async start(handlers: MeshHandlers): Promise<void> {
 		assert(this.#handlers === undefined, 'the mesh starts once');
 		this.#handlers = handlers;
-		const { node, dialer, remembered, exchange, announce } = this.#components;
+		const { node, dialer, addressBook, exchange, announce } = this.#components;
 		node.addEventListener('connection:open', ({ detail }) => this.#opened(detail));
-		await remembered.load();
+		await addressBook.load();
 		await exchange.register();
 		try {
 			await node.start();
@@ -76,11 +76,11 @@ export class Libp2pMesh implements Mesh {
 				cause,
 				advice:
 					LISTEN_ADVICE.find(([reason]) => reasons.includes(reason))?.[1] ??
-					'Correct [network] listen: TCP addresses such as /ip4/0.0.0.0/tcp/4101.',
+					'Set [network] listen to TCP multiaddrs such as /ip4/0.0.0.0/tcp/4101.',
 			});
 		}
-		const { pubsub, metrics, conduct, clock } = this.#components;
-		joinTopics(pubsub, { topics: this.#topics, metrics, conduct, clock }, (relay, bytes) =>
+		const { pubsub, metrics, violations, clock } = this.#components;
+		joinTopics(pubsub, { topics: this.#topics, metrics, violations, clock }, (relay, bytes) =>
 			handlers.gossip(relay, bytes),
 		);
 		announce();
@@ -94,12 +94,12 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	async #stop(): Promise<void> {
-		const { node, dialer, remembered, stopping } = this.#components;
+		const { node, dialer, addressBook, stopping } = this.#components;
 		this.#cancelRepair?.();
 		dialer.stop();
 		stopping();
-		await remembered.update();
-		// Before `node.stop()`, which destroys the sockets of inbound connections without a goodbye.
+		await addressBook.update();
+		// Close gracefully first, because `node.stop()` destroys inbound sockets without sending GoAway.
 		await Promise.all(node.getConnections().map((connection) => this.#close(connection)));
 		await node.stop();
 	}
@@ -109,14 +109,14 @@ export class Libp2pMesh implements Mesh {
 			const meta = { bytes: bytes.byteLength, maxBytes: limits.gossipBytes };
 			throw new PosterError('mesh-too-long', 'a gossip message is longer than allowed', { meta });
 		}
-		// The loop runs before the network does and after it: to nobody goes what is said without peers.
+		// The core starts before the network and stops after it. There are no peers to publish to then.
 		if (this.#components.node.status !== 'started') return;
 		await this.#components.pubsub.publish(this.#topics[topic], bytes);
 		this.#components.metrics.count('poster_gossip_published_total');
 	}
 
 	peers(): readonly NodeId[] {
-		// A removed member is still saying goodbye for a round trip.
+		// A removed member's connection takes a round trip to close.
 		return [...this.#connections.keys()].filter((peer) => this.#components.membership.has(peer));
 	}
 
@@ -150,7 +150,7 @@ export class Libp2pMesh implements Mesh {
 		return true;
 	}
 
-	/** Cuts a peer that broke the rules. */
+	/** Aborts all connections to a banned peer. */
 	drop(peer: NodeId): void {
 		for (const connection of this.#connections.get(peer) ?? []) {
 			this.#closing.add(connection);
@@ -160,8 +160,8 @@ export class Libp2pMesh implements Mesh {
 
 	async #close(connection: Connection): Promise<void> {
 		this.#closing.add(connection);
-		// Closing waits for every stream, and skips the goodbye when one of them fails meanwhile: end them first.
-		const goodbye = new PosterError('mesh-closed', 'this node hangs up');
+		// Abort the streams first. `close` waits for them and skips GoAway if one of them fails.
+		const goodbye = new PosterError('mesh-closed', 'this node is closing the connection');
 		for (const stream of [...connection.streams]) stream.abort(goodbye);
 		try {
 			await connection.close({ signal: AbortSignal.timeout(limits.closeMs) });
@@ -172,20 +172,22 @@ export class Libp2pMesh implements Mesh {
 
 	#opened(connection: Connection): void {
 		const peer = nodeId(connection.remotePeer.toString());
-		const { membership, conduct, yamux, metrics } = this.#components;
+		const { membership, violations, yamux, metrics } = this.#components;
 		const open = this.#connections.get(peer);
-		// Removed or banned during the handshake, after the gater was asked; or one connection too many.
-		// Only those that the peer made are its doing.
+		// The peer may have been removed or banned since the gater admitted it. Only inbound connections count towards its
+		// quota.
 		const cost = connection.direction === 'inbound' ? 1 : 0;
-		const refused = membership.refusal(peer) !== undefined || !conduct.spend(peer, 'noise', 'connections', cost);
+		const refused = membership.refusal(peer) !== undefined || !violations.spend(peer, 'noise', 'connections', cost);
 		const tooMany = open !== undefined && open.size >= limits.connectionsPerPeer;
 		if (tooMany) metrics.count('poster_mesh_refused_total', { reason: 'connections' });
 		if (refused || tooMany) {
-			connection.abort(new PosterError('mesh-refused', 'no member of the mesh, or too many connections'));
+			connection.abort(
+				new PosterError('mesh-refused', 'the peer is not a member, is banned or has too many connections'),
+			);
 			return;
 		}
 		yamux.owned(connection, peer);
-		// Cut before libp2p told of it: its end would never be heard.
+		// The connection may already be closed, in which case no close event follows.
 		if (connection.status !== 'open') return;
 		connection.addEventListener('close', (event) => this.#closed(peer, connection, event));
 		if (open === undefined) this.#connections.set(peer, new Set([connection]));
@@ -202,8 +204,8 @@ export class Libp2pMesh implements Mesh {
 		open?.delete(connection);
 		if (open === undefined || open.size > 0) return;
 		this.#connections.delete(peer);
-		// A killed process closes its sockets too, but it cannot say goodbye first.
-		const orderly = this.#closing.has(connection) || (event.error === undefined && saidGoodbye(connection));
+		// A killed process also closes its sockets, but it sends no GoAway.
+		const orderly = this.#closing.has(connection) || (event.error === undefined && receivedGoAway(connection));
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
 		this.#components.log.info({ peer, cause }, 'peer disconnected');
@@ -218,7 +220,9 @@ export class Libp2pMesh implements Mesh {
 		});
 	}
 
-	/** What events may have missed: members not connected, peers without gossip stream, addresses not learned. */
+	/**
+	 * Periodically dials missing members, reopens gossip streams and exchanges addresses, in case an event was missed.
+	 */
 	#repair(): void {
 		this.#components.announce();
 		this.#components.dialer.repair();
@@ -226,15 +230,15 @@ export class Libp2pMesh implements Mesh {
 		for (const open of this.#connections.values()) this.#repairGossip([...open]);
 		const asked = connections[Math.floor(Math.random() * connections.length)];
 		if (asked !== undefined) this.#components.exchange.ask(asked);
-		const { metrics, membership, remembered, log } = this.#components;
-		remembered.update().catch((error: unknown) => log.error({ error }, 'addresses cannot be taken down'));
+		const { metrics, membership, addressBook, log } = this.#components;
+		addressBook.update().catch((error: unknown) => log.error({ error }, 'cannot update the address book'));
 		metrics.gauge('poster_mesh_peers', this.#connections.size);
 		metrics.gauge('poster_mesh_banned', membership.bans().length);
 	}
 
 	/**
-	 * gossipsub opens one stream per peer, once, and never again: not when it failed, nor when of two connections the
-	 * one that carries it closes. Identifying anew makes libp2p offer it the connection again.
+	 * gossipsub opens one stream per peer and does not reopen it after a failure or when its connection closes. Running
+	 * identify again makes libp2p offer it the remaining connection.
 	 */
 	#repairGossip(open: readonly Connection[]): void {
 		const gossiping = open.some(({ streams }) =>
@@ -249,17 +253,17 @@ export class Libp2pMesh implements Mesh {
 	}
 }
 
-/** By what the system says. */
+/** By system error code. */
 const LISTEN_ADVICE: readonly (readonly [reason: string, advice: string])[] = [
 	['EADDRINUSE', 'Another process uses the port: choose another one in [network] listen, or stop that process.'],
 	[
 		'EADDRNOTAVAIL',
-		'No interface of this machine has that address: listen on 0.0.0.0, and name what others dial under [network] announce.',
+		'No interface on this machine has that address. Listen on 0.0.0.0 and put the public address in [network] announce.',
 	],
-	['EACCES', 'Ports below 1024 need a right that this user has not: choose another one in [network] listen.'],
+	['EACCES', 'This user may not bind ports below 1024. Choose a higher port in [network] listen.'],
 ];
 
-/** libp2p tells on a line for each address why it failed, between an introduction and stacks. */
+/** Extracts the line for each failed address from libp2p's error message. */
 function refusals(cause: unknown): string {
 	const message = cause instanceof Error ? cause.message : String(cause);
 	const lines = message.split('\n').map((line) => line.trim());

@@ -1,14 +1,15 @@
 /**
- * Counts what gossipsub will have to do for the bytes of a stream, before it parses one: frames, and in each RPC its
- * messages, subscriptions and control entries. A frame of 1 MiB may hold 40,000 messages of one byte.
+ * Counts the frames, messages, subscriptions and control entries on a gossipsub stream before gossipsub parses them. A
+ * byte quota is not enough, because a 1 MiB frame can hold 40,000 one-byte messages.
  *
- *     RPC { subscriptions = 1, publish = 2, control = 3 }   ControlMessage { ihave = 1, iwant = 2, graft = 3, prune = 4, idontwant = 5 }
+ * RPC { subscriptions = 1, publish = 2, control = 3 }
+ * ControlMessage { ihave = 1, iwant = 2, graft = 3, prune = 4, idontwant = 5 }
  */
 import type { Uint8ArrayList } from 'uint8arraylist';
+import { Varint } from './scanner.ts';
 import type { FrameProgress } from './stream-watch.ts';
-import { Varint } from './varint.ts';
 
-/** Entered, not skipped: the control part, whose entries count one by one, and by the same number a graft, which is small. */
+/** The counter descends into this field to count each control entry. A graft has the same number, but is small. */
 const CONTROL = 3;
 
 /** What the next byte belongs to. */
@@ -19,11 +20,11 @@ export class EntryCounter implements FrameProgress {
 	readonly #number = new Varint();
 	#expected: Expected = 'frame-length';
 	#field = 0;
-	/** Bytes of the frame that are to come; those of them that are passed over. */
+	/** Bytes left in the frame, and how many of them to skip. */
 	#left = 0;
 	#skip = 0;
 	#frames = 0;
-	#spoiled = 0;
+	#malformed = 0;
 
 	constructor(maxFrameBytes: number) {
 		this.#maxFrameBytes = maxFrameBytes;
@@ -37,12 +38,12 @@ export class EntryCounter implements FrameProgress {
 		return this.#expected !== 'frame-length' || this.#number.begun;
 	}
 
-	/** Frames that no protobuf reader takes. */
-	get spoiled(): number {
-		return this.#spoiled;
+	/** The number of frames that are not valid protobuf. */
+	get malformed(): number {
+		return this.#malformed;
 	}
 
-	/** Frames and entries that begin in `data`; undefined when a frame claims more than `maxFrameBytes`. */
+	/** Counts the frames and entries that start in `data`. Returns undefined if a frame exceeds `maxFrameBytes`. */
 	count(data: Uint8Array | Uint8ArrayList): number | undefined {
 		let entries = 0;
 		for (const chunk of data instanceof Uint8Array ? [data] : data) {
@@ -64,7 +65,7 @@ export class EntryCounter implements FrameProgress {
 		return entries;
 	}
 
-	/** 1 when the byte begins a frame's content or an entry. */
+	/** Returns 1 if the byte completes a frame length or a field tag. */
 	#byte(byte: number): number | undefined {
 		const inFrame = this.#expected !== 'frame-length';
 		if (inFrame) this.#left -= 1;
@@ -86,7 +87,7 @@ export class EntryCounter implements FrameProgress {
 		return 0;
 	}
 
-	/** The wire type tells how long the field is. What protobuf does not know spoils the frame: nothing in it counts. */
+	/** The wire type determines the field's length. After an unknown wire type, the rest of the frame is skipped. */
 	#tag(tag: number): void {
 		this.#field = Math.floor(tag / 8);
 		const wireType = tag % 8;
@@ -95,7 +96,7 @@ export class EntryCounter implements FrameProgress {
 		else if (wireType === 1 || wireType === 5) this.#skip = Math.min(wireType === 1 ? 8 : 4, this.#left);
 		else {
 			this.#skip = this.#left;
-			this.#spoiled += 1;
+			this.#malformed += 1;
 		}
 	}
 

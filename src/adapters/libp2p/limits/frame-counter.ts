@@ -1,16 +1,15 @@
 /**
- * Finds the frame boundaries of libp2p's own protocols, an unsigned varint before each message, without keeping a byte.
- * Those protocols wait for whatever length a peer claims, and store up to 4 MiB of it.
+ * Counts the varint-prefixed frames of libp2p's built-in protocols without buffering them. Those protocols accept any
+ * declared length and buffer up to 4 MiB.
  */
 import type { Uint8ArrayList } from 'uint8arraylist';
-import { Skipping } from './skipping.ts';
+import { HeaderScanner, Varint } from './scanner.ts';
 import type { FrameProgress } from './stream-watch.ts';
-import { Varint } from './varint.ts';
 
 export class FrameCounter implements FrameProgress {
 	readonly #maxBytes: number;
 	readonly #length = new Varint();
-	readonly #bytes = new Skipping();
+	readonly #bytes = new HeaderScanner();
 	#frames = 0;
 
 	constructor(maxBytes: number) {
@@ -25,7 +24,7 @@ export class FrameCounter implements FrameProgress {
 		return this.#bytes.inside || this.#length.begun;
 	}
 
-	/** Frames that begin in `data`; undefined when one claims more than `maxBytes`. */
+	/** Counts the frames that start in `data`. Returns undefined if one exceeds `maxBytes`. */
 	count(data: Uint8Array | Uint8ArrayList): number | undefined {
 		const before = this.#frames;
 		return this.#bytes.walk(data, (byte) => this.#look(byte)) ? this.#frames - before : undefined;

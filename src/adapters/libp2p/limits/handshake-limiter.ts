@@ -1,7 +1,6 @@
 /**
- * A handshake costs milliseconds and shows only at its end that the peer is banned, or no member: addresses from which
- * too many ended so are not listened to for a while. Members behind the same address keep their connections, and are
- * dialled by this node.
+ * Temporarily blocks IP addresses with too many failed handshakes. A handshake costs milliseconds, and only its end
+ * reveals a banned peer or a non-member. Members at a blocked address keep their connections and can still be dialled.
  */
 import { BlockList, type SocketAddress } from 'node:net';
 import type { Multiaddr } from '@multiformats/multiaddr';
@@ -10,21 +9,21 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-export class HostPatience {
+export class HandshakeLimiter {
 	readonly #clock: Clock;
-	/** In the order of their last refusal; bounded, since strangers choose their addresses. */
+	/** Ordered by last failure. The size is bounded, because any host can connect. */
 	readonly #hosts = new Map<string, TokenBucket>();
 
 	constructor(clock: Clock) {
 		this.#clock = clock;
 	}
 
-	/** `host`: an IP address. */
-	hasPatience(host: string): boolean {
+	/** `host` is an IP address. */
+	allows(host: string): boolean {
 		return this.#hosts.get(host)?.has(1) ?? true;
 	}
 
-	/** A handshake from there was for nothing. */
+	/** Records a failed handshake. */
 	refused(address: Multiaddr): void {
 		const host = hostOf(address);
 		const bucket = this.#hosts.get(host) ?? new TokenBucket(this.#clock, limits.refusedPerHost);
@@ -33,15 +32,14 @@ export class HostPatience {
 	}
 }
 
-/** The address without port: one machine has thousands of those. */
 function hostOf(address: Multiaddr): string {
 	return address.getComponents()[0]?.value ?? '';
 }
 
-/** An IPv4 address as a socket of both families tells it. */
+/** A dual-stack socket reports IPv4 addresses with this prefix. */
 const MAPPED = '::ffff:';
 
-/** Closes connections as they are accepted: whoever connects again and again must not cost more than that. */
+/** Makes the TCP server close connections from blocked hosts as soon as it accepts them. */
 export class RefusedHosts extends BlockList {
 	readonly #refuses: (host: string) => boolean;
 

@@ -1,7 +1,4 @@
-/**
- * What each member has used up of its quotas. They belong to the member and not to a connection: whoever hangs up and
- * comes back, or connects eight times, has no more of them.
- */
+/** Rate limits per member. They are not per connection, so reconnecting or opening more connections gains nothing. */
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -10,7 +7,7 @@ import { type Rate, TokenBucket } from './token-bucket.ts';
 
 export type Quota = keyof typeof limits.quotas;
 
-/** Not a quota whose breach is a flood, but kept like one. */
+/** Protocol violations are counted in a token bucket too. */
 const STRIKES = 'strikes';
 const STRIKE_RATE: Rate = { perSecond: 1000 / limits.strikeForgiveMs, burst: limits.strikes };
 
@@ -25,12 +22,12 @@ export class PeerQuotas {
 		this.#membership = membership;
 	}
 
-	/** Takes `cost` of the quota; false when the peer has not so much left. */
+	/** Charges `cost` to the quota. Returns false if too little is left. */
 	take(peer: NodeId, quota: Quota, cost: number): boolean {
 		return this.#bucket(peer, quota, limits.quotas[quota]).take(cost);
 	}
 
-	/** Counts one piece of garbage; true when the peer has used up what is forgiven. */
+	/** Counts one protocol violation. Returns true if the peer should be banned. */
 	strike(peer: NodeId): boolean {
 		return !this.#bucket(peer, STRIKES, STRIKE_RATE).take(1);
 	}
@@ -48,7 +45,7 @@ export class PeerQuotas {
 		const known = this.#peers.get(peer);
 		if (known !== undefined) return known;
 		const fresh = new Map<string, TokenBucket>();
-		// A connection that is just being hung up may still speak: what it uses is nowhere kept.
+		// A removed member may still send while its connection closes. Keep no state for it.
 		if (!this.#membership.has(peer)) return fresh;
 		for (const id of this.#peers.keys()) if (!this.#membership.has(id)) this.#peers.delete(id);
 		this.#peers.set(peer, fresh);

@@ -1,26 +1,26 @@
 /**
- * Services of libp2p register their protocols through this: what their handlers could not parse is counted and reported
- * as garbage, where libp2p only resets the stream. `registrar.use()` cannot do it: libp2p 3.3 appends the handler to
- * the middleware again with every stream.
+ * Wraps the protocol handlers of libp2p's services to apply quotas and report malformed input, for which libp2p only
+ * resets the stream. `registrar.use()` does not work: libp2p 3.3 appends the handler to the middleware for every
+ * stream.
  */
 import type { Connection, Stream, StreamHandler, StreamHandlerOptions } from '@libp2p/interface';
 import type { KadDHTComponents } from '@libp2p/kad-dht';
 import { PosterError } from '../../../domain/errors.ts';
 import { FrameCounter } from './frame-counter.ts';
-import { type StreamWatch, watchFrames, watchLife } from './stream-watch.ts';
+import { limitLifetime, type StreamWatch, watchFrames } from './stream-watch.ts';
 
 type Registrar = KadDHTComponents['registrar'];
 
 export interface RegistrarGuard {
-	/** Sees each inbound stream before its handler. */
+	/** Called for each inbound stream before its handler. */
 	readonly opened: (stream: Stream, connection: Connection, protocol: string) => void;
-	/** Told of handlers that rejected with an error that is not the end of the stream itself, and of time-outs. */
+	/** Receives timeouts and handler errors other than a normal end of the stream. */
 	readonly watch: StreamWatch;
 }
 
 type Spend = (connection: Connection, protocol: string, cost: number) => boolean;
 
-/** Resets streams whose frames claim more than `maxBytes` or do not come; `spend` is false when there were too many. */
+/** Resets a stream whose frames exceed `maxBytes` or stall. `spend` returns false when the frame quota is used up. */
 export function boundFrames(maxBytes: number, watch: StreamWatch, spend: Spend): RegistrarGuard {
 	return {
 		watch,
@@ -41,24 +41,24 @@ export function boundFrames(maxBytes: number, watch: StreamWatch, spend: Spend):
 	};
 }
 
-/** The same for streams that bring frames once: libp2p then closes its own side, and the other one stays for who sends on. */
+/** Like `boundFrames`, with a bounded lifetime. After a push, libp2p closes only its own side of the stream. */
 export function boundPush(maxBytes: number, watch: StreamWatch, spend: Spend): RegistrarGuard {
 	const frames = boundFrames(maxBytes, watch, spend);
 	return {
 		watch,
 		opened: (stream, connection, protocol) => {
-			watchLife(stream, watch);
+			limitLifetime(stream, watch);
 			frames.opened(stream, connection, protocol);
 		},
 	};
 }
 
-/** For protocols without frames, where what comes is answered byte by byte, or not read at all. */
+/** Bounds the bytes and lifetime of unframed protocols, which echo or ignore their input. */
 export function boundBytes(watch: StreamWatch, spend: Spend): RegistrarGuard {
 	return {
 		watch,
 		opened: (stream, connection, protocol) => {
-			watchLife(stream, watch);
+			limitLifetime(stream, watch);
 			stream.addEventListener('message', (event) => {
 				if (!spend(connection, protocol, event.data.byteLength)) event.stopImmediatePropagation();
 			});
@@ -66,7 +66,7 @@ export function boundBytes(watch: StreamWatch, spend: Spend): RegistrarGuard {
 	};
 }
 
-/** Endings that are nobody's fault: reset, closed, node stopping. */
+/** Errors that are not protocol violations: a reset, a close or a shutdown. */
 const ENDINGS: ReadonlySet<string> = new Set([
 	'AbortError',
 	'StreamResetError',
@@ -75,11 +75,11 @@ const ENDINGS: ReadonlySet<string> = new Set([
 	'ConnectionClosedError',
 	'MuxerClosedError',
 	'UnexpectedEOFError',
-	// Ours, counted where it was thrown.
+	// Already counted where it was thrown.
 	'PosterError',
 ]);
 
-/** A service whose protocols are guarded. */
+/** Wraps a service factory so that `guard` covers every protocol that the service registers. */
 export function guarded<C extends { registrar: Registrar }, Service>(
 	create: (components: C) => Service,
 	guard: RegistrarGuard,
@@ -87,7 +87,6 @@ export function guarded<C extends { registrar: Registrar }, Service>(
 	return (components) => create(guardRegistrar(components, guard));
 }
 
-/** The same components with a guarded registrar; everything else is looked up in the originals. */
 function guardRegistrar<C extends { registrar: Registrar }>(components: C, guard: RegistrarGuard): C {
 	const { registrar } = components;
 	const guarded: Registrar = Object.create(registrar);
@@ -106,7 +105,7 @@ function guardHandler(protocol: string, handler: StreamHandler, guard: Registrar
 			if (name === 'TimeoutError') guard.watch.late(protocol);
 			else guard.watch.garbage(connection, protocol, 'unparsable');
 		};
-		// Some handlers give a stream up themselves and return as if nothing had been.
+		// Some handlers abort the stream and then return without an error.
 		stream.addEventListener('close', ({ local, error }) => {
 			if (local === true && error !== undefined) tell(error);
 		});

@@ -1,13 +1,13 @@
 /**
- * What this node asks of one member stays below that one's quota, however much is wanted at once: three thousand
- * manifests of one announcer, or the partitions of eight GPUs from one holder, must not look like a flood to it.
+ * Keeps outgoing requests below each peer's quota. Otherwise fetching 3,000 manifests, or partitions for eight GPUs,
+ * from one peer would get this node banned.
  */
 import type { NodeId } from '../../../domain/ids.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Membership } from '../connections/membership.ts';
 import { type Rate, TokenBucket } from './token-bucket.ts';
 
-export class Pace {
+export class RequestPacer {
 	readonly #clock: Clock;
 	readonly #membership: Membership;
 	readonly #rate: Rate;
@@ -20,7 +20,7 @@ export class Pace {
 		this.#rate = rate;
 	}
 
-	/** Resolves when so much more may be asked of the peer, at most the rate's burst; rejects with the signal's reason. */
+	/** Waits until `cost` may be sent to the peer. `cost` must not exceed the burst. Rejects with the signal's reason. */
 	async turn(peer: NodeId, cost: number, signal: AbortSignal): Promise<void> {
 		const bucket = this.#bucket(peer);
 		while (!bucket.take(cost)) {

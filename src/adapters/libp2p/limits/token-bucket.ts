@@ -1,9 +1,9 @@
-/** A rate with a burst: the one way in which this adapter bounds what a peer may send. */
+/** A token bucket on the injected clock. The `limiter` package reads the system clock, which tests cannot control. */
 import type { Clock } from '../../../ports/clock.ts';
 
 export interface Rate {
 	readonly perSecond: number;
-	/** What a bucket holds at most, and at first. */
+	/** The capacity. A new bucket is full. */
 	readonly burst: number;
 }
 
@@ -20,14 +20,14 @@ export class TokenBucket {
 		this.#at = clock.now();
 	}
 
-	/** Takes `cost` tokens; false when the bucket has not that many: nothing is taken then. */
+	/** Takes `cost` tokens, or takes none and returns false. */
 	take(cost: number): boolean {
 		if (!this.has(cost)) return false;
 		this.#tokens -= cost;
 		return true;
 	}
 
-	/** Until it has `cost` tokens, at most the burst, if nobody takes any: a whole number of milliseconds, at least one. */
+	/** Whole milliseconds, at least 1, until `cost` tokens are available. `cost` must not exceed the burst. */
 	msUntil(cost: number): number {
 		return this.has(cost) ? 1 : Math.ceil(((cost - this.#tokens) * 1000) / this.#rate.perSecond);
 	}

@@ -1,6 +1,6 @@
 /**
- * What happens to a peer that breaks the protocol: each breach is counted with its reason; repeated garbage, and any
- * flood, gets it cut off and refused for a while. Honest peers with a bug come back by themselves.
+ * Counts protocol violations and bans peers for repeated malformed input or for exceeding a quota. Bans expire, so a
+ * peer with a bug rejoins without operator action.
  */
 import type { NodeId } from '../../../domain/ids.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -8,39 +8,39 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { Membership } from '../connections/membership.ts';
 import type { PeerQuotas, Quota } from './peer-quotas.ts';
 
-export interface ConductComponents {
+export interface ViolationsComponents {
 	readonly membership: Membership;
 	readonly quotas: PeerQuotas;
 	readonly metrics: Metrics;
 	readonly log: Log;
 }
 
-export class Conduct {
-	readonly #components: ConductComponents;
+export class Violations {
+	readonly #components: ViolationsComponents;
 	readonly #drop: (peer: NodeId) => void;
 
-	/** `drop` cuts all connections of a peer. */
-	constructor(components: ConductComponents, drop: (peer: NodeId) => void) {
+	/** `drop` aborts all connections to a peer. */
+	constructor(components: ViolationsComponents, drop: (peer: NodeId) => void) {
 		this.#components = components;
 		this.#drop = drop;
 	}
 
-	/** Something that could not be parsed, or claimed an impossible length. A few are forgiven. */
+	/** Records malformed input. A few cases are tolerated. */
 	garbage(peer: NodeId, protocol: string, reason: string): void {
 		this.#components.metrics.count('poster_mesh_garbage_total', { protocol, reason });
 		if (this.#components.quotas.strike(peer)) this.#ban(peer, 'garbage');
 	}
 
-	/** Takes `cost` of a quota; false when there was not so much left, and the peer is gone. */
+	/** Charges `cost` to a quota. If too little is left, bans the peer and returns false. */
 	spend(peer: NodeId, protocol: string, quota: Quota, cost = 1): boolean {
 		if (cost === 0 || this.#components.quotas.take(peer, quota, cost)) return true;
 		this.flooded(peer, protocol, `flood-${quota}`);
 		return false;
 	}
 
-	/** More than it may, or a length that no honest member claims. */
+	/** Bans the peer at once, for an exceeded quota or an oversized frame. */
 	flooded(peer: NodeId, protocol: string, reason: string): void {
-		// What was on its way when the peer was cut is nothing new.
+		// Data that was in flight when the peer was banned is not a new violation.
 		if (this.#components.membership.refusal(peer) !== undefined) return;
 		this.#components.metrics.count('poster_mesh_garbage_total', { protocol, reason });
 		this.#ban(peer, reason);

@@ -1,10 +1,10 @@
 /**
- * Counts the frames of a yamux connection by what they cost, without keeping a byte: new streams, pings, frames with
- * little or no data in them, and data that nobody will read. A header has 12 bytes: version, type, flags (u16), stream (u32), length (u32).
+ * Counts the costly frames of a yamux connection without buffering: new streams, pings, small frames and data for
+ * closed streams. A header has 12 bytes: version, type, flags (u16), stream (u32), length (u32).
  */
 import type { Uint8ArrayList } from 'uint8arraylist';
 import { limits } from '../../../domain/limits.ts';
-import { Skipping } from './skipping.ts';
+import { HeaderScanner } from './scanner.ts';
 
 const HEADER_BYTES = 12;
 const TYPE = 1;
@@ -14,7 +14,7 @@ const LENGTH = 8;
 const DATA = 0;
 const PING = 2;
 const SYN = 1;
-/** A frame with less data than this costs more than its bytes. */
+/** Below this size, per-frame overhead dominates the cost. */
 const SMALL_BYTES = 1024;
 
 export interface FrameCounts {
@@ -27,22 +27,22 @@ export interface FrameCounts {
 
 export class YamuxFrames {
 	readonly #isOpen: (stream: number) => boolean;
-	readonly #bytes = new Skipping();
-	/** Bytes of the header that have come. */
+	readonly #bytes = new HeaderScanner();
+	/** Header bytes read so far. */
 	#at = 0;
 	#type = 0;
 	#flags = 0;
 	#stream = 0;
 	#length = 0;
-	/** Opened by the data that is being counted, so that nobody else knows of them. */
+	/** Streams opened within the current chunk, which the muxer has not seen yet. */
 	readonly #fresh = new Set<number>();
 
-	/** `isOpen`: streams by the frames that were counted before. */
+	/** `isOpen` reflects the muxer's state before the current chunk. */
 	constructor(isOpen: (stream: number) => boolean) {
 		this.#isOpen = isOpen;
 	}
 
-	/** What begins in `data`. */
+	/** Counts the frames whose header ends in `data`. */
 	count(data: Uint8Array | Uint8ArrayList): FrameCounts {
 		const counts = { opened: 0, pings: 0, small: 0, stray: 0 };
 		this.#fresh.clear();
@@ -53,7 +53,7 @@ export class YamuxFrames {
 	/** True when the header is complete. */
 	#headerByte(byte: number): boolean {
 		if (this.#at === TYPE) this.#type = byte;
-		// The second byte of the flags: the first one is not used.
+		// Only the low byte of the flags is used.
 		else if (this.#at === FLAGS) this.#flags = byte;
 		else if (this.#at >= LENGTH) this.#length = this.#length * 0x100 + byte;
 		else if (this.#at >= STREAM) this.#stream = this.#stream * 0x100 + byte;
@@ -61,7 +61,7 @@ export class YamuxFrames {
 		return this.#at === HEADER_BYTES;
 	}
 
-	/** Bytes of data behind the header. */
+	/** Counts the frame and returns its payload length. */
 	#add(counts: { -readonly [Key in keyof FrameCounts]: number }): number {
 		if (this.#type === PING) counts.pings += 1;
 		else if ((this.#flags & SYN) !== 0) {
@@ -70,7 +70,7 @@ export class YamuxFrames {
 		}
 		const dataBytes = this.#type === DATA ? this.#length : 0;
 		if (dataBytes < SMALL_BYTES) counts.small += 1;
-		// A length beyond the window is cut by whoever stores frames.
+		// `YamuxGuard` aborts frames that are longer than the window.
 		if (dataBytes > 0 && !this.#isRead()) counts.stray += Math.min(dataBytes, limits.streamWindowBytes);
 		this.#at = 0;
 		this.#stream = 0;

@@ -1,6 +1,6 @@
 /**
- * What yamux leaves open: its decoder waits for as many bytes as a header claims, up to 4 GiB; pings are answered and
- * streams accepted as fast as they come; and an orderly goodbye is told from a death.
+ * Adds the limits that yamux lacks: it buffers frames of up to 4 GiB and accepts pings and streams at any rate. Also
+ * distinguishes a graceful close from a crash.
  */
 import type { Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
 import { GoAwayCode, yamux } from '@libp2p/yamux';
@@ -8,22 +8,24 @@ import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { Conduct } from './violations.ts';
+import type { Violations } from './violations.ts';
 import type { FrameCounts } from './yamux-frames.ts';
 import { YamuxFrames } from './yamux-frames.ts';
 
 const YAMUX = 'yamux';
 
-/** A data frame fits the window; the header and a second frame behind it may lie in the buffer as well. */
+/** The buffer may hold one window-sized frame and the start of the next. */
 const BUFFER_BYTES = 2 * limits.streamWindowBytes;
 
-/** Before libp2p tells whose connection it is: the time of some microtasks, for which this is plenty. */
+/** Frames allowed during the few microtasks before libp2p reports the connection's peer. */
 const FRAMES_UNOWNED = 1_000;
 
 const NORMAL_TERMINATION = GoAwayCode.NormalTermination;
 
-/** Private parts of @libp2p/yamux 8.0.3 that nothing public replaces; the assertion notices when they move. */
-interface YamuxInside {
+/**
+ * Private fields of @libp2p/yamux 8.0.3 that have no public equivalent. `#boundBuffer` asserts the decoder's layout.
+ */
+interface YamuxInternals {
 	readonly decoder: { readonly buffer: { readonly byteLength: number } };
 	readonly remoteGoAway: number | undefined;
 	readonly streams: readonly { readonly streamId: number }[];
@@ -31,20 +33,20 @@ interface YamuxInside {
 
 export class YamuxGuard {
 	readonly #metrics: Metrics;
-	readonly #conduct: Conduct;
+	readonly #violations: Violations;
 	readonly #owners = new WeakMap<StreamMuxer, NodeId>();
-	/** Cut before their owner was known. */
+	/** Muxers aborted before their peer was known. */
 	readonly #floodedEarly = new WeakSet<StreamMuxer>();
 
-	constructor(metrics: Metrics, conduct: Conduct) {
+	constructor(metrics: Metrics, violations: Violations) {
 		this.#metrics = metrics;
-		this.#conduct = conduct;
+		this.#violations = violations;
 	}
 
 	/**
-	 * yamux with one fixed window, and guarded. The window may not grow: a paused stream is aborted above 4 MiB of unread
-	 * bytes, and both sides must assume the same size. Streams that come before this side has finished the handshake are
-	 * as many as any others: with its default of 10, yamux cuts a member that has much to ask a busy node.
+	 * The window is fixed, because both sides must assume the same size and libp2p aborts a paused stream above 4 MiB of
+	 * unread data. `maxEarlyStreams` is raised, because its default of 10 disconnects a member that opens many streams
+	 * while this node is still finishing the handshake.
 	 */
 	readonly muxer = (): StreamMuxerFactory => {
 		const factory = yamux({
@@ -58,18 +60,18 @@ export class YamuxGuard {
 		return { protocol: factory.protocol, createStreamMuxer: (connection) => this.#guard(connection, factory) };
 	};
 
-	/** The peer at the other end is known: its quotas count from now on, and what it did before. */
+	/** Charges the connection to `peer` from now on, and bans the peer if it has already flooded it. */
 	owned(connection: Connection, peer: NodeId): void {
 		const muxer = muxerOf(connection);
 		this.#owners.set(muxer, peer);
-		if (this.#floodedEarly.has(muxer)) this.#conduct.flooded(peer, YAMUX, 'flood-mux-frames');
+		if (this.#floodedEarly.has(muxer)) this.#violations.flooded(peer, YAMUX, 'flood-mux-frames');
 	}
 
 	#guard(connection: MessageStream, factory: StreamMuxerFactory): StreamMuxer {
-		const frames = new YamuxFrames((id) => insideOf(muxer).streams.some(({ streamId }) => streamId === id));
+		const frames = new YamuxFrames((id) => internalsOf(muxer).streams.some(({ streamId }) => streamId === id));
 		const unowned = { frames: 0 };
 		const cut = (event: Event, reason: string): void => {
-			// The muxer listens, too, and would still do what these bytes ask for.
+			// Keep the muxer's listener from processing these bytes.
 			event.stopImmediatePropagation();
 			connection.abort(new PosterError('mesh-refused', reason));
 		};
@@ -80,29 +82,29 @@ export class YamuxGuard {
 				unowned.frames += counts.small;
 				if (unowned.frames <= FRAMES_UNOWNED) return;
 				this.#floodedEarly.add(muxer);
-				cut(event, 'a flood before the first stream');
+				cut(event, 'too many frames during connection setup');
 			} else if (!this.#allowed(owner, counts)) {
-				cut(event, 'more than its quota');
+				cut(event, 'the peer exceeded its yamux quota');
 			}
 		});
 		const muxer = factory.createStreamMuxer(connection);
 		this.#boundBuffer(connection, muxer);
-		closeInOrder(connection, muxer);
+		closeGracefully(connection, muxer);
 		return muxer;
 	}
 
 	#allowed(peer: NodeId, { opened, pings, small, stray }: FrameCounts): boolean {
 		return (
-			this.#conduct.spend(peer, YAMUX, 'streams', opened) &&
-			this.#conduct.spend(peer, YAMUX, 'mux-pings', pings) &&
-			this.#conduct.spend(peer, YAMUX, 'mux-frames', small) &&
-			this.#conduct.spend(peer, YAMUX, 'mux-stray-bytes', stray)
+			this.#violations.spend(peer, YAMUX, 'streams', opened) &&
+			this.#violations.spend(peer, YAMUX, 'mux-pings', pings) &&
+			this.#violations.spend(peer, YAMUX, 'mux-frames', small) &&
+			this.#violations.spend(peer, YAMUX, 'mux-stray-bytes', stray)
 		);
 	}
 
 	#boundBuffer(connection: MessageStream, muxer: StreamMuxer): void {
-		const { decoder } = insideOf(muxer);
-		assert(decoder.buffer.byteLength === 0, 'the yamux decoder is where it was');
+		const { decoder } = internalsOf(muxer);
+		assert(decoder.buffer.byteLength === 0, 'the yamux decoder has an empty buffer');
 		connection.addEventListener('message', () => {
 			if (decoder.buffer.byteLength <= BUFFER_BYTES) return;
 			this.#metrics.count('poster_mesh_garbage_total', { protocol: YAMUX, reason: 'stream-too-long' });
@@ -112,11 +114,11 @@ export class YamuxGuard {
 }
 
 /**
- * Whoever hears the goodbye closes the socket, and the other waits for that. If the side that says goodbye closed at
- * once, whatever the remote just writes would answer with a reset, which throws away the goodbye unread.
+ * The receiver of GoAway closes the socket, and the sender waits for that. If the sender closed first, data in flight
+ * would trigger a TCP reset that discards the unread GoAway.
  */
-function closeInOrder(connection: MessageStream, muxer: StreamMuxer): void {
-	const inside = insideOf(muxer);
+function closeGracefully(connection: MessageStream, muxer: StreamMuxer): void {
+	const inside = internalsOf(muxer);
 	const closed = Promise.withResolvers<void>();
 	connection.addEventListener('close', () => closed.resolve());
 	connection.addEventListener('message', () => {
@@ -125,24 +127,24 @@ function closeInOrder(connection: MessageStream, muxer: StreamMuxer): void {
 			connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
 		});
 	});
-	const sayGoodbye = muxer.close.bind(muxer);
+	const sendGoAway = muxer.close.bind(muxer);
 	muxer.close = async (options) => {
-		await sayGoodbye(options);
+		await sendGoAway(options);
 		const { promise: waitedLongEnough, resolve } = Promise.withResolvers<void>();
 		AbortSignal.timeout(limits.goodbyeMs).addEventListener('abort', () => resolve());
 		await Promise.race([closed.promise, waitedLongEnough]);
 	};
 }
 
-/** True when the remote announced that it closes (yamux GoAway, normal termination), which a killed process cannot. */
-export function saidGoodbye(connection: Connection): boolean {
-	return insideOf(muxerOf(connection)).remoteGoAway === NORMAL_TERMINATION;
+/** True if the peer sent GoAway with normal termination, which a killed process cannot do. */
+export function receivedGoAway(connection: Connection): boolean {
+	return internalsOf(muxerOf(connection)).remoteGoAway === NORMAL_TERMINATION;
 }
 
 function muxerOf(connection: Connection): StreamMuxer {
 	return (connection as unknown as { readonly muxer: StreamMuxer }).muxer;
 }
 
-function insideOf(muxer: StreamMuxer): YamuxInside {
-	return muxer as unknown as YamuxInside;
+function internalsOf(muxer: StreamMuxer): YamuxInternals {
+	return muxer as unknown as YamuxInternals;
 }

@@ -1,7 +1,6 @@
 /**
- * Frames on a stream: a u32 big-endian length, then the bytes. Reader and writer hold real backpressure, which the
- * helpers of libp2p do not: they take whatever arrives, `for await` buffers without bound, and `onDrain()` resolves at
- * once after its first use (@libp2p/utils 7.4.1).
+ * Length-prefixed frames (u32, big-endian) with backpressure. The helpers in @libp2p/utils 7.4.1 have none: `for await`
+ * buffers without bound, and `onDrain()` resolves at once after its first use.
  */
 import type { Stream } from '@libp2p/interface';
 import { Uint8ArrayList } from 'uint8arraylist';
@@ -9,19 +8,19 @@ import { assert, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 
 const HEADER_BYTES = 4;
-/** One full frame, or the small ones that fit in its place. */
+/** One write holds a full frame or several small ones. */
 const PIECE_BYTES = HEADER_BYTES + limits.bulkFrameBytes;
-/** Unread bytes at which the sender is stopped, and below which it is let go on: two frames ahead keep the pipe busy. */
+/** High and low watermarks for unread bytes. Two buffered frames keep the connection busy. */
 const PAUSE_ABOVE = 2 * limits.bulkFrameBytes;
 const RESUME_BELOW = limits.bulkFrameBytes;
 
-/** What a peer that keeps to the protocol never sends. `code` is `stream-too-long` or `stream-truncated`. */
-export function isGarbage(error: unknown): error is PosterError {
+/** True for errors that are protocol violations by the peer. */
+export function isViolation(error: unknown): error is PosterError {
 	return error instanceof PosterError && GARBAGE.has(error.code);
 }
 const GARBAGE: ReadonlySet<string> = new Set(['stream-too-long', 'stream-truncated', 'stream-bad-request']);
 
-/** Resolves at the next of the stream's events, rejects with the signal's reason. */
+/** Waits for one of the named events. Rejects with the signal's reason. */
 async function eventOf(stream: Stream, names: readonly StreamEvent[], signal: AbortSignal): Promise<void> {
 	signal.throwIfAborted();
 	const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -38,13 +37,13 @@ async function eventOf(stream: Stream, names: readonly StreamEvent[], signal: Ab
 }
 type StreamEvent = 'message' | 'drain' | 'close' | 'remoteCloseWrite' | 'end';
 
-/** Takes over reading of the stream. While nobody reads, at most `PAUSE_ABOVE` and one window of bytes lie here. */
+/** The stream's only reader. Between reads it buffers at most `PAUSE_ABOVE` plus one window. */
 export class FrameReader {
 	readonly #stream: Stream;
 	readonly #unread = new Uint8ArrayList();
 	#failure: Error | undefined;
 	#resuming = false;
-	/** Bytes that the pending read waits for: a frame may be longer than `PAUSE_ABOVE`. */
+	/** Bytes needed by the pending read, which may exceed `PAUSE_ABOVE`. */
 	#wanted = 0;
 
 	constructor(stream: Stream) {
@@ -58,7 +57,7 @@ export class FrameReader {
 		});
 	}
 
-	/** The next frame; undefined when the sender closed its side after a whole frame. */
+	/** Returns the next frame, or undefined if the sender closed at a frame boundary. */
 	async read(maxBytes: number, signal: AbortSignal): Promise<Uint8Array | undefined> {
 		if (!(await this.#has(HEADER_BYTES, signal))) {
 			if (this.#unread.byteLength === 0) return undefined;
@@ -77,20 +76,20 @@ export class FrameReader {
 		return frame;
 	}
 
-	/** The one frame that the sender has to send, and its end; undefined when it closed its side without one. */
+	/** Reads a single frame and the end of the stream. Returns undefined if the stream had no frame. */
 	async readOnly(maxBytes: number, signal: AbortSignal): Promise<Uint8Array | undefined> {
 		const frame = await this.read(maxBytes, signal);
 		if (frame !== undefined) await this.readEnd(signal);
 		return frame;
 	}
 
-	/** Resolves when the sender has closed its side: until then a stream that nobody reads any more goes on taking bytes. */
+	/** Waits for the sender to close. An open stream would keep buffering data that nobody reads. */
 	async readEnd(signal: AbortSignal): Promise<void> {
 		if ((await this.read(0, signal)) === undefined) return;
-		throw new PosterError('stream-too-long', 'a frame came after the last one');
+		throw new PosterError('stream-too-long', 'unexpected frame at the end of the stream');
 	}
 
-	/** Waits until `count` bytes lie here; false when the sender closed before. */
+	/** Waits until `count` bytes are buffered. Returns false if the sender closes first. */
 	async #has(count: number, signal: AbortSignal): Promise<boolean> {
 		this.#wanted = count;
 		while (this.#unread.byteLength < count) {
@@ -102,11 +101,11 @@ export class FrameReader {
 		return true;
 	}
 
-	/** Hands on what the paused stream holds and lets the sender go on; true if it was paused. */
+	/** Returns true if the stream was paused. */
 	#resume(): boolean {
 		if (this.#stream.readStatus !== 'paused') return false;
-		// `resume` hands on the buffer first and then lets the sender go on: a pause in between would be forgotten, and the
-		// stream be torn down at 4 MiB of unread bytes (@libp2p/utils 7.4.1).
+		// `resume` emits its buffer before it unpauses the sender. A pause in between would be lost, and the stream would
+		// be aborted at 4 MiB of unread data (@libp2p/utils 7.4.1).
 		this.#resuming = true;
 		this.#stream.resume();
 		this.#resuming = false;
@@ -125,14 +124,14 @@ export class FrameReader {
 	}
 }
 
-/** Sends one frame and resolves when the transport took it. The bytes must not change afterwards. */
+/** Resolves when the transport has accepted the frame. The caller must not modify the bytes afterwards. */
 export async function writeFrame(stream: Stream, bytes: Uint8Array, signal: AbortSignal): Promise<void> {
 	await writeAll(stream, new Uint8ArrayList(headerOf(bytes), bytes), signal);
 }
 
 /**
- * Many frames in a row, sent in pieces of up to `PIECE_BYTES`: each piece costs a cipher, two socket writes and a
- * window update, whatever its size. At most one piece, one window and the socket's buffer wait in this process.
+ * Coalesces frames into writes of up to `PIECE_BYTES`, because each write costs an encryption, two socket writes and a
+ * window update. At most one write, one window and the socket buffer are pending.
  */
 export class FrameWriter {
 	readonly #stream: Stream;
@@ -146,9 +145,9 @@ export class FrameWriter {
 		this.#signal = signal;
 	}
 
-	/** One at a time. Rejects when an earlier frame could not be sent, too. */
+	/** Calls must not overlap. Also rejects if an earlier frame failed. */
 	async write(bytes: Uint8Array): Promise<void> {
-		assert(!this.#writing, 'the write before has resolved');
+		assert(!this.#writing, 'writes do not overlap');
 		this.#writing = true;
 		try {
 			await this.#write(bytes);
@@ -162,7 +161,7 @@ export class FrameWriter {
 		if (this.#pending.byteLength + HEADER_BYTES + bytes.byteLength > PIECE_BYTES) await this.flush();
 		this.#pending.append(headerOf(bytes), bytes);
 		if (this.#pending.byteLength === PIECE_BYTES) await this.flush();
-		// A sender that has no more frames right now must not hold back those it has.
+		// Flush a partial write if no further frame arrives in this event loop turn.
 		else this.#flushing ??= setImmediate(() => this.#flushLate());
 	}
 
@@ -192,7 +191,7 @@ function headerOf(bytes: Uint8Array): Uint8Array {
 async function writeAll(stream: Stream, bytes: Uint8ArrayList, signal: AbortSignal): Promise<void> {
 	signal.throwIfAborted();
 	stream.send(bytes);
-	// A drain event may free less than was queued: go on only when the stream itself says that it takes more.
+	// One drain event may not free enough space.
 	while (stream.writableNeedsDrain) {
 		if (stream.status !== 'open') throw new PosterError('stream-reset', 'the stream closed while writing');
 		await eventOf(stream, ['drain', 'close'], signal);

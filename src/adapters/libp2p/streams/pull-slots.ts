@@ -1,7 +1,7 @@
 /**
- * The slots of served pulls, and how long a reader keeps one. Who takes nothing loses it; and so does, while others wait,
- * the slowest: two members that read a frame now and then would keep everybody else's proofs back. Only time for which the
- * writer waits for its reader counts, not what it takes to read sectors.
+ * Assigns slots to inbound bulk pulls. A stalled reader loses its slot. While other peers wait, so does the slowest
+ * reader, since two slow readers could block everyone's proofs. Only time spent waiting for the reader counts, not disk
+ * time.
  */
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -25,7 +25,7 @@ export class PullSlots {
 		this.#clock = clock;
 	}
 
-	/** Resolves when the pull has a slot, until its `end`. Rejects `stream-busy`, or the signal's reason. */
+	/** Waits for a slot, which the pull holds until `end`. Rejects with `stream-busy` or the signal's reason. */
 	async begin(peer: NodeId, abort: AbortController): Promise<ServedPull> {
 		const release = await this.#acquire(peer, abort.signal);
 		const pull = new ServedPull(this.#clock, peer, abort, () => {
@@ -50,21 +50,21 @@ export class PullSlots {
 	}
 
 	#makeRoom(): void {
-		const slow = [...this.#running].filter((pull) => pull.isSlow && this.#slots.isWantedFrom(pull.peer));
+		const slow = [...this.#running].filter((pull) => pull.isSlow && this.#slots.hasLighterWaiter(pull.peer));
 		const [slowest] = slow.sort((a, b) => a.bytesPerSecond - b.bytesPerSecond);
-		slowest?.giveUp('stream-slow', 'others wait, and this reader is the slowest');
+		slowest?.giveUp('stream-slow', 'evicted the slowest reader because other peers are waiting');
 	}
 }
 
 export class ServedPull {
 	readonly peer: NodeId;
-	/** Gives the slot back. */
+	/** Releases the slot. */
 	readonly end: () => void;
 	readonly #clock: Clock;
 	readonly #abort: AbortController;
 	#bytes = 0;
 	#waitedMs = 0;
-	/** When the write began that waits for the reader. */
+	/** Start time of the pending write. */
 	#since: number | undefined;
 
 	constructor(clock: Clock, peer: NodeId, abort: AbortController, end: () => void) {
@@ -74,7 +74,7 @@ export class ServedPull {
 		this.end = end;
 	}
 
-	/** Resolves when the transport took what is written, one write at a time. */
+	/** Awaits and times one write. Calls must not overlap. */
 	async taken(bytes: number, writing: Promise<void>): Promise<void> {
 		this.#since = this.#clock.now();
 		const giveUp = (): void => this.giveUp('stream-timeout', 'the reader stalled');

@@ -1,6 +1,6 @@
 /**
- * Serves calls and bulk pulls: reads one request to its end, runs the handler, writes the answer. Whatever goes wrong resets
- * this one stream and is counted; garbage is reported, and its sender hung up when it repeats.
+ * Serves calls and bulk pulls. A failure resets only the affected stream. A malformed request also counts as a protocol
+ * violation.
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
 import { assert, PosterError } from '../../../domain/errors.ts';
@@ -13,20 +13,20 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkWriter, CallCost } from '../../../ports/streams.ts';
 import { unlessAborted } from '../../../ports/unless-aborted.ts';
 import type { Quota } from '../limits/peer-quotas.ts';
-import type { Conduct } from '../limits/violations.ts';
-import { mostGreedy } from './fair-share.ts';
-import { FrameReader, FrameWriter, isGarbage, writeFrame } from './frames.ts';
+import type { Violations } from '../limits/violations.ts';
+import { FrameReader, FrameWriter, isViolation, writeFrame } from './frames.ts';
 import { PullSlots } from './pull-slots.ts';
+import { entryToEvict } from './stream-slots.ts';
 
 export interface StreamServerComponents {
 	readonly node: Libp2p;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
-	readonly conduct: Conduct;
+	readonly violations: Violations;
 }
 
-/** What a handler gets beside the request. */
+/** An inbound stream in progress. */
 interface Serving {
 	readonly peer: NodeId;
 	readonly connection: Connection;
@@ -36,7 +36,7 @@ interface Serving {
 
 interface RequestBounds {
 	readonly maxBytes: number;
-	/** What its bytes are taken from. */
+	/** The quota charged for the request's bytes. */
 	readonly quota: Quota;
 }
 
@@ -57,12 +57,12 @@ export class StreamServer {
 		cost?: CallCost,
 	): void {
 		this.#handle(protocol, 'request-bytes', maxRequestBytes, async ({ peer, stream, abort }, request) => {
-			if (cost !== undefined && !this.#components.conduct.spend(peer, protocol, cost)) {
-				throw new PosterError('stream-busy', 'asked more often than allowed');
+			if (cost !== undefined && !this.#components.violations.spend(peer, protocol, cost)) {
+				throw new PosterError('stream-busy', 'the peer exceeded its request quota');
 			}
 			const stop = this.#abortAfter(abort, limits.callHandlerMs, 'the handler took too long');
 			try {
-				// A handler that ignores its signal must not keep the stream and its slot for ever.
+				// Release the stream even if the handler ignores its signal.
 				const answer = await unlessAborted(handler(peer, request, abort.signal), abort.signal);
 				await writeFrame(stream, answer, abort.signal);
 				await stream.close({ signal: abort.signal });
@@ -100,7 +100,7 @@ export class StreamServer {
 
 	/** Resets every stream that is being served. */
 	stop(): void {
-		for (const { abort } of this.#serving) abort.abort(new PosterError('stream-reset', 'this node stops'));
+		for (const { abort } of this.#serving) abort.abort(new PosterError('stream-reset', 'this node is shutting down'));
 	}
 
 	#handle(
@@ -142,24 +142,24 @@ export class StreamServer {
 		}
 	}
 
-	/** For the newest stream, which is this peer's. Throws `stream-busy`. */
+	/** Admits the peer's new stream, evicting one of a busier peer if necessary. Throws `stream-busy`. */
 	#makeRoom(newcomer: NodeId): void {
 		const serving = [...this.#serving].filter(({ abort }) => !abort.signal.aborted);
-		const busy = new PosterError('stream-busy', 'too many streams are served');
+		const busy = new PosterError('stream-busy', 'too many inbound streams');
 		if (serving.filter(({ peer }) => peer === newcomer).length > limits.incomingCallsPerPeer) throw busy;
 		if (serving.length <= limits.incomingCalls) return;
-		const loser = mostGreedy(serving, newcomer);
+		const loser = entryToEvict(serving, newcomer);
 		if (loser === undefined) throw busy;
 		loser.abort.abort(busy);
 	}
 
 	async #request({ peer, stream, abort }: Serving, { quota, maxBytes }: RequestBounds): Promise<Uint8Array> {
-		const stop = this.#abortAfter(abort, limits.requestReadMs, 'the request did not come');
+		const stop = this.#abortAfter(abort, limits.requestReadMs, 'timed out reading the request');
 		try {
 			const request = await new FrameReader(stream).readOnly(maxBytes, abort.signal);
 			if (request === undefined) throw new PosterError('stream-truncated', 'the stream ended without a request');
-			if (!this.#components.conduct.spend(peer, stream.protocol, quota, request.byteLength)) {
-				throw new PosterError('stream-busy', 'larger requests than allowed');
+			if (!this.#components.violations.spend(peer, stream.protocol, quota, request.byteLength)) {
+				throw new PosterError('stream-busy', 'the peer exceeded its quota of request bytes');
 			}
 			return request;
 		} finally {
@@ -168,13 +168,13 @@ export class StreamServer {
 	}
 
 	#failed({ peer, connection, stream, abort }: Serving, error: unknown): void {
-		const { metrics, log, conduct } = this.#components;
+		const { metrics, log, violations } = this.#components;
 		const cause: unknown = abort.signal.aborted ? abort.signal.reason : error;
 		const reason = cause instanceof PosterError ? cause.code : 'handler-failed';
 		metrics.count('poster_stream_failures_total', { side: 'server', reason });
 		log.debug({ peer, protocol: stream.protocol, reason, error: cause }, 'stream reset');
-		// A connection that was cut truncates its streams: that is nobody's garbage.
-		if (isGarbage(cause) && connection.status === 'open') conduct.garbage(peer, stream.protocol, cause.code);
+		// A broken connection truncates its streams, which is not a violation.
+		if (isViolation(cause) && connection.status === 'open') violations.garbage(peer, stream.protocol, cause.code);
 		stream.abort(cause instanceof Error ? cause : new Error('stream failed', { cause }));
 	}
 

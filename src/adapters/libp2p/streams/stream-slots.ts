@@ -1,7 +1,6 @@
-/** At most so many bulk streams are served at a time; the others wait in a bounded line that favours idle peers. */
+/** Limits concurrent bulk streams. The others wait in a bounded queue that favours peers with few running streams. */
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
-import { mostGreedy } from './fair-share.ts';
 
 interface Waiting {
 	readonly peer: NodeId;
@@ -10,10 +9,10 @@ interface Waiting {
 }
 
 export interface SlotBounds {
-	/** Running, of all peers and of one. */
+	/** Running streams, in total and per peer. */
 	readonly slots: number;
 	readonly slotsPerPeer: number;
-	/** Waiting. */
+	/** Queued streams, in total and per peer. */
 	readonly queue: number;
 	readonly queuePerPeer: number;
 }
@@ -32,12 +31,12 @@ export class StreamSlots {
 		return this.#waiting.length;
 	}
 
-	/** Somebody waits who has fewer running streams than this peer. */
-	isWantedFrom(peer: NodeId): boolean {
+	/** True if a waiting peer has fewer running streams than `peer`. */
+	hasLighterWaiter(peer: NodeId): boolean {
 		return this.#waiting.some((entry) => this.#load(entry.peer) < this.#load(peer));
 	}
 
-	/** Resolves to the function that gives the slot back. Rejects `stream-busy`, or the signal's reason. */
+	/** Returns a function that releases the slot. Rejects with `stream-busy` or the signal's reason. */
 	async acquire(peer: NodeId, signal: AbortSignal): Promise<() => void> {
 		signal.throwIfAborted();
 		if (this.#taken < this.#bounds.slots && this.#mayRun(peer)) this.#grant(peer);
@@ -61,7 +60,7 @@ export class StreamSlots {
 		const abort = (): void => leave(signal.reason);
 		this.#waiting.push(entry);
 		signal.addEventListener('abort', abort);
-		this.#boundLine(entry);
+		this.#boundQueue(entry);
 		try {
 			await promise;
 		} finally {
@@ -69,12 +68,12 @@ export class StreamSlots {
 		}
 	}
 
-	#boundLine(last: Waiting): void {
+	#boundQueue(last: Waiting): void {
 		const { queue, queuePerPeer } = this.#bounds;
 		const own = this.#waiting.filter(({ peer }) => peer === last.peer).length;
 		if (own <= queuePerPeer && this.#waiting.length <= queue) return;
-		const loser = own > queuePerPeer ? last : (mostGreedy(this.#waiting, last.peer) ?? last);
-		loser.leave(new PosterError('stream-busy', 'too many bulk streams wait'));
+		const loser = own > queuePerPeer ? last : (entryToEvict(this.#waiting, last.peer) ?? last);
+		loser.leave(new PosterError('stream-busy', 'the bulk stream queue is full'));
 	}
 
 	#release(peer: NodeId): void {
@@ -85,7 +84,7 @@ export class StreamSlots {
 		this.#admit();
 	}
 
-	/** The peer with the fewest running streams goes first, so that one peer cannot keep the line to itself. */
+	/** Admits the waiting peer with the fewest running streams. */
 	#admit(): void {
 		let best: Waiting | undefined;
 		for (const entry of this.#waiting) {
@@ -94,7 +93,7 @@ export class StreamSlots {
 		}
 		if (best === undefined) return;
 		this.#waiting.splice(this.#waiting.indexOf(best), 1);
-		// Granted here and not when the waiter wakes: a newcomer in between would take the slot a second time.
+		// Grant the slot before the waiter wakes, or a new request could take it too.
 		this.#grant(best.peer);
 		best.enter();
 	}
@@ -106,4 +105,19 @@ export class StreamSlots {
 	#load(peer: NodeId): number {
 		return this.#running.get(peer) ?? 0;
 	}
+}
+
+/**
+ * Keeps a few busy peers from filling a queue.
+ * Returns the newest entry of the peer with the most entries, or undefined if `newcomer` has as many. `entries`
+ * includes the newcomer's.
+ */
+export function entryToEvict<T extends { readonly peer: NodeId }>(
+	entries: readonly T[],
+	newcomer: NodeId,
+): T | undefined {
+	const counts = new Map<NodeId, number>();
+	for (const { peer } of entries) counts.set(peer, (counts.get(peer) ?? 0) + 1);
+	const most = Math.max(...counts.values());
+	return most > (counts.get(newcomer) ?? 0) ? entries.findLast(({ peer }) => counts.get(peer) === most) : undefined;
 }

@@ -1,6 +1,6 @@
 /**
- * The streams port on libp2p: one stream per exchange, opened on the existing connection (dialled when there is none).
- * This file is the asking side; `stream-server.ts` answers.
+ * The client side of the streams port. Each request opens one stream and dials the peer if necessary.
+ * `stream-server.ts` is the server side.
  */
 import type { Libp2p, Stream } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
@@ -11,7 +11,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkReader, BulkWriter, CallCost, CallOptions, Streams } from '../../../ports/streams.ts';
 import type { Membership } from '../connections/membership.ts';
-import { Pace } from '../limits/request-pacer.ts';
+import { RequestPacer } from '../limits/request-pacer.ts';
 import { FrameReader, writeFrame } from './frames.ts';
 import type { StreamServer } from './stream-server.ts';
 
@@ -26,15 +26,15 @@ export interface StreamsComponents {
 export class Libp2pStreams implements Streams {
 	readonly #components: StreamsComponents;
 	readonly #outgoing = new Map<NodeId, number>();
-	readonly #streamPace: Pace;
-	readonly #pullPace: Pace;
+	readonly #streamPace: RequestPacer;
+	readonly #pullPace: RequestPacer;
 	#outgoingTotal = 0;
 
 	constructor(components: StreamsComponents) {
 		this.#components = components;
 		const { clock, membership } = components;
-		this.#streamPace = new Pace(clock, membership, limits.callPace);
-		this.#pullPace = new Pace(clock, membership, limits.pullBytesPace);
+		this.#streamPace = new RequestPacer(clock, membership, limits.callPace);
+		this.#pullPace = new RequestPacer(clock, membership, limits.pullBytesPace);
 	}
 
 	onCall(
@@ -71,7 +71,7 @@ export class Libp2pStreams implements Streams {
 	async pull(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<BulkReader> {
 		const exchange = new Exchange(this.#components, this.#take(peer), options);
 		try {
-			// Waiting for its turn is not the peer's silence.
+			// Local pacing does not count towards the timeout.
 			exchange.stopTimer();
 			await this.#pullPace.turn(peer, request.byteLength, exchange.signal);
 			exchange.restartTimer();
@@ -83,12 +83,12 @@ export class Libp2pStreams implements Streams {
 		}
 	}
 
-	/** Counts an exchange in; the returned function counts it out. */
+	/** Reserves an outbound request. The returned function releases it. */
 	#take(peer: NodeId): () => void {
 		const running = this.#outgoing.get(peer) ?? 0;
 		if (running >= limits.outgoingCallsPerPeer || this.#outgoingTotal >= limits.outgoingCalls) {
 			this.#components.metrics.count('poster_stream_failures_total', { side: 'client', reason: 'stream-busy' });
-			throw new PosterError('stream-busy', 'too many exchanges are running', { meta: { peer, running } });
+			throw new PosterError('stream-busy', 'too many outbound requests', { meta: { peer, running } });
 		}
 		this.#outgoing.set(peer, running + 1);
 		this.#outgoingTotal += 1;
@@ -101,10 +101,9 @@ export class Libp2pStreams implements Streams {
 	}
 }
 
-const RESET_ADVICE =
-	'The log of the peer says why, at level debug. Of pulls it resets the one that is read most slowly while others wait.';
+const RESET_ADVICE = "See the peer's debug log for the reason. A busy peer resets its slowest bulk transfer.";
 
-/** One outgoing stream: its deadline (started anew with every frame of a pull), its end and its typed failure. */
+/** One outbound stream and its timeout. A pull restarts the timeout for every frame. */
 class Exchange {
 	readonly #components: StreamsComponents;
 	readonly #release: () => void;
@@ -121,7 +120,7 @@ class Exchange {
 		this.#timeoutMs = options.timeoutMs;
 		const outer = options.signal;
 		const onOuter = (): void =>
-			this.#abort.abort(new PosterError('stream-aborted', 'given up by this node', { cause: outer?.reason }));
+			this.#abort.abort(new PosterError('stream-aborted', 'this node cancelled the request', { cause: outer?.reason }));
 		outer?.addEventListener('abort', onOuter);
 		this.#unlisten = () => outer?.removeEventListener('abort', onOuter);
 		if (outer?.aborted === true) onOuter();
@@ -173,12 +172,12 @@ class Exchange {
 		}
 	}
 
-	/** The exchange went well. */
+	/** Call on success. */
 	end(): void {
 		this.#finish();
 	}
 
-	/** Resets the stream; returns what to throw. */
+	/** Resets the stream and returns the error to throw. */
 	fail(error: unknown): PosterError {
 		const failure = this.#typed(error);
 		if (!this.#over) {
@@ -190,7 +189,7 @@ class Exchange {
 	}
 
 	#typed(error: unknown): PosterError {
-		// An abort shows up as whatever the library makes of it; the signal knows the reason.
+		// libp2p wraps aborts in its own errors, so take the reason from the signal.
 		const reason: unknown = this.signal.aborted ? this.signal.reason : error;
 		if (reason instanceof PosterError) return reason;
 		return new PosterError('stream-reset', 'the stream was reset', { cause: reason, advice: RESET_ADVICE });
@@ -225,7 +224,7 @@ class PullReader implements BulkReader {
 		if (this.#outcome === 'ended') return undefined;
 		if (this.#outcome !== undefined) throw this.#outcome;
 		this.#reading = true;
-		// The time counts only while somebody waits: a paused reader may pause as long as the server allows.
+		// The timeout runs only during a read. The server limits how long a reader may pause.
 		this.#exchange.restartTimer();
 		try {
 			return await this.#next();
@@ -240,7 +239,7 @@ class PullReader implements BulkReader {
 
 	async #next(): Promise<Uint8Array | undefined> {
 		const frame = await this.#reader.read(limits.bulkFrameBytes, this.#exchange.signal);
-		// An empty frame marks the end: a sender that was cut off in between frames must not look finished.
+		// An empty frame marks the end, so that a stream cut between frames does not look complete.
 		if (frame === undefined) throw new PosterError('stream-reset', 'the stream ended before its end mark');
 		if (frame.byteLength === 0) {
 			await this.#reader.readEnd(this.#exchange.signal);
@@ -258,6 +257,8 @@ class PullReader implements BulkReader {
 
 	abort(reason: Error): void {
 		if (this.#outcome !== undefined) return;
-		this.#outcome = this.#exchange.fail(new PosterError('stream-aborted', 'given up by this node', { cause: reason }));
+		this.#outcome = this.#exchange.fail(
+			new PosterError('stream-aborted', 'this node cancelled the request', { cause: reason }),
+		);
 	}
 }

@@ -39,7 +39,7 @@ test('a ban ends by itself, and with the membership', () => {
 	assert.equal(membership.refusal(a), undefined);
 });
 
-test('each further ban is twice as long, up to a bound, and good conduct for long makes it short again', () => {
+test('each further ban is twice as long, up to a bound, and good violations for long makes it short again', () => {
 	const { membership, pass } = atTime();
 	for (const expected of [limits.banMs, 2 * limits.banMs, 4 * limits.banMs]) {
 		assert.equal(membership.ban(a, 'garbage'), expected);

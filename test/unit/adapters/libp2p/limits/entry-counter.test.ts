@@ -85,8 +85,8 @@ test('in the middle of a frame it says so, and frames that no reader takes are c
 		counter.count(Uint8Array.of(byte));
 		assert.equal(counter.inside, index < good.length - 1, `after byte ${index}`);
 	}
-	assert.deepEqual([counter.frames, counter.spoiled], [1, 0]);
+	assert.deepEqual([counter.frames, counter.malformed], [1, 0]);
 	// Wire type 3, the begin of a group.
 	counter.count(Buffer.concat([varint(3), Buffer.of(0x0b, 1, 2)]));
-	assert.deepEqual([counter.frames, counter.spoiled, counter.inside], [2, 1, false]);
+	assert.deepEqual([counter.frames, counter.malformed, counter.inside], [2, 1, false]);
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { multiaddr } from '@multiformats/multiaddr';
-import { HostPatience, RefusedHosts } from '../../../../../src/adapters/libp2p/limits/handshake-limiter.ts';
+import { HandshakeLimiter, RefusedHosts } from '../../../../../src/adapters/libp2p/limits/handshake-limiter.ts';
 import { monoMs } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -12,7 +12,7 @@ const address = (host: number, port: number) => multiaddr(`/ip4/${name(host)}/tc
 
 function setup() {
 	let now = 0;
-	const hosts = new HostPatience({ ...systemClock, now: () => monoMs(now) });
+	const hosts = new HandshakeLimiter({ ...systemClock, now: () => monoMs(now) });
 	const pass = (ms: number): void => {
 		now += ms;
 	};
@@ -22,13 +22,13 @@ function setup() {
 test('a host whose handshakes are for nothing is not listened to for a while, whatever its port', () => {
 	const { hosts, pass } = setup();
 	for (let port = 1; port <= burst; port += 1) {
-		assert.equal(hosts.hasPatience(name(1)), true);
+		assert.equal(hosts.allows(name(1)), true);
 		hosts.refused(address(1, port));
 	}
-	assert.equal(hosts.hasPatience(name(1)), false);
-	assert.equal(hosts.hasPatience(name(2)), true);
+	assert.equal(hosts.allows(name(1)), false);
+	assert.equal(hosts.allows(name(2)), true);
 	pass(1000 / perSecond);
-	assert.equal(hosts.hasPatience(name(1)), true);
+	assert.equal(hosts.allows(name(1)), true);
 });
 
 test('hosts beyond the bound push the oldest out, not the one that goes on', () => {
@@ -38,7 +38,7 @@ test('hosts beyond the bound push the oldest out, not the one that goes on', () 
 		hosts.refused(address(host, 1));
 		hosts.refused(address(0, 1));
 	}
-	assert.equal(hosts.hasPatience(name(0)), false);
+	assert.equal(hosts.allows(name(0)), false);
 });
 
 test('an address is known in the form that a socket of both families tells', () => {

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
 import { PeerQuotas, type Quota } from '../../../../../src/adapters/libp2p/limits/peer-quotas.ts';
-import { Conduct } from '../../../../../src/adapters/libp2p/limits/violations.ts';
+import { Violations } from '../../../../../src/adapters/libp2p/limits/violations.ts';
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -26,17 +26,17 @@ function bench() {
 	membership.replace([member, other]);
 	const dropped: string[] = [];
 	const components = { membership, quotas: new PeerQuotas(clock, membership), metrics, log: silentLog };
-	const conduct = new Conduct(components, (peer) => void dropped.push(peer));
-	return { clock, metrics, membership, conduct, dropped };
+	const violations = new Violations(components, (peer) => void dropped.push(peer));
+	return { clock, metrics, membership, violations, dropped };
 }
 
 for (const [quota, { perSecond, burst }] of quotas) {
 	test(`${quota}: whoever uses ${perSecond} a second, and at first the whole burst, is never cut`, () => {
-		const { clock, conduct, dropped } = bench();
-		assert.ok(conduct.spend(member, 'test', quota, burst));
+		const { clock, violations, dropped } = bench();
+		assert.ok(violations.spend(member, 'test', quota, burst));
 		for (let second = 1; second <= DAY_SECONDS; second++) {
 			clock.advance(SECOND_MS);
-			assert.ok(conduct.spend(member, 'test', quota, perSecond), `after ${second} s`);
+			assert.ok(violations.spend(member, 'test', quota, perSecond), `after ${second} s`);
 		}
 		assert.deepEqual(dropped, []);
 	});
@@ -46,36 +46,36 @@ for (const [quota, { perSecond, burst }] of quotas) {
 		const each = perSecond + more;
 		// A full bucket gains nothing, so that the first act costs all of itself and each further one `more`.
 		const covered = 1 + Math.floor((burst - each) / more);
-		const { clock, metrics, membership, conduct, dropped } = bench();
+		const { clock, metrics, membership, violations, dropped } = bench();
 		for (let act = 1; act <= covered; act++) {
-			assert.ok(conduct.spend(member, 'test', quota, each), `act ${act} of ${covered}`);
+			assert.ok(violations.spend(member, 'test', quota, each), `act ${act} of ${covered}`);
 			clock.advance(SECOND_MS);
 		}
 		assert.deepEqual(dropped, []);
-		assert.equal(conduct.spend(member, 'test', quota, each), false);
+		assert.equal(violations.spend(member, 'test', quota, each), false);
 		assert.deepEqual(dropped, [member]);
 		assert.deepEqual(membership.bans(), [{ peer: member, reason: `flood-${quota}`, leftMs: limits.banMs, times: 1 }]);
 		assert.equal(metrics.total('poster_mesh_bans_total', { reason: `flood-${quota}` }), 1);
 
-		assert.ok(conduct.spend(other, 'test', quota, burst), 'it is nobody else who pays');
-		assert.equal(conduct.spend(other, 'test', quota, 1), false);
+		assert.ok(violations.spend(other, 'test', quota, burst), 'it is nobody else who pays');
+		assert.equal(violations.spend(other, 'test', quota, 1), false);
 		assert.deepEqual(dropped, [member, other]);
 	});
 }
 
 test('garbage: one piece each ten seconds is forgiven for ever, above that the ninth that is left over is a ban', () => {
-	const { clock, conduct, dropped } = bench();
-	for (let piece = 0; piece < limits.strikes; piece++) conduct.garbage(member, 'test', 'unparsable');
+	const { clock, violations, dropped } = bench();
+	for (let piece = 0; piece < limits.strikes; piece++) violations.garbage(member, 'test', 'unparsable');
 	for (let piece = 0; piece < DAY_SECONDS / 10; piece++) {
 		clock.advance(limits.strikeForgiveMs);
-		conduct.garbage(member, 'test', 'unparsable');
+		violations.garbage(member, 'test', 'unparsable');
 	}
 	assert.deepEqual(dropped, []);
 	// Twice as fast: each second piece is left over.
 	const after: number[] = [];
 	for (let piece = 1; dropped.length === 0; piece++) {
 		clock.advance(limits.strikeForgiveMs / 2);
-		conduct.garbage(other, 'test', 'unparsable');
+		violations.garbage(other, 'test', 'unparsable');
 		after.push(piece);
 	}
 	assert.deepEqual(dropped, [other]);

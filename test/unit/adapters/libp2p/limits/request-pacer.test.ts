@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
-import { Pace } from '../../../../../src/adapters/libp2p/limits/request-pacer.ts';
+import { RequestPacer } from '../../../../../src/adapters/libp2p/limits/request-pacer.ts';
 import { TokenBucket } from '../../../../../src/adapters/libp2p/limits/token-bucket.ts';
 import { monoMs, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -24,7 +24,7 @@ test('whoever wants a hundred partitions of one holder at once waits, and never 
 	};
 	const membership = new Membership(clock, memoryMetrics());
 	membership.replace([peer]);
-	const pace = new Pace(clock, membership, limits.pullBytesPace);
+	const pace = new RequestPacer(clock, membership, limits.pullBytesPace);
 	const quota = new TokenBucket(clock, limits.quotas['pull-bytes']);
 	for (let i = 0; i < 100; i++) {
 		await pace.turn(peer, PARTITION, AbortSignal.abort());
@@ -37,7 +37,7 @@ test('whoever wants a hundred partitions of one holder at once waits, and never 
 test('a wait that is given up rejects with the reason', async () => {
 	const membership = new Membership(systemClock, memoryMetrics());
 	membership.replace([peer]);
-	const pace = new Pace(systemClock, membership, limits.pullBytesPace);
+	const pace = new RequestPacer(systemClock, membership, limits.pullBytesPace);
 	await pace.turn(peer, limits.pullBytesPace.burst, AbortSignal.abort());
 	const reason = new Error('given up');
 	await assert.rejects(pace.turn(peer, limits.pullBytesPace.burst, AbortSignal.abort(reason)), reason);
