@@ -1,4 +1,4 @@
-/** What every Directory does, over whichever implementation `open` gives. */
+/** Contract tests for every Directory implementation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeId } from '../../src/domain/ids.ts';
@@ -36,7 +36,7 @@ export function directoryCompliance(name: string, open: () => Promise<DirectoryN
 		}
 	});
 
-	test(`${name}: a search whose time is over ends without error`, async () => {
+	test(`${name}: a lookup that times out does not reject`, async () => {
 		const network = await open();
 		try {
 			const [a] = network.nodes;

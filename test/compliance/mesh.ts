@@ -1,4 +1,4 @@
-/** What every Mesh does, over whichever implementation `open` gives. */
+/** Contract tests for every Mesh implementation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isPosterError } from '../../src/domain/errors.ts';
@@ -17,7 +17,7 @@ export interface MeshNetwork {
 	close(): Promise<void>;
 }
 
-/** A started node and what its handlers were told. */
+/** A started node and the calls to its handlers. */
 interface Witness {
 	readonly mesh: Mesh;
 	readonly heard: { readonly relay: NodeId; readonly text: string }[];
@@ -50,7 +50,7 @@ async function fullMesh(nodes: readonly Witness[]): Promise<void> {
 	await until('full mesh', () => nodes.every(({ mesh }) => mesh.peers().length === nodes.length - 1));
 }
 
-/** Publishes fresh texts until everybody else has heard one: gossip to a peer that has just connected may be lost. */
+/** Publishes new messages until all other nodes receive one, because gossip to a newly connected peer may be lost. */
 async function gossipWorks(from: Witness, to: readonly Witness[], prefix: string): Promise<void> {
 	let round = 0;
 	await until(`gossip ${prefix}`, async () => {
@@ -78,7 +78,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		});
 	};
 
-	test(`${name}: what is published before the start or after the end goes nowhere`, async () => {
+	test(`${name}: publishing before start or after stop does nothing`, async () => {
 		const network = await open(1);
 		try {
 			const [{ mesh } = assert.fail('no node')] = network.nodes;
@@ -91,7 +91,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		}
 	});
 
-	rule('members connect, and each hears of each once', 3, async (_, all) => {
+	rule('members connect, and each connection is reported once', 3, async (_, all) => {
 		await fullMesh(all);
 		for (const { mesh, connected } of all) {
 			const others = all.map((other) => other.mesh.self).filter((id) => id !== mesh.self);
@@ -126,17 +126,17 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		);
 	});
 
-	rule('who is no member is not connected', 3, async ([a, b, c]) => {
+	rule('a non-member cannot connect', 3, async ([a, b, c]) => {
 		for (const { mesh } of [a, b]) mesh.setMembers(members([a, b]));
 		c.mesh.setMembers(members([a, b, c]));
 		await until('a and b', () => a.mesh.peers().length === 1 && b.mesh.peers().length === 1);
 		assert.deepEqual(a.mesh.peers(), [b.mesh.self]);
-		// Whoever dials learns a moment later than it connects that it is refused.
+		// The dialler sees the connection open before it sees the refusal.
 		await until('c is alone', () => c.mesh.peers().length === 0);
 		assert.ok(![...a.connected, ...b.connected].includes(c.mesh.self));
 	});
 
-	rule('a removed member is hung up, and connected again when it is listed again', 3, async ([a, b, c], all) => {
+	rule('a removed member is disconnected, and reconnects when it is added again', 3, async ([a, b, c], all) => {
 		await fullMesh(all);
 		for (const { mesh } of [a, b]) mesh.setMembers(members([a, b]));
 		await until('c is out', () => c.mesh.peers().length === 0);
@@ -150,7 +150,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		await until('c is back', () => c.mesh.peers().length === 2);
 	});
 
-	rule('an orderly stop is told as closed', 2, async ([a, b], all) => {
+	rule('a graceful stop is reported as closed', 2, async ([a, b], all) => {
 		await fullMesh(all);
 		await b.mesh.stop();
 		await until('a noticed', () => a.disconnected.length > 0);
@@ -159,7 +159,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		await b.mesh.stop();
 	});
 
-	rule('a hang-up is told as closed, and members find each other again', 2, async ([a, b], all) => {
+	rule('a hang-up is reported as closed, and the members reconnect', 2, async ([a, b], all) => {
 		await fullMesh(all);
 		await a.mesh.hangUp(b.mesh.self);
 		await until('both noticed', () => a.disconnected.length > 0 && b.disconnected.length > 0);

@@ -1,4 +1,4 @@
-/** What every Streams does, over whichever implementation `open` gives. */
+/** Contract tests for every Streams implementation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isPosterError, PosterError } from '../../src/domain/errors.ts';
@@ -13,7 +13,7 @@ export interface StreamsPair {
 	readonly server: Streams;
 	readonly clientId: NodeId;
 	readonly serverId: NodeId;
-	/** A member that is never there. */
+	/** A member that is always offline. */
 	readonly absentId: NodeId;
 	close(): Promise<void>;
 }
@@ -94,7 +94,7 @@ function callRules(rule: Rule): void {
 		assert.ok(Buffer.from(await client.call(serverId, PROTOCOL, bytes(), options)).equals(large));
 	});
 
-	rule('who is not there rejects stream-not-connected', async ({ client, absentId }) => {
+	rule('a call to an offline peer rejects with stream-not-connected', async ({ client, absentId }) => {
 		await assert.rejects(client.call(absentId, PROTOCOL, bytes(), options), code('stream-not-connected'));
 		await assert.rejects(client.pull(absentId, PROTOCOL, bytes(), options), code('stream-not-connected'));
 	});
@@ -103,7 +103,7 @@ function callRules(rule: Rule): void {
 		await assert.rejects(client.call(serverId, '/poster/unknown/1', bytes(), options), code('stream-reset'));
 	});
 
-	rule('a handler that rejects costs its stream and nothing else', async ({ client, server, serverId }) => {
+	rule('a failing handler resets only its own stream', async ({ client, server, serverId }) => {
 		server.onCall(PROTOCOL, MAX_REQUEST, async (_, request) => {
 			if (request[0] === 0) throw new PosterError('no-such-thing', 'not here');
 			return request;
@@ -112,7 +112,7 @@ function callRules(rule: Rule): void {
 		assert.deepEqual([...(await client.call(serverId, PROTOCOL, bytes(7), options))], [7]);
 	});
 
-	rule('lengths are held on both sides', async ({ client, server, serverId }) => {
+	rule('request and response size limits are enforced', async ({ client, server, serverId }) => {
 		server.onCall(PROTOCOL, MAX_REQUEST, async (_, request) => request);
 		const exact = new Uint8Array(MAX_REQUEST);
 		assert.equal(
@@ -149,7 +149,7 @@ function callRules(rule: Rule): void {
 		},
 	);
 
-	rule('a caller may give up', async ({ client, server, serverId }) => {
+	rule('a caller can abort a call', async ({ client, server, serverId }) => {
 		let running = false;
 		server.onCall(PROTOCOL, MAX_REQUEST, async (_, __, signal) => {
 			running = true;
@@ -181,7 +181,7 @@ function pullRules(rule: Rule): void {
 		assert.equal(await reader.read(), undefined, 'the end stays the end');
 	});
 
-	rule('a pull of nothing ends', async ({ client, server, serverId }) => {
+	rule('an empty pull ends normally', async ({ client, server, serverId }) => {
 		server.onPull(PROTOCOL, MAX_REQUEST, async () => undefined);
 		assert.deepEqual(await drain(await client.pull(serverId, PROTOCOL, bytes(), options)), []);
 	});
@@ -242,7 +242,7 @@ function backpressureRules(rule: Rule): void {
 		return progress;
 	};
 
-	/** Resolves when the writer stands still. */
+	/** Resolves when the writer is blocked. */
 	const settled = async (progress: { written: number }): Promise<void> => {
 		let last = -1;
 		let same = 0;
@@ -257,7 +257,7 @@ function backpressureRules(rule: Rule): void {
 		const progress = endless(server);
 		const reader = await client.pull(serverId, PROTOCOL, bytes(), { ...options, maxResponseBytes: total * 25_000 });
 		await settled(progress);
-		// Unread at the reader, its window, what the writer may queue: 20 MB would be sent without backpressure.
+		// Allows for the reader's buffer, its window and the writer's queue. Without backpressure, 20 MB would be sent.
 		assert.ok(progress.written * frame.length < 6 * limits.streamWindowBytes, `${progress.written} frames written`);
 		for (let taken = 0; taken < 40; taken += 1) assert.equal((await reader.read())?.length, frame.length);
 		await settled(progress);
@@ -272,13 +272,13 @@ function backpressureRules(rule: Rule): void {
 		let taken = 0;
 		for (let next = await reader.read(); next !== undefined; next = await reader.read()) {
 			taken += 1;
-			// Stops and goes on after every few frames, over 80 windows in all.
+			// The reader pauses every few frames, over 80 windows in total.
 			if (taken % 3 === 0) await new Promise((resolve) => setTimeout(resolve, 1));
 		}
 		assert.equal(taken, total);
 	});
 
-	rule('a reader that gives up ends the sender', async ({ client, server, serverId }) => {
+	rule('aborting the reader stops the sender', async ({ client, server, serverId }) => {
 		const progress = endless(server);
 		const reader = await client.pull(serverId, PROTOCOL, bytes(), { ...options, maxResponseBytes: total * 25_000 });
 		await settled(progress);

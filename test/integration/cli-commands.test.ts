@@ -100,7 +100,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[
 		(home) => ['roster', 'miner', 'add', 'f02000', '--sender', SENDER, '--home', home],
 		3,
-		/sends for f01000 already\n.*each miner needs its own/,
+		/already the sender for f01000\n.*Each miner needs its own/,
 	],
 	[(home) => ['start', '--home', home, '--config', '/dev/zero'], 3, /no regular file\n/],
 	[(home) => ['roster', 'network', '', '--home', home], 2, /A name has 1 to 63/],
@@ -119,7 +119,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[
 		(home) => ['roster', 'invite', '--home', home, '--out', homePaths(home).operatorKey, '--address', address],
 		3,
-		/there already, and is no invitation/,
+		/already exists and is not an invitation/,
 	],
 	[(home) => ['claims', '--home', home], 4, /no node answers on the home.*\n.*poster-node start/],
 	[(home) => ['status', '--home', home], 4, /no node answers/],
@@ -127,7 +127,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[
 		(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'prover'],
 		3,
-		/no Ed25519 peer id/,
+		/not an Ed25519 peer id/,
 	],
 	[(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'provr'], 2, /Roles are chain,/],
 	[(home) => ['roster', 'set', 'op', '--home', home], 2, /nothing is named that is to change\n.*roster set op --slots/],

@@ -1,6 +1,6 @@
 /**
- * Garbage, in every form, on every protocol that a whole node says it speaks and on its topic: each ends the stream or
- * its sender, with a counted reason, and the node goes on answering others. A protocol without a row here fails.
+ * Sends malformed input on every protocol that a node advertises and on its gossip topic. The node must reset the
+ * stream or disconnect the sender, count the reason and keep serving others. A protocol missing from `FORMS` fails.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -25,13 +25,13 @@ import { until } from '../support/until.ts';
 const NETWORK = 'testing';
 const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 const MESHSUB = '/meshsub/1.2.0';
-/** Each protocol has a hostile member of its own, and one more for each that was banned at once. */
+/** One misbehaving member per protocol, plus replacements for those that get banned. */
 const HOSTILE = 40;
 const MIB = 1024 * 1024;
 
 /**
- * How a protocol reads. `cbor` and `plain`: ours, u32 lengths before CBOR or before bytes. `prefixed`: libp2p's, varint
- * lengths before protobuf. `echo`: takes any byte, and so many of them. `told`: reads nothing.
+ * How a protocol is framed. `cbor` and `plain` have u32 lengths. `prefixed` is libp2p's varint-prefixed protobuf.
+ * `echo` accepts any bytes up to a quota. `told` reads nothing.
  */
 type Framed = 'cbor' | 'plain' | 'prefixed';
 type Form = Framed | 'echo' | 'told';
@@ -59,7 +59,7 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/meshsub/1.2.0': 'prefixed',
 };
 
-/** The same in every run. */
+/** Deterministic. */
 function noise(bytes: number): Buffer {
 	const blocks = Array.from({ length: Math.ceil(bytes / 32) }, (_, i) => createHash('sha256').update(`${i}`).digest());
 	return Buffer.concat(blocks).subarray(0, bytes);
@@ -84,7 +84,7 @@ function garbageOf(form: Framed, request: Uint8Array): readonly Garbage[] {
 		{ name: 'a good frame of something else', bytes: enclose(form === 'prefixed' ? noise(20) : encodeCbor([0, 255])) },
 		{ name: 'two MiB', bytes: enclose(Buffer.alloc(2 * MIB)), stayOpen: true },
 	];
-	// Groups in groups, which protobuf readers may skip recursively; bytes alone have no depth.
+	// Nested groups, which protobuf readers may skip recursively. Plain bytes cannot nest.
 	if (form === 'prefixed') rows.push({ name: 'deep nesting', bytes: enclose(Buffer.alloc(60_000, 0x0b)) });
 	if (form === 'cbor') rows.push({ name: 'deep nesting', bytes: enclose(deep(request.length - 4)) });
 	return rows;
@@ -106,7 +106,7 @@ interface Mesh {
 	readonly victim: ServingNode;
 	readonly friend: ServingNode;
 	readonly homes: ReadonlyMap<string, Home>;
-	/** A hostile member whom nobody has met yet. */
+	/** A misbehaving member with no earlier violations. */
 	readonly hostile: () => Promise<HostilePeer>;
 	/** The victim serves others as before. */
 	readonly answers: () => Promise<void>;
@@ -168,7 +168,10 @@ async function withMesh(work: (mesh: Mesh) => Promise<void>): Promise<void> {
 const gone = (hostile: HostilePeer, stream: Stream | undefined): boolean =>
 	hostile.connection.status !== 'open' || stream === undefined || stream.status !== 'open';
 
-/** Sends it and waits for both: the stream or its sender is gone, and a reason is counted. False: cut before it was sent. */
+/**
+ * Sends the bytes and waits until the stream or connection ends and a reason is counted. Returns false if the
+ * connection closed before the send.
+ */
 async function refused(
 	victim: ServingNode,
 	hostile: HostilePeer,
@@ -181,7 +184,7 @@ async function refused(
 	try {
 		stream = await hostile.send(protocol, garbage.bytes, garbage.stayOpen);
 	} catch {
-		// Only a connection that is being cut refuses to send.
+		// A send fails only if the connection is closing.
 		await until(`${what} cuts the connection`, () => hostile.connection.status !== 'open');
 		if ((await counted(victim)) === before) return false;
 	}
@@ -190,7 +193,7 @@ async function refused(
 	return true;
 }
 
-test('whatever is sent on whichever protocol costs its sender the stream, is counted, and hurts nobody else', async () => {
+test('malformed input on any protocol resets the stream, is counted and affects no other peer', async () => {
 	await withMesh(async ({ victim, friend, hostile, answers }) => {
 		const first = await hostile();
 		const protocols = await first.protocols();
@@ -205,7 +208,7 @@ test('whatever is sent on whichever protocol costs its sender the stream, is cou
 					while (!(await refused(victim, guest, protocol, garbage))) guest = await hostile();
 				}
 			} else {
-				// Nothing that comes can be wrong here, only too much.
+				// This protocol accepts any bytes, so only the quota can be violated.
 				for (const bytes of [noise(4096), new Uint8Array(0)]) {
 					const stream = await guest.send(protocol, bytes);
 					await until('ended', () => gone(guest, stream));
@@ -218,14 +221,14 @@ test('whatever is sent on whichever protocol costs its sender the stream, is cou
 	});
 });
 
-test('bytes that come one by one and never end do not hold a stream', async () => {
+test('an endless trickle of bytes does not keep a stream open', async () => {
 	await withMesh(async ({ victim, friend, hostile, answers }) => {
 		const guest = await hostile();
 		const protocols = await guest.protocols();
 		const before = await counted(victim);
 		const streams = await Promise.all(
 			protocols.map(async (protocol) => {
-				// A short frame would be whole in time, and empty ones may follow: the prefix here is that of 1,000 bytes.
+				// Declare 1,000 bytes, because a short frame would complete in time.
 				const framed = FORMS[protocol] === 'prefixed' ? null : requestOf(protocol, friend.id);
 				const request = framed ?? Buffer.of(0xe8, 0x07);
 				const stream = await guest.send(protocol, request.subarray(0, 1), true);
@@ -241,7 +244,7 @@ test('bytes that come one by one and never end do not hold a stream', async () =
 			await until('all are given up', () => open().length === 0, 3 * limits.requestReadMs).catch(() => {
 				assert.deepEqual(open(), [], 'these streams are still open');
 			});
-			// Who asks who this node is gets an answer whatever it sends: that stream ends in order.
+			// Identify responds regardless of the input, so its stream closes normally.
 			const late = streams.filter(({ protocol }) => FORMS[protocol] !== 'told');
 			await until('all are counted', async () => (await counted(victim)) - before >= late.length);
 			assert.equal(guest.connection.status, 'open', 'slowness is no breach');
@@ -252,7 +255,7 @@ test('bytes that come one by one and never end do not hold a stream', async () =
 	});
 });
 
-test('whatever is published on the topic is refused, counted, and ends its sender when it goes on', async () => {
+test('malformed gossip is rejected and counted, and its sender is banned if it continues', async () => {
 	await withMesh(async ({ victim, hostile, answers }) => {
 		const listener = await hostile();
 		let heard = Buffer.alloc(0);

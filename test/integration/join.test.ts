@@ -67,7 +67,10 @@ test('a machine joins by invitation while it waits, is named, is expelled, and b
 	);
 	await configured(second);
 	const newcomer = await started(second);
-	assert.match(newcomer.told(), /does not name this node.*\n.*roster add --id.*\n.*Waiting for a roster that names it/);
+	assert.match(
+		newcomer.told(),
+		/is not in roster version.*\n.*roster add --id.*\n.*Waiting for a roster that names it/,
+	);
 	assert.equal((await status(second)).rosterVersion, 1);
 
 	await succeeds(...(rosterAdd as string).split(' ').slice(1), '--home', first);
@@ -117,11 +120,11 @@ test("when the operator's machine is lost, its key goes on from the home of a me
 	await writeFile(homePaths(outside).operatorKey, backup, { mode: 0o600 });
 	const unheard = await cli('roster', 'remove', 'op', '--home', outside);
 	assert.equal(unheard.code, 3);
-	assert.match(unheard.stderr, /does not name this node.*\n.*the home of a machine that stays a member/);
+	assert.match(unheard.stderr, /is not in roster version.*\n.*the home of a machine that stays a member/);
 
 	await writeFile(homePaths(member).operatorKey, backup, { mode: 0o600 });
 	const last = await cli('roster', 'remove', 'p1', '--home', member);
-	assert.match(last.stderr, /no member hears of later changes from here/);
+	assert.match(last.stderr, /this node cannot remove itself/);
 	await succeeds('roster', 'remove', 'op', '--home', member);
 	await joined(next, member, 'p2');
 	await until('a new machine is a member', async () => (await status(next)).connected === 1);
@@ -137,7 +140,7 @@ test('a second process with the key of another gives way', async () => {
 	const { addresses } = await status(original);
 	const second = await cli('start', '--home', copy, '--bootstrap', addresses[0] ?? '');
 	assert.equal(second.code, 3, second.stderr);
-	assert.match(second.stderr, /another process runs with the identity of this node/);
+	assert.match(second.stderr, /another process is using this node's identity/);
 	await until('the other one has noticed, too', () => first.told().includes('mesh-cloned'));
 });
 
@@ -154,7 +157,7 @@ test('a mesh gets another miner, another sender and another network while it run
 	await succeeds('roster', 'miner', 'sender', 'f02000', next, '--home', first);
 	const asked = await cli('roster', 'miner', 'sender', 'f09', next, '--home', first);
 	assert.equal(asked.code, 3);
-	assert.match(asked.stderr, /no miner f09\n {2}It names: f01000, f02000/);
+	assert.match(asked.stderr, /no miner f09\n {2}Known miners: f01000, f02000/);
 	await until('the other node follows both changes', async () => (await status(second)).rosterVersion === 4);
 	const shown = async (home: string) => JSON.parse(await succeeds('roster', 'show', '--home', home, '--json'));
 	assert.deepEqual((await shown(second)).miners, [

@@ -1,4 +1,4 @@
-/** A member of the roster that sends as much as it can: cut off and banned, for a reason that is counted, and nobody else suffers. */
+/** A member that floods a node is banned for a counted reason, and other members are unaffected. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
@@ -17,7 +17,7 @@ const COSTLY = '/poster/costly/1';
 const LARGE = '/poster/large/1';
 const TOPIC = 'poster/test/1';
 
-/** Requests of so many bytes, the next one when the one before is answered. */
+/** Sends requests of this size one after another. */
 function repeatLarge(hostile: HostilePeer, bytes: number): Promise<void> {
 	const request = framed(Buffer.alloc(bytes));
 	return repeat(hostile, async () => {
@@ -196,7 +196,7 @@ for (const { name, reason, attack } of floods) {
 	});
 }
 
-/** As a member that ignores that it is banned: true when the victim took the connection. */
+/** Dials despite the ban. Returns true if the connection was accepted. */
 async function comesBack(victim: TestNode, hostile: HostilePeer, address: string): Promise<boolean> {
 	const isTaken = (): boolean => victim.mesh.peers().includes(hostile.id);
 	try {
@@ -208,7 +208,7 @@ async function comesBack(victim: TestNode, hostile: HostilePeer, address: string
 	return isTaken();
 }
 
-test('a banned member is refused however often it comes back, soon without a handshake, until the ban is lifted', async () => {
+test('a banned member is refused until the ban is lifted, and repeated attempts get no handshake', async () => {
 	await underAttack(async (victim, hostile, pass) => {
 		const [address = ''] = victim.mesh.addresses();
 		await pourBelow(
@@ -224,13 +224,13 @@ test('a banned member is refused however often it comes back, soon without a han
 		assert.equal(victim.mesh.pardon(hostile.id), true);
 		assert.equal(victim.mesh.pardon(hostile.id), false);
 		assert.deepEqual(victim.mesh.bans(), []);
-		// Patience with its address comes back by itself.
+		// The handshake limiter unblocks the address over time.
 		pass(1_000);
 		await until('taken back', () => comesBack(victim, hostile, address));
 	});
 });
 
-test('a member has so many connections at a time, and a further one costs it nothing but that', async () => {
+test('a connection over the per-member limit is refused without a ban', async () => {
 	await underAttack(async (victim, hostile) => {
 		const [address = ''] = victim.mesh.addresses();
 		for (let more = 1; more < limits.connectionsPerPeer; more += 1) await hostile.dial(address);
@@ -241,7 +241,7 @@ test('a member has so many connections at a time, and a further one costs it not
 	});
 });
 
-test('a member that opens streams and says nothing keeps no one out, and they end', async () => {
+test('idle streams time out and do not block other members', async () => {
 	await underAttack(async (victim, hostile) => {
 		// The header of a frame that never comes.
 		const opened = await Promise.all(

@@ -1,4 +1,4 @@
-/** What peers may send: whatever it is, it costs them a stream or the connection, is counted, and hurts nobody else. */
+/** Malformed input ends the sender's stream or connection, is counted and affects no other peer. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
@@ -42,14 +42,14 @@ for (const { name, bytes, reason } of [
 for (const protocol of ['/poster/kad/1.0.0', '/ipfs/id/push/1.0.0', '/poster/peers/1', ECHO, '/meshsub/1.2.0']) {
 	test(`random bytes on ${protocol}, again and again, end the connection`, async () => {
 		await underAttack(async (victim, hostile) => {
-			// 0xff: as a varint, a length without end; as a 32-bit prefix, 4 GiB.
+			// 0xff bytes are an endless varint, or 4 GiB as a u32 prefix.
 			const bytes = Buffer.concat([Buffer.alloc(8, 0xff), randomBytes(4096)]);
 			while (hostile.connection.status === 'open') {
 				const sent = garbage(victim);
 				try {
 					await hostile.send(protocol, bytes, true);
 				} catch {
-					// Only a connection that is being cut refuses to send.
+					// A send fails only if the connection is closing.
 					await until('cut', () => hostile.connection.status !== 'open');
 				}
 				await until('counted or cut', () => garbage(victim) > sent || hostile.connection.status !== 'open');
@@ -61,14 +61,14 @@ for (const protocol of ['/poster/kad/1.0.0', '/ipfs/id/push/1.0.0', '/poster/pee
 	});
 }
 
-test('a request that is whole and does not end holds no stream', async () => {
+test('a stream that is not closed after its request is reset', async () => {
 	await underAttack(async (victim, hostile) => {
 		const [pushes, pulls] = ['/ipfs/id/push/1.0.0', '/poster/bulk/1'];
 		victim.streams.onPull(pulls, MAX_REQUEST, async () => undefined);
 		const push = requestOf(pushes, hostile.id);
 		assert.ok(push);
 		const request = framed(randomBytes(16));
-		// Nothing more; empty frames; the same again.
+		// The request is followed by nothing, by empty frames or by another request.
 		const sent = [
 			{ protocol: pushes, bytes: push, drip: null },
 			{ protocol: pushes, bytes: push, drip: Buffer.of(0) },
@@ -118,10 +118,10 @@ test('a yamux frame that claims 4 GiB ends the connection before they are stored
 	});
 });
 
-test('what is no libp2p at all is counted and closed', async () => {
+test('a connection that does not speak libp2p is counted and closed', async () => {
 	await underAttack(async (victim) => {
 		const port = Number(victim.mesh.addresses()[0]?.split('/')[4]);
-		// Long enough for the length that libp2p reads from its first byte; less would be waited for until the time-out.
+		// Send as many bytes as the first byte declares, or libp2p would wait for the timeout.
 		for (const bytes of [Buffer.alloc(2000, 32), Buffer.from(`GET /${'x'.repeat(100)} HTTP/1.1\r\n\r\n`)]) {
 			const socket = connect(port, '127.0.0.1');
 			socket.on('error', () => undefined);
@@ -132,7 +132,7 @@ test('what is no libp2p at all is counted and closed', async () => {
 	});
 });
 
-test('silent strangers do not keep members out', async () => {
+test('idle connections of non-members do not block members', async () => {
 	await withNodes(2, async (node, friend) => {
 		assert.ok(node && friend);
 		await node.start();

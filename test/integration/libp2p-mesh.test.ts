@@ -29,7 +29,7 @@ function framed(bytes: Uint8Array): Uint8Array {
 	return frame;
 }
 
-/** A node in a process of its own; killed in the end. */
+/** Starts a node in a child process, which is killed after the test. */
 async function withProcess(
 	args: readonly string[],
 	work: (addresses: readonly string[], signal: (name: NodeJS.Signals) => void) => Promise<void>,
@@ -45,7 +45,7 @@ async function withProcess(
 	}
 }
 
-test('a stranger with another mesh key fails in the handshake', async () => {
+test('a node with a different mesh key fails the handshake', async () => {
 	await withNodes(1, async (node) => {
 		assert.ok(node);
 		await node.start();
@@ -62,7 +62,7 @@ test('a stranger with another mesh key fails in the handshake', async () => {
 	});
 });
 
-test('a node outside the roster is refused after it proved who it is, and dials ever more slowly', async () => {
+test('a non-member is refused after authentication and backs off', async () => {
 	await withNodes(2, async (node, outsider) => {
 		assert.ok(node && outsider);
 		await Promise.all([node.start(), outsider.start()]);
@@ -115,8 +115,8 @@ test('a node whose own address is among its bootstrap peers is not its own clone
 	);
 	try {
 		await Promise.all([node.start(), renamed.start()]);
-		// The second cannot know that the address is its own: it meets itself from both sides.
-		// Two rounds: the verdict on the first falls 300 ms (of the hurried clock) after it.
+		// The second node cannot recognize the address as its own, so it dials itself. Wait two rounds, because the first
+		// is judged 300 ms later on the accelerated clock.
 		await until('met itself', () => refused(renamed, 'own-identity') >= 6);
 		assert.deepEqual([...node.cloned, ...renamed.cloned], []);
 		assert.equal(refused(node, 'own-identity'), 0);
@@ -125,9 +125,9 @@ test('a node whose own address is among its bootstrap peers is not its own clone
 	}
 });
 
-test('two processes with one identity are told of each other by a common peer', async () => {
+test('two processes with one identity detect each other through a common peer', async () => {
 	const hub = await createNode(1);
-	// It asks again every few seconds: here every 300 ms.
+	// The accelerated clock repeats the peer exchange every 300 ms.
 	const original = await createNode(2, {}, hurriedClock);
 	const nodes = [hub, original];
 	try {
@@ -143,8 +143,8 @@ test('two processes with one identity are told of each other by a common peer', 
 	}
 });
 
-test('a member that says without proof that there is a clone is not believed', async () => {
-	// It asks again every few seconds: here every 300 ms.
+test('a clone report without a valid proof is ignored', async () => {
+	// The accelerated clock repeats the peer exchange every 300 ms.
 	const node = await createNode(1, {}, hurriedClock);
 	let liar: HostilePeer | undefined;
 	try {
@@ -164,7 +164,7 @@ test('a member that says without proof that there is a clone is not believed', a
 
 const TOO_LONG = `/dns4/${`${'a'.repeat(60)}.`.repeat(5)}example/tcp/4101`;
 
-test('an address that is too long is passed on by nobody', async () => {
+test('an overlong address is not relayed', async () => {
 	const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
 	const [hub, member] = [
 		await createNode(1),
@@ -193,7 +193,7 @@ test('an address that is too long is passed on by nobody', async () => {
 	}
 });
 
-test('who passes on an address that is too long is heard all the same, and not blamed', async () => {
+test('a peer exchange response with an overlong address is accepted without a penalty', async () => {
 	const [node, friend] = [await createNode(1, {}, hurriedClock), await createNode(2)];
 	let relay: HostilePeer | undefined;
 	try {
@@ -243,7 +243,7 @@ test('nodes that know only the bootstrap address form a full mesh, also without 
 	}
 });
 
-test('a killed process is told as a reset at once, and found again at the same address', async () => {
+test('a killed process is reported as a reset at once, and reconnects after a restart', async () => {
 	await withNodes(1, async (node) => {
 		assert.ok(node);
 		await node.start();

@@ -116,7 +116,7 @@ test('members that read slowly do not keep the others waiting', async () => {
 	await withNodes(4, work, {}, clock);
 });
 
-test('several full messages in one gossip frame are taken, an overlong message is not', async () => {
+test('a gossip frame may hold several full messages, but not an oversized one', async () => {
 	await withNodes(1, async (node) => {
 		assert.ok(node);
 		await node.start();
@@ -137,11 +137,11 @@ test('several full messages in one gossip frame are taken, an overlong message i
 	});
 });
 
-test('500 connections and 200 MB over one of them leave nothing behind', async () => {
+test('500 connections and a 200 MB transfer leak no memory', async () => {
 	await withNodes(2, async (node, other) => {
 		assert.ok(node && other);
 		await node.start();
-		// Each stays below what one member may connect.
+		// Each node stays within its connection quota.
 		const seeds = Array.from({ length: 20 }, (_, index) => 60 + index);
 		const visitors = await Promise.all(seeds.map(async (seed) => ({ id: await idOf(seed), addresses: [] })));
 		node.mesh.setMembers(visitors);
@@ -173,9 +173,9 @@ test('500 connections and 200 MB over one of them leave nothing behind', async (
 		let received = 0;
 		for (let frame = await reader.read(); frame !== undefined; frame = await reader.read()) received += frame.length;
 		assert.equal(received, 200 * MIB);
-		// What the test itself keeps: errors hold on to the connections that they tell of.
+		// Drop the test's own references: logged errors retain their connections.
 		(node.log.entries as LogEntry[]).length = 0;
-		// 40 KiB for each connection are held by libp2p's timers for 10 s; leaked for good they would be 20 MiB.
+		// libp2p's timers retain 40 KiB per connection for 10 s. A permanent leak would total 20 MiB.
 		await until('memory is free again', async () => (await settledHeap()) - before < 10 * MIB);
 	});
 });

@@ -48,7 +48,7 @@ test('known addresses have the text and the bytes of go-address', () => {
 	}
 });
 
-test('every address in the recordings survives text and bytes', () => {
+test('every recorded address round trips', () => {
 	const texts = JSON.stringify(recordings).match(/"f[0-4][a-z0-9]+"/g) ?? [];
 	const unique = [...new Set(texts)].map((quoted) => quoted.slice(1, -1));
 	assert.ok(unique.length > 10);

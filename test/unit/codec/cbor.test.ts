@@ -27,7 +27,7 @@ test('values round trip', () => {
 	);
 });
 
-test('a value has one form: every other form of it is refused', () => {
+test('non-canonical encodings are rejected', () => {
 	const forms: readonly (readonly [why: string, hex: string])[] = [
 		['an integer longer than needed', '1801'],
 		['a length longer than needed', '580161'],
@@ -47,7 +47,7 @@ test('a value has one form: every other form of it is refused', () => {
 	for (const [why, hex] of forms) assert.throws(() => decodeCbor(hexToBytes(hex), 100, 'value'), refused, why);
 });
 
-test('the bound on bytes holds before they are read', () => {
+test('the size limit is checked before parsing', () => {
 	assert.throws(() => decodeCbor(new Uint8Array(101), 100, 'value'), /at most 100/);
 });
 

@@ -10,7 +10,7 @@ import { envelope } from './mesh-arbitraries.ts';
 const sign = (): Uint8Array => new Uint8Array(64).fill(9);
 const REFUSALS = ['bad-cbor', 'bad-bitfield', 'bad-address', 'bad-params'];
 
-test('an envelope comes back from its bytes as it went in', () => {
+test('envelopes round trip', () => {
 	fc.assert(
 		fc.property(envelope, (sent) => {
 			const bytes = sealEnvelope(sent, sign);
@@ -22,7 +22,7 @@ test('an envelope comes back from its bytes as it went in', () => {
 	);
 });
 
-test('damaged bytes are refused with a code, or are the one encoding of another envelope', () => {
+test('a damaged envelope is rejected or is the canonical encoding of another one', () => {
 	fc.assert(
 		fc.property(envelope, fc.nat(), fc.integer({ min: 1, max: 255 }), (sent, position, flip) => {
 			const bytes = sealEnvelope(sent, sign);
@@ -53,7 +53,7 @@ test('garbage never crashes the decoder', () => {
 	);
 });
 
-test('the signature covers a prefix of its own, so bytes signed for another purpose are no envelope', () => {
+test('the signed bytes start with a domain separation prefix', () => {
 	const signed = envelopeSigningBytes(Uint8Array.of(1, 2, 3));
 	assert.equal(new TextDecoder().decode(signed.subarray(0, -3)), 'poster-node/envelope/1\0');
 });

@@ -80,13 +80,13 @@ test('a replaced message is looked up under the CID that landed', () => {
 	assert.notEqual(state.lookupFromJson(result('319')).message, asked[1]['/']);
 });
 
-test('an updated sector is told by its key CID', () => {
+test('a SectorKeyCID marks a sector as updated', () => {
 	const [first] = result('016') as Record<string, unknown>[];
 	const updated = { ...first, SectorKeyCID: first?.['SealedCID'] };
 	assert.equal(state.sectorsFromJson([updated])[0]?.updated, true);
 });
 
-test('what is not of the expected shape is refused with the path to it', () => {
+test('an unexpected value is rejected with its path', () => {
 	const [first] = result('016') as Record<string, unknown>[];
 	assert.throws(() => state.sectorsFromJson([first, { ...first, SectorNumber: '7' }]), /sectors\[1\]\.SectorNumber/);
 	assert.throws(() => state.sectorsFromJson([{ ...first, SealedCID: { '/': 'bafy2' } }]), badJson);
@@ -105,7 +105,7 @@ test('what is not of the expected shape is refused with the path to it', () => {
 	}
 });
 
-test('what is nested too deeply to be written out is refused like anything else', () => {
+test('deeply nested JSON is rejected without a stack overflow', () => {
 	const deep: unknown = JSON.parse(`${'['.repeat(5_000)}${']'.repeat(5_000)}`);
 	assert.throws(() => state.tipSetFromJson(deep), badJson);
 	assert.throws(() => state.headChangesFromJson([{ Type: deep, Val: null }]), badJson);

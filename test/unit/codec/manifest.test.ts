@@ -23,7 +23,7 @@ const manifest = fc
 	.uniqueArray(sector, { selector: ({ number }) => number, maxLength: 40 })
 	.map((list) => [...list].sort((a, b) => a.number - b.number));
 
-test('a manifest comes back from its bytes, and its root changes with every field', () => {
+test('a manifest round trips, and its root depends on every field', () => {
 	fc.assert(
 		fc.property(
 			manifest.filter((list) => list.length > 0),
@@ -39,13 +39,13 @@ test('a manifest comes back from its bytes, and its root changes with every fiel
 	);
 });
 
-test('sectors out of order or twice are refused', () => {
+test('unordered or duplicate sectors are rejected', () => {
 	const entry = [7, new Uint8Array(32), false];
 	assert.throws(() => decodeManifest(encodeCbor([entry, entry])), /ascending/);
 	assert.throws(() => decodeManifest(encodeCbor([entry, [6, new Uint8Array(32), true]])), /ascending/);
 });
 
-test('a sector number is one that a set of sectors can hold', () => {
+test('a sector number must fit in a bitfield', () => {
 	const manifestOf = (number: number): Uint8Array => encodeCbor([[number, new Uint8Array(32), false]]);
 	const [sector] = decodeManifest(manifestOf(Number.MAX_SAFE_INTEGER - 1));
 	assert.equal(Bitfield.of([sector?.number ?? 0]).size, 1);
@@ -66,7 +66,7 @@ test('the largest partition fits the bound with the largest sector numbers', () 
 	);
 });
 
-test('a decoded manifest takes no more memory than its limit says, twice over', () => {
+test('a decoded manifest uses at most twice the memory that its limit assumes', () => {
 	const sectors = 2_349;
 	const bytes = encodeManifest(
 		Array.from({ length: sectors }, (_, i) => ({

@@ -8,7 +8,7 @@ const file = new URL('../../vectors/mesh/envelopes.json', import.meta.url);
 const recorded = JSON.parse(readFileSync(file, 'utf8')) as Record<string, string>;
 const sign = (): Uint8Array => new Uint8Array(64).fill(9);
 
-test('the bytes of every kind of envelope are those on record: another byte is another protocol version', () => {
+test('envelope encodings match the recorded vectors', () => {
 	assert.deepEqual(
 		Object.keys(recorded),
 		samples.map(({ kind }) => kind),

@@ -23,7 +23,7 @@ import { attoFil, hex32 } from '../../../src/domain/ids.ts';
 import type { Message, SignedMessage } from '../../../src/domain/message.ts';
 import { findObjects } from '../../vectors/lotus-rpc.ts';
 
-/** Plain objects: deepEqual tells them from the null-prototype ones that `fc.record` makes by default. */
+/** Plain objects, because deepEqual distinguishes them from the null-prototype objects of `fc.record`. */
 const record = <T>(fields: { [Key in keyof T]: fc.Arbitrary<T[Key]> }): fc.Arbitrary<T> =>
 	fc.record(fields, { noNullPrototype: true }) as fc.Arbitrary<T>;
 const tokens = fc.bigInt({ min: 0n, max: 2n ** 100n }).map(attoFil);
@@ -50,8 +50,7 @@ const signed: fc.Arbitrary<SignedMessage> = fc.oneof(
 );
 
 /**
- * Requests that carry the CID of the message that they were changed from, and StateCall, whose answers hold a gas limit
- * (2^62) that JSON numbers cannot.
+ * Excludes edited requests that kept their original CID, and StateCall, whose gas limit (2^62) is not a safe integer.
  */
 const staleCids = /^18[2346]-|-StateCall-/;
 
@@ -131,7 +130,7 @@ test('garbage is refused, never crashes', () => {
 	);
 });
 
-test('token amounts have one form', () => {
+test('token amounts have one canonical encoding', () => {
 	fc.assert(fc.property(fc.bigInt(), (value) => assert.equal(decodeBigInt(encodeBigInt(value), 'value'), value)));
 	assert.deepEqual(encodeBigInt(256n), Uint8Array.of(0, 1, 0));
 	for (const bytes of [[0], [1], [0, 0], [0, 0, 1], [2, 1]]) {

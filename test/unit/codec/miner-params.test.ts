@@ -146,7 +146,7 @@ test('a changed byte or garbage is refused or is another call', () => {
 	);
 });
 
-test('only one partition with one proof and 32 bytes of randomness is a call of this project, whatever the chain takes', () => {
+test('a submission must have one partition, one proof and 32 bytes of randomness', () => {
 	const { params } = encodeMinerCall(
 		fc.sample(
 			calls.filter((call) => call.kind === 'submit-post'),

@@ -48,7 +48,7 @@ test('bytes are either canonical or refused', () => {
 	);
 });
 
-test('forms that other encoders would take are refused', () => {
+test('non-canonical encodings are rejected', () => {
 	const cases: readonly (readonly [why: string, hex: string])[] = [
 		['version 1', '05'],
 		['trailing zero byte', '0c00'],
@@ -60,7 +60,7 @@ test('forms that other encoders would take are refused', () => {
 	for (const [why, hex] of cases) assert.throws(() => decodeBitfield(hexToBytes(hex)), refused, why);
 });
 
-test('bounds hold before anything is expanded', () => {
+test('limits are checked before a bitfield is expanded', () => {
 	const bounds = { maxBytes: 100, maxRuns: 2, maxSize: 10 };
 	assert.throws(() => decodeBitfield(new Uint8Array(101), bounds), refused);
 	assert.throws(() => decodeBitfield(encodeBitfield(Bitfield.of([1, 3, 5])), bounds), refused);

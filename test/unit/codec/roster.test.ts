@@ -34,7 +34,7 @@ const roster: Roster = {
 };
 const sign = (): Uint8Array => new Uint8Array(64).fill(3);
 
-test('a roster comes back from its file; its hash does not depend on the signature', () => {
+test('a roster round trips, and its hash does not depend on the signature', () => {
 	const one = decodeRoster(sealRoster(roster, sign));
 	const two = decodeRoster(sealRoster(roster, () => new Uint8Array(64)));
 	assert.deepEqual(one.roster, roster);
@@ -43,7 +43,7 @@ test('a roster comes back from its file; its hash does not depend on the signatu
 	assert.ok(new TextDecoder().decode(one.signingBytes).startsWith('poster-node/roster/1\0'));
 });
 
-test('a roster that readers would refuse cannot be made', () => {
+test('an invalid roster cannot be signed', () => {
 	const [alpha, beta] = roster.peers;
 	assert.ok(alpha && beta);
 	const wrong: readonly (readonly [string, Roster])[] = [

@@ -12,7 +12,7 @@ import {
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { digest, plain, pull } from './mesh-arbitraries.ts';
 
-test('digests, pulls and their answers come back from their bytes as they went in', () => {
+test('digests, pulls and pull responses round trip', () => {
 	fc.assert(fc.property(digest, (value) => assert.deepEqual(decodeDigest(encodeDigest(value)), value)));
 	fc.assert(fc.property(pull, (value) => assert.deepEqual(decodePull(encodePull(value)), value)));
 	const answer = plain({
@@ -36,7 +36,7 @@ test('garbage on the sync protocol is refused with a code', () => {
 	);
 });
 
-test('lists out of order are refused, so that equal knowledge has one encoding', () => {
+test('unordered lists are rejected', () => {
 	const [value] = fc.sample(
 		digest.filter(({ records }) => records.length >= 2),
 		1,

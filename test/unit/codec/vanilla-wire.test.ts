@@ -39,7 +39,7 @@ function read(bytes: Uint8Array, cut = bytes.length): { records: unknown[]; ende
 	return { records, ended: reader.ended };
 }
 
-test('records survive the stream wherever the frames are cut', () => {
+test('records round trip with any frame boundaries', () => {
 	fc.assert(
 		fc.property(fc.array(record, { maxLength: 8 }), fc.integer({ min: 1, max: 100 }), (sent, cut) => {
 			const bytes = Buffer.concat([...sent.flatMap((one) => encodeVanillaRecord(one)), encodeVanillaEnd()]);
@@ -49,7 +49,7 @@ test('records survive the stream wherever the frames are cut', () => {
 	);
 });
 
-test('a proof that lies in one frame is not copied', () => {
+test('a proof within one frame is not copied', () => {
 	const frame = Buffer.concat(encodeVanillaRecord({ sector: sectorNumber(1), proof: new Uint8Array(PROOF_BYTES) }));
 	const [got] = new VanillaRecordReader(PROOF_BYTES).push(frame);
 	assert.ok(got !== undefined && 'proof' in got);
@@ -80,7 +80,7 @@ for (const [what, bytes] of [
 	});
 }
 
-test('a request survives the wire', () => {
+test('a request round trips', () => {
 	assert.deepEqual(decodeVanillaRequest(encodeVanillaRequest(request)), request);
 });
 
@@ -113,7 +113,7 @@ for (const [what, value] of [
 	});
 }
 
-test('garbage is refused, whatever it is', () => {
+test('random bytes are rejected', () => {
 	fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			assert.throws(() => decodeVanillaRequest(bytes), { code: 'bad-cbor' });

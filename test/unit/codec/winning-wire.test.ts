@@ -25,7 +25,7 @@ const challengeOf = (proofType: number): WinningChallenge => ({
 	sector: { number: sectorNumber(7), commR: hex32('ab'.repeat(32)) },
 });
 
-test('every question of every size survives the wire, and the largest fits', () => {
+test('requests round trip for every sector size and fit the size limit', () => {
 	for (let proofType = 0; proofType < 5; proofType++) {
 		const challenge = challengeOf(proofType);
 		const vanilla = new Uint8Array(randomBytes(proofShape(proofType).vanillaBytes));
@@ -46,7 +46,7 @@ test('every question of every size survives the wire, and the largest fits', () 
 	}
 });
 
-test('what is no winning type, not masked, or of another length is refused', () => {
+test('a wrong proof type, unmasked randomness or a wrong length is rejected', () => {
 	const good = [0, 0, 1000, Buffer.alloc(32), 7, Buffer.alloc(32)];
 	decodeWinningAsk(encodeCbor(good));
 	for (const bad of [
@@ -76,7 +76,7 @@ test('what is no winning type, not masked, or of another length is refused', () 
 	);
 });
 
-test('bytes of anybody are refused as such and as nothing else', () => {
+test('random bytes cause only the documented errors', () => {
 	fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
 			for (const decode of [decodeWinningAsk, decodeProofAnswer, decodeOfferAnswer]) {

@@ -9,7 +9,7 @@ import { challenge } from './mesh-arbitraries.ts';
 
 const due: DuePartition = { partition: partitionIndex(4), sectorCount: 9, sectorRoot: hex32('ab'.repeat(32)) };
 
-test('a work id changes with every field, so two announcers agree on the item only if they agree on all of it', () => {
+test('a work id depends on every field', () => {
 	fc.assert(
 		fc.property(challenge, (of: Challenge) => {
 			const id = workId('net', of, due);
@@ -42,7 +42,7 @@ test('a work id changes with every field, so two announcers agree on the item on
 	);
 });
 
-test('true proof bytes under other skips are another result', () => {
+test('a result hash depends on the skipped sectors', () => {
 	const proof = new Uint8Array(192).fill(1);
 	assert.notEqual(resultHash(proof, Bitfield.empty), resultHash(proof, Bitfield.of([3])));
 });

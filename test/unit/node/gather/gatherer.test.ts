@@ -86,7 +86,7 @@ async function setUp(
 		peers.set(nodeId(name), made);
 		return made;
 	};
-	/** A peer with the real serving side over sectors of the manifest. */
+	/** A peer that runs the real vanilla server. */
 	const honest = (name: string): FakeVanillaSource => {
 		const source = new FakeVanillaSource(MINER, manifest);
 		new VanillaServer(
@@ -108,7 +108,7 @@ const share = (peer: string, numbers: readonly number[]): GatherShare => ({
 	sectors: Bitfield.of(numbers),
 });
 
-/** What the core would have summed up of one peer's events. */
+/** Sums up the events for one peer. */
 function summary(events: readonly GatherEvent[], peer: string) {
 	const own = events.filter((event) => event.type !== 'gather-lost' && event.peer === nodeId(peer));
 	const gathered = own.flatMap((event) => (event.type === 'gathered' ? [event] : []));
@@ -151,7 +151,7 @@ const stop = (manifest: Manifest, keep: boolean, options: WorkOptions = {}) =>
 
 const never = new AbortController().signal;
 
-test('a partition comes from several peers and the own disk into one spool that can be proven', async () => {
+test('sectors from several peers and local storage form one provable spool', async () => {
 	const manifest = fakeManifest(...range(0, 300));
 	const { gatherer, events, honest } = await setUp(manifest, { local: true });
 	honest('a');
@@ -175,7 +175,7 @@ test('a partition comes from several peers and the own disk into one spool that 
 	assert.equal(existsSync(spool.path), false);
 });
 
-test('a peer that forges loses those sectors, and is left after some of them', async () => {
+test('invalid vanilla proofs are rejected, and repeated ones end the share', async () => {
 	const manifest = fakeManifest(...range(0, 100));
 	const { gatherer, events, crooked, honest, metrics } = await setUp(manifest);
 	honest('honest');
@@ -194,7 +194,7 @@ test('a peer that forges loses those sectors, and is left after some of them', a
 	await gatherer.close();
 });
 
-test('a peer that dies in the middle costs only what it still owed', async () => {
+test('sectors received before a peer fails are kept', async () => {
 	const manifest = fakeManifest(...range(0, 60));
 	const { gatherer, events, crooked, honest } = await setUp(manifest);
 	honest('b');
@@ -236,7 +236,7 @@ for (const [what, answer, code] of [
 	});
 }
 
-test('a sector that a holder cannot open is told with its reason', async () => {
+test("an unreadable sector is reported with the holder's reason", async () => {
 	const manifest = fakeManifest(...range(0, 10));
 	const { gatherer, events, honest } = await setUp(manifest);
 	honest('a').failures.set(sectorNumber(3), 'unreadable');
@@ -246,7 +246,7 @@ test('a sector that a holder cannot open is told with its reason', async () => {
 	await gatherer.close();
 });
 
-test('a peer that is not there ends its share at once', async () => {
+test('the share of an offline peer ends at once', async () => {
 	const manifest = fakeManifest(0);
 	const { gatherer, events } = await setUp(manifest);
 	gatherer.gather(effect(manifest, [share('nobody', [0]), share(self, [0])]));
@@ -256,7 +256,7 @@ test('a peer that is not there ends its share at once', async () => {
 	await gatherer.close();
 });
 
-test('a spool that is kept is taken up again, also by the next run of the node', async () => {
+test('a kept spool is resumed, also after a restart', async () => {
 	const manifest = fakeManifest(...range(0, 20));
 	const first = await setUp(manifest);
 	first.honest('a');
@@ -336,7 +336,7 @@ for (const [code, keeps] of [
 	});
 }
 
-test('a bug is told as one, and not as a stream that broke off', async () => {
+test('an unexpected error is fatal and is not reported as a stream failure', async () => {
 	const manifest = fakeManifest(0);
 	const { gatherer, events, bugs, honest, checker } = await setUp(manifest);
 	honest('a');
@@ -348,7 +348,7 @@ test('a bug is told as one, and not as a stream that broke off', async () => {
 	await gatherer.close();
 });
 
-test('a spool folder without room loses the gather, and removes kept spools first', async () => {
+test('a full spool directory evicts unused spools before it fails the gather', async () => {
 	const manifest = fakeManifest(...range(0, 10));
 	const { gatherer, events, honest, folder } = await setUp(manifest, { maxBytes: 25 * V });
 	honest('a');
@@ -369,7 +369,7 @@ test('a spool folder without room loses the gather, and removes kept spools firs
 	await gatherer.close();
 });
 
-test('a spool that waits for its proof gives its room to nobody until the job ends', async () => {
+test('a spool that awaits its proof is not evicted', async () => {
 	const manifest = fakeManifest(...range(0, 10));
 	const { gatherer, events, honest, folder } = await setUp(manifest, { maxBytes: 15 * V });
 	honest('a');
@@ -388,10 +388,10 @@ test('a spool that waits for its proof gives its room to nobody until the job en
 	await gatherer.close();
 });
 
-test('a disk that does not give room is a fault of this node, and no share of a peer breaks off', async () => {
+test('a failed eviction is reported as a local fault and not as a peer failure', async () => {
 	const manifest = fakeManifest(...range(0, 10));
 	const folder = join(root, 'stuck');
-	// What cannot be removed like a file.
+	// A directory makes the deletion fail.
 	await mkdir(join(folder, `${work(manifest, { partition: 1 }).id}.vanilla`), { recursive: true });
 	const { gatherer, events, honest } = await setUp(manifest, { maxBytes: 10 * V, folder });
 	honest('a');
@@ -401,7 +401,7 @@ test('a disk that does not give room is a fault of this node, and no share of a 
 	await gatherer.close();
 });
 
-test('foreign files in the spool folder stay, a folder that cannot be made is told', async () => {
+test('other files in the spool directory are kept, and an unusable directory is reported', async () => {
 	const folder = join(root, 'foreign');
 	await SpoolFolder.open(folder, 1000);
 	await writeFile(join(folder, 'notes.txt'), 'mine');
@@ -410,7 +410,7 @@ test('foreign files in the spool folder stay, a folder that cannot be made is to
 	await assert.rejects(SpoolFolder.open(join(folder, 'notes.txt', 'below'), 1000), { code: 'spool-io' });
 });
 
-test('a checker that is slow stops the peers: no more than the bound is being checked', async () => {
+test('a slow checker applies backpressure to peers', async () => {
 	const manifest = fakeManifest(...range(0, 400));
 	const { gatherer, events, honest, checker } = await setUp(manifest);
 	const sources = [honest('a'), honest('b')];
@@ -425,7 +425,7 @@ test('a checker that is slow stops the peers: no more than the bound is being ch
 	await gatherer.close();
 });
 
-test('streams of all works together are bounded', async () => {
+test('the stream limit applies across all partitions', async () => {
 	const manifest = fakeManifest(...range(0, 4));
 	const { gatherer, events, honest, streams } = await setUp(manifest);
 	const names = range(0, limits.gatherStreams + 3).map((i) => `peer-${i}`);
@@ -440,7 +440,7 @@ test('streams of all works together are bounded', async () => {
 	await gatherer.close();
 });
 
-test('streams that take long make room for others, and go on', async () => {
+test('a slow stream releases its permit and keeps running', async () => {
 	const manifest = fakeManifest(...range(0, 4));
 	const clock = new ManualClock();
 	const { gatherer, events, honest, streams } = await setUp(manifest, { clock });
@@ -463,7 +463,7 @@ test('streams that take long make room for others, and go on', async () => {
 	await gatherer.close();
 });
 
-test('a proof that is given up while its spool is closed takes no hold of it: the next gather needs the room', async () => {
+test('a proof cancelled while its spool closes does not reserve the spool', async () => {
 	const manifest = fakeManifest(...range(0, 10));
 	const { gatherer, events, honest, spools } = await setUp(manifest, { maxBytes: 10 * V });
 	honest('a');

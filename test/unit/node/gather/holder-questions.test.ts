@@ -1,4 +1,4 @@
-/** Questions to holders over the real serving side and a fake worker: what counts as an answer, and what stays. */
+/** A submitter's requests to holders, with the real vanilla server and a fake worker. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
@@ -52,7 +52,7 @@ async function setUp({ clock = systemClock } = {}) {
 	const ports = { ...base, checker, streams, book, fatal: assert.ifError };
 	const answers: EventOf<'holder-answered'>[] = [];
 	const create = () => HolderQuestions.create(ports, { self, folder, enqueue: (event) => void answers.push(event) });
-	/** The real serving side over sectors of the manifest. */
+	/** Runs the real vanilla server. */
 	const honest = (): FakeVanillaSource => {
 		const source = new FakeVanillaSource(MINER, manifest);
 		new VanillaServer({ ...base, source }, { cacheBytes: 0, threads: undefined, emit: () => undefined }).serveOn(
@@ -67,7 +67,7 @@ const ask = (...sectors: readonly number[]) =>
 	({ type: 'ask-holder', work, peer: HOLDER, sectors: Bitfield.of(sectors) }) as const;
 const plain = ({ ok, asked }: EventOf<'holder-answered'>) => ({ ok: [...ok], asked });
 
-test('what the holder opens is its answer; the file is gone afterwards', async () => {
+test('the answer lists the sectors that the holder served, and the spool is deleted', async () => {
 	const { questions, answers, honest, folder } = await setUp();
 	const source = honest();
 	source.failures.set(sectorNumber(4), 'unreadable');
@@ -77,7 +77,7 @@ test('what the holder opens is its answer; the file is gone afterwards', async (
 	assert.deepEqual(await readdir(folder), []);
 });
 
-test('a proof that does not pass the check is no answer', async () => {
+test('an invalid vanilla proof does not count as served', async () => {
 	const { questions, answers, holder, folder } = await setUp();
 	const proof = new Uint8Array(proofShape(TYPE).vanillaBytes).fill(1);
 	holder.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, _request, writer) => {
@@ -89,7 +89,7 @@ test('a proof that does not pass the check is no answer', async () => {
 	assert.deepEqual(await readdir(folder), []);
 });
 
-test('without a checker this node has not asked', async () => {
+test('a request without a working checker does not count as asked', async () => {
 	const { questions, answers, checker, honest } = await setUp();
 	honest();
 	checker.failNext.push(new PosterError('check-unavailable', 'as the test asked'));
@@ -97,7 +97,7 @@ test('without a checker this node has not asked', async () => {
 	assert.deepEqual(answers.map(plain), [{ ok: [], asked: false }]);
 });
 
-test('a holder that hangs has answered when its time is over', async () => {
+test('a request to a hung holder times out', async () => {
 	const { questions, answers, honest, folder } = await setUp({ clock: hurried(50) });
 	honest().hold();
 	await questions.ask(ask(1));
@@ -105,7 +105,7 @@ test('a holder that hangs has answered when its time is over', async () => {
 	assert.deepEqual(await readdir(folder), []);
 });
 
-test('a question and a gather of the same item have each their own file', async () => {
+test('a request and a gather for the same partition use separate spools', async () => {
 	const { ports, questions, answers, honest, folder } = await setUp();
 	honest();
 	const events: GatherEvent[] = [];
@@ -130,7 +130,7 @@ test('a question and a gather of the same item have each their own file', async 
 	await gatherer.close();
 });
 
-test('the end of the node leaves no file and waits for no holder', async () => {
+test('shutdown deletes the spools without waiting for holders', async () => {
 	const { questions, honest, folder } = await setUp();
 	honest().hold();
 	const asked = questions.ask(ask(1));
@@ -140,7 +140,7 @@ test('the end of the node leaves no file and waits for no holder', async () => {
 	await asked;
 });
 
-test('what an earlier run left is nobody’s answer', async () => {
+test('spools of a previous run are ignored', async () => {
 	const { create, answers, honest, folder } = await setUp();
 	await mkdir(folder, { recursive: true });
 	const left = join(folder, `${work.id}.vanilla`);

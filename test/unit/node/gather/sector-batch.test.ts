@@ -21,7 +21,7 @@ function setUp() {
 	return { batch: new SectorBatch(clock, (outcomes) => out.push(outcomes)), out, timers };
 }
 
-test('a batch goes out when it is full, and the next one starts empty', () => {
+test('a full batch is emitted, and the next one starts empty', () => {
 	const { batch, out, timers } = setUp();
 	for (let i = 0; i < limits.sectorBatch + 1; i++) batch.add(sectorNumber(i));
 	assert.equal(out.length, 1);
@@ -29,7 +29,7 @@ test('a batch goes out when it is full, and the next one starts empty', () => {
 	assert.equal(timers.size, 1);
 });
 
-test('a batch goes out when it is old', () => {
+test('a partial batch is emitted after a timeout', () => {
 	const { batch, out, timers } = setUp();
 	batch.add(sectorNumber(5));
 	batch.add(sectorNumber(9), 'missing');
@@ -43,7 +43,7 @@ test('a batch goes out when it is old', () => {
 	assert.deepEqual(out, [{ ok: Bitfield.of([5]), failed }]);
 });
 
-test('nothing is handed on twice, and nothing after it was dropped', () => {
+test('no outcome is emitted twice or after a drop', () => {
 	const { batch, out, timers } = setUp();
 	batch.add(sectorNumber(1));
 	batch.flush();

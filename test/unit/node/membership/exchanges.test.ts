@@ -88,7 +88,7 @@ function record(from: NodeId): Envelope {
 	};
 }
 
-test('a digest is answered by the digest that the other core gives', async () => {
+test("a sync request returns the digest of the peer's core", async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const asking = exchange(a);
 	exchange(b, (event, sync) => {
@@ -131,7 +131,7 @@ test('digests and pulls carry extensions only between nodes that speak version 2
 	assert.deepEqual(await old.streams.call(b.id, SYNC_PROTOCOL_V1, encodeDigest(digest), options), encodeDigest(digest));
 });
 
-test('a pull brings the statements, their age and the roster, then says that it is over', async () => {
+test('a pull delivers statements, their ages and the roster before it reports completion', async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const asking = exchange(a);
 	const relayed = Uint8Array.of(9, 9);
@@ -168,7 +168,7 @@ test('a pull brings the statements, their age and the roster, then says that it 
 	assert.deepEqual(asking.events, [{ type: 'pulled', peer: b.id, ok: true, more: true }]);
 });
 
-test('an answer that is garbage, and a peer that is gone, are failed exchanges', async () => {
+test('a malformed response or an offline peer fails the exchange', async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const asking = exchange(a);
 	b.streams.onCall(SYNC_PROTOCOL, 1024, async () => Uint8Array.of(0xff));
@@ -184,7 +184,7 @@ test('an answer that is garbage, and a peer that is gone, are failed exchanges',
 	]);
 });
 
-test('garbage as a question never reaches the core', async () => {
+test('a malformed request never reaches the core', async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const serving = exchange(b);
 	for (const protocol of [SYNC_PROTOCOL, PULL_PROTOCOL]) {
@@ -194,7 +194,7 @@ test('garbage as a question never reaches the core', async () => {
 	assert.deepEqual(serving.events, []);
 });
 
-test('a peer that only others reach is alive, one that nobody reaches is not', async () => {
+test('a probe succeeds if any member reaches the peer, and fails otherwise', async () => {
 	const network = new MemoryNetwork();
 	const nodes = ['a', 'b', 'c'].map(() => network.node(Ed25519Identity.generate().id)) as [
 		MemoryNode,
@@ -220,7 +220,7 @@ test('a peer that only others reach is alive, one that nobody reaches is not', a
 	]);
 });
 
-test('step times travel; a silent peer has none', async () => {
+test('step times are fetched from a peer, and a silent peer yields none', async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const work = workIdOf('ab'.repeat(32));
 	const times = new StepTimes();
@@ -232,7 +232,7 @@ test('step times travel; a silent peer has none', async () => {
 	assert.deepEqual(await askStepTimes(a.streams, b.id, work), {});
 });
 
-test("a dry run is announced by a chain node in another's name, and its refusal keeps code and advice", async () => {
+test('a chain node announces a dry run for another member, and a refusal keeps its code and advice', async () => {
 	const [a, b] = (await connected('a', 'b')) as [MemoryNode, MemoryNode];
 	const challenge = {
 		kind: 'dry',
@@ -267,7 +267,7 @@ test("a dry run is announced by a chain node in another's name, and its refusal 
 	});
 });
 
-test('a chain node makes one dry run at a time for each member, and few together', async () => {
+test('a chain node limits concurrent dry runs per member and in total', async () => {
 	const [b, ...others] = (await connected('b', 'a', 'c', 'd', 'e', 'f')) as [MemoryNode, ...MemoryNode[]];
 	const going = Promise.withResolvers<void>();
 	let made = 0;
@@ -295,7 +295,7 @@ test('a chain node makes one dry run at a time for each member, and few together
 	await ask(others[0], 5);
 });
 
-test('a dry run is taken back by its announcer, for whoever asked for it and nobody else', async () => {
+test('only the member that requested a dry run can cancel it', async () => {
 	const [a, b, c] = (await connected('a', 'b', 'c')) as [MemoryNode, MemoryNode, MemoryNode];
 	const taken: number[] = [];
 	serveDryRuns(b.streams, {

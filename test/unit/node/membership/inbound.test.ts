@@ -48,7 +48,7 @@ function statement(by: Ed25519Identity, change: Partial<Envelope> = {}): Uint8Ar
 function setup(roster = rosterOf(author), quarantined = new Set<string>(), identity: Identity = author) {
 	const events: EventOf<'statement'>[] = [];
 	const metrics = memoryMetrics();
-	// Time stands still: a quota is used up, not refilled.
+	// The clock is frozen, so quotas do not refill.
 	const clock = { ...systemClock, now: () => monoMs(0) };
 	const inbound = new Inbound(
 		{ identity, clock, metrics },
@@ -65,7 +65,7 @@ test('a signed statement of a member passes', () => {
 	assert.equal(events[0]?.envelope.from, author.id);
 });
 
-test('garbage is rejected and costs the relay', () => {
+test('a malformed statement is rejected', () => {
 	const { take, events } = setup();
 	const good = statement(author);
 	for (const bytes of [
@@ -90,7 +90,7 @@ test('a changed byte anywhere never passes', () => {
 	assert.equal(events.length, 0);
 });
 
-test('one member cannot speak for another', () => {
+test('a statement signed by a different member is rejected', () => {
 	const { take } = setup(rosterOf(author, stranger));
 	const forged = sealEnvelope(
 		{
@@ -107,7 +107,7 @@ test('one member cannot speak for another', () => {
 	assert.equal(take(forged), 'reject');
 });
 
-test('a statement of a stranger is ignored, and heard once the roster names it', () => {
+test('a statement of a non-member is ignored until the roster adds it', () => {
 	const { inbound, take } = setup();
 	assert.equal(take(statement(stranger)), 'ignore');
 	inbound.setRoster(rosterOf(author, stranger));
@@ -128,7 +128,7 @@ const none = new Uint8Array(0);
 const doubting = { ...believing, verify: () => false };
 const quota = () => setup(rosterOf(author, stranger), undefined, believing);
 
-test('an author that says more than its quota itself floods, others are heard', () => {
+test('an author over its quota is reported as flooding, and others are unaffected', () => {
 	const { take, metrics } = quota();
 	const raw = statement(author);
 	for (let i = 0; i < burst; i++) assert.equal(take(raw), 'accept');
@@ -137,7 +137,7 @@ test('an author that says more than its quota itself floods, others are heard', 
 	assert.equal(take(statement(stranger)), 'accept');
 });
 
-test("whoever replays an author's statements makes nobody else a flooder, and leaves the author its own quota", () => {
+test("replayed statements neither get another peer banned nor use the author's direct quota", () => {
 	const { take } = quota();
 	const raw = statement(author);
 	const relays = limits.relayStatements.burst;
@@ -147,14 +147,14 @@ test("whoever replays an author's statements makes nobody else a flooder, and le
 	assert.equal(take(statement(stranger)), 'accept', 'what it says itself is counted apart');
 });
 
-test('an honest relay never hands over more than its neighbours take', () => {
+test('the relay rate stays within the quota of the receiving peers', () => {
 	const { relayedMessages, relayStatements, pingIntervalMs, pingTimeoutMs } = limits;
 	const stoodStill = (pingIntervalMs + pingTimeoutMs) / 1000;
 	assert.ok(relayStatements.perSecond >= relayedMessages.perSecond);
 	assert.ok(relayStatements.burst >= relayedMessages.burst + relayedMessages.perSecond * stoodStill);
 });
 
-test('a result pays for the refusals that it encloses, and the holders that are quoted for none', () => {
+test("enclosed refusals are charged to the result's author and not to the holders", () => {
 	const { take, events } = quota();
 	const refusal = statement(stranger, {
 		kind: 'ref',
@@ -164,7 +164,7 @@ test('a result pays for the refusals that it encloses, and the holders that are 
 	const refusals = [refusal, refusal, refusal];
 	const body = { work: workIdOf('ab'.repeat(32)), proof, skipped: Bitfield.of([1]), refusals, proveMs: 1 };
 	const raw = statement(author, { kind: 'res', body } as never);
-	// Who hands it over is the holder itself: it must not be taken for the author of its old words.
+	// The holder relays the result itself. Its enclosed refusals must not count as sent directly.
 	const results = burst / (1 + refusals.length);
 	for (let i = 0; i < results; i++) assert.equal(take(raw, stranger.id), 'accept');
 	assert.equal(events.length, burst);
@@ -173,7 +173,7 @@ test('a result pays for the refusals that it encloses, and the holders that are 
 	for (let i = 0; i < burst; i++) assert.equal(take(own, stranger.id), 'accept');
 });
 
-test('a statement counts for more, the more has to be decoded', () => {
+test('a statement with large bitfields costs more quota', () => {
 	const { take } = quota();
 	const runs = 64 * limits.statementRuns;
 	const scattered = Bitfield.ofRuns(Array.from({ length: runs }, (_, i) => ({ start: 2 * i, end: 2 * i + 1 })));
@@ -183,7 +183,7 @@ test('a statement counts for more, the more has to be decoded', () => {
 	assert.equal(taken, Math.floor(burst / 65));
 });
 
-test('forged statements use up nothing of the author whose name they bear', () => {
+test('forged statements are not charged to their claimed author', () => {
 	let identity: Identity = doubting;
 	const { take } = setup(rosterOf(author), undefined, {
 		...believing,
@@ -195,13 +195,13 @@ test('forged statements use up nothing of the author whose name they bear', () =
 	assert.equal(take(raw), 'accept');
 });
 
-test('what this node asked for by sync has no quota', () => {
+test('pulled statements are exempt from quotas', () => {
 	const { inbound } = quota();
 	const raw = statement(author);
 	for (let i = 0; i <= burst; i++) assert.equal(inbound.takePulled(author.id, raw, 5), 'accept');
 });
 
-test('a quarantined statement is not looked at', () => {
+test('a quarantined statement is ignored', () => {
 	const raw = statement(author);
 	const { take, events } = setup(rosterOf(author), new Set([sha256Hex(raw)]));
 	assert.equal(take(raw), 'ignore');

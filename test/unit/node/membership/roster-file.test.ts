@@ -51,7 +51,7 @@ const first: Roster = {
 const throwsCode = (run: () => unknown, code: string): void =>
 	assert.throws(run, (error) => isPosterError(error, code));
 
-test('each change is one version later, in the order that the file wants', () => {
+test('each change increments the version and keeps the canonical order', () => {
 	let roster = first;
 	for (const name of ['b', 'c', 'd', 'e']) roster = withPeer(roster, peerOf(name, { roles: ['prover', 'chain'] }));
 	assert.equal(roster.version, 5);
@@ -64,7 +64,7 @@ test('each change is one version later, in the order that the file wants', () =>
 	assert.deepEqual(fewer.peers.map(({ name }) => name).sort(), ['a', 'd', 'e']);
 });
 
-test('a name or an id is given once, an id must be a key, a miner must be known, a removed peer must be there', () => {
+test('duplicates, invalid ids, unknown miners and unknown peers are rejected', () => {
 	const [a] = first.peers as [RosterPeer];
 	throwsCode(() => withPeer(first, peerOf('a')), 'roster-duplicate');
 	throwsCode(() => withPeer(first, { ...peerOf('b'), id: a.id }), 'roster-duplicate');
@@ -77,7 +77,7 @@ test('a name or an id is given once, an id must be a key, a miner must be known,
 	);
 });
 
-test('a member changes in what is given and in nothing else; it keeps its id, and no other may have its name', () => {
+test('editing a member changes only the given fields and keeps names unique', () => {
 	const roster = withPeer(withMiner(first, { miner: actorId(500), sender: otherSender }), peerOf('b', { slots: 3 }));
 	const before = roster.peers.find(({ name }) => name === 'b') as RosterPeer;
 	const [a] = first.peers as [RosterPeer];
@@ -119,7 +119,7 @@ test('a member changes in what is given and in nothing else; it keeps its id, an
 	throwsCode(() => withChangedPeer(roster, 'b', { miners: [actorId(7)] }), 'roster-unknown-miner');
 });
 
-test('miners come, change their sender and go; each change is one version later', () => {
+test('adding, editing and removing a miner each increment the version', () => {
 	const next = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
 	const [second, third] = [secpAddress(new Uint8Array(65).fill(1)), otherSender];
 	let roster = withMiner(first, { miner: actorId(2000), sender: second });
@@ -163,7 +163,7 @@ test('only the operator’s signature over exactly these bytes counts', () => {
 	);
 });
 
-test('of any two rosters exactly one supersedes the other, whoever judges', () => {
+test('of any two rosters, exactly one supersedes the other', () => {
 	const versions = [1, 2, 3].flatMap((version) =>
 		['a', 'b'].map((name) => signRoster({ ...first, version, peers: [peerOf(name)] }, operator)),
 	);
@@ -176,7 +176,7 @@ test('of any two rosters exactly one supersedes the other, whoever judges', () =
 	}
 });
 
-test('a node that the roster does not name is told its id and what the operator runs', () => {
+test('the error for a non-member gives its id and the command to add it', () => {
 	const stranger = Ed25519Identity.generate().id;
 	assert.throws(
 		() => ownEntry(first, stranger),
@@ -214,7 +214,7 @@ test('an invitation carries all that a new machine needs, and only its owner may
 	await assert.rejects(readInvite(join(root, 'none.json')), (error) => isPosterError(error, 'invite-missing'));
 });
 
-test('a file that is no roster is named, with where to get a good one', async () => {
+test('the error for an invalid roster names the file and how to restore it', async () => {
 	const keys = { identity: Ed25519Identity.generate(), meshKey: Buffer.alloc(32, 1), operator: { key: operator } };
 	const home = await createHome(join(root, 'bad-roster'), keys);
 	await writeFile(home.paths.roster, 'garbage');

@@ -15,7 +15,7 @@ async function process(seed: number): Promise<{ watch: CloneWatch; reported: unk
 	return { watch: new CloneWatch(key, systemClock, (error) => reported.push(error.meta['seenBy'])), reported };
 }
 
-test('a process that another one of its identity signed for has a clone, whoever brings the signature', async () => {
+test('a signature from another process with the same identity proves a clone', async () => {
 	const [here, there] = [await process(1), await process(1)];
 	const proof = await there.watch.proveTo(here.watch.instance);
 	assert.ok(proof);
@@ -23,7 +23,7 @@ test('a process that another one of its identity signed for has a clone, whoever
 	assert.deepEqual(here.reported, [peer]);
 });
 
-test('what was signed for an earlier process, by a stranger or by nobody, proves no clone', async () => {
+test('a signature for a previous run, by another key or of random bytes proves no clone', async () => {
 	const [earlier, now, stranger] = [await process(1), await process(1), await process(2)];
 	const other = await process(1);
 	const proofs = [
@@ -38,12 +38,12 @@ test('what was signed for an earlier process, by a stranger or by nobody, proves
 	assert.deepEqual(now.reported, []);
 });
 
-test('a process never signs its own number: a member cannot have it prove its own clone', async () => {
+test('a process never signs its own instance id', async () => {
 	const { watch } = await process(1);
 	assert.equal(await watch.proveTo(Uint8Array.from(watch.instance)), undefined);
 });
 
-/** Time that a test moves; a wait may begin another one, which then begins late. */
+/** A manual clock. A timer set by a late timer also starts late. */
 function moved(): { clock: Clock; pass: () => void } {
 	let timers: (() => void)[] = [];
 	const clock: Clock = {
@@ -61,7 +61,7 @@ function moved(): { clock: Clock; pass: () => void } {
 	return { clock, pass };
 }
 
-test('who dials itself meets itself twice, also when the second time is read late; a clone is met once', async () => {
+test('a self-dial is not a clone even if its second handshake is seen late, but a single handshake is', async () => {
 	const reported: unknown[] = [];
 	const { clock, pass } = moved();
 	const key = readPrivateKey(await privateKeyOf(1));

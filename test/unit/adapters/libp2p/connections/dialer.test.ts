@@ -17,7 +17,7 @@ import { until } from '../../../../support/until.ts';
 
 const idOf = async () => peerIdFromPrivateKey(await generateKeyPair('Ed25519'));
 
-test('dead addresses in front keep no address from its turn, and the one that worked is in each dial', async (t) => {
+test('dials rotate through all addresses and always include the one that worked last', async (t) => {
 	const [self, peer] = [await idOf(), await idOf()];
 	const id = nodeId(peer.toString());
 	const at = (host: number): string => `/ip4/10.0.0.${host}/tcp/4101`;

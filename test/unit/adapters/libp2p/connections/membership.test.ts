@@ -21,7 +21,7 @@ function atTime() {
 	return { membership, quotas: new PeerQuotas(clock, membership), pass };
 }
 
-test('a ban ends by itself, and with the membership', () => {
+test('a ban expires, and is dropped when the member is removed', () => {
 	const { membership, pass } = atTime();
 	assert.equal(membership.refusal(a), undefined);
 	membership.ban(a, 'garbage');
@@ -39,7 +39,7 @@ test('a ban ends by itself, and with the membership', () => {
 	assert.equal(membership.refusal(a), undefined);
 });
 
-test('each further ban is twice as long, up to a bound, and good violations for long makes it short again', () => {
+test('consecutive bans double up to a limit, and the length resets after a quiet period', () => {
 	const { membership, pass } = atTime();
 	for (const expected of [limits.banMs, 2 * limits.banMs, 4 * limits.banMs]) {
 		assert.equal(membership.ban(a, 'garbage'), expected);
@@ -51,7 +51,7 @@ test('each further ban is twice as long, up to a bound, and good violations for 
 	assert.equal(membership.ban(a, 'garbage'), limits.banMs);
 });
 
-test('an operator lifts a ban, and it is as if it had never been', () => {
+test('lifting a ban also clears its history', () => {
 	const { membership } = atTime();
 	assert.equal(membership.pardon(a), false);
 	membership.ban(a, 'garbage');
@@ -70,7 +70,7 @@ test('a few strikes are forgiven, and more with time', () => {
 	assert.equal(quotas.strike(a), true);
 });
 
-test('a quota is of the member, whatever others use, and begins anew with a new membership', () => {
+test('quotas are per member and reset when the member is added again', () => {
 	const { membership, quotas, pass } = atTime();
 	const { burst, perSecond } = limits.quotas.streams;
 	assert.equal(quotas.take(a, 'streams', burst), true);

@@ -4,7 +4,7 @@ import { decodePeerAnswer, encodePeerAnswer } from '../../../../../src/adapters/
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 
-test('whatever members call their addresses, the answer keeps to its bound and names each of them', () => {
+test('a response lists every peer within its size limit, however long the addresses are', () => {
 	const longest = (end: number): string => `/dns4/${end}`.padEnd(limits.multiaddrChars, 'x');
 	const peers = Array.from({ length: limits.connections + 1 }, (_, index) => ({
 		id: nodeId(`${index}`.padEnd(limits.peerIdChars, 'x')),
@@ -17,7 +17,7 @@ test('whatever members call their addresses, the answer keeps to its bound and n
 	assert.ok(told.every(({ addresses }) => addresses[0] === longest(0)));
 });
 
-test('the usual addresses of a member are all told', () => {
+test('a response includes all addresses of a typical member', () => {
 	const addresses = Array.from({ length: 8 }, (_, end) => `/ip6/2001:db8:1234:5678:9abc:def0:1234:567${end}/tcp/4101`);
 	const peers = [{ id: nodeId('x'.repeat(limits.peerIdChars)), addresses }];
 	assert.deepEqual(decodePeerAnswer(encodePeerAnswer({ clone: null, peers })), { clone: null, peers });

@@ -15,7 +15,7 @@ import { until } from '../../../../support/until.ts';
 
 const miner = actorId(1000);
 
-/** A DHT in which records of these blocks are taken by one peer, others by nobody; the pauses take no time. */
+/** A DHT that accepts records only for these blocks. Timers fire at once. */
 function setup(taken: ReadonlySet<number>) {
 	const blocks = new Map([ALL_BLOCKS, 0, 1, 2].map((block) => [holdingsKey(miner, block).toString(), block]));
 	const provided: (number | undefined)[] = [];
@@ -41,7 +41,7 @@ function setup(taken: ReadonlySet<number>) {
 	return { directory, provided, pauses };
 }
 
-test('a key that nobody takes holds up no other', async (t) => {
+test('a failing key does not block the other keys', async (t) => {
 	const { directory, provided } = setup(new Set([ALL_BLOCKS, 1, 2]));
 	t.after(() => directory.stop());
 	directory.provide(miner, [0, 1, 2]);
@@ -49,7 +49,7 @@ test('a key that nobody takes holds up no other', async (t) => {
 	assert.deepEqual(provided.slice(0, 6), [ALL_BLOCKS, 0, 1, 2, 0, 0]);
 });
 
-test('while nobody takes anything the tries come ever more slowly, and quickly again once somebody does', async (t) => {
+test('provides back off while they fail and speed up after a success', async (t) => {
 	const taken = new Set<number>();
 	const { directory, provided, pauses } = setup(taken);
 	t.after(() => directory.stop());

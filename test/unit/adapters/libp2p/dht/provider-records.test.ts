@@ -8,7 +8,7 @@ import { systemClock } from '../../../../support/system-clock.ts';
 
 const VALUE = Uint8Array.of(1);
 type Key = Parameters<ProviderRecords['datastore']['put']>[0];
-/** Of a key only its text is looked at. */
+/** The store uses only the key's string form. */
 const key = (text: string): Key => ({ toString: () => text }) as Key;
 
 function setup() {
@@ -36,7 +36,7 @@ const prefixOf = (block: number): string =>
 	`/dht/provider/${'a'.repeat(51)}${digit(block >> 15)}${digit((block >> 10) & 31)}${digit((block >> 5) & 31)}${digit(block & 31)}`;
 const keyOf = (block: number, provider: string): Key => key(`${prefixOf(block)}/${provider}`);
 
-test('who provides a key is found by the key, until the record is too old or taken back', async () => {
+test('a provider record is returned until it expires or is deleted', async () => {
 	const { store, providersOf, pass } = setup();
 	await store.put(keyOf(1, 'A'), VALUE);
 	pass(1000);
@@ -51,7 +51,7 @@ test('who provides a key is found by the key, until the record is too old or tak
 	assert.deepEqual(await providersOf(2), ['C']);
 });
 
-test('a provider has so many records and no more, others have theirs', async () => {
+test('each provider has its own record limit', async () => {
 	const { store, providersOf, refused } = setup();
 	for (let block = 0; block <= limits.directoryKeys; block += 1) await store.put(keyOf(block, 'A'), VALUE);
 	assert.equal(refused('full'), 1);
@@ -65,7 +65,7 @@ test('a provider has so many records and no more, others have theirs', async () 
 	assert.deepEqual(await providersOf(limits.directoryKeys), ['B', 'A']);
 });
 
-test('keys that no honest member makes are not kept', async () => {
+test('malformed keys are not stored', async () => {
 	const { store, refused } = setup();
 	for (const text of ['/dht/record/abc', '/dht/provider/a/A', `/dht/provider/${'a'.repeat(60_000)}/A`, '/peers/A']) {
 		await store.put(key(text), VALUE);

@@ -27,7 +27,7 @@ interface RpcShape {
 	readonly ihaves: number;
 }
 
-/** The frame, its fields, and what is in control; the topic of a graft counts, too. */
+/** Counts the frame, its fields, the control entries and each graft's topic. */
 function entriesOf({ subscriptions, sizes, grafts, ihaves }: RpcShape): number {
 	const control = grafts + ihaves === 0 ? 0 : 1 + 2 * grafts + ihaves;
 	return 1 + subscriptions + sizes.length + control;
@@ -40,7 +40,7 @@ const shape = fc.record({
 	ihaves: fc.nat(5),
 });
 
-test('entries are counted the same however the bytes are cut', () => {
+test('the entry count does not depend on chunk boundaries', () => {
 	fc.assert(
 		fc.property(
 			fc.array(shape, { maxLength: 10 }),
@@ -63,7 +63,7 @@ test('entries are counted the same however the bytes are cut', () => {
 	);
 });
 
-test('a frame that is no RPC does not spoil the count of the next', () => {
+test('a malformed frame does not affect the count of the next', () => {
 	fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), shape, (noise, good) => {
 			const counter = new EntryCounter(MAX);
@@ -73,12 +73,12 @@ test('a frame that is no RPC does not spoil the count of the next', () => {
 	);
 });
 
-test('a length over the bound, or without end, is noticed', () => {
+test('an oversized or endless length is detected', () => {
 	assert.equal(new EntryCounter(MAX).count(varint(MAX + 1)), undefined);
 	assert.equal(new EntryCounter(MAX).count(Buffer.alloc(10, 0x80)), undefined);
 });
 
-test('in the middle of a frame it says so, and frames that no reader takes are counted', () => {
+test('incomplete and malformed frames are reported', () => {
 	const counter = new EntryCounter(MAX);
 	const good = rpc({ subscriptions: 1, sizes: [5], grafts: 1, ihaves: 0 });
 	for (const [index, byte] of good.entries()) {
@@ -86,7 +86,7 @@ test('in the middle of a frame it says so, and frames that no reader takes are c
 		assert.equal(counter.inside, index < good.length - 1, `after byte ${index}`);
 	}
 	assert.deepEqual([counter.frames, counter.malformed], [1, 0]);
-	// Wire type 3, the begin of a group.
+	// Wire type 3 starts a group.
 	counter.count(Buffer.concat([varint(3), Buffer.of(0x0b, 1, 2)]));
 	assert.deepEqual([counter.frames, counter.malformed, counter.inside], [2, 1, false]);
 });

@@ -15,7 +15,7 @@ function varint(value: number): number[] {
 
 const frame = (length: number): Buffer => Buffer.concat([Buffer.from(varint(length)), Buffer.alloc(length, 0xff)]);
 
-test('frames are counted the same however the bytes are cut', () => {
+test('the frame count does not depend on chunk boundaries', () => {
 	fc.assert(
 		fc.property(
 			fc.array(fc.integer({ min: 0, max: MAX }), { maxLength: 20 }),
@@ -41,7 +41,7 @@ test('frames are counted the same however the bytes are cut', () => {
 	);
 });
 
-test('a length over the bound is noticed at its own bytes, whatever follows', () => {
+test('an oversized frame is detected from its prefix alone', () => {
 	fc.assert(
 		fc.property(fc.integer({ min: MAX + 1, max: 2 ** 53 - 1 }), (length) => {
 			const counter = new FrameCounter(MAX);
@@ -55,7 +55,7 @@ test('a length that never ends is noticed', () => {
 	assert.equal(new FrameCounter(MAX).count(new Uint8Array(10).fill(0x80)), undefined);
 });
 
-test('in the middle of a frame it says so, at each byte, and not between two', () => {
+test('inside is true within a frame and false between frames', () => {
 	const counter = new FrameCounter(MAX);
 	const two = Buffer.concat([frame(200), frame(0)]);
 	for (const [index, byte] of two.entries()) {

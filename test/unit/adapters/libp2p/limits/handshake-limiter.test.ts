@@ -19,7 +19,7 @@ function setup() {
 	return { hosts, pass };
 }
 
-test('a host whose handshakes are for nothing is not listened to for a while, whatever its port', () => {
+test('a host with too many failed handshakes is blocked temporarily, on all ports', () => {
 	const { hosts, pass } = setup();
 	for (let port = 1; port <= burst; port += 1) {
 		assert.equal(hosts.allows(name(1)), true);
@@ -31,7 +31,7 @@ test('a host whose handshakes are for nothing is not listened to for a while, wh
 	assert.equal(hosts.allows(name(1)), true);
 });
 
-test('hosts beyond the bound push the oldest out, not the one that goes on', () => {
+test('a full table evicts the least recently refused host', () => {
 	const { hosts } = setup();
 	for (let i = 0; i < burst; i += 1) hosts.refused(address(0, 1));
 	for (let host = 1; host <= limits.refusedHosts * 2; host += 1) {
@@ -41,7 +41,7 @@ test('hosts beyond the bound push the oldest out, not the one that goes on', () 
 	assert.equal(hosts.allows(name(0)), false);
 });
 
-test('an address is known in the form that a socket of both families tells', () => {
+test('an IPv4-mapped address counts as its IPv4 address', () => {
 	const asked: string[] = [];
 	const list = new RefusedHosts((host) => asked.push(host) > 2);
 	assert.deepEqual(

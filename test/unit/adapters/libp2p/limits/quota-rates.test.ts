@@ -1,6 +1,6 @@
 /**
- * Every quota at its real rate: who keeps to it is let alone for ever, who is above it by a hundredth (at least one) is banned with the
- * act that the burst no longer covers. The floods over real connections (test/integration) know only the bursts.
+ * Tests each quota at its real rate. A peer at the rate is never banned, and one that is 1 % over is banned when its
+ * burst runs out. The flood tests in test/integration cover only the bursts.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -31,7 +31,7 @@ function bench() {
 }
 
 for (const [quota, { perSecond, burst }] of quotas) {
-	test(`${quota}: whoever uses ${perSecond} a second, and at first the whole burst, is never cut`, () => {
+	test(`${quota}: a full burst followed by ${perSecond} per second is allowed`, () => {
 		const { clock, violations, dropped } = bench();
 		assert.ok(violations.spend(member, 'test', quota, burst));
 		for (let second = 1; second <= DAY_SECONDS; second++) {
@@ -41,10 +41,10 @@ for (const [quota, { perSecond, burst }] of quotas) {
 		assert.deepEqual(dropped, []);
 	});
 
-	test(`${quota}: above ${perSecond} a second ends with the burst of ${burst}, and so does one above the burst`, () => {
+	test(`${quota}: exceeding ${perSecond} per second or the burst of ${burst} leads to a ban`, () => {
 		const more = Math.ceil(perSecond / 100);
 		const each = perSecond + more;
-		// A full bucket gains nothing, so that the first act costs all of itself and each further one `more`.
+		// A full bucket does not refill, so the first step costs its whole amount and each later step costs `more`.
 		const covered = 1 + Math.floor((burst - each) / more);
 		const { clock, metrics, membership, violations, dropped } = bench();
 		for (let act = 1; act <= covered; act++) {
@@ -63,7 +63,7 @@ for (const [quota, { perSecond, burst }] of quotas) {
 	});
 }
 
-test('garbage: one piece each ten seconds is forgiven for ever, above that the ninth that is left over is a ban', () => {
+test('one violation per ten seconds is tolerated, and the ninth above that rate leads to a ban', () => {
 	const { clock, violations, dropped } = bench();
 	for (let piece = 0; piece < limits.strikes; piece++) violations.garbage(member, 'test', 'unparsable');
 	for (let piece = 0; piece < DAY_SECONDS / 10; piece++) {
@@ -71,7 +71,7 @@ test('garbage: one piece each ten seconds is forgiven for ever, above that the n
 		violations.garbage(member, 'test', 'unparsable');
 	}
 	assert.deepEqual(dropped, []);
-	// Twice as fast: each second piece is left over.
+	// At twice the rate, every second violation uses up a strike.
 	const after: number[] = [];
 	for (let piece = 1; dropped.length === 0; piece++) {
 		clock.advance(limits.strikeForgiveMs / 2);

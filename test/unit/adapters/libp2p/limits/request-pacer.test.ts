@@ -9,10 +9,10 @@ import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
 const peer = nodeId('a');
-/** 2,349 sectors of 43 bytes and a head. */
+/** 2,349 sectors of 43 bytes and a header. */
 const PARTITION = 101_100;
 
-test('whoever wants a hundred partitions of one holder at once waits, and never asks for more than the holder allows', async () => {
+test("requests for a hundred partitions are paced to stay within the holder's quota", async () => {
 	let now = 0;
 	const clock = {
 		...systemClock,
@@ -34,7 +34,7 @@ test('whoever wants a hundred partitions of one holder at once waits, and never 
 	assert.ok(now < 100 * 3_000, `${now} ms`);
 });
 
-test('a wait that is given up rejects with the reason', async () => {
+test('an aborted wait rejects with the abort reason', async () => {
 	const membership = new Membership(systemClock, memoryMetrics());
 	membership.replace([peer]);
 	const pace = new RequestPacer(systemClock, membership, limits.pullBytesPace);

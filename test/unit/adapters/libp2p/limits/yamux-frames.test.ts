@@ -19,7 +19,7 @@ interface Frame {
 	readonly length: number;
 }
 
-/** Only a data frame has as many bytes behind its header as it says. */
+/** Only data frames have a payload. */
 function bytesOf({ type, flags, stream, length }: Frame): Buffer {
 	const header = Buffer.alloc(12);
 	header.writeUInt8(type, 1);
@@ -55,7 +55,7 @@ const isStray = (frames: readonly Frame[], { type, stream }: Frame, index: numbe
 	stream !== OPEN &&
 	!frames.slice(0, index + 1).some((other) => opens(other) && other.stream === stream);
 
-test('frames are told apart however the bytes are cut', () => {
+test('frame counts do not depend on chunk boundaries', () => {
 	fc.assert(
 		fc.property(
 			fc.array(frame, { maxLength: 20 }),

@@ -11,7 +11,7 @@ import { silentLog } from '../../../../support/silent-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 
-test('all streams of a call are kept that a member opens before the other side has finished the handshake', async () => {
+test('streams opened before the remote finishes the handshake are kept', async () => {
 	const metrics = memoryMetrics();
 	const membership = new Membership(systemClock, metrics);
 	const quotas = new PeerQuotas(systemClock, membership);

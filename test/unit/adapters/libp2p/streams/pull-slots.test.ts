@@ -1,4 +1,4 @@
-/** Whose slot goes to others, and when. */
+/** Eviction of slow bulk readers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PullSlots, type ServedPull } from '../../../../../src/adapters/libp2p/streams/pull-slots.ts';
@@ -14,18 +14,18 @@ interface Begun {
 	readonly pull: Promise<ServedPull>;
 }
 
-/** Pulls of the named members, in the order of their coming. */
+/** Starts one pull per named member, in order. */
 function setUp() {
 	const clock = new ManualClock();
 	const slots = new PullSlots(clock);
 	const begin = (name: string): Begun => {
 		const abort = new AbortController();
 		const pull = slots.begin(nodeId(name), abort);
-		// As the stream's server does.
+		// Mirrors StreamServer.
 		abort.signal.addEventListener('abort', () => void pull.then(({ end }) => end()).catch(() => undefined));
 		return { abort, pull };
 	};
-	/** The reader takes a frame of so many bytes a second. */
+	/** The reader accepts one frame of this size per second. */
 	const read = async (readers: readonly (readonly [begun: Begun, bytes: number])[], seconds: number): Promise<void> => {
 		for (let second = 0; second < seconds; second++) {
 			const frames = readers.map(async ([{ pull }, bytes]) => {
@@ -44,7 +44,7 @@ function setUp() {
 
 const isLost = ({ abort }: Begun): boolean => abort.signal.aborted;
 
-test('while others wait the slowest reader makes room, one for each of them, and only below the rate', async () => {
+test('each waiting peer evicts the slowest reader, if it is below the minimum rate', async () => {
 	const { begin, read } = setUp();
 	const running = ['a', 'a', 'b', 'c'].map(begin) as [Begun, Begun, Begun, Begun];
 	const [slow, slowest, slower, fast] = running;
@@ -67,7 +67,7 @@ test('while others wait the slowest reader makes room, one for each of them, and
 	for (const { abort } of more) abort.abort();
 });
 
-test('a reader has its time first, and what sectors take to be read is none of it', async () => {
+test('a reader gets a grace period that excludes disk time', async () => {
 	const { clock, begin, read } = setUp();
 	const running = ['a', 'a', 'b', 'b'].map(begin);
 	const waiting = begin('c');
@@ -80,7 +80,7 @@ test('a reader has its time first, and what sectors take to be read is none of i
 	assert.equal(running.filter(isLost).length, 1);
 });
 
-test('nobody makes room for a member that has as many pulls', async () => {
+test('no reader is evicted for a member that has as many pulls', async () => {
 	const { begin, read } = setUp();
 	const running = ['a', 'b', 'c', 'd'].map(begin);
 	const waiting = begin('a');

@@ -45,7 +45,7 @@ test('a newcomer does not take the slot that was just given to a waiter', async 
 	assert.deepEqual(order, ['waiter']);
 });
 
-test('the line is bounded, and whoever gives up leaves it', async () => {
+test('the queue is bounded, and an aborted request leaves it', async () => {
 	const slots = new StreamSlots({ slots: 1, slotsPerPeer: 1, queue: 1, queuePerPeer: 1 });
 	const release = await slots.acquire(a, never);
 	const abort = new AbortController();
@@ -59,7 +59,7 @@ test('the line is bounded, and whoever gives up leaves it', async () => {
 	await next;
 });
 
-test('a peer that keeps its slots and its place in the line keeps nobody else out', async () => {
+test('a peer that fills its slots and its queue does not block others', async () => {
 	const slots = new StreamSlots({ slots: 3, slotsPerPeer: 2, queue: 3, queuePerPeer: 1 });
 	await slots.acquire(a, never);
 	await slots.acquire(a, never);
@@ -72,7 +72,7 @@ test('a peer that keeps its slots and its place in the line keeps nobody else ou
 	assert.equal(slots.waiting, 1, 'the third stream of a still waits');
 });
 
-test('where the line is full the one with the most gives way, not the newcomer', async () => {
+test('a full queue evicts a request of the busiest peer', async () => {
 	const slots = new StreamSlots({ slots: 1, slotsPerPeer: 1, queue: 4, queuePerPeer: 3 });
 	await slots.acquire(a, never);
 	const busy = (error: unknown): boolean => isPosterError(error, 'stream-busy');
