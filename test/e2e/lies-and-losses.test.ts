@@ -51,7 +51,6 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 	const door = cluster.node('bootstrap-1').addresses;
 	await cluster.startNodes(running.slice(1), door);
 	const evil = await joinEvil(t, bench, door);
-	await serveMutely(t, bench, evil);
 	await startStrangers(bench, door);
 	const others = running.length + evil.size - 1;
 	await bench.told('everybody is connected', async () => {
@@ -62,7 +61,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 	await cluster.node('mortal').kill();
 	await cluster.chain.call('Devnet.Resume');
 
-	await gossipLies(bench, evil);
+	await gossipLies(t, bench, evil);
 	await cluster.startNodes(['late'], door);
 	const { close } = epochsOf(DEADLINE);
 	await cluster.chain.until(close + SETTLE_EPOCHS);
@@ -263,7 +262,7 @@ async function startStrangers(bench: MeshBench, door: readonly string[]): Promis
 }
 
 /** Returns once all of them have been said. */
-async function gossipLies(bench: MeshBench, evil: ReadonlyMap<string, EvilMember>): Promise<void> {
+async function gossipLies(t: TestContext, bench: MeshBench, evil: ReadonlyMap<string, EvilMember>): Promise<void> {
 	const { challenge } = epochsOf(DEADLINE);
 	const say = async (name: string, ...what: Parameters<EvilMember['say']>): Promise<void> => {
 		await evil.get(name)?.say(...what);
@@ -287,7 +286,8 @@ async function gossipLies(bench: MeshBench, evil: ReadonlyMap<string, EvilMember
 			return type === 'result-stored' && node === 'chain-1' && facts['work'] === work;
 		});
 	}
-	// Only now does anybody hear who holds the sectors; that holder serves them and says nothing of the skip.
+	// Provers ask every storage member, so this holder starts serving only after the skip is stored. It never objects.
+	await serveMutely(t, bench, evil);
 	const held = { miner: actorId(MINER.mute), sectors: Bitfield.of(BOTH) };
 	await say('mute', { kind: 'hold', body: held }, challenge);
 }

@@ -107,7 +107,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[
 		(home) => ['roster', 'miner', 'add', 'f01000', '--sender', SENDER, '--home', home],
 		3,
-		/f01000 already\n.*miner sender/,
+		/f01000 is already in the roster\n.*miner sender/,
 	],
 	[(home) => ['roster', 'miner', 'sender', 'f01000', 'f0100', '--home', home], 2, /no f1 or f3 address/],
 	[(home) => ['roster', 'invite', '--home', home, '--out', root, '--address', address], 3, /is a folder\n/],
