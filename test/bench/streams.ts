@@ -1,16 +1,24 @@
 /**
- * `npm run bench:streams`: one partition of vanilla proofs (58.6 MB in frames of 24,947 bytes) from one process to
- * another, over Streams.pull and over a plain node http stream, in turns. Prints the ratio, the memory that a paused
- * reader costs both processes, and the delay of the receiving event loop.
+ * `npm run bench:streams`: sends one partition of vanilla proofs (58.6 MB) between two processes over plain HTTP and over
+ * the mesh, alternately. CPU time covers the sender, the receiver and the check worker, and depends less on other load than
+ * wall time does. The last line is JSON.
  */
 import '../../src/node/runtime/young-generation.ts';
+import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { fork } from 'node:child_process';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { get } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { NativeChecker } from '../../src/adapters/native/checker.ts';
 import type { BulkReader } from '../../src/ports/streams.ts';
+import { nativeChild } from '../support/native-fixtures.ts';
+import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
-import { benchGather } from './gather.ts';
+import { gatherAll, structural } from './gather.ts';
+import { cpuMs, median, rounded } from './measure.ts';
 
 export const BULK_PROTOCOL = '/poster/bench/1';
 export const FRAMES = 2_349;
@@ -18,28 +26,22 @@ export const FRAME_BYTES = 24_947;
 /** Different frames in the sender's memory: it has nothing else to do than send. */
 export const FRAME_KINDS = 16;
 const TOTAL_BYTES = FRAMES * FRAME_BYTES;
-const REPETITIONS = 7;
+const WARM_UPS = 2;
+const REPETITIONS = 9;
 const MB = 1e6;
 
 export type ServerMessage =
 	| { readonly kind: 'ready'; readonly addresses: readonly string[]; readonly port: number }
 	| { readonly kind: 'rss'; readonly bytes: number };
 
-/** Called with each frame of a pull, as a gatherer would check it. */
-export type FrameHook = (frame: Uint8Array) => void;
-
-/** Nanoseconds. */
-interface LoopDelay {
-	readonly p50: number;
-	readonly p99: number;
-	readonly max: number;
-}
-
-async function main(check: FrameHook): Promise<void> {
+async function main(): Promise<void> {
 	const { createNode, idOf } = await import('../support/libp2p-nodes.ts');
 	const client = await createNode(1, { dht: false });
 	const serverId = await idOf(2);
 	const child = fork(new URL('streams-server.ts', import.meta.url), [client.id]);
+	const worker = await nativeChild('check');
+	const checker = new NativeChecker(worker, systemClock);
+	const folder = await mkdtemp(join(tmpdir(), 'poster-bench-'));
 	try {
 		const ready = await message(child, 'ready');
 		await client.start();
@@ -50,62 +52,38 @@ async function main(check: FrameHook): Promise<void> {
 				timeoutMs: 30_000,
 				maxResponseBytes: TOTAL_BYTES,
 			});
-		const pull = async (): Promise<number> => {
+		const pull = async (): Promise<void> => {
 			const reader = await open();
 			let bytes = 0;
 			for (let frame = await reader.read(); frame !== undefined; frame = await reader.read()) {
-				check(frame);
+				assert.equal(frame.byteLength, FRAME_BYTES);
 				bytes += frame.byteLength;
 			}
-			return bytes;
+			assert.equal(bytes, TOTAL_BYTES);
 		};
 
-		// First, while no transfer has grown anything yet.
+		// Measured first, before any transfer has grown the heap.
 		await paused(child, open);
-		// Both paths once before anything is measured: code is compiled, windows and sockets are open.
-		await pull();
-		await overHttp(ready.port);
-		const pulls: number[] = [];
-		const https: number[] = [];
-		const delays: LoopDelay[] = [];
-		const cpuSeconds: number[] = [];
-		for (let round = 0; round < REPETITIONS; round += 1) {
-			// One monitor for each round: a monitor that is enabled again counts the time between as a delay.
-			const delay = monitorEventLoopDelay({ resolution: 1 });
-			delay.enable();
-			const cpu = process.cpuUsage();
-			pulls.push(await megabytesPerSecond(pull));
-			const { user, system } = process.cpuUsage(cpu);
-			cpuSeconds.push((user + system) / 1e6 / (TOTAL_BYTES / 1e9));
-			delay.disable();
-			delays.push({ p50: delay.percentile(50), p99: delay.percentile(99), max: delay.max });
-			https.push(await megabytesPerSecond(() => overHttp(ready.port)));
+		await worker.start();
+		const pids = [child.pid, process.pid, worker.pid];
+		const transfers = {
+			http: () => overHttp(ready.port),
+			unchecked: pull,
+			'structural check': () => structural(client, serverId, checker, join(folder, 'structural')),
+		};
+		const samples: Record<string, Sample[]> = {};
+		for (let round = -WARM_UPS; round < REPETITIONS; round++) {
+			for (const [name, transfer] of Object.entries(transfers)) {
+				const taken = await sample(pids, transfer);
+				if (round >= 0) samples[name] = [...(samples[name] ?? []), taken];
+			}
 		}
-		report('Streams.pull', pulls);
-		report('plain http', https);
-		console.log(
-			`ratio of the medians        ${((100 * median(pulls)) / median(https)).toFixed(0)} %   (target >= 15 %)`,
-		);
-		const [p50, p99, max] = (['p50', 'p99', 'max'] as const).map((key) =>
-			ms(median(delays.map((delay) => delay[key]))),
-		);
-		console.log(`CPU of the receiver         ${median(cpuSeconds).toFixed(1)} s for each GB pulled`);
-		console.log(`event loop delay, pulling   p50 ${p50}, p99 ${p99}, max ${max}   (medians; target p99 <= 20 ms)`);
-
-		const gather = await benchGather(client, serverId);
-		console.log(
-			`with the structural check   ${gather.structuralMbps.toFixed(0)} MB/s, ${((100 * gather.structuralMbps) / median(https)).toFixed(0)} % of plain http   (target >= 15 %)`,
-		);
-		console.log(
-			`event loop delay, gathering p50 ${gather.delayP50Ms.toFixed(1)} ms, p99 ${gather.delayP99Ms.toFixed(1)} ms, max ${gather.delayMaxMs.toFixed(1)} ms; with the Merkle check p99 ${gather.fullDelayP99Ms.toFixed(1)} ms   (target p99 <= 20 ms)`,
-		);
-		console.log(
-			`a 32 GiB partition          ${gather.partitionSeconds.toFixed(1)} s gathered, checked in full and spooled; memory growth ${gather.grownMb.toFixed(0)} MB`,
-		);
-		console.log(`Merkle check                ${gather.checkedPerSecondPerCore.toFixed(0)} sectors/s per core`);
+		samples['Merkle check'] = [await sample(pids, () => gatherAll(client, serverId, checker, join(folder, 'spool')))];
+		report(samples);
 	} finally {
 		child.disconnect();
-		await client.stop();
+		await Promise.all([client.stop(), checker.close()]);
+		await rm(folder, { recursive: true });
 	}
 }
 
@@ -127,7 +105,7 @@ async function paused(child: ChildProcess, open: () => Promise<BulkReader>): Pro
 	console.log(`memory growth, paused       receiver ${grown[0]} MB, sender ${grown[1]} MB   (target <= 100 MB)`);
 }
 
-async function overHttp(port: number): Promise<number> {
+async function overHttp(port: number): Promise<void> {
 	const { promise, resolve, reject } = Promise.withResolvers<number>();
 	const request = get({ port, host: '127.0.0.1', agent: false }, (response) => {
 		let bytes = 0;
@@ -138,27 +116,54 @@ async function overHttp(port: number): Promise<number> {
 		response.on('error', reject);
 	});
 	request.on('error', reject);
-	return promise;
+	assert.equal(await promise, TOTAL_BYTES);
 }
 
-async function megabytesPerSecond(run: () => Promise<number>): Promise<number> {
-	const started = performance.now();
-	const bytes = await run();
-	if (bytes !== TOTAL_BYTES) throw new Error(`${bytes} bytes instead of ${TOTAL_BYTES}`);
-	return bytes / MB / ((performance.now() - started) / 1000);
+interface Sample {
+	readonly wallMs: number;
+	/** Sender, receiver, check worker. */
+	readonly cpu: readonly number[];
+	readonly loopP99Ms: number;
 }
 
-function report(name: string, values: readonly number[]): void {
-	const each = values.map((value) => value.toFixed(0)).join(' ');
-	console.log(`${name.padEnd(27)} ${median(values).toFixed(0)} MB/s median of ${values.length}   (${each})`);
+async function sample(pids: readonly (number | undefined)[], transfer: () => Promise<void>): Promise<Sample> {
+	const delay = monitorEventLoopDelay({ resolution: 5 });
+	delay.enable();
+	const [before, started] = [pids.map(cpuMs), performance.now()];
+	await transfer();
+	const wallMs = performance.now() - started;
+	delay.disable();
+	return { wallMs, cpu: pids.map((pid, i) => cpuMs(pid) - (before[i] ?? 0)), loopP99Ms: delay.percentile(99) / 1e6 };
 }
 
-function median(values: readonly number[]): number {
-	return [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)] ?? Number.NaN;
-}
-
-function ms(nanoseconds: number): string {
-	return `${(nanoseconds / 1e6).toFixed(1)} ms`;
+function report(samples: Readonly<Record<string, readonly Sample[]>>): void {
+	const wall = (name: string) => median((samples[name] ?? []).map(({ wallMs }) => wallMs));
+	const cpu = (name: string, side: number) =>
+		(samples[name] ?? []).reduce((mean, taken, _, all) => mean + (taken.cpu[side] ?? 0) / all.length, 0);
+	const total = (name: string) => cpu(name, 0) + cpu(name, 1) + cpu(name, 2);
+	const byWall = (name: string) => (100 * wall('http')) / wall(name);
+	const byCpu = (name: string) => (100 * total('http')) / total(name);
+	const rows = Object.entries(samples).map(([name, taken]) => [
+		name,
+		rounded({
+			'MB/s': TOTAL_BYTES / 1000 / wall(name),
+			'% of HTTP': byWall(name),
+			'% by CPU': byCpu(name),
+			'sender ms': cpu(name, 0),
+			'receiver ms': cpu(name, 1),
+			'worker ms': cpu(name, 2),
+			'loop p99 ms': median(taken.map(({ loopP99Ms }) => loopP99Ms)),
+		}),
+	]);
+	console.table(Object.fromEntries(rows));
+	console.log('Targets: the structural check at 15 % of HTTP or more, event loop p99 at most 20 ms.');
+	const summary = {
+		checkedPercentOfHttp: byWall('structural check'),
+		checkedPercentOfHttpByCpu: byCpu('structural check'),
+		merkleCheckedPercentOfHttp: byWall('Merkle check'),
+		merkleSectorsPerCpuSecond: (1000 * FRAMES) / cpu('Merkle check', 2),
+	};
+	console.log(JSON.stringify(rounded(summary)));
 }
 
 async function rss(child: ChildProcess): Promise<number> {
@@ -187,11 +192,4 @@ async function message<K extends ServerMessage['kind']>(
 	}
 }
 
-if (import.meta.main) {
-	let checked = 0;
-	await main((frame) => {
-		if (frame.byteLength !== FRAME_BYTES) throw new Error('frame of another length');
-		checked += 1;
-	});
-	console.log(`frames checked              ${checked}`);
-}
+if (import.meta.main) await main();
