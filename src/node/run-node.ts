@@ -9,7 +9,7 @@ import { buildParts } from './runtime/build-parts.ts';
 import type { Context } from './runtime/context.ts';
 import { openContext } from './runtime/open-context.ts';
 import type { Outside } from './runtime/services.ts';
-import { Ending } from './runtime/shutdown.ts';
+import { Shutdown } from './runtime/shutdown.ts';
 import type { RunningNode, StartOptions } from './runtime/start-options.ts';
 import { HoldingsWatch } from './storage/holdings-watch.ts';
 
@@ -22,9 +22,9 @@ export async function runNode(
 	const { signal } = options;
 	// Told to end in the last step of the start, which asks for nothing: nobody would hear of it any more.
 	signal.throwIfAborted();
-	const ending = new Ending(log, () => stack.disposeAsync());
-	const fatal = (error: unknown): void => ending.fail(error);
-	const stop = (): void => ending.stop(signal.reason ?? new PosterError('node-stopped', 'the node was told to end'));
+	const shutdown = new Shutdown(log, () => stack.disposeAsync());
+	const fatal = (error: unknown): void => shutdown.fail(error);
+	const stop = (): void => shutdown.stop(signal.reason ?? new PosterError('node-stopped', 'the node was told to end'));
 	signal.addEventListener('abort', stop, { once: true });
 	stack.defer(() => signal.removeEventListener('abort', stop));
 
@@ -45,15 +45,15 @@ export async function runNode(
 		connected: (peer) => enqueue({ type: 'connected', peer }),
 		disconnected: (peer, cause) => enqueue({ type: 'disconnected', peer, cause }),
 	});
-	ending.check();
+	shutdown.check();
 	watchClones(context);
 	startHoldings(context);
 	chain?.follower.start(fatal);
 	if (chain !== undefined) stack.defer(() => chain.follower.stop());
 	const controlUrl = await openControl(context, chain, { winning: parts.winning, stop });
-	ending.running();
+	shutdown.running();
 	log.info({ id: options.home.identity.id, addresses: net.mesh.addresses(), roles: state.config.roles }, 'started');
-	return { addresses: net.mesh.addresses(), controlUrl, ended: ending.ended };
+	return { addresses: net.mesh.addresses(), controlUrl, ended: shutdown.ended };
 }
 
 function startLoop({ outside, stack, loop, enqueue }: Context, aside: readonly string[]): void {
@@ -82,11 +82,11 @@ function watchClones({ outside: { clock, cloned }, fatal }: Context): void {
 /** Beside everything else: those of what closes last are the ones that may be due still. */
 function tellManifests({ stack, state, fatal }: Context, manifests: ManifestExchange): void {
 	const latest = [...state.works.values()].sort((a, b) => b.item.close - a.item.close);
-	const ending = new AbortController();
+	const shutdown = new AbortController();
 	const roots = latest.map(({ item }) => item.sectorRoot);
-	const told = manifests.tellHeld(roots, ending.signal).catch(fatal);
+	const told = manifests.tellHeld(roots, shutdown.signal).catch(fatal);
 	stack.defer(() => {
-		ending.abort();
+		shutdown.abort();
 		return told;
 	});
 }

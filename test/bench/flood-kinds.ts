@@ -1,6 +1,6 @@
 /**
- * Every way in which a member can flood a node: on the topic, on each protocol that the node says it speaks, and below
- * the streams. Each goes on at full speed until its connection is cut.
+ * The floods that a member can send: on the gossip topic, on each advertised protocol, and at the muxer level. Each
+ * runs at full speed until its connection is closed.
  */
 import { randomBytes } from 'node:crypto';
 import { sealEnvelope } from '../../src/codec/envelope.ts';
@@ -18,23 +18,23 @@ import { prefixed, requestOf } from '../support/requests.ts';
 import { until } from '../support/until.ts';
 
 const MESHSUB = '/meshsub/1.2.0';
-/** Messages of one frame. */
+/** Messages per frame. */
 const FRAME_MESSAGES = 64;
-/** Frames sealed before the flood begins: above what the author's quota lets through. */
+/** Frames signed in advance, more than the author's quota allows. */
 const SEALED_FRAMES = 120;
 
 export interface Flooder {
 	readonly hostile: HostilePeer;
 	readonly address: string;
 	readonly network: string;
-	/** The flooder's own, and another member's: what that one signs is honest. */
+	/** The flooder's own and that of an honest member. */
 	readonly own: Identity;
 	readonly other: Identity;
 }
 
 export interface FloodKind {
 	readonly name: string;
-	/** What takes time before the first byte; the flood itself begins when the answer is called. */
+	/** Does the slow preparation and returns the function that starts the flood. */
 	readonly prepare: (flooder: Flooder) => () => Promise<void>;
 }
 
@@ -102,7 +102,7 @@ const forged = (): Uint8Array => new Uint8Array(64).fill(1);
 
 type Signer = Pick<Identity, 'id' | 'sign'>;
 
-/** Sealed ahead: signing is slower than checking. */
+/** Signed in advance, because signing is slower than verifying. */
 function statements(name: string, signer: (flooder: Flooder) => Signer, body: () => EnvelopeBody): FloodKind {
 	return {
 		name: `gossip: ${name}`,

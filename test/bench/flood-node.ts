@@ -1,7 +1,6 @@
 /**
- * The victim of the flood benchmark, and the honest member that it works with: whole nodes, each in a process of its
- * own. The victim's work is to pull partitions of vanilla proofs from the honest one. Arguments: `victim` or `honest`,
- * the folder of its home, addresses to dial first.
+ * A full node process of the flood benchmark. The victim pulls partitions of vanilla proofs from the honest member.
+ * Arguments: `victim` or `honest`, the home directory, bootstrap addresses.
  */
 import '../../src/node/runtime/young-generation.ts';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -11,7 +10,7 @@ import { startServingNode } from '../support/serving-node.ts';
 import { until } from '../support/until.ts';
 
 const WORK_PROTOCOL = '/poster/bench/1';
-/** As a partition of 2,349 vanilla proofs. */
+/** The size of a partition of 2,349 vanilla proofs. */
 const WORK_FRAMES = 2_349;
 const WORK_FRAME_BYTES = 24_947;
 const LOOK_MS = 10;
@@ -23,7 +22,7 @@ export type NodeCommand =
 
 export type NodeAnswer =
 	| { readonly kind: 'ready'; readonly addresses: readonly string[] }
-	/** Of each round. */
+	/** One value per round. */
 	| { readonly kind: 'worked'; readonly ms: readonly number[]; readonly cpuMs: readonly number[] }
 	| { readonly kind: 'watching' }
 	| { readonly kind: 'banned'; readonly wallMs: number; readonly reason: string }

@@ -1,8 +1,7 @@
 /**
- * `npm run bench:flood`: a member of the roster floods a whole node in every way there is, at full speed, from a process
- * with a CPU of its own. For each kind one JSON line: milliseconds from the first byte until it is hung up and banned,
- * how much more CPU time the victim's work takes afterwards than before, while the flooder goes on, and by how much the
- * victim's memory grew. `npm run bench:flood -- TEXT…` takes only the kinds with one of the texts in their name.
+ * `npm run bench:flood [-- TEXT…]`: a roster member floods a node from a separate CPU. Prints one JSON line per kind of
+ * flood: the time until disconnect and ban, the victim's extra CPU time while the flood continues, and its memory
+ * growth. TEXT selects kinds by name.
  */
 import type { ChildProcess } from 'node:child_process';
 import { spawn } from 'node:child_process';
@@ -20,24 +19,24 @@ const ROUNDS = 7;
 const TARGETS = { bannedMs: 5_000, slowerPercent: 30, grownMb: 100 };
 const PATIENCE_MS = 30_000;
 const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
-/** The victim has the first CPU to itself; the honest member goes before the flooder on the second. */
+/** The victim has the first CPU. On the second, the honest member has priority over the flooder. */
 const VICTIM = { cpu: 0, nice: 0 };
 const HONEST = { cpu: 1, nice: 0 };
 const FLOODER = { cpu: 1, nice: 10 };
 
 interface Outcome {
 	readonly kind: string;
-	/** Null: never, within `PATIENCE_MS`. */
+	/** Null if it did not happen within `PATIENCE_MS`. */
 	readonly bannedMs: number | null;
 	readonly reason: string;
-	/** By the victim's own CPU time for the same work: what other programs of the machine take does not count. */
+	/** Measured in the victim's CPU time, which excludes other load. */
 	readonly slowerPercent: number;
 	readonly grownMb: number;
-	/** The longest that the victim's event loop stood still. */
+	/** The victim's longest event loop block. */
 	readonly loopMaxMs: number;
-	/** Of the flooder, after its ban. */
+	/** Counted for the flooder after its ban. */
 	readonly refusedHandshakes: number;
-	/** By the clock, and of the victim's CPU. */
+	/** Wall time and the victim's CPU time. */
 	readonly workMs: readonly [before: number, after: number];
 	readonly workCpuMs: readonly [before: number, after: number];
 }
@@ -65,7 +64,7 @@ class Child<Answer extends { readonly kind: string }> {
 		this.#process.send(command as object);
 	}
 
-	/** Undefined when none came in time. */
+	/** Returns undefined on timeout. */
 	async answer<Kind extends Answer['kind']>(kind: Kind, patienceMs: number) {
 		const late = sleep(patienceMs, 'late' as const, { ref: false });
 		for (;;) {
@@ -93,7 +92,7 @@ class Child<Answer extends { readonly kind: string }> {
 	}
 }
 
-/** A fresh victim for each kind: bans, quotas and memory of the one before would spoil it. */
+/** Each kind gets a new victim, so that earlier bans, quotas and memory do not affect it. */
 async function withVictim<T>(
 	homes: Homes,
 	honest: string,
@@ -130,7 +129,7 @@ async function measure(homes: Homes, honest: string, kind: string): Promise<Outc
 			const { ms, cpuMs } = await victim.sure('worked');
 			return { ms: median(ms), cpuMs: median(cpuMs) };
 		};
-		// Code is compiled, windows and buffers have their size.
+		// Warm up the JIT, windows and buffers.
 		await work(3);
 		const flooder = flooderOf(homes, address, kind);
 		try {

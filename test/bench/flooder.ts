@@ -1,6 +1,6 @@
 /**
- * The flooding member of the flood benchmark: floods in one way until it is cut, comes back and goes on, as fast as it
- * can. Arguments: its home, the other member's home, the victim's address, the kind; `list` tells the kinds.
+ * The flooding process of the flood benchmark. It reconnects and continues whenever it is disconnected. Arguments: its
+ * home, the honest member's home, the victim's address, and the kind of flood or `list`.
  */
 import { openHome } from '../../src/node/home/home.ts';
 import { loadRoster } from '../../src/node/membership/roster-file.ts';
@@ -30,7 +30,7 @@ async function flood(): Promise<void> {
 	await new Promise((resolve) => process.once('message', resolve));
 	tell({ kind: 'begun', wallMs: Date.now() });
 	for (;;) {
-		// Whatever ends one flood, the next one begins at once.
+		// Restart the flood at once after any error.
 		await go().catch(immediately);
 		await hostile.comeBack(address).catch(immediately);
 	}

@@ -1,7 +1,7 @@
 /**
- * `npm run bench:recorder -- [--minutes M] [--members N] [--partitions P]`: what the flight recorder of one prover costs.
- * Its core hears an ordinary life of a mesh in virtual time, in turns with and without a recorder that writes to a real
- * folder. Prints one JSON object: bytes of an hour, and CPU milliseconds of an hour of the core alone and of recording.
+ * `npm run bench:recorder -- [--minutes M] [--members N] [--partitions P]`: the cost of one prover's flight recorder.
+ * The core processes typical mesh traffic in virtual time, alternately with and without recording to disk. Prints bytes
+ * and CPU milliseconds per hour as JSON.
  */
 import { mkdtemp, readdir, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ function cpuMs(since?: NodeJS.CpuUsage): number {
 	return (user + system) / 1_000;
 }
 
-/** CPU milliseconds of a life after its beginning. */
+/** CPU milliseconds of a run, excluding startup. */
 function stepped(): number {
 	const mesh = new BusyMesh(busy);
 	const state = createState(mesh.config, []);
@@ -82,7 +82,7 @@ console.log(
 		mbPerHour: Number((median(bytes) / hours / 1e6).toFixed(1)),
 		coreCpuMsPerHour: Math.round(median(alone) / hours),
 		recorderCpuMsPerHour: Math.round(median(extra) / hours),
-		/** Of one core of the machine, in millionths. */
+		/** In millionths of one CPU core. */
 		recorderCpuPpm: Math.round((median(extra) / hours / 3_600_000) * 1e6),
 	}),
 );

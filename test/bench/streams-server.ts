@@ -25,12 +25,12 @@ node.mesh.setMembers([{ id: client, addresses: [] }]);
 node.streams.onPull(BULK_PROTOCOL, 16, async (_, __, writer) => {
 	for (let index = 0; index < FRAMES; index += 1) await writer.write(frameAt(index));
 });
-/** Opened ahead, as storage nodes do: nothing is computed while it is measured. */
+/** Proofs are prefetched, as on a storage node, so the measurement excludes their generation. */
 const vanilla = new VanillaServer(
 	{ source: new ZeroSectorSource(), clock: systemClock, log: node.log, metrics: node.metrics },
 	{ cacheBytes: 3 * FRAMES * FRAME_BYTES, threads: undefined, emit: () => undefined },
 );
-vanilla.openAhead(
+vanilla.prefetch(
 	BENCH_COMMITMENTS.map((commR, partition) => {
 		const manifest = zeroManifest(FRAMES, commR);
 		const work = workOf(manifest, { partition, proofType: ZERO_SECTOR_TYPE });

@@ -23,7 +23,7 @@ import { cpuMs, median, rounded } from './measure.ts';
 export const BULK_PROTOCOL = '/poster/bench/1';
 export const FRAMES = 2_349;
 export const FRAME_BYTES = 24_947;
-/** Different frames in the sender's memory: it has nothing else to do than send. */
+/** The sender reuses this many prebuilt frames. */
 export const FRAME_KINDS = 16;
 const TOTAL_BYTES = FRAMES * FRAME_BYTES;
 const WARM_UPS = 2;
@@ -87,7 +87,7 @@ async function main(): Promise<void> {
 	}
 }
 
-/** Memory of both processes while a whole partition is asked for and the reader stands still after ten frames. */
+/** Measures both processes' memory while the reader of a partition stalls after ten frames. */
 async function paused(child: ChildProcess, open: () => Promise<BulkReader>): Promise<void> {
 	const memory = async (): Promise<number[]> => [process.memoryUsage.rss(), await rss(child)];
 	const before = await memory();

@@ -1,6 +1,6 @@
 /**
- * `npm run bench:verify -- [--count N]`: what a verification of a 2 KiB window proof takes in a resident worker: the recorded proofs and
- * forgeries of them in turns, N times each, one after another. Prints one JSON object a kind: milliseconds from the question to the answer.
+ * `npm run bench:verify -- [--count N]`: the latency of verifying a 2 KiB WindowPoSt proof in a resident worker.
+ * Verifies recorded proofs and forgeries alternately, N times each, and prints one JSON object per kind.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile } from 'node:fs/promises';

@@ -1,4 +1,4 @@
-/** What every Store does, over whichever implementation `open` gives. */
+/** The contract of `Store`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -7,7 +7,7 @@ import type { Store, Write } from '../../src/ports/store.ts';
 
 export interface StoreSubject {
 	readonly store: Store;
-	/** Closes the store and opens what it left behind. */
+	/** Closes and reopens the store. */
 	readonly reopen: () => Promise<Store>;
 }
 

@@ -1,4 +1,4 @@
-/** What every VanillaSource and every VanillaChecker does, and that the second accepts what the first opens. */
+/** The contract of `VanillaSource` and `VanillaChecker`. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { stat } from 'node:fs/promises';
@@ -46,7 +46,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		});
 	};
 
-	rule('each sector is opened once, and every proof passes the check', async (subject) => {
+	rule('each sector gets one proof, and every proof passes the check', async (subject) => {
 		const { source, checker, request, path } = subject;
 		const opened = await proofs(source, request);
 		assert.deepEqual(
@@ -68,7 +68,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		await session.drop();
 	});
 
-	rule('a sector that is not there, or is another one, fails alone and with its reason', async (subject) => {
+	rule('a missing or mismatched sector fails alone, with its reason', async (subject) => {
 		const { source, request } = subject;
 		const [first, second] = request.sectors;
 		assert.ok(first !== undefined && second !== undefined);
@@ -129,7 +129,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		assert.equal(existsSync(path), false);
 	});
 
-	rule('a spool that was kept is taken up again with what is good in it', async (subject) => {
+	rule('a kept spool is resumed with its valid proofs', async (subject) => {
 		const { source, checker, request, path } = subject;
 		const [one, two] = await proofs(source, request);
 		assert.ok(one !== undefined && two !== undefined);
@@ -157,12 +157,12 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		await (await checker.begin(request, path)).drop();
 	});
 
-	rule('a request that cannot be right is refused as such', async ({ checker, request, path }) => {
+	rule('an invalid request is rejected', async ({ checker, request, path }) => {
 		const sectors = [...request.sectors].reverse();
 		await assert.rejects(checker.begin({ ...request, sectors }, path), { code: 'check-refused' });
 	});
 
-	rule('closed ones are unavailable', async ({ source, checker, request, path }) => {
+	rule('a closed source or checker is unavailable', async ({ source, checker, request, path }) => {
 		await source.close();
 		await checker.close();
 		await assert.rejects(collect(source.open(request, never)), { code: 'vanilla-unavailable' });

@@ -94,7 +94,7 @@ test('a liar and a dying peer cost time only: the others deliver, and the proof 
 			{ cacheBytes: 1e6, threads: undefined, emit: (event) => told.push(event) },
 		);
 		server.serveOn(node.streams);
-		server.openAhead([{ work, manifest, sectors: Bitfield.of([i]) }]);
+		server.prefetch([{ work, manifest, sectors: Bitfield.of([i]) }]);
 		t.after(() => server.stop());
 	}
 	await until('each opened its sector ahead', () => told.reduce((sum, { ok }) => sum + ok.size, 0) === 2);

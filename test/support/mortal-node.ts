@@ -168,7 +168,7 @@ async function main(folder: string, lastBatch: number, death: Death): Promise<vo
 			failed: (error) => {
 				throw error;
 			},
-			careful: () => false,
+			safeMode: () => false,
 			rest: () => undefined,
 		},
 	);

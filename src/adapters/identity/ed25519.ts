@@ -1,6 +1,6 @@
 /**
- * Ed25519 keys of nodes and operators by node:crypto (OpenSSL: 64 us per check, six times faster than the JavaScript
- * curve), in the formats of libp2p, so that one key file serves the envelopes and the transport.
+ * Ed25519 keys of nodes and operators. They use libp2p's formats, so one key serves both envelopes and transport.
+ * node:crypto verifies in 64 us, six times faster than the JavaScript curve.
  */
 import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import { base58btc } from 'multiformats/bases/base58';
@@ -13,7 +13,7 @@ import type { Identity } from '../../ports/identity.ts';
 const KEY_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 
-/** ASN.1 heads of RFC 8410: node:crypto takes raw keys only inside SPKI and PKCS #8. */
+/** ASN.1 prefixes from RFC 8410. node:crypto accepts raw keys only inside SPKI and PKCS #8. */
 const SPKI_HEAD = Buffer.from('302a300506032b6570032100', 'hex');
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex');
 /** libp2p-crypto keys.proto: field 1 Type = 1 (Ed25519), field 2 Data. Private data is seed followed by public key. */
@@ -40,19 +40,19 @@ function decodeBase58(text: string): Uint8Array | undefined {
 	try {
 		return base58btc.decode(`z${text}`);
 	} catch (error) {
-		// The decoder's only failure is a character outside its alphabet: the text is no peer id.
+		// The decoder fails only on a character outside its alphabet.
 		if (error instanceof Error) return undefined;
 		throw error;
 	}
 }
 
-/** A private key with its peer id. Made by `generate` or `fromProtobuf`; holds the secret for the life of the process. */
+/** A private key and its peer id. */
 export class Ed25519Identity implements Identity {
 	readonly id: NodeId;
 	readonly #seed: Uint8Array;
 	readonly #publicKey: Uint8Array;
 	readonly #privateKey: KeyObject;
-	/** Parsed keys of the members heard so far; parsing costs as much as a check. */
+	/** Caches parsed public keys, because parsing costs as much as verifying. */
 	readonly #known = new Map<NodeId, KeyObject>();
 
 	private constructor(seed: Uint8Array) {
@@ -73,11 +73,11 @@ export class Ed25519Identity implements Identity {
 	static fromProtobuf(bytes: Uint8Array): Ed25519Identity {
 		const head = bytes.subarray(0, PRIVATE_PROTOBUF_HEAD.length);
 		if (bytes.length !== PRIVATE_PROTOBUF_HEAD.length + 2 * KEY_BYTES || !PRIVATE_PROTOBUF_HEAD.equals(head)) {
-			throw new PosterError('key-bad', 'the bytes are no Ed25519 private key of libp2p');
+			throw new PosterError('key-bad', 'the data is not a libp2p Ed25519 private key');
 		}
 		const identity = new Ed25519Identity(Buffer.from(bytes.subarray(head.length, head.length + KEY_BYTES)));
 		if (!Buffer.from(identity.#publicKey).equals(bytes.subarray(head.length + KEY_BYTES))) {
-			throw new PosterError('key-bad', 'the private key does not belong to the public key stored beside it');
+			throw new PosterError('key-bad', 'the private key does not match the public key stored with it');
 		}
 		return identity;
 	}

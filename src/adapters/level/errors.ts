@@ -1,8 +1,8 @@
-/** What LevelDB's failures mean to an operator: it reports them as texts of the operating system. */
+/** Maps LevelDB errors, which carry only the operating system's text, to errors with codes and advice. */
 import { PosterError } from '../../domain/errors.ts';
 
 const NO_SPACE = /No space left on device|Disk quota exceeded|ENOSPC|EDQUOT/;
-/** What LevelDB calls an I/O error although the disk gave what it has: tables cut short, a list of them that is gone. */
+/** Corruption that LevelDB reports as an I/O error: a truncated table or a missing manifest. */
 const TORN = /\.(ldb|sst): Invalid argument|MANIFEST[^/]*: No such file/;
 
 export function storeError(folder: string, error: unknown): unknown {
@@ -22,7 +22,7 @@ export function storeError(folder: string, error: unknown): unknown {
 export function storeFull(folder: string, cause?: unknown): PosterError {
 	return new PosterError('store-full', `no space left for the store in ${folder}`, {
 		cause,
-		advice: 'Free some space: the node goes on by itself, and announces nothing until then.',
+		advice: 'Free some space. The node announces nothing until then, and resumes automatically.',
 		meta: { folder },
 	});
 }
@@ -30,7 +30,7 @@ export function storeFull(folder: string, cause?: unknown): PosterError {
 function corruptError(folder: string, cause: Error, why: string): PosterError {
 	return new PosterError('store-corrupt', `the store in ${folder} is damaged: ${why}`, {
 		cause,
-		advice: 'The next start moves it aside and begins an empty one. Check the disk.',
+		advice: 'Check the disk and restart the node. It moves the damaged store aside and creates an empty one.',
 		meta: { folder },
 	});
 }
@@ -44,7 +44,7 @@ export function schemaError(folder: string, found: string, wanted: string): Post
 
 export function foreignError(folder: string, found: string, wanted: string): PosterError {
 	return new PosterError('store-foreign', `${folder} belongs to node ${found}, but this node is ${wanted}`, {
-		advice: 'Two homes were mixed up: put the identity.key back that belongs to this folder, or use another --home.',
+		advice: 'Restore the identity.key that belongs to this store, or use another --home.',
 		meta: { folder, found, wanted },
 	});
 }

@@ -1,7 +1,4 @@
-/**
- * The Store port over LevelDB. One batch is one synced write of its log, so a batch is on disk as a whole or not at
- * all; LevelDB's own file lock keeps a second process out of the same folder.
- */
+/** Implements `Store` with LevelDB. Each batch is one atomic, synced write. LevelDB's lock excludes other processes. */
 import { mkdir, statfs } from 'node:fs/promises';
 import { Level } from 'level';
 import { assert } from '../../domain/errors.ts';
@@ -10,9 +7,9 @@ import { limits } from '../../domain/limits.ts';
 import type { Store, Write } from '../../ports/store.ts';
 import { foreignError, schemaError, storeError, storeFull } from './errors.ts';
 
-/** Raised with every change of what keys or values mean: an older or newer folder is refused, never guessed at. */
+/** Increment when the meaning of keys or values changes. A store with another schema is rejected. */
 export const STORE_SCHEMA = '1';
-/** Sort before every printable key, so no prefix of the port reaches them. */
+/** These sort before all printable keys, so `entries` never returns them. */
 const SCHEMA_KEY = '\u0000schema';
 const OWNER_KEY = '\u0000owner';
 const FIRST_KEY = ' ';
@@ -20,8 +17,8 @@ const AFTER_ASCII = '\uffff';
 const PRINTABLE = /^[\x20-\x7e]+$/;
 
 /**
- * `folder` is made if need be. `owner` is written once: the sequence numbers in a store belong to one identity.
- * Rejects `store-locked`, `store-schema`, `store-foreign`, `store-full`, `store-io`, `store-corrupt`.
+ * Creates `folder` if needed. The store records its `owner`, because its sequence numbers belong to one identity.
+ * Rejects with `store-locked`, `store-schema`, `store-foreign`, `store-full`, `store-io` or `store-corrupt`.
  */
 export async function openStore(folder: string, owner: NodeId): Promise<Store> {
 	const database = new Level<string, Uint8Array>(folder, { keyEncoding: 'utf8', valueEncoding: 'view' });
@@ -32,7 +29,7 @@ export async function openStore(folder: string, owner: NodeId): Promise<Store> {
 		if (schema !== STORE_SCHEMA) throw schemaError(folder, schema, STORE_SCHEMA);
 		const found = await readOrWrite(database, OWNER_KEY, owner);
 		if (found !== owner) throw foreignError(folder, found, owner);
-		// A damaged table shows when it is read: now rather than in the middle of a deadline.
+		// Read every table now, so that corruption shows at startup and not during a deadline.
 		for await (const _ of database.keys());
 	} catch (error) {
 		await database.close();
@@ -53,11 +50,11 @@ async function readOrWrite(database: Database, key: string, wanted: string): Pro
 class LevelStore implements Store {
 	readonly #folder: string;
 	readonly #database: Database;
-	/** Tail of the line of writes: batches keep their order, and opening anew is alone. */
-	#line: Promise<void> = Promise.resolve();
-	/** Reads wait for this while the database is opened anew. */
+	/** The tail of the write queue, which serializes batches and reopening. */
+	#tail: Promise<void> = Promise.resolve();
+	/** Reads wait for this while the database reopens. */
 	#opening: Promise<void> = Promise.resolve();
-	/** Set by a failed write: LevelDB then refuses every later one, because its log may end in a torn record. */
+	/** After a failed write, LevelDB rejects all writes until it is reopened. */
 	#damaged = false;
 
 	constructor(folder: string, database: Database) {
@@ -88,14 +85,14 @@ class LevelStore implements Store {
 			checkKey(item.key);
 			assert(item.type === 'del' || item.value.length <= limits.storeValueBytes, `value of ${item.key} is too long`);
 		}
-		const turn = this.#line.then(() => this.#guard(() => this.#apply(batch)));
-		// A failure belongs to the caller who holds `turn`; the line goes on with the next batch.
-		this.#line = turn.catch(() => undefined);
+		const turn = this.#tail.then(() => this.#guard(() => this.#apply(batch)));
+		// The caller receives the error, and the queue continues.
+		this.#tail = turn.catch(() => undefined);
 		return turn;
 	}
 
 	async close(): Promise<void> {
-		await this.#line;
+		await this.#tail;
 		await this.#guard(() => this.#database.close());
 	}
 
@@ -109,12 +106,12 @@ class LevelStore implements Store {
 		}
 	}
 
-	/** Opening anew replays the log and starts another. It writes, so with a full disk the open database stays for reads. */
+	/** Reopens the database. That needs free space, so on a full disk the database stays open for reads. */
 	async #recover(): Promise<void> {
 		const disk = await statfs(this.#folder);
 		if (disk.bavail * disk.bsize < limits.storeRecoveryBytes) throw storeFull(this.#folder);
 		const opening = this.#database.close().then(() => this.#database.open());
-		// Readers that wait learn of a failure from the database, which then is not open.
+		// If reopening fails, waiting readers get an error from the closed database.
 		this.#opening = opening.catch(() => undefined);
 		await opening;
 		this.#damaged = false;

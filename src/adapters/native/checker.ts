@@ -1,6 +1,6 @@
 /**
- * Port `VanillaChecker` over `poster-native check`: vanilla proofs from anywhere are judged in a process of their own,
- * which writes the good ones into a spool file. The bytes never come back.
+ * Implements `VanillaChecker` with `poster-native check`, which checks vanilla proofs and writes the valid ones to a
+ * spool file.
  */
 import { lstat, rm } from 'node:fs/promises';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
@@ -25,7 +25,7 @@ export class NativeChecker implements VanillaChecker {
 	}
 
 	async begin(request: OpenRequest, path: string): Promise<SpoolSession> {
-		await dropForeign(path, request.sectors.length * proofShape(request.proofType).vanillaBytes);
+		await deleteIfWrongSize(path, request.sectors.length * proofShape(request.proofType).vanillaBytes);
 		const session = new CheckSession(request, path, this.#clock);
 		try {
 			await session.begin(await this.#child.open(session.listener));
@@ -47,9 +47,9 @@ class CheckSession implements SpoolSession {
 	readonly #request: OpenRequest;
 	readonly #clock: Clock;
 	readonly #begun = Promise.withResolvers<void>();
-	/** Begins the wait for the worker's word anew. */
-	#moved = (): void => undefined;
-	/** Blobs that wait for their verdict, by tag. The pipe is their bound: a full one stops `check`. */
+	/** Restarts the reply timeout. */
+	#resetTimeout = (): void => undefined;
+	/** Proofs that await a verdict, by tag. The pipe's backpressure bounds them. */
 	readonly #pending = new Map<number, PromiseWithResolvers<CheckVerdict>>();
 	#job: NativeJob | undefined;
 	#lastTag = 0;
@@ -74,7 +74,7 @@ class CheckSession implements SpoolSession {
 			spool: this.spool.path,
 			resume: true,
 		};
-		await this.#answered(this.#begun.promise, job.send(header, encodeSectorList(this.#request.sectors)));
+		await this.#awaitReply(this.#begun.promise, job.send(header, encodeSectorList(this.#request.sectors)));
 	}
 
 	async check(sector: SectorNumber, proof: Uint8Array): Promise<CheckVerdict> {
@@ -84,7 +84,7 @@ class CheckSession implements SpoolSession {
 		const verdict = Promise.withResolvers<CheckVerdict>();
 		this.#pending.set(tag, verdict);
 		try {
-			return await this.#answered(verdict.promise, job.send({ type: 'blob', sector, tag }, proof));
+			return await this.#awaitReply(verdict.promise, job.send({ type: 'blob', sector, tag }, proof));
 		} catch (cause) {
 			throw checkError(cause);
 		} finally {
@@ -96,8 +96,8 @@ class CheckSession implements SpoolSession {
 		const job = this.#open();
 		this.#spooled ??= Promise.withResolvers<void>();
 		try {
-			await this.#answered(this.#spooled.promise, job.send({ type: 'end' }));
-			await this.#leave(true);
+			await this.#awaitReply(this.#spooled.promise, job.send({ type: 'end' }));
+			await this.#endJob(true);
 		} catch (cause) {
 			throw checkError(cause);
 		}
@@ -109,24 +109,24 @@ class CheckSession implements SpoolSession {
 	}
 
 	async #drop(): Promise<void> {
-		// Whatever the worker says or can no longer say, the file goes.
-		if (this.#end === undefined) await this.#leave(false).catch(() => undefined);
+		// Delete the file even if the worker fails.
+		if (this.#end === undefined) await this.#endJob(false).catch(() => undefined);
 		await rm(this.spool.path, { force: true });
 	}
 
-	/** Ends the job; a check that the worker has not looked at yet gets no verdict. */
-	async #leave(keep: boolean): Promise<void> {
+	/** Ends the job. Proofs still queued in the worker get no verdict. */
+	async #endJob(keep: boolean): Promise<void> {
 		const job = this.#open();
 		this.#closed ??= Promise.withResolvers<void>();
-		await this.#answered(this.#closed.promise, job.send({ type: 'drop', keep }));
+		await this.#awaitReply(this.#closed.promise, job.send({ type: 'drop', keep }));
 	}
 
-	/** The answer to what was sent, within a bound: a worker that is stuck is killed, which rejects both. */
-	async #answered<T>(answer: Promise<T>, sent: Promise<void>): Promise<T> {
+	/** Waits for a reply. A timeout kills the worker, which rejects both promises. */
+	async #awaitReply<T>(answer: Promise<T>, sent: Promise<void>): Promise<T> {
 		const wait = (): (() => void) =>
 			this.#clock.after(limits.nativeAnswerMs, () => this.#job?.kill(stuck(limits.nativeAnswerMs)));
 		let cancelTimeout = wait();
-		this.#moved = () => {
+		this.#resetTimeout = () => {
 			cancelTimeout();
 			cancelTimeout = wait();
 		};
@@ -149,7 +149,7 @@ class CheckSession implements SpoolSession {
 		if (type === 'checked') this.#checked(frame);
 		else if (type === 'resumed') this.#begun.resolve();
 		else if (type === 'spooled') this.#spooled?.resolve();
-		else if (type === 'dropped') this.#leftBehind();
+		else if (type === 'dropped') this.#onDropped();
 		else if (type !== 'begun') throw frameError(`a "${type}" frame in a spool session`);
 	}
 
@@ -157,8 +157,8 @@ class CheckSession implements SpoolSession {
 		const sector = sectorNumber(numberField(header, 'sector'));
 		if (header['resumed'] === true) {
 			this.resumed.push(sector);
-			// Nothing else is awaited then, and all that was kept is checked again.
-			this.#moved();
+			// Rechecking a full spool takes a while, so each resumed sector counts as progress.
+			this.#resetTimeout();
 			return;
 		}
 		const waiting = this.#pending.get(numberField(header, 'tag'));
@@ -172,7 +172,7 @@ class CheckSession implements SpoolSession {
 		else waiting?.resolve({ ok: false, code, detail });
 	}
 
-	#leftBehind(): void {
+	#onDropped(): void {
 		this.#job?.close();
 		this.#closed?.resolve();
 		this.#lost(new PosterError('check-unavailable', 'the spool session is closed'));
@@ -187,8 +187,8 @@ class CheckSession implements SpoolSession {
 	}
 }
 
-/** A file of another size is none of ours or was cut off: the worker would refuse it for ever. */
-async function dropForeign(path: string, bytes: number): Promise<void> {
+/** Deletes a file of the wrong size, which the worker would reject on every attempt. */
+async function deleteIfWrongSize(path: string, bytes: number): Promise<void> {
 	const found = await lstat(path).catch((cause: Error) => {
 		if (hasCode(cause, 'ENOENT')) return undefined;
 		throw spoolError(cause.message, cause);
@@ -213,7 +213,7 @@ function checkError(cause: unknown): PosterError {
 		if (code === 'spool' || code === 'io') return spoolError(cause.message, cause);
 		return new PosterError('check-refused', cause.message, { cause, meta: cause.meta });
 	}
-	return new PosterError('check-unavailable', 'the checking worker is gone', {
+	return new PosterError('check-unavailable', 'the check worker is unavailable', {
 		cause,
 		...(isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {}),
 	});

@@ -1,4 +1,4 @@
-/** Port `VanillaSource` over `poster-native vanilla`: opens this machine's sealed sectors. */
+/** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -31,10 +31,7 @@ export class NativeVanillaSource implements VanillaSource {
 		this.#silence = new SilenceWatch(clock, limits.vanillaSilenceMs);
 	}
 
-	/**
-	 * One job per chunk, the next when all of the last was taken: a slow consumer holds one chunk of proofs in memory
-	 * and none of the worker's threads.
-	 */
+	/** Requests one chunk at a time, so a slow consumer holds one chunk of proofs and no worker thread. */
 	async *open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector> {
 		for (let from = 0; from < request.sectors.length; from += limits.vanillaChunkSectors) {
 			const sectors = request.sectors.slice(from, from + limits.vanillaChunkSectors);
@@ -72,7 +69,7 @@ export class NativeVanillaSource implements VanillaSource {
 		const opened: OpenedSector[] = [];
 		let done = false;
 		let failure: unknown;
-		/** The worker owes this job nothing any more, however slowly the answers are taken. */
+		/** Stops the watchdog once the worker is done, however slow the consumer is. */
 		let answered = (): void => undefined;
 		let wake = Promise.withResolvers<void>();
 		const fail = (cause: unknown): void => {
@@ -98,7 +95,7 @@ export class NativeVanillaSource implements VanillaSource {
 			);
 			signal.addEventListener('abort', abort, { once: true });
 			if (signal.aborted) abort();
-			// Its end tells every job, this one too: sooner they would be given to it again.
+			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
 			answered = this.#silence.wait(() => job.kill(stuck(limits.vanillaSilenceMs)));
 			try {
 				const { proofType, miner, randomness, sectors } = request;
@@ -114,7 +111,7 @@ export class NativeVanillaSource implements VanillaSource {
 				answered();
 				signal.removeEventListener('abort', abort);
 				job.close();
-				// A write that fails means that the process and the job in it are gone.
+				// A failed write means that the worker has exited.
 				if (!done) job.send({ type: 'cancel' }).catch(() => undefined);
 			}
 		} catch (cause) {
@@ -124,14 +121,14 @@ export class NativeVanillaSource implements VanillaSource {
 	}
 }
 
-/** Also crosses the sector off the list of those that wait for an answer. */
+/** Also removes the sector from `missing`. */
 function readOpened({ header, body }: NativeFrame, missing: Set<SectorNumber>, vanillaBytes: number): OpenedSector {
 	const type = textField(header, 'type');
 	const sector = sectorNumber(numberField(header, 'sector'));
-	if (!missing.delete(sector)) throw frameError(`a second answer for sector ${sector}, or an unasked one`);
+	if (!missing.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);
 	if (type === 'sector') {
 		if (body.length !== vanillaBytes) throw frameError(`a vanilla proof of ${body.length} bytes`);
-		// A copy: the frame may be a view of a pipe chunk that the cache would keep alive.
+		// Copy, because the cache would otherwise keep the whole pipe chunk alive.
 		return { sector, proof: new Uint8Array(body) };
 	}
 	const code = textField(header, 'code');
@@ -140,7 +137,7 @@ function readOpened({ header, body }: NativeFrame, missing: Set<SectorNumber>, v
 }
 
 function unavailable(cause: unknown): PosterError {
-	return new PosterError('vanilla-unavailable', 'the worker that opens sectors gave no answer', {
+	return new PosterError('vanilla-unavailable', 'the vanilla worker did not respond', {
 		cause,
 		...(isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {}),
 	});

@@ -1,4 +1,4 @@
-/** The Clock port over the process's own clocks. */
+/** Implements `Clock` with the system clocks. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { monoMs } from '../../domain/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -11,7 +11,7 @@ export function createClock(): Clock {
 			try {
 				await sleep(ms, undefined, signal === undefined ? {} : { signal });
 			} catch (error) {
-				// The timer wraps the reason in an AbortError of its own.
+				// Throw the signal's reason instead of the timer's AbortError.
 				signal?.throwIfAborted();
 				throw error;
 			}

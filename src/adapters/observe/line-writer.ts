@@ -1,6 +1,6 @@
 /**
- * Writes log lines in order and beside the event loop, which no reader and no disk holds up. What cannot be written, to a
- * full disk or a terminal that was closed, is dropped: a log never stops the program, nor keeps it from ending.
+ * Writes log lines in order without blocking the event loop. Lines that cannot be written are dropped, so a full disk
+ * or a closed terminal never stalls the node or its exit.
  */
 import { write, writeSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
@@ -18,11 +18,11 @@ export class LineWriter {
 	/** Whole lines. */
 	#waiting = '';
 	#lost = 0;
-	/** When some of it was written, or there was nothing to write. */
+	/** When writing last made progress. */
 	#takenAt = 0;
 	#work: Promise<void> | undefined;
 
-	/** `onLost` hears how many lines were dropped once one could be written again. */
+	/** `onLost` receives the number of dropped lines once writing works again. */
 	constructor(clock: Clock, fd: number, onLost: (lines: number) => void) {
 		this.#clock = clock;
 		this.#fd = fd;
@@ -43,14 +43,14 @@ export class LineWriter {
 	async #writeAll(): Promise<void> {
 		process.once('exit', this.#writeLast);
 		this.#takenAt = this.#clock.now();
-		// Lines of one turn go together: if it ends the process, none of them is on its way and may be overtaken.
+		// Wait for the end of the turn. If the process exits in it, `#writeLast` cannot overtake a pending write.
 		await setImmediate();
 		while (this.#waiting !== '') {
 			const lines = this.#waiting;
 			this.#waiting = '';
 			const lost = this.#lost;
 			try {
-				// The last one may have been cut off.
+				// After a loss, the previous line may be incomplete.
 				await this.#writeOut(Buffer.from(lost > 0 ? `\n${lines}` : lines));
 				this.#lost -= lost;
 				if (lost > 0) this.#onLost(lost);
@@ -62,7 +62,7 @@ export class LineWriter {
 		this.#work = undefined;
 	}
 
-	/** Rejects what the system says, or when the reader has taken nothing for `limits.logStallMs`. */
+	/** Rejects on a write error, or when the reader stalls for `limits.logStallMs`. */
 	async #writeOut(bytes: Buffer): Promise<void> {
 		for (let rest = bytes; rest.length > 0; ) {
 			try {
@@ -76,12 +76,12 @@ export class LineWriter {
 		}
 	}
 
-	/** Nothing runs after an exit, so what led to it is written now; one try, since nothing may hold it up either. */
+	/** Writes the remaining lines at exit. It tries only once, so that it cannot delay the exit. */
 	readonly #writeLast = (): void => {
 		try {
 			writeSync(this.#fd, this.#waiting);
 		} catch {
-			// There is nobody left to tell.
+			// The error cannot be reported anywhere.
 		}
 	};
 }

@@ -1,4 +1,4 @@
-/** The Log port over pino: one JSON object a line on stderr, so that stdout stays free for what commands answer. */
+/** Implements `Log` with pino: one JSON object per line on stderr. Command output uses stdout. */
 import { pino } from 'pino';
 import { PosterError } from '../../domain/errors.ts';
 import type { Log } from '../../ports/log.ts';
@@ -9,21 +9,21 @@ export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
 export interface LogOptions {
 	readonly level: LogLevel;
-	/** Facts that every line carries, such as the node's name. */
+	/** Fields added to every line, such as the node's name. */
 	readonly base: Readonly<Record<string, string>>;
 	/** File descriptor; 2 is stderr. */
 	readonly destination: number;
 }
 
 export interface NodeLog extends Log {
-	/** Resolves when what was logged is written, or cannot be. */
+	/** Resolves when all lines are written or dropped. */
 	flush(): Promise<void>;
 }
 
 const STDERR = 2;
 
 export function createLog(options: LogOptions): NodeLog {
-	// Its first use makes a pipe there non-blocking: a reader that stands still would hold a thread, and with it the exit.
+	// Accessing process.stderr makes its pipe non-blocking. A stalled reader would otherwise block a thread and the exit.
 	if (options.destination === STDERR) void process.stderr;
 	const writer = new LineWriter(createClock(), options.destination, (lines) =>
 		logger.warn({ lines }, 'log lines could not be written'),
@@ -51,7 +51,7 @@ function adapt(logger: pino.Logger): Log {
 	};
 }
 
-/** Code, advice and facts of a coded error; a stack only where the error is a bug. */
+/** Serializes a `PosterError` without a stack trace. Other errors are bugs and keep theirs. */
 function errorFacts(error: unknown): unknown {
 	if (!(error instanceof PosterError)) return error instanceof Error ? pino.stdSerializers.err(error) : error;
 	const cause = error.cause === undefined ? {} : { cause: errorFacts(error.cause) };

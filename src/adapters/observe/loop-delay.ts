@@ -1,7 +1,4 @@
-/**
- * Watches how long the event loop is blocked: renewals and pings that come late look like a dead node to the others, so
- * a blocked loop must be visible before it costs a lease.
- */
+/** Monitors event loop delay. Late renewals and pings make peers suspect this node, which can cost it a lease. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -49,7 +46,7 @@ export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonit
 	};
 }
 
-/** The histogram holds the time between two samples: what is above the resolution is delay. */
+/** The histogram records sampling intervals, so the delay is the part above the resolution. */
 function delay(nanoseconds: number): number {
 	if (!Number.isFinite(nanoseconds)) return 0;
 	return Math.max(0, Math.round((nanoseconds / NS_PER_MS - limits.loopResolutionMs) * 100) / 100);

@@ -1,4 +1,4 @@
-/** The Metrics port over prom-client, with a registry of its own: the global one is shared with everything imported. */
+/** Implements `Metrics` with prom-client. It uses a private registry, because dependencies share the global one. */
 import { Counter, collectDefaultMetrics, Gauge, Histogram, type Metric, Registry } from 'prom-client';
 import { limits } from '../../domain/limits.ts';
 import {
@@ -19,7 +19,7 @@ type Labels = Readonly<Record<string, string>>;
 export interface NodeMetrics extends Metrics {
 	/** For libraries that register metrics of their own. */
 	readonly registry: Registry;
-	/** Prometheus text of everything. */
+	/** All metrics in the Prometheus text format. */
 	text(): Promise<string>;
 }
 
@@ -82,7 +82,7 @@ class PrometheusMetrics implements NodeMetrics {
 	}
 }
 
-/** Above the bound new label values are counted together: labels that a peer can choose must not eat the memory. */
+/** Maps new label values to `other` above the series limit, so that a peer cannot exhaust memory through labels. */
 function bounded(family: Family<Metric>, labels: Labels = {}): Labels {
 	const key = Object.values(labels).join('\0');
 	if (family.series.has(key)) return labels;

@@ -1,6 +1,6 @@
 /**
- * Which core this is: SHA-256 over the sources of everything that decides (domain, codec, core). Two programs of one
- * version decide alike on the same events; a recording names the version that made it.
+ * The core version is the SHA-256 of the sources in domain, codec and core. Equal versions make equal decisions from
+ * the same events. Each recording names its version.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
@@ -8,7 +8,7 @@ import { join, resolve } from 'node:path';
 
 const SOURCES = resolve(import.meta.dirname, '../..');
 const FOLDERS = ['domain', 'codec', 'core'];
-/** Written beside the compiled program, which no longer has the sources. */
+/** The build writes this file, because the compiled program has no sources. */
 export const CORE_VERSION_FILE = 'core-version.txt';
 
 /** 64 hex digits. */
@@ -17,7 +17,7 @@ export function coreVersion(): string {
 	return readFileSync(join(SOURCES, CORE_VERSION_FILE), 'utf8').trim();
 }
 
-/** The same on every machine: paths in the order of their bytes with `/`, lines ended by a line feed alone. */
+/** Sorts paths and normalizes line endings, so that the hash is the same on every platform. */
 export function sourceVersion(sources: string): string {
 	const hash = createHash('sha256');
 	for (const path of FOLDERS.flatMap((folder) => sourcesIn(sources, folder)).sort()) {

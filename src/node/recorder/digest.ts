@@ -1,10 +1,10 @@
-/** The running digest of what a core decided: equal after a step only if it was equal after every step before it. */
+/** A hash chain over the core's output. Two runs have equal digests only if all their steps were equal. */
 import { hash } from 'node:crypto';
 import type { Step } from '../../core/api.ts';
 import { Packer } from '../../core/packer.ts';
 import { packStep } from '../../core/recording.ts';
 
-/** Of the 32 bytes of the digest, those that a recording keeps for each step. */
+/** The bytes of the digest that are recorded per step. */
 const MARK_BYTES = 8;
 const NOTHING = new Uint8Array();
 
@@ -12,7 +12,7 @@ export class RunningDigest {
 	#value = '';
 	readonly #packer = new Packer();
 
-	/** Its first bytes after the step; none, and no change, when the step asked for nothing. */
+	/** Returns the start of the new digest. A step without writes or effects is ignored and returns no bytes. */
 	add(step: Step): Uint8Array {
 		if (step.persist.length === 0 && step.after.length === 0) return NOTHING;
 		const decided = hash('sha256', packStep(this.#packer, step));

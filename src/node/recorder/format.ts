@@ -1,7 +1,7 @@
 /**
- * The file of one recorded segment: 8 bytes that name the format, then frames of [length u32, CRC-32 u32, kind u8,
- * content], big-endian. First a `header` in JSON, then the core's state in frames of `snapshot`, then frames of `steps`,
- * each of whole steps. A crash may tear the last frame; whoever reads stops there.
+ * The segment file format: 8 magic bytes, then big-endian frames of [length u32, CRC-32 u32, kind u8, content]. A JSON
+ * `header` frame comes first, then `snapshot` frames with the core's state, then `steps` frames with whole steps. A
+ * crash may truncate the last frame, and readers stop there.
  */
 import { crc32 } from 'node:zlib';
 import { z } from 'zod';
@@ -25,7 +25,7 @@ export interface Frame {
 const SegmentHeader = z.object({
 	/** SHA-256 over the sources of the core. */
 	core: z.string().regex(/^[0-9a-f]{64}$/),
-	/** Version of the program, for people. */
+	/** The program version, for display. */
 	program: z.string().max(64),
 	node: z.string().max(limits.peerIdChars),
 	name: z.string().max(limits.rosterNameChars),
@@ -40,7 +40,7 @@ export type SegmentHeader = z.infer<typeof SegmentHeader>;
 
 export function encodeFrame(kind: FrameKind, content: Uint8Array): Uint8Array {
 	if (content.length >= limits.recorderFrameBytes) {
-		throw new PosterError('recorder-frame', `one part of the recording has ${content.length} bytes`, {
+		throw new PosterError('recorder-frame', `a recording frame of ${content.length} bytes exceeds the limit`, {
 			meta: { kind, bytes: content.length },
 		});
 	}
@@ -53,7 +53,7 @@ export function encodeFrame(kind: FrameKind, content: Uint8Array): Uint8Array {
 	return frame;
 }
 
-/** Undefined when the bytes are not those that were written. */
+/** Returns undefined for a wrong checksum or an unknown kind. */
 export function decodeFrame(payload: Uint8Array, checksum: number): Frame | undefined {
 	if (crc32(payload) !== checksum) return undefined;
 	const kind = (Object.keys(FRAME) as FrameKind[]).find((name) => FRAME[name] === payload[0]);
@@ -64,7 +64,7 @@ export function encodeHeader(header: SegmentHeader): Uint8Array {
 	return encodeFrame('header', Buffer.from(JSON.stringify(header)));
 }
 
-/** Undefined when it is none. */
+/** Returns undefined if the frame is not a valid header. */
 export function decodeHeader({ kind, content }: Frame): SegmentHeader | undefined {
 	if (kind !== 'header') return undefined;
 	return SegmentHeader.safeParse(parseJson(Buffer.from(content).toString('utf8'))).data;

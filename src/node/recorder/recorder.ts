@@ -1,7 +1,6 @@
 /**
- * The flight recorder: what the core was told within the last hour, so that every decision can be made again. It never
- * hurts the node: its disk is written beside the loop, and when that fails or is slow, recording pauses and begins anew
- * with the state of that moment.
+ * The flight recorder keeps the core's events of the last hour, so that every decision can be replayed. It writes in
+ * the background. If the disk fails or is slow, recording pauses and later resumes from a new snapshot.
  */
 import { setImmediate } from 'node:timers/promises';
 import type { Event, Step } from '../../core/api.ts';
@@ -25,7 +24,6 @@ export interface RecorderPorts {
 	readonly metrics: Metrics;
 }
 
-/** The recorder of a node's home. */
 export function openRecorder(
 	{ home, version }: StartOptions,
 	ports: Omit<RecorderPorts, 'folder'>,
@@ -42,7 +40,7 @@ interface Segment {
 	readonly writer: SegmentWriter;
 	readonly startedMs: number;
 	readonly file: Promise<SegmentFile>;
-	/** What is still in line for it is dropped. */
+	/** Queued writes of a failed segment are dropped. */
 	failed: boolean;
 }
 
@@ -54,11 +52,11 @@ export class Recorder {
 	/** Number of the next step. */
 	#step = 0;
 	#resumeAt = Number.NEGATIVE_INFINITY;
-	/** What is in line for the disk: the last of it, how much, and its bytes. */
-	#line: Promise<void> = Promise.resolve();
-	#inLine = 0;
-	#waiting = 0;
-	/** Bytes in the folder, together with those in line for it. */
+	/** The tail of the write queue. */
+	#tail: Promise<void> = Promise.resolve();
+	#queuedOperations = 0;
+	#queuedBytes = 0;
+	/** Bytes on disk plus queued bytes. */
 	#kept = 0;
 	#cancelFlush: (() => void) | undefined;
 	#closed = false;
@@ -69,18 +67,18 @@ export class Recorder {
 		this.#subject = subject;
 	}
 
-	/** Called between two steps; while the promise is pending no step may be made. */
+	/** Starts a new segment if one is due. The core must not step until the promise settles. */
 	rest(): Promise<void> | undefined {
 		const now = this.#ports.clock.now();
 		const segment = this.#segment;
 		const due =
 			segment === undefined
-				? now >= this.#resumeAt && this.#inLine === 0
+				? now >= this.#resumeAt && this.#queuedOperations === 0
 				: now - segment.startedMs >= limits.recorderSegmentMs || segment.writer.bytes >= limits.recorderSegmentBytes;
 		return due && !this.#closed ? this.#begin() : undefined;
 	}
 
-	/** Makes the step by `run` and records it: the event before, since the core may fail on it. */
+	/** Runs and records a step. The event is recorded first, because the core may crash on it. */
 	watch(event: Event, now: number, run: () => Step): Step {
 		this.#step++;
 		this.#guard(({ writer }) => writer.event(event, now));
@@ -93,11 +91,11 @@ export class Recorder {
 		return step;
 	}
 
-	/** Everything that was recorded is with the operating system, unless its disk hangs. */
+	/** Waits a bounded time for the queued writes. */
 	async close(): Promise<void> {
 		this.#closed = true;
 		this.#end();
-		await Promise.race([this.#line, this.#ports.clock.sleep(limits.recorderCloseMs)]);
+		await Promise.race([this.#tail, this.#ports.clock.sleep(limits.recorderCloseMs)]);
 	}
 
 	async #begin(): Promise<void> {
@@ -109,7 +107,7 @@ export class Recorder {
 		const file = folder.create(wallMs);
 		const segment: Segment = { writer: new SegmentWriter(header), startedMs, file, failed: false };
 		this.#segment = segment;
-		// Whoever waits for the file hears of its failure; nobody may wait yet.
+		// No write awaits the file yet, so handle its rejection here.
 		file.catch((error: unknown) => this.#fail(segment, error));
 		try {
 			let sliceMs = startedMs;
@@ -125,7 +123,7 @@ export class Recorder {
 		this.#prune();
 	}
 
-	/** Whatever is wrong with a recording stays its own trouble. */
+	/** Keeps recording errors away from the node. */
 	#guard(record: (segment: Segment) => void): void {
 		const segment = this.#segment;
 		if (segment === undefined) return;
@@ -142,7 +140,7 @@ export class Recorder {
 		const bytes = segment.writer.take();
 		this.#kept += bytes.length;
 		this.#queue(segment, bytes.length, (file) => file.append(bytes));
-		if (this.#waiting > limits.recorderQueueBytes) throw slowDisk(this.#waiting);
+		if (this.#queuedBytes > limits.recorderQueueBytes) throw slowDisk(this.#queuedBytes);
 		if (this.#kept > limits.recorderBytes) this.#prune();
 	};
 
@@ -155,29 +153,29 @@ export class Recorder {
 	}
 
 	#queue(segment: Segment, bytes: number, write: (file: SegmentFile) => Promise<void>): void {
-		this.#whenFree(segment, bytes, async () => {
+		this.#enqueue(segment, bytes, async () => {
 			if (!segment.failed) await write(await segment.file);
 		});
 	}
 
 	#prune(): void {
 		if (this.#segment === undefined) return;
-		this.#whenFree(this.#segment, 0, async () => {
+		this.#enqueue(this.#segment, 0, async () => {
 			this.#kept = await this.#ports.folder.prune();
 			this.#ports.metrics.gauge('poster_recorder_bytes', this.#kept);
 		});
 	}
 
-	/** One at a time, in order; a failure ends the recording of the segment. */
-	#whenFree(segment: Segment, bytes: number, run: () => Promise<void>): void {
-		this.#inLine++;
-		this.#waiting += bytes;
-		this.#line = this.#line
+	/** Runs file operations in order. An error ends the segment. */
+	#enqueue(segment: Segment, bytes: number, run: () => Promise<void>): void {
+		this.#queuedOperations++;
+		this.#queuedBytes += bytes;
+		this.#tail = this.#tail
 			.then(run)
 			.catch((error: unknown) => this.#fail(segment, error))
 			.finally(() => {
-				this.#inLine--;
-				this.#waiting -= bytes;
+				this.#queuedOperations--;
+				this.#queuedBytes -= bytes;
 			});
 	}
 
@@ -190,12 +188,14 @@ export class Recorder {
 		this.#resumeAt = this.#ports.clock.now() + limits.recorderRetryMs;
 		const code = error instanceof Error && 'code' in error ? String(error.code) : 'internal';
 		this.#ports.metrics.count('poster_recorder_failed_total', { code });
-		this.#ports.log.warn({ error, code, pauseMs: limits.recorderRetryMs }, 'the flight recorder pauses');
-		// Nobody asks any more what was written: how closing ends is of no interest.
+		this.#ports.log.warn({ error, code, pauseMs: limits.recorderRetryMs }, 'flight recorder paused');
+		// The segment has already failed, so a close error adds nothing.
 		segment.file.then((file) => file.close()).catch(() => undefined);
 	}
 }
 
 function slowDisk(bytes: number): PosterError {
-	return new PosterError('recorder-slow', `${bytes} bytes of the recording wait for the disk`, { meta: { bytes } });
+	return new PosterError('recorder-slow', `the disk is too slow: ${bytes} recorded bytes are queued`, {
+		meta: { bytes },
+	});
 }

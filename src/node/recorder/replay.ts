@@ -1,7 +1,4 @@
-/**
- * Makes the steps of a recording again, by the core that this program runs with, and compares what is decided with what
- * was decided then.
- */
+/** Replays a recording on this program's core and compares the decisions with the recorded ones. */
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -17,26 +14,25 @@ import { SEGMENT_SUFFIX, type SegmentHeader } from './format.ts';
 import { SegmentReader } from './segment-reader.ts';
 import { type Told, told } from './told.ts';
 
-/** One step, made again. */
 export interface ReplayedStep {
 	/** Counted from the start of the recorded process. */
 	readonly step: number;
 	readonly wallMs: number;
 	readonly event: Event['type'];
 	readonly told: readonly Told[];
-	/** Why the core fails on this event; null when it does not. */
+	/** The error message if the core crashes on this event. */
 	readonly failure: string | null;
-	/** How it differs from the recording; null while every effect so far is the same. */
+	/** Null as long as every effect matches the recording. */
 	readonly difference: Difference | null;
 }
 
 export interface Difference {
-	/** First step whose effects were others, and its event. */
+	/** The first step whose effects differed. */
 	readonly since: number;
 	readonly sinceEvent: Event['type'];
-	/** What was decided then, as soon as that is another thing in words; null while it is not. */
+	/** The recorded decisions of this step, or null if they match. */
 	readonly recorded: readonly Told[] | null;
-	/** The core failed on this event then. */
+	/** The recorded core crashed on this event. */
 	readonly failedThen: boolean;
 }
 
@@ -46,12 +42,12 @@ export interface SegmentReplay {
 	 * Ends after the last step, or after the first one whose decisions differ. Rejects `recording-torn`, `recording-bad`.
 	 */
 	steps(): AsyncGenerator<ReplayedStep>;
-	/** Bytes at the end of the file that were not read; known at the end. */
+	/** Unreadable bytes at the end of the file. Valid once `steps` has ended. */
 	readonly tornBytes: () => number;
 	close(): Promise<void>;
 }
 
-/** The recordings of a path, a file or a folder of them, in order of time. Rejects `recording-missing`, `file-io`. */
+/** Lists the segments in a file or directory, oldest first. Rejects with `recording-missing` or `file-io`. */
 export async function findRecordings(path: string): Promise<readonly string[]> {
 	try {
 		if (!(await stat(path)).isDirectory()) return [path];
@@ -61,12 +57,12 @@ export async function findRecordings(path: string): Promise<readonly string[]> {
 		if (!hasCode(error, 'ENOENT')) throw fileError(path, error);
 	}
 	throw new PosterError('recording-missing', `${path} holds no recording`, {
-		advice: 'A node keeps its last hour in the folder `recorder` of its home.',
+		advice: 'A node records its last hour in the `recorder` directory of its home.',
 		meta: { path },
 	});
 }
 
-/** Rejects `recording-bad`, and `recording-core` when another core recorded it, unless that is what is asked for. */
+/** Rejects with `recording-bad`, or with `recording-core` for another core version unless `compare` is set. */
 export async function openReplay(path: string, { compare }: { readonly compare: boolean }): Promise<SegmentReplay> {
 	const reader = await SegmentReader.open(path);
 	const { header } = reader;
@@ -74,7 +70,7 @@ export async function openReplay(path: string, { compare }: { readonly compare: 
 	if (header.core !== current && !compare) {
 		await reader.close();
 		throw new PosterError('recording-core', `core ${header.core} recorded ${path}, this program runs core ${current}`, {
-			advice: `Run poster-node ${header.program} of that core, or add --compare to see where this one decides otherwise.`,
+			advice: `Run the build of poster-node ${header.program} that recorded it, or add --compare to see where the decisions differ.`,
 			meta: { path, recorded: header.core, current },
 		});
 	}
@@ -120,7 +116,7 @@ interface MadeStep {
 	readonly failure: string | null;
 }
 
-/** A failure of the core is an outcome, too: of a recorded crash, or of a state that this core does not know. */
+/** Treats a crash as an outcome. It may reproduce a recorded crash, or result from another core's state format. */
 function makeStep(state: State, { event, now }: RecordedStep, digest: RunningDigest): MadeStep {
 	try {
 		const made = step(state, event, now);

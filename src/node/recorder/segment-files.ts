@@ -1,4 +1,4 @@
-/** The folder of recorded segments: the oldest give way so that it keeps an hour, within its bound of bytes. */
+/** The recorder's directory. Old segments are deleted to keep about an hour within the size limit. */
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../domain/limits.ts';
@@ -11,11 +11,11 @@ export interface SegmentFile {
 	close(): Promise<void>;
 }
 
-/** Where segments are kept. Everything rejects with the errors of the file system. */
+/** All methods reject with file system errors. */
 export interface SegmentFolder {
-	/** A new segment; `startMs` is the wall clock at its beginning. */
+	/** `startMs` is wall-clock time. */
 	create(startMs: number): Promise<SegmentFile>;
-	/** Removes what is too old or too much. Resolves to the bytes that are left. */
+	/** Deletes segments beyond the age, count and size limits. Returns the remaining bytes. */
 	prune(): Promise<number>;
 }
 
@@ -28,9 +28,9 @@ interface Found {
 
 const NAME = /^(\d{4}-\d\d-\d\d)T(\d\d)-(\d\d)-(\d\d\.\d{3}Z)-\d+\.rec$/;
 
-/** `turn` tells segments of one millisecond apart. */
-function nameOf(startMs: number, turn: number): string {
-	return `${new Date(startMs).toISOString().replaceAll(':', '-')}-${turn}${SEGMENT_SUFFIX}`;
+/** `serial` distinguishes segments that start in the same millisecond. */
+function nameOf(startMs: number, serial: number): string {
+	return `${new Date(startMs).toISOString().replaceAll(':', '-')}-${serial}${SEGMENT_SUFFIX}`;
 }
 
 function startOf(name: string): number | undefined {
@@ -40,7 +40,7 @@ function startOf(name: string): number | undefined {
 
 export class SegmentFiles implements SegmentFolder {
 	readonly #folder: string;
-	/** Of the segment that is being written. */
+	/** The start of the segment that is being written. */
 	#currentMs = Number.POSITIVE_INFINITY;
 
 	constructor(folder: string) {
@@ -51,14 +51,14 @@ export class SegmentFiles implements SegmentFolder {
 		this.#currentMs = startMs;
 		await mkdir(this.#folder, { recursive: true, mode: 0o700 });
 		const taken = new Set(await readdir(this.#folder));
-		let turn = 0;
-		while (taken.has(nameOf(startMs, turn))) turn++;
-		const file = await open(join(this.#folder, nameOf(startMs, turn)), 'ax', 0o600);
+		let serial = 0;
+		while (taken.has(nameOf(startMs, serial))) serial++;
+		const file = await open(join(this.#folder, nameOf(startMs, serial)), 'ax', 0o600);
 		return { append: (bytes) => file.appendFile(bytes), close: () => file.close() };
 	}
 
 	async prune(): Promise<number> {
-		// Those that bear a later time than the one being written are from before the clock was set back: the oldest.
+		// A segment dated after the current one predates a backward clock change, so it counts as oldest.
 		const isOlder = ({ startMs }: Found): number => Number(startMs > this.#currentMs);
 		const newestFirst = (await this.#found()).sort((a, b) => isOlder(a) - isOlder(b) || b.startMs - a.startMs);
 		let bytes = 0;
@@ -66,7 +66,7 @@ export class SegmentFiles implements SegmentFolder {
 		for (const [i, segment] of newestFirst.entries()) {
 			bytes += segment.bytes;
 			const tooMany = i >= limits.recorderSegments || bytes > limits.recorderBytes;
-			// Time in which nothing was recorded does not count: what led to a failure stays until an hour came after it.
+			// Only recorded time counts, so the events before a crash survive a long downtime.
 			if (i > 0 && (tooMany || coveredMs >= limits.recorderMs)) {
 				await rm(segment.path, { force: true });
 				bytes -= segment.bytes;

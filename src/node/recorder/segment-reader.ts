@@ -1,7 +1,4 @@
-/**
- * Reads the file of one segment, a frame at a time. Whatever the file holds, memory stays bounded by one frame and the
- * snapshot; where the frames end before the file does, the rest is told and not read.
- */
+/** Reads a segment file frame by frame. Memory is bounded by one frame plus the snapshot, even for a corrupt file. */
 import { type FileHandle, open } from 'node:fs/promises';
 import { type RecordedStep, readSteps } from '../../core/recording.ts';
 import { readSnapshot } from '../../core/snapshot.ts';
@@ -27,7 +24,7 @@ export class SegmentReader {
 		this.header = header;
 	}
 
-	/** Rejects `recording-bad` when it is no recording, `recording-torn` when it ends too soon, `file-io`. */
+	/** Rejects with `recording-bad` (not a recording), `recording-torn` (truncated) or `file-io`. */
 	static async open(path: string): Promise<SegmentReader> {
 		const file = await FrameFile.open(path);
 		try {
@@ -35,14 +32,14 @@ export class SegmentReader {
 			if (frame === undefined) throw tornRecording(path);
 			const header = decodeHeader(frame);
 			if (header !== undefined) return new SegmentReader(path, file, header);
-			throw badRecording(path, 'it does not say which core recorded it');
+			throw badRecording(path, 'its header is invalid');
 		} catch (error) {
 			await file.close();
 			throw error;
 		}
 	}
 
-	/** Bytes at the end of the file that are no whole frame: those of a crash, or of a node that is writing right now. */
+	/** Bytes after the last complete frame, left by a crash or by a node that is still writing. */
 	get tornBytes(): number {
 		return this.#file.tornBytes;
 	}
@@ -66,7 +63,7 @@ export class SegmentReader {
 		}
 	}
 
-	/** Rejects `recording-bad` at the frame that makes no sense. */
+	/** Rejects with `recording-bad` at the first invalid frame. */
 	async *steps(): AsyncGenerator<RecordedStep> {
 		let { now } = this.header;
 		for (; this.#next !== undefined; this.#next = await this.#file.next()) {
@@ -116,7 +113,7 @@ class FrameFile {
 		const { size } = await file.stat();
 		const frames = new FrameFile(path, file, size);
 		try {
-			// Made, and nothing was written to it yet.
+			// The file was created but never written.
 			if (size === 0) throw tornRecording(path);
 			const magic = size < MAGIC.length ? undefined : await frames.#read(0, MAGIC.length);
 			if (magic?.equals(MAGIC) === true) return frames;
@@ -127,7 +124,7 @@ class FrameFile {
 		}
 	}
 
-	/** Undefined at the end of the file, and from the first frame on that is not whole. */
+	/** Returns undefined at the end of the file, and from the first incomplete frame on. */
 	async next(): Promise<Frame | undefined> {
 		const left = this.#size - this.#at;
 		if (left === 0 || this.tornBytes > 0) return undefined;
@@ -145,7 +142,7 @@ class FrameFile {
 		await this.#file.close();
 	}
 
-	/** Undefined when the file became shorter in the meantime. */
+	/** Returns undefined if the file has shrunk. */
 	async #read(position: number, length: number): Promise<Buffer | undefined> {
 		const bytes = Buffer.alloc(length);
 		try {
@@ -158,17 +155,17 @@ class FrameFile {
 }
 
 export function badRecording(path: string, why: string, cause?: unknown): PosterError {
-	return new PosterError('recording-bad', `${path} is no recording of a node: ${why}`, {
+	return new PosterError('recording-bad', `${path} is not a valid recording: ${why}`, {
 		cause,
-		advice: 'Name a file or the folder of a flight recorder: `recorder` in the home of a node.',
+		advice: "Pass the `recorder` directory in a node's home, or one of its files.",
 		meta: { path },
 	});
 }
 
 function tornRecording(path: string, cause?: unknown): PosterError {
-	return new PosterError('recording-torn', `${path} ends before the state that it begins with does`, {
+	return new PosterError('recording-torn', `${path} is truncated before the end of its snapshot`, {
 		cause,
-		advice: 'Nothing can be replayed from it: the node was killed as it began. Take the segment before.',
+		advice: 'The node was killed while starting this segment. Replay the previous segment.',
 		meta: { path },
 	});
 }

@@ -1,4 +1,4 @@
-/** Turns the core's state and its steps into the frames of one segment. Knows nothing of files. */
+/** Encodes the core's state and steps as the frames of one segment. Does no I/O. */
 import type { Event, Step } from '../../core/api.ts';
 import { Packer } from '../../core/packer.ts';
 import { putEvent, putOutcome, saidBy } from '../../core/recording.ts';
@@ -13,7 +13,7 @@ export class SegmentWriter {
 	readonly #packer = new Packer();
 	readonly #digest = new RunningDigest();
 	#before: number;
-	/** Frames that nobody took yet, and the bytes of all frames of the part that is being written. */
+	/** Frames that `take` has not returned yet. */
 	#frames: Uint8Array[];
 	#framed = 0;
 
@@ -22,17 +22,17 @@ export class SegmentWriter {
 		this.#frames = [MAGIC, encodeHeader(header)];
 	}
 
-	/** Of all steps so far. */
+	/** The size of all steps so far. */
 	get bytes(): number {
 		return this.#framed + this.#packer.length;
 	}
 
-	/** Bytes of steps that are no frame yet. */
+	/** Bytes of steps that are not framed yet. */
 	get waiting(): number {
 		return this.#packer.length;
 	}
 
-	/** First of all; pauses wherever the event loop may live for a while, but no step may be made until it has ended. */
+	/** Writes the snapshot. The caller may yield to the event loop between iterations but must not step the core. */
 	*begin(state: State): Generator<void> {
 		for (const _ of putSnapshot(this.#packer, state)) {
 			if (this.#packer.length >= limits.recorderSliceBytes) this.#frame('snapshot');
@@ -52,7 +52,7 @@ export class SegmentWriter {
 		putOutcome(this.#packer, this.#digest.add(step), saidBy(step));
 	}
 
-	/** Everything since the last call. Between two steps only, or when the core failed and none will follow. */
+	/** Returns the bytes since the last call. Call only between steps or after a crash of the core. */
 	take(): Uint8Array {
 		if (this.#packer.length > 0) this.#frame('steps');
 		const bytes = Buffer.concat(this.#frames);
@@ -68,7 +68,7 @@ export class SegmentWriter {
 }
 
 function tooLarge(bytes: number): PosterError {
-	return new PosterError('recorder-snapshot', `the state of the core has more than ${bytes} bytes`, {
+	return new PosterError('recorder-snapshot', `the core's state is too large to record: over ${bytes} bytes`, {
 		meta: { bytes },
 	});
 }

@@ -1,4 +1,4 @@
-/** Decisions and alarms of the core in the words of people: names of machines, miners and partitions. */
+/** Describes the core's decisions and alarms with node names, miners and partitions instead of ids. */
 import type { Decision } from '../../core/api.ts';
 import { nameOf } from '../../core/members.ts';
 import type { Notice } from '../../core/recording.ts';
@@ -6,13 +6,13 @@ import type { State } from '../../core/state.ts';
 import type { WorkId } from '../../domain/ids.ts';
 
 export interface Told {
-	/** Name of the decision; `alarm` for an alarm, whose code is the reason. */
+	/** For an alarm this is `alarm`, and `reason` is the alarm code. */
 	readonly decision: string;
 	readonly reason: string;
 	readonly work: WorkId | null;
-	/** Miner, deadline and partition of the work, while the node knows it. */
+	/** Miner, deadline and partition, if the node still knows them. */
 	readonly item: string | null;
-	/** Name of the other node that it is about. */
+	/** The name of the peer involved. */
 	readonly peer: string | null;
 	readonly facts: Readonly<Record<string, string | number>>;
 }

@@ -1,7 +1,7 @@
-/** A peer's request that does not parse is the peer's garbage; everything else that fails in a handler is not. */
+/** Attributes a request that does not decode to the peer. Other failures in a handler are local. */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 
-/** What `decode` makes of the request. Throws `stream-bad-request` where it throws `bad-…`. */
+/** Runs `decode` and converts its `bad-…` errors to `stream-bad-request`. */
 export function asRequest<T>(decode: () => T): T {
 	try {
 		return decode();

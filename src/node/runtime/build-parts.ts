@@ -11,7 +11,7 @@ import { buildStorage } from '../storage/build-storage.ts';
 import { buildWinning, type Winning } from '../winning/build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
 import { Effects } from './effects.ts';
-import { Finding } from './lookup-timer.ts';
+import { LookupTimer } from './lookup-timer.ts';
 
 export interface Parts {
 	readonly effects: Effects;
@@ -55,7 +55,7 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		gatherer,
 		questions,
 		proving,
-		finding: new Finding(clock, times),
+		lookupTimer: new LookupTimer(clock, times),
 		ahead: storage?.ahead,
 		submitter: chain?.submitter,
 		partitions: chain?.partitions,

@@ -18,9 +18,9 @@ import type { HolderQuestions } from '../gather/holder-questions.ts';
 import type { Prober } from '../membership/prober.ts';
 import type { SyncExchange } from '../membership/sync-exchange.ts';
 import type { Proving } from '../prover/proving.ts';
-import type { AheadLoader } from '../storage/ahead-loader.ts';
+import type { PrefetchLoader } from '../storage/prefetch-loader.ts';
 import type { EventHub } from './event-hub.ts';
-import type { Finding } from './lookup-timer.ts';
+import type { LookupTimer } from './lookup-timer.ts';
 
 export interface EffectParts {
 	readonly identity: Identity;
@@ -37,9 +37,9 @@ export interface EffectParts {
 	/** Undefined on nodes without the submitter role. */
 	readonly questions: HolderQuestions | undefined;
 	readonly proving: Proving;
-	readonly finding: Finding;
+	readonly lookupTimer: LookupTimer;
 	/** Undefined on nodes without the storage role. */
-	readonly ahead: AheadLoader | undefined;
+	readonly ahead: PrefetchLoader | undefined;
 	/** Undefined on nodes without a chain. */
 	readonly submitter: Submitter | undefined;
 	/** Undefined on nodes without a chain. */
@@ -76,7 +76,7 @@ export class Effects {
 			case 'forget-manifest':
 				return this.#forgetManifest(effect);
 			case 'gather':
-				parts.finding.found(effect.work.id);
+				parts.lookupTimer.found(effect.work.id);
 				present(parts.gatherer).gather(effect);
 				return undefined;
 			case 'gather-stop':
@@ -123,7 +123,7 @@ export class Effects {
 				parts.hub.alarmCleared(effect.code, effect.subject);
 				return undefined;
 			case 'decision':
-				parts.finding.decided(effect.decision);
+				parts.lookupTimer.decided(effect.decision);
 				parts.hub.decision(effect.decision);
 				return undefined;
 		}

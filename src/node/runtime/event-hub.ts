@@ -1,4 +1,4 @@
-/** What the core decided and the node saw, for `/events`, the demo and tests: told to whoever listens, kept by nobody. */
+/** Forwards decisions, alarms and other events to the log, the metrics and `/events` subscribers. Stores nothing. */
 
 import { minerAddress } from '../../codec/address.ts';
 import type { Decision } from '../../core/api.ts';
@@ -39,12 +39,12 @@ export class EventHub implements AlarmListener {
 		this.#metrics.count('poster_decisions_total', { decision: name });
 		const all = { reason, work: work ?? null, peer: peer ?? null, ...facts };
 		if (isMilestone(name, reason)) {
-			this.#log.info({ decision: name, ...this.#placeOf(work), ...all }, 'decided');
+			this.#log.info({ decision: name, ...this.#partitionOf(work), ...all }, 'decided');
 		} else this.#log.debug({ decision: name, ...all }, 'decided');
 		this.emit(name, all);
 	}
 
-	#placeOf(work: WorkId | undefined): object {
+	#partitionOf(work: WorkId | undefined): object {
 		const item = work === undefined ? undefined : this.#itemOf(work);
 		if (item === undefined) return {};
 		const { kind, miner, deadline, partition } = item;
@@ -63,7 +63,7 @@ export class EventHub implements AlarmListener {
 	}
 }
 
-/** What becomes of a partition: proven, what was left out, sent, landed. Each is told once, not with each start of the node. */
+/** Whether a partition was proven, had sectors skipped, was submitted or landed. Excludes repeats after a restart. */
 function isMilestone(name: Decision['name'], reason: string): boolean {
 	if (name === 'result-stored') return reason !== 'recovered';
 	if (name === 'push') return reason === 'signed';

@@ -1,15 +1,12 @@
-/**
- * The loop of a node whose core may have a bug: what the core fails on is written down before the process ends, and kept
- * away when it comes again.
- */
+/** Connects the loop to the quarantine: records the input that crashed the core, and drops quarantined inputs. */
 import type { Event } from '../../core/api.ts';
 import { Loop, type LoopOptions, type LoopPorts } from './loop.ts';
 import type { Quarantine } from './quarantine.ts';
 
 export interface GuardedLoopOptions extends Pick<LoopOptions, 'step' | 'run' | 'rest'> {
-	/** The chain's height now; -1 if it is not known. */
+	/** The current chain height, or -1 if it is unknown. */
 	readonly epoch: () => number;
-	/** The node cannot go on. */
+	/** Shuts the node down with an error. */
 	readonly fatal: (error: unknown) => void;
 }
 
@@ -26,12 +23,12 @@ export function guardedLoop(
 		{ store, clock, log, metrics },
 		{
 			...options,
-			careful: () => quarantine.crashes > 0,
+			safeMode: () => quarantine.crashes > 0,
 			crashed: (event, error, suspects) => {
 				log.error({ error, type: event.type, inputs: suspects.map(({ type }) => type) }, 'the core failed on an event');
 				quarantine
 					.blame(suspects, epoch())
-					.catch((cause: unknown) => log.error({ error: cause }, 'what is to blame could not be written down'))
+					.catch((cause: unknown) => log.error({ error: cause }, 'cannot save the quarantine file'))
 					.finally(() => fatal(error));
 			},
 			failed: fatal,

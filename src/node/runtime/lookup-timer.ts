@@ -1,4 +1,4 @@
-/** Times the step between a claim and the first request to a holder: manifest, holders, directory. For people only. */
+/** Times the `find` step, from a claim to the first request to a holder. */
 import type { Decision } from '../../core/api.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { MonoMs, WorkId } from '../../domain/ids.ts';
@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { StepTimes } from './step-times.ts';
 
-export class Finding {
+export class LookupTimer {
 	readonly #clock: Clock;
 	readonly #times: StepTimes;
 	readonly #claimed = new Map<WorkId, MonoMs>();

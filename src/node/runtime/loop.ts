@@ -1,7 +1,7 @@
 /**
- * The one place where "persist before you announce" lives. Events wait in a queue; a run of them is stepped through the
- * core, what they want kept is written in one synced batch, and only then their effects are carried out. While a batch
- * cannot be written nothing is claimed, renewed, announced, signed or pushed.
+ * Drives the core and enforces "persist before announcing". The loop steps a batch of queued events, stores the
+ * resulting writes in one synced batch, and only then runs the effects. While the store fails, nothing is claimed,
+ * renewed, announced, signed or pushed.
  */
 import type { Effect, Event, Step } from '../../core/api.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -22,20 +22,20 @@ export interface LoopPorts {
 }
 
 export interface LoopOptions {
-	/** The core with its state. */
+	/** Applies one event to the core's state. */
 	readonly step: (event: Event, now: MonoMs) => Step;
-	/** Carries out an effect: starts what it asks for and returns; its answer comes back as an event. */
+	/** Starts an effect without waiting. Its result arrives as an event. */
 	readonly run: (effect: Effect) => void;
 	/**
-	 * The core threw on this event: its state can no longer be trusted and the process must end. `suspects`: the inputs
-	 * that may be why, all that came since the rules last ran; none, one, or two for any number above.
+	 * The core threw on this event, so the process must exit. `suspects` holds up to two of the inputs since the rules
+	 * last ran.
 	 */
 	readonly crashed: (event: Event, error: unknown, suspects: readonly Event[]) => void;
-	/** Whether the rules look before and after each input, so that a failure has one suspect at most. */
-	readonly careful: () => boolean;
-	/** Nothing is processed any more, for a reason that no retry mends. */
+	/** In safe mode the rules run before and after each input, so a crash has at most one suspect. */
+	readonly safeMode: () => boolean;
+	/** The loop stopped with an error that a retry cannot fix. */
 	readonly failed: (error: unknown) => void;
-	/** Asked between two runs of events: the next one waits for the promise, if there is one. */
+	/** Called before each batch. The batch waits for the returned promise. */
 	readonly rest: () => Promise<void> | undefined;
 }
 
@@ -43,15 +43,15 @@ export class Loop {
 	readonly #ports: LoopPorts;
 	readonly #options: LoopOptions;
 	#queue: Event[] = [];
-	/** Events in the queue that came from other nodes: only those are dropped when there are too many. */
-	#outside = 0;
+	/** The number of queued events from peers. Only these are dropped under overload. */
+	#peerEvents = 0;
 	#running: Promise<void> | undefined;
 	#stopped = false;
 	#cancelTick: (() => void) | undefined;
 	#tickQueued = false;
-	/** Begin of the write that goes on, with all its attempts. */
+	/** When the first attempt of the pending write started. */
 	#writingSince: MonoMs | undefined;
-	/** Inputs since the rules last ran well. */
+	/** Inputs since the last successful tick. */
 	#suspects: readonly Event[] = [];
 
 	constructor(ports: LoopPorts, options: LoopOptions) {
@@ -59,33 +59,33 @@ export class Loop {
 		this.#options = options;
 	}
 
-	/** Milliseconds for which the store has refused to write, or hangs; 0 when it works. */
+	/** How long the store has been failing or hanging, or 0 if it works. */
 	stalledMs(): number {
 		const ms = this.#writingSince === undefined ? 0 : this.#ports.clock.now() - this.#writingSince;
 		return ms < limits.storeSlowMs ? 0 : ms;
 	}
 
-	/** Begins with the tick that makes the new incarnation durable. */
+	/** The first tick persists the new incarnation. */
 	start(): void {
 		this.#tick();
 	}
 
-	/** Events handed over before this call are processed, later ones are ignored. */
+	/** Processes the queued events and ignores later ones. */
 	async stop(): Promise<void> {
 		this.#cancelTick?.();
 		this.#stopped = true;
 		await this.#running;
 	}
 
-	/** Answers and own observations are always taken: their number is bounded by what the core asked for. */
+	/** Local events are never dropped. The core's own requests bound their number. */
 	enqueue(event: Event): void {
 		if (this.#stopped) return;
-		if (isOutside(event)) {
-			if (this.#outside >= limits.loopOutsideEvents) {
+		if (isFromPeer(event)) {
+			if (this.#peerEvents >= limits.loopOutsideEvents) {
 				this.#ports.metrics.count('poster_loop_dropped_total', { type: event.type });
 				return;
 			}
-			this.#outside++;
+			this.#peerEvents++;
 		}
 		if (this.#writingSince !== undefined) this.#dropSuperseded(event);
 		this.#queue.push(event);
@@ -95,7 +95,7 @@ export class Loop {
 		});
 	}
 
-	/** While a write hangs the chain goes on: only its newest state is kept. */
+	/** Keeps only the newest chain state while a write is pending. */
 	#dropSuperseded(event: Event): void {
 		if (event.type === 'head') this.#queue = this.#queue.filter(({ type }) => type !== 'head');
 		if (event.type !== 'chain-view') return;
@@ -104,7 +104,7 @@ export class Loop {
 	}
 
 	#tick(): void {
-		// A tick that still waits says all that a second one would say.
+		// One queued tick is enough.
 		if (!this.#tickQueued) {
 			this.#tickQueued = true;
 			this.enqueue({ type: 'tick' });
@@ -113,7 +113,7 @@ export class Loop {
 	}
 
 	async #pump(): Promise<void> {
-		// Lets the handler that enqueued return first: nothing is stepped inside a callback of libp2p.
+		// Yield first, so that the core never runs inside a libp2p callback.
 		await this.#ports.clock.sleep(0);
 		while (this.#queue.length > 0) {
 			await this.#options.rest();
@@ -128,18 +128,18 @@ export class Loop {
 		this.#running = undefined;
 	}
 
-	/** Undefined when the core failed: what it said in this run of events is not carried out. */
+	/** Returns undefined if the core crashed. The writes and effects of the whole batch are then discarded. */
 	#stepBatch(): { persist: Write[]; after: Effect[] } | undefined {
 		const batch = this.#queue.slice(0, limits.loopBatchEvents);
 		this.#queue = this.#queue.slice(batch.length);
 		const persist: Write[] = [];
 		const after: Effect[] = [];
 		for (const event of batch) {
-			if (isOutside(event)) this.#outside--;
+			if (isFromPeer(event)) this.#peerEvents--;
 			if (event.type === 'tick') this.#tickQueued = false;
-			const isWatched = isInput(event) && this.#options.careful();
+			const isWatched = isInput(event) && this.#options.safeMode();
 			const events: readonly Event[] = isWatched ? [{ type: 'tick' }, event, { type: 'tick' }] : [event];
-			// One time for the three: no rule comes due between them.
+			// Use one timestamp, so that no timer expires between these steps.
 			const now = this.#ports.clock.now();
 			for (const each of events) {
 				const step = this.#stepOne(each, now);
@@ -151,7 +151,7 @@ export class Loop {
 		return { persist, after };
 	}
 
-	/** A step may run the rules too, which look at all that came before: an input is not to blame for being the last. */
+	/** A step may also run the rules on earlier inputs, so the last input is not the only suspect. */
 	#stepOne(event: Event, now: MonoMs): Step | undefined {
 		if (isInput(event) && this.#suspects.length < 2) this.#suspects = [...this.#suspects, event];
 		try {
@@ -165,13 +165,13 @@ export class Loop {
 		}
 	}
 
-	/** What waits, and what still comes, is not processed. */
+	/** Discards queued and future events. */
 	#end(): void {
 		this.#stopped = true;
 		this.#queue = [];
 	}
 
-	/** Retried until it works or the node stops: what follows may only happen once it is on disk. */
+	/** Retries until the write succeeds or the node stops. */
 	async #write(batch: readonly Write[]): Promise<void> {
 		this.#writingSince = this.#ports.clock.now();
 		let pauseMs: number = limits.storeRetryFirstMs;
@@ -181,10 +181,13 @@ export class Loop {
 				this.#writingSince = undefined;
 				return;
 			} catch (error) {
-				// A damaged store is mended by the next start, not by waiting.
+				// Only a restart can replace a corrupt store.
 				if (!isPosterError(error) || error.code === 'store-corrupt') throw error;
 				this.#ports.metrics.count('poster_store_failed_total', { code: error.code });
-				this.#ports.log.error({ error, code: error.code, pauseMs }, 'the store refuses to write: nothing is announced');
+				this.#ports.log.error(
+					{ error, code: error.code, pauseMs },
+					'cannot write to the store; announcements are paused',
+				);
 				if (this.#stopped) return;
 				await this.#ports.clock.sleep(pauseMs);
 				pauseMs = Math.min(pauseMs * 2, limits.storeRetryLastMs);
@@ -193,6 +196,6 @@ export class Loop {
 	}
 }
 
-function isOutside(event: Event): boolean {
+function isFromPeer(event: Event): boolean {
 	return event.type === 'statement' || event.type === 'sync-asked' || event.type === 'pull-asked';
 }

@@ -1,8 +1,9 @@
 /**
- * What the core failed on. The process ends on such a failure, since its state can no longer be trusted; an input on
- * which it failed twice is not looked at again, so that one bad statement cannot keep a node down. Rules run in ticks, so
- * the failure may come after its cause: of several inputs none is blamed, but the next start is a careful one, which
- * lets the rules look after each input, and tries what is stored before it is believed (stored-entries.ts).
+ * Records the inputs that crashed the core. The process exits after such a crash, because the state is no longer
+ * reliable. An input that caused two crashes is dropped, so one bad statement cannot keep a node down.
+ *
+ * Rules run on ticks, so a crash may follow several inputs. Then none is blamed and the next start uses safe mode,
+ * which runs the rules after every input and tests the stored entries first (stored-entries.ts).
  */
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
@@ -21,8 +22,8 @@ const Content = z.object({
 type Content = z.infer<typeof Content>;
 
 const NOTHING: Content = { failures: {}, crashes: 0, unexplained: 0, epoch: null };
-const FAILURES = 2;
-/** Of an input: its kind, and by what it is known again. */
+const CRASHES_TO_QUARANTINE = 2;
+/** An input's kind and hash. */
 const NAME = /^(statement|questions|view)\/[0-9a-f]{64}$/;
 const STATEMENT = 'statement/';
 
@@ -35,48 +36,48 @@ export class Quarantine {
 
 	private constructor(path: string, { failures, crashes, unexplained, epoch }: Content) {
 		this.#path = path;
-		// Names that an older version of this program gave say of no input what it is.
+		// Ignore names in the format of older versions.
 		this.#failures = new Map(Object.entries(failures).filter(([name]) => NAME.test(name)));
 		this.#crashes = crashes;
 		this.#unexplained = unexplained;
 		this.#epoch = epoch;
 	}
 
-	/** A file that cannot be read as such is as good as none: it only ever makes the node more careful. */
+	/** A damaged file counts as empty. */
 	static async load(path: string): Promise<Quarantine> {
 		const bytes = await readSmallFile(path, limits.quarantineFileBytes);
 		const content = Content.safeParse(bytes === undefined ? NOTHING : parseJson(bytes.toString('utf8')));
 		return new Quarantine(path, content.success ? content.data : NOTHING);
 	}
 
-	/** Failures of the core in a row, none of which was survived for `limits.carefulMs`. */
+	/** Crashes of the core since the node last ran for `limits.carefulMs`. */
 	get crashes(): number {
 		return this.#crashes;
 	}
 
-	/** Those of them that no input explains: something that is stored, or chance. */
+	/** The crashes that were not attributed to an input. A stored entry may be their cause. */
 	get unexplained(): number {
 		return this.#unexplained;
 	}
 
-	/** The chain's height at the last of them; null when it was not known. */
+	/** The chain height at the last crash, or null if it was unknown. */
 	get epoch(): number | null {
 		return this.#epoch;
 	}
 
-	/** Whether the statement with this hash is not looked at. */
+	/** Whether the statement with this hash is quarantined. */
 	has(hash: string): boolean {
-		return this.#isHeld(STATEMENT + hash);
+		return this.#isQuarantined(STATEMENT + hash);
 	}
 
-	/** Whether the input is not looked at. */
+	/** Whether the input is quarantined. */
 	holds(event: Event): boolean {
 		if (this.#failures.size === 0) return false;
 		const name = inputName(event);
-		return name !== undefined && this.#isHeld(name);
+		return name !== undefined && this.#isQuarantined(name);
 	}
 
-	/** The core failed: on one of these inputs, or on something else if there is none. `epoch`: -1 if it is not known. */
+	/** Records a crash. Blames an input only if it is the sole suspect. `epoch` is -1 if unknown. */
 	async blame(suspects: readonly Event[], epoch: number): Promise<void> {
 		const [only, ...others] = suspects;
 		const name = only === undefined || others.length > 0 ? undefined : inputName(only);
@@ -87,27 +88,27 @@ export class Quarantine {
 		await this.#save();
 	}
 
-	/** A statement that the core failed on when it came from the disk: nor is it taken from peers. */
+	/** Quarantines stored statements that crashed the core, so that peers cannot deliver them again. */
 	async condemn(hashes: readonly string[]): Promise<void> {
-		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, FAILURES, limits.quarantined);
+		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, CRASHES_TO_QUARANTINE, limits.quarantined);
 		if (hashes.length > 0) await this.#save();
 	}
 
 	/**
-	 * The core has run for long enough without a failure. Questions and views are taken again: what met the bug was the
-	 * state of that time, and a peer or a miner may not be refused for ever.
+	 * Ends safe mode. Also releases sync requests and chain views: the crash depended on the state at that time, and a
+	 * peer or miner must not stay blocked.
 	 */
 	async survived(): Promise<void> {
-		const passing = [...this.#failures.keys()].filter((name) => !name.startsWith(STATEMENT));
-		if (this.#crashes === 0 && passing.length === 0) return;
-		for (const name of passing) this.#failures.delete(name);
+		const temporary = [...this.#failures.keys()].filter((name) => !name.startsWith(STATEMENT));
+		if (this.#crashes === 0 && temporary.length === 0) return;
+		for (const name of temporary) this.#failures.delete(name);
 		this.#crashes = 0;
 		this.#unexplained = 0;
 		await this.#save();
 	}
 
-	#isHeld(name: string): boolean {
-		return (this.#failures.get(name) ?? 0) >= FAILURES;
+	#isQuarantined(name: string): boolean {
+		return (this.#failures.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
 	}
 
 	async #save(): Promise<void> {
@@ -121,14 +122,14 @@ export class Quarantine {
 	}
 }
 
-/** From outside of this program: what a bug in the core may be met by. */
+/** Whether the event carries data from a peer or from the chain. */
 export function isInput({ type }: Event): boolean {
 	return type === 'statement' || type === 'chain-view' || type === 'sync-asked' || type === 'pull-asked';
 }
 
 /**
- * By what an input is known again when it comes again. A peer's questions and a miner's views change all the time: all
- * questions of the peer, and all views of the miner's deadlines of the moment, are one.
+ * Identifies an input across restarts. Sync requests and chain views change constantly, so all requests of a peer share
+ * one name, and so do all views of a miner's current deadlines.
  */
 function inputName(event: Event): string | undefined {
 	switch (event.type) {

@@ -1,16 +1,15 @@
 /**
- * How one node ends: once, for the first reason given. A node that runs closes what it opened. One that still starts
- * finds the reason at the next step of its start, whose caller closes: what a start goes on to open is not lost.
+ * Shuts a node down once, for the first reason given. During startup the next `check` throws instead, and the caller
+ * closes everything. That way a resource that is still opening is not leaked.
  */
 import type { Log } from '../../ports/log.ts';
 
-export class Ending {
+export class Shutdown {
 	readonly #log: Log;
 	readonly #close: () => Promise<void>;
-	readonly #told = new AbortController();
+	readonly #requested = new AbortController();
 	readonly #ended = Promise.withResolvers<void>();
-	/** Told in order, not by a failure. */
-	#inOrder = false;
+	#isGraceful = false;
 	#running = false;
 
 	constructor(log: Log, close: () => Promise<void>) {
@@ -18,40 +17,40 @@ export class Ending {
 		this.#close = close;
 	}
 
-	/** Resolves when a running node has ended in order; rejects when it could not go on. */
+	/** Resolves after a graceful shutdown. Rejects after a fatal error. */
 	get ended(): Promise<void> {
 		return this.#ended.promise;
 	}
 
-	/** Ends the node in order; idempotent. A start that is broken off by it throws `reason`. */
+	/** Shuts down gracefully. Idempotent. An interrupted startup throws `reason`. */
 	stop(reason: unknown): void {
-		if (this.#told.signal.aborted) return;
-		this.#inOrder = true;
-		this.#tell(reason);
+		if (this.#requested.signal.aborted) return;
+		this.#isGraceful = true;
+		this.#begin(reason);
 	}
 
-	/** The node cannot go on. */
+	/** Shuts down because of a fatal error. */
 	fail(error: unknown): void {
-		if (this.#told.signal.aborted) return;
-		this.#log.error({ error }, 'the node cannot go on');
-		this.#tell(error ?? new Error('unknown failure'));
+		if (this.#requested.signal.aborted) return;
+		this.#log.error({ error }, 'fatal error, shutting down');
+		this.#begin(error ?? new Error('unknown failure'));
 	}
 
-	/** Between two steps of the start: throws the reason to end, if there is one by now. */
+	/** Call between startup steps. Throws if a shutdown was requested. */
 	check(): void {
-		this.#told.signal.throwIfAborted();
+		this.#requested.signal.throwIfAborted();
 	}
 
-	/** The start is over, from now on the end closes; throws like `check`. */
+	/** Marks the end of startup. Throws like `check`. */
 	running(): void {
 		this.check();
 		this.#running = true;
 	}
 
-	#tell(reason: unknown): void {
-		this.#told.abort(reason);
+	#begin(reason: unknown): void {
+		this.#requested.abort(reason);
 		if (!this.#running) return;
 		const { resolve, reject } = this.#ended;
-		this.#close().then(() => (this.#inOrder ? resolve() : reject(reason)), reject);
+		this.#close().then(() => (this.#isGraceful ? resolve() : reject(reason)), reject);
 	}
 }

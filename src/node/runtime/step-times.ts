@@ -1,7 +1,4 @@
-/**
- * How long each step of a work item took on this node, for `compute` and the demo. Told to whoever asks for it; nothing
- * is decided by it.
- */
+/** The duration of each step of a partition on this node. Used only for reports such as `compute`. */
 import { cborInteger, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import { cborWorkId, hexBytes } from '../../codec/mesh-cbor.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -17,17 +14,17 @@ const ANSWER_BYTES = 256;
 
 export class StepTimes {
 	readonly #times = new Map<WorkId, Partial<Record<ComputeStep, number>>>();
-	readonly #noted: (step: ComputeStep, ms: number) => void;
+	readonly #onStep: (step: ComputeStep, ms: number) => void;
 
-	/** `noted` is called for each step that has ended. */
-	constructor(noted: (step: ComputeStep, ms: number) => void = () => undefined) {
-		this.#noted = noted;
+	/** `onStep` is called for each finished step. */
+	constructor(onStep: (step: ComputeStep, ms: number) => void = () => undefined) {
+		this.#onStep = onStep;
 	}
 
 	set(work: WorkId, step: ComputeStep, ms: number): void {
 		const times = this.#times.get(work) ?? {};
 		times[step] = Math.round(ms);
-		this.#noted(step, ms);
+		this.#onStep(step, ms);
 		setBounded(this.#times, work, times, limits.stepTimes);
 	}
 
@@ -35,7 +32,6 @@ export class StepTimes {
 		return this.#times.get(work) ?? {};
 	}
 
-	/** Of every work item that this node remembers. */
 	all(): Readonly<Record<WorkId, StepMs>> {
 		return Object.fromEntries(this.#times);
 	}
@@ -49,7 +45,7 @@ export class StepTimes {
 	}
 }
 
-/** What another node measured; empty when it does not answer. */
+/** Fetches a peer's timings. Returns none if the request fails. */
 export async function askStepTimes(streams: Streams, peer: NodeId, work: WorkId): Promise<StepMs> {
 	try {
 		const options = { timeoutMs: limits.timesAnswerMs, maxResponseBytes: ANSWER_BYTES };

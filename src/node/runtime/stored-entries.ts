@@ -1,7 +1,6 @@
 /**
- * What the store held, as the core begins with it. An entry that the core cannot read, or on which its rules fail, is set
- * aside: the process would end on it at every start, and peers have what it held. Nobody can tell which entry a failure
- * comes from but by trying, so the core is tried with less and less of them, on states that are thrown away.
+ * Restores the core from the store. An entry that crashes the core would do so on every start, so it is set aside, and
+ * peers supply its data again. Such entries are found by bisection on throwaway states.
  */
 
 import { sha256Hex } from '../../codec/work-id.ts';
@@ -18,18 +17,18 @@ import type { Quarantine } from './quarantine.ts';
 
 type Entry = readonly [key: string, value: Uint8Array];
 
-/** Manifests, proof times and what was set aside: what the node keeps in the store beside the core. */
-const NOT_OF_THE_CORE = ['m/', 't/', 'x/'];
+/** Key prefixes of manifests, proof timings and set-aside entries. */
+const NON_CORE_PREFIXES = ['m/', 't/', 'x/'];
 const ASIDE = 'x/';
-/** Where results and messages are kept. */
+/** Key prefixes of results and messages. */
 const OWN_WORK = ['r/', 's/'];
-/** Without them a node would give a sequence number to two statements: never set aside. */
-const NUMBERS: readonly string[] = [keys.incarnation, keys.sequence];
-/** Failures that no input explains, until all statements of others, or all entries, go: what is stored may be why. */
+/** Never set aside, because the node would otherwise reuse sequence numbers. */
+const COUNTERS: readonly string[] = [keys.incarnation, keys.sequence];
+/** After this many unexplained crashes the node sets aside all statements of peers, and later all but `COUNTERS`. */
 const UNEXPLAINED_TO_DROP_OTHERS = 4;
 const UNEXPLAINED_TO_DROP_ALL = 8;
 
-/** The core, or what a test puts in its place. */
+/** Tests substitute a core that crashes. */
 export interface Core {
 	createState(config: CoreConfig, recovered: readonly Entry[]): State;
 	step(state: State, event: Event, now: number): Step;
@@ -41,7 +40,7 @@ export interface StartedCore {
 	readonly aside: readonly string[];
 }
 
-/** Throws what the core throws when no entry is to blame for it. */
+/** Rethrows an error of the core that no stored entry explains. */
 export async function startCore(
 	{ store, quarantine, log }: { readonly store: Store; readonly quarantine: Quarantine; readonly log: Log },
 	config: CoreConfig,
@@ -49,10 +48,10 @@ export async function startCore(
 ): Promise<StartedCore> {
 	const all: Entry[] = [];
 	for await (const entry of store.entries('')) {
-		if (!NOT_OF_THE_CORE.some((prefix) => entry[0].startsWith(prefix))) all.push(entry);
+		if (!NON_CORE_PREFIXES.some((prefix) => entry[0].startsWith(prefix))) all.push(entry);
 	}
 	const trial = (entries: readonly Entry[]): unknown => failureOf(core, config, entries, quarantine);
-	const { kept, aside, failure } = sift(all.filter(isWanted(quarantine.unexplained)), trial);
+	const { kept, aside, failure } = bisect(all.filter(isWanted(quarantine.unexplained)), trial);
 	const state = core.createState(config, kept);
 	const stay = new Set(kept);
 	const gone = all.filter((entry) => !stay.has(entry));
@@ -66,12 +65,12 @@ export async function startCore(
 }
 
 function isWanted(unexplained: number): (entry: Entry) => boolean {
-	if (unexplained >= UNEXPLAINED_TO_DROP_ALL) return ([key]) => NUMBERS.includes(key);
+	if (unexplained >= UNEXPLAINED_TO_DROP_ALL) return ([key]) => COUNTERS.includes(key);
 	if (unexplained >= UNEXPLAINED_TO_DROP_OTHERS) return (entry) => hashOf(entry).length === 0;
 	return () => true;
 }
 
-/** The failure of a core that begins with these entries; undefined when it runs. */
+/** Runs a throwaway core with these entries and returns its error, if any. */
 function failureOf(
 	core: Core,
 	config: CoreConfig,
@@ -80,7 +79,7 @@ function failureOf(
 ): unknown {
 	try {
 		const state = core.createState(config, entries);
-		// Rules cost time: they are tried only when they failed before.
+		// Running the rules takes time, so do it only after a crash.
 		if (crashes === 0) return undefined;
 		core.step(state, { type: 'tick' }, 0);
 		if (height !== null) core.step(state, { type: 'head', epoch: epoch(height) }, 0);
@@ -91,18 +90,18 @@ function failureOf(
 	}
 }
 
-interface Sifted {
+interface Bisected {
 	readonly kept: readonly Entry[];
 	readonly aside: readonly Entry[];
-	/** The last one seen. */
+	/** The last error. */
 	readonly failure: unknown;
 }
 
 /**
- * Leaves out one entry after another, each the last of the shortest beginning of the list with which the core fails. A
- * failure that no entry is to blame for is left to the real start.
+ * Repeatedly finds the shortest prefix that crashes the core and removes its last entry. Stops at a crash that no entry
+ * explains.
  */
-function sift(entries: readonly Entry[], trial: (entries: readonly Entry[]) => unknown): Sifted {
+function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) => unknown): Bisected {
 	let kept = entries;
 	let failure: unknown;
 	const aside: Entry[] = [];
@@ -118,7 +117,7 @@ function sift(entries: readonly Entry[], trial: (entries: readonly Entry[]) => u
 			else fails = middle;
 		}
 		const culprit = kept[fails - 1];
-		const isBlameless = culprit === undefined || NUMBERS.includes(culprit[0]) || trial([]) !== undefined;
+		const isBlameless = culprit === undefined || COUNTERS.includes(culprit[0]) || trial([]) !== undefined;
 		if (isBlameless || aside.length >= limits.setAside) return { kept, aside, failure };
 		aside.push(culprit);
 		kept = kept.filter((entry) => entry !== culprit);
@@ -126,8 +125,8 @@ function sift(entries: readonly Entry[], trial: (entries: readonly Entry[]) => u
 }
 
 /**
- * They stay in the store for whoever looks for the bug, until others are set aside; own results and messages longer,
- * since nobody else may have them.
+ * Keeps the entries under the `x/` prefix for debugging, replacing the previous set. This node's own results and
+ * messages are kept longer, because no peer may have a copy.
  */
 async function setAside(store: Store, entries: readonly Entry[]): Promise<void> {
 	const before: string[] = [];
@@ -149,13 +148,13 @@ function isOwnWork([key, value]: Entry): boolean {
 	return OWN_WORK.some((prefix) => key.startsWith(prefix)) && statementOf(value)?.raw === null;
 }
 
-/** Of a statement that another member signed: by its hash peers are told not to bring it again. */
+/** The hash of a peer's statement. Empty for any other entry. */
 function hashOf([, value]: Entry): readonly string[] {
 	const raw = statementOf(value)?.raw ?? null;
 	return raw === null ? [] : [sha256Hex(raw)];
 }
 
-/** Undefined for what is none, or damaged. */
+/** Returns undefined if the value is not a valid statement. */
 function statementOf(value: Uint8Array): Statement | undefined {
 	try {
 		return readStatement(value);

@@ -1,4 +1,4 @@
-/** The version of this program, from the package it runs in (a clone or an installed one). */
+/** Reads the program version from package.json. */
 import { readFileSync } from 'node:fs';
 
 export function programVersion(): string {

@@ -1,9 +1,9 @@
 /**
- * Keeps the heap's young generation at its first size (1 MiB) for the whole process; imported first, for its effect.
+ * Keeps V8's young generation at its initial size (1 MiB). Import this module first.
  *
- * Bulk bytes live outside of the heap and go when their small handle is collected. A young generation that has grown is
- * collected so seldom that those bytes pile up until V8 starts a full collection, every 50 ms while a partition streams.
- * Kept small, the handles die young: gathering takes half the CPU on both sides (`npm run bench:streams`).
+ * A buffer's memory is outside the heap and is freed when its handle is collected. A large young generation is
+ * collected rarely, so streamed buffers accumulate and force a full collection every 50 ms. A small one halves the CPU
+ * time of a transfer on both sides (`npm run bench:streams`).
  */
 import { setFlagsFromString } from 'node:v8';
 

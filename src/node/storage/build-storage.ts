@@ -4,12 +4,12 @@ import type { Epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Context } from '../runtime/context.ts';
-import { AheadLoader } from './ahead-loader.ts';
+import { PrefetchLoader } from './prefetch-loader.ts';
 import { VanillaServer } from './vanilla-server.ts';
 
 export interface Storage {
 	readonly vanilla: VanillaServer;
-	readonly ahead: AheadLoader;
+	readonly ahead: PrefetchLoader;
 }
 
 /** Undefined without the storage role. */
@@ -22,7 +22,7 @@ export function buildStorage({ options, outside, stack, state, enqueue }: Contex
 		{ cacheBytes: storage?.cacheBytes ?? 0, threads: storage?.threads, emit: enqueue },
 	);
 	stack.defer(() => vanilla.stop());
-	const ahead = new AheadLoader({ book, log }, (works) => vanilla.openAhead(works));
+	const ahead = new PrefetchLoader({ book, log }, (works) => vanilla.prefetch(works));
 	stack.defer(() => ahead.stop());
 	const epoch = (): Epoch => currentEpoch(state.clock, clock.now());
 	stack.defer(onEachEpoch(clock, epoch, () => vanilla.epochPassed()));

@@ -1,6 +1,6 @@
 /**
- * Vanilla proofs in memory, bounded in bytes: what was opened ahead and nobody has read stays until its item is over;
- * what was read makes room for the unread, oldest first.
+ * A size-bounded cache of vanilla proofs. A proof that was never served stays until its partition is finished. Served
+ * proofs are evicted oldest first.
  */
 import { assert } from '../../domain/errors.ts';
 import type { SectorRead } from './read-queue.ts';
@@ -13,7 +13,7 @@ interface Entry {
 export class ProofCache {
 	readonly #maxBytes: number;
 	readonly #unread = new Map<string, Entry>();
-	/** In the order of their first reading. */
+	/** In the order in which they were first served. */
 	readonly #read = new Map<string, Entry>();
 	#unreadBytes = 0;
 	#readBytes = 0;
@@ -30,12 +30,12 @@ export class ProofCache {
 		return this.#unread.has(key) || this.#read.has(key);
 	}
 
-	/** Whether so many more unread bytes fit. */
+	/** Whether the bytes fit after evicting served proofs. */
 	fits(bytes: number): boolean {
 		return this.#unreadBytes + bytes <= this.#maxBytes;
 	}
 
-	/** The caller made sure that it is new and fits. */
+	/** The proof must be new and must fit. */
 	put(read: SectorRead, proof: Uint8Array): void {
 		assert(!this.has(read.key) && this.fits(proof.length), 'a proof is put once and where there is room');
 		this.#unread.set(read.key, { read, proof });
@@ -47,7 +47,7 @@ export class ProofCache {
 		}
 	}
 
-	/** The proof, which counts as read from now on. */
+	/** Returns the proof and makes it evictable. */
 	take(key: string): Uint8Array | undefined {
 		const entry = this.#unread.get(key);
 		if (entry === undefined) return this.#read.get(key)?.proof;
@@ -58,7 +58,6 @@ export class ProofCache {
 		return entry.proof;
 	}
 
-	/** Drops everything that `keep` does not want. */
 	retain(keep: (read: SectorRead) => boolean): void {
 		for (const [key, { read, proof }] of this.#unread) {
 			if (!keep(read) && this.#unread.delete(key)) this.#unreadBytes -= proof.length;

@@ -1,7 +1,4 @@
-/**
- * The order in which this machine's sectors are read: the sector of a won block at once, then what somebody waits for, in
- * the order of asking, then what is opened ahead.
- */
+/** Orders sector reads: WinningPoSt first, then requested sectors in arrival order, then prefetches. */
 
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -11,7 +8,7 @@ import { isWindowProofType } from '../../domain/proof.ts';
 import type { SectorChallenge, SectorFailure } from '../../domain/vanilla.ts';
 import type { Log } from '../../ports/log.ts';
 import type { OpenedSector, VanillaSource } from '../../ports/vanilla.ts';
-import { type Folder, ReadRoom } from './read-room.ts';
+import { type Folder, ReadLimiter } from './read-scheduling.ts';
 
 export interface ReadFailure {
 	readonly failure: SectorFailure;
@@ -23,11 +20,10 @@ export type ReadOutcome = { readonly proof: Uint8Array } | ReadFailure;
 export interface SectorRead {
 	/** Same for all sectors under one challenge. */
 	readonly group: string;
-	/** Names the sector, its commitment and the challenge. */
+	/** Identifies the sector, its commitment and the challenge. */
 	readonly key: string;
 	readonly challenge: SectorChallenge;
 	readonly sector: CommittedSector;
-	/** Where it lies. */
 	readonly folder: Folder;
 }
 
@@ -40,66 +36,66 @@ interface Task extends SectorRead {
 	readonly outcome: PromiseWithResolvers<ReadOutcome>;
 }
 
-const STOPPED: ReadOutcome = { failure: 'unavailable', detail: 'this node stops' };
-const CROWDED: ReadOutcome = { failure: 'unavailable', detail: 'too many sectors are asked for' };
+const STOPPED: ReadOutcome = { failure: 'unavailable', detail: 'the node is shutting down' };
+const QUEUE_FULL: ReadOutcome = { failure: 'unavailable', detail: 'the read queue is full' };
 
 export class ReadQueue {
 	readonly #source: VanillaSource;
 	readonly #log: Log;
-	readonly #room: ReadRoom;
+	readonly #limiter: ReadLimiter;
 	readonly #stopping = new AbortController();
 	readonly #urgent = new Map<string, Task>();
-	readonly #ahead = new Map<string, Task>();
+	readonly #prefetches = new Map<string, Task>();
 	readonly #running = new Map<string, Task>();
 	readonly #failures = new Map<string, ReadFailure>();
-	/** How often a worker died with a sector in work, since it was last answered for. */
-	readonly #deaths = new Map<string, number>();
+	/** How often the worker crashed while reading each sector, since the sector's last result. */
+	readonly #crashes = new Map<string, number>();
 	readonly #jobs = new Set<Promise<void>>();
 	#pumpsSoon = false;
-	/** Sectors that the log has named in this epoch. */
-	#named = 0;
+	/** The number of sectors logged in this epoch. */
+	#logged = 0;
 
-	/** `sectors`: how many are read at a time, but for the share of each storage folder. */
+	/** `sectors` limits concurrent reads. See `ReadLimiter`. */
 	constructor({ source, log }: ReadQueuePorts, sectors: number) {
 		this.#source = source;
 		this.#log = log;
-		this.#room = new ReadRoom(sectors);
+		this.#limiter = new ReadLimiter(sectors);
 	}
 
-	/** Never rejects. A sector that is in the queue already is read once, at the higher of both ranks. */
+	/** Never rejects. Duplicate requests share one read at the higher priority. */
 	read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
 		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
 		const asked = this.#running.get(read.key) ?? this.#urgent.get(read.key);
 		if (asked !== undefined) return asked.outcome.promise;
 		const isBlock = !isWindowProofType(read.challenge.proofType);
-		if (urgent && !isBlock && this.#urgent.size >= limits.vanillaAsked) return Promise.resolve(CROWDED);
-		const task = this.#ahead.get(read.key) ?? { ...read, outcome: Promise.withResolvers<ReadOutcome>() };
-		if (urgent) this.#ahead.delete(read.key);
-		(urgent ? this.#urgent : this.#ahead).set(read.key, task);
+		if (urgent && !isBlock && this.#urgent.size >= limits.vanillaAsked) return Promise.resolve(QUEUE_FULL);
+		const task = this.#prefetches.get(read.key) ?? { ...read, outcome: Promise.withResolvers<ReadOutcome>() };
+		if (urgent) this.#prefetches.delete(read.key);
+		(urgent ? this.#urgent : this.#prefetches).set(read.key, task);
 		this.#pump();
 		return task.outcome.promise;
 	}
 
-	/** How the sector failed in this epoch: reading it again for everyone who asks costs time and tells nothing new. */
+	/** The sector's failure in this epoch. It is cached so that each further request does not hit the disk. */
 	failureOf(key: string): ReadFailure | undefined {
 		return this.#failures.get(key);
 	}
 
-	/** An epoch passed: failures are forgotten. */
-	pardon(): void {
+	/** Call once per epoch. */
+	clearFailures(): void {
 		this.#failures.clear();
-		this.#named = 0;
+		this.#logged = 0;
 	}
 
 	async stop(): Promise<void> {
-		this.#stopping.abort(new Error('the reading queue stops'));
-		for (const task of [...this.#urgent.values(), ...this.#ahead.values()]) task.outcome.resolve(STOPPED);
+		this.#stopping.abort(new Error('the read queue was stopped'));
+		for (const task of [...this.#urgent.values(), ...this.#prefetches.values()]) task.outcome.resolve(STOPPED);
 		this.#urgent.clear();
-		this.#ahead.clear();
+		this.#prefetches.clear();
 		await Promise.all(this.#jobs);
 	}
 
-	/** Who is answered just now asks for more first, before what is opened ahead takes the room. */
+	/** Deferred, so that a request that was just served can queue more reads before prefetches take the capacity. */
 	#pumpSoon(): void {
 		if (this.#pumpsSoon) return;
 		this.#pumpsSoon = true;
@@ -110,35 +106,35 @@ export class ReadQueue {
 	}
 
 	#pump(): void {
-		// A block is due in seconds: its sector waits for no room.
+		// A WinningPoSt is due within seconds, so it bypasses the limits.
 		for (const task of this.#urgent.values()) {
 			if (!isWindowProofType(task.challenge.proofType)) this.#start(task);
 		}
 		while (this.#jobs.size < limits.vanillaReadJobs) {
-			const task = this.#next(this.#urgent) ?? this.#next(this.#ahead);
+			const task = this.#next(this.#urgent) ?? this.#next(this.#prefetches);
 			if (task === undefined) return;
 			this.#start(task);
 		}
 	}
 
-	/** The first task that there is room for, else a suspect, if no other one is read. */
+	/** The first task within the limits. Suspects come last and run one at a time. */
 	#next(queue: ReadonlyMap<string, Task>): Task | undefined {
 		const isSuspect = (task: Task): boolean => this.#isSuspect(task);
-		const next = queue.values().find((task) => !isSuspect(task) && this.#room.hasFor(task.folder));
+		const next = queue.values().find((task) => !isSuspect(task) && this.#limiter.allows(task.folder));
 		return next ?? (this.#running.values().some(isSuspect) ? undefined : queue.values().find(isSuspect));
 	}
 
-	/** A worker also dies of itself, with all that it reads: they are read again at once, and one by one if it dies again. */
+	/** One crash may be unrelated to the sector. After two, the sector is suspected of causing them. */
 	#isSuspect({ key }: Task): boolean {
-		return (this.#deaths.get(key) ?? 0) >= 2;
+		return (this.#crashes.get(key) ?? 0) >= 2;
 	}
 
-	/** A job of its own for each sector: the worker takes one sector of each in turn. */
+	/** Each sector is a separate job, because the worker serves jobs round robin. */
 	#start(task: Task): void {
 		this.#urgent.delete(task.key);
-		this.#ahead.delete(task.key);
+		this.#prefetches.delete(task.key);
 		this.#running.set(task.key, task);
-		this.#room.enter(task.folder);
+		this.#limiter.enter(task.folder);
 		const job = this.#run(task).finally(() => {
 			this.#jobs.delete(job);
 			this.#pumpSoon();
@@ -148,7 +144,7 @@ export class ReadQueue {
 
 	#leave(task: Task): void {
 		this.#running.delete(task.key);
-		this.#room.leave(task.folder);
+		this.#limiter.leave(task.folder);
 	}
 
 	async #run(task: Task): Promise<void> {
@@ -156,38 +152,38 @@ export class ReadQueue {
 			const request = { ...task.challenge, sectors: [task.sector] };
 			for await (const opened of this.#source.open(request, this.#stopping.signal)) this.#answer(task, opened);
 		} catch (cause) {
-			if (this.#running.get(task.key) === task) this.#lose(task, cause);
+			if (this.#running.get(task.key) === task) this.#onCrash(task, cause);
 		}
 	}
 
 	#answer(task: Task, opened: OpenedSector): void {
 		const outcome = outcomeOf(opened);
-		// Nobody looked: by the next time the disk may answer again.
+		// `unavailable` is not cached, because the disk may be back for the next request.
 		if ('failure' in outcome && outcome.failure !== 'unavailable') this.#remember(task, outcome);
-		this.#deaths.delete(task.key);
+		this.#crashes.delete(task.key);
 		this.#settle(task, outcome);
 		this.#pumpSoon();
 	}
 
-	/** The worker is gone, and has said so itself. */
-	#lose(task: Task, cause: unknown): void {
+	/** Handles a worker crash, which the adapter has already logged. */
+	#onCrash(task: Task, cause: unknown): void {
 		if (this.#stopping.signal.aborted) this.#settle(task, STOPPED);
 		else if (this.#isSuspect(task)) this.#setAside(task, cause);
 		else {
-			setBounded(this.#deaths, task.key, (this.#deaths.get(task.key) ?? 0) + 1, limits.vanillaDeaths);
+			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, limits.vanillaDeaths);
 			this.#leave(task);
 			this.#urgent.set(task.key, task);
 		}
 	}
 
-	/** For the rest of the epoch: the worker died with this sector while it read no other suspect. */
+	/** The worker crashed with this sector as the only suspect, so skip reading it for the rest of the epoch. */
 	#setAside(task: Task, error: unknown): void {
 		const outcome: ReadFailure = {
 			failure: 'unavailable',
 			detail: isPosterError(error) ? error.message : String(error),
 		};
-		if (this.#named++ < limits.sectorsNamed) {
-			this.#log.warn({ error, sector: task.sector.number }, 'no worker lives long enough to open a sector');
+		if (this.#logged++ < limits.sectorsNamed) {
+			this.#log.warn({ error, sector: task.sector.number }, 'the vanilla worker keeps crashing on a sector');
 		}
 		this.#remember(task, outcome);
 		this.#settle(task, outcome);

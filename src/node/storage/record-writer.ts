@@ -1,4 +1,4 @@
-/** Packs records into bulk frames: full frames cross a stream twice as fast as small ones. */
+/** Packs records into full bulk frames, which stream twice as fast as small ones. */
 import { encodeVanillaEnd, encodeVanillaRecord, type VanillaRecord } from '../../codec/vanilla-wire.ts';
 import { limits } from '../../domain/limits.ts';
 import type { BulkWriter } from '../../ports/streams.ts';
@@ -16,7 +16,7 @@ export class RecordWriter {
 		for (const piece of encodeVanillaRecord(record)) await this.#append(piece);
 	}
 
-	/** Sends what is there, so that it does not wait for what is not. */
+	/** Sends the current frame even if it is not full. */
 	async flush(): Promise<void> {
 		if (this.#filled === 0) return;
 		const frame = this.#frame.subarray(0, this.#filled);

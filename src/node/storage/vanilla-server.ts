@@ -1,6 +1,6 @@
 /**
- * The storage role's bulk side: opens sectors of announced items ahead into a bounded cache and serves vanilla proofs,
- * to peers over a stream and to this node's own gathering. Every proof was checked by the worker that made it.
+ * Serves vanilla proofs to peers and to the local gatherer, and prefetches those of due partitions into a bounded
+ * cache. The worker checks every proof that it generates.
  */
 import { pipe } from 'it-pipe';
 import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../codec/vanilla-wire.ts';
@@ -18,13 +18,11 @@ import type { BulkWriter, Streams } from '../../ports/streams.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import { SectorBatch } from '../gather/sector-batch.ts';
 import { asRequest } from '../runtime/as-request.ts';
-import { AheadPlan, type AheadWork, readOf } from './ahead-plan.ts';
-import { FolderLines } from './folder-lines.ts';
+import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
 import { ProofCache } from './proof-cache.ts';
 import { type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from './read-queue.ts';
-import { ReadRoom } from './read-room.ts';
+import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
 import { RecordWriter } from './record-writer.ts';
-import { spread } from './spread.ts';
 
 export interface VanillaServerPorts {
 	readonly source: VanillaSource;
@@ -35,7 +33,7 @@ export interface VanillaServerPorts {
 
 export interface VanillaServerOptions {
 	readonly cacheBytes: number;
-	/** Sectors that the source opens at the same time; undefined when it decides itself. */
+	/** The worker's concurrent reads, or undefined for its default. */
 	readonly threads: number | undefined;
 	readonly emit: (event: EventOf<'opened'>) => void;
 }
@@ -48,15 +46,15 @@ export class VanillaServer {
 	readonly #emit: VanillaServerOptions['emit'];
 	readonly #queue: ReadQueue;
 	readonly #cache: ProofCache;
-	/** Sectors asked of the reading queue at a time, by one request and ahead of time: twice what is read at once. */
+	/** Reads in flight per request and for prefetching: at least twice the worker's threads. */
 	readonly #window: number;
-	readonly #plan: AheadPlan;
-	readonly #aheadRoom: ReadRoom;
+	readonly #plan: PrefetchPlan;
+	readonly #prefetchLimiter: ReadLimiter;
 	readonly #batches = new Map<WorkId, SectorBatch>();
-	/** Sectors that the log has named as not to be opened. */
-	readonly #named = new Map<WorkId, Set<SectorNumber>>();
-	/** Vanilla bytes that reading ahead will bring. */
-	#aheadBytes = 0;
+	/** Sectors whose failure was logged. */
+	readonly #logged = new Map<WorkId, Set<SectorNumber>>();
+	/** Cache space reserved for prefetches in flight. */
+	#prefetchBytes = 0;
 
 	constructor(ports: VanillaServerPorts, options: VanillaServerOptions) {
 		this.#source = ports.source;
@@ -65,13 +63,12 @@ export class VanillaServer {
 		this.#metrics = ports.metrics;
 		this.#emit = options.emit;
 		this.#window = Math.max(limits.vanillaWindow, 2 * (options.threads ?? 0));
-		this.#plan = new AheadPlan(ports.source);
-		this.#aheadRoom = new ReadRoom(this.#window);
+		this.#plan = new PrefetchPlan(ports.source);
+		this.#prefetchLimiter = new ReadLimiter(this.#window);
 		this.#queue = new ReadQueue(ports, this.#window);
 		this.#cache = new ProofCache(options.cacheBytes);
 	}
 
-	/** Answers peers. */
 	serveOn(streams: Streams): void {
 		streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
 			const request = asRequest(() => decodeVanillaRequest(bytes));
@@ -79,14 +76,11 @@ export class VanillaServer {
 		});
 	}
 
-	/**
-	 * The sectors of the request in any order, each once, in groups of what is there at the moment: what is cached first.
-	 * Reads no faster than the groups are taken.
-	 */
+	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
 	async *open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<readonly VanillaRecord[]> {
-		const missing = new FolderLines<SectorRead>(({ folder }) => folder);
+		const missing = new FolderQueues<SectorRead>(({ folder }) => folder);
 		const ready: VanillaRecord[] = [];
-		for (const sector of spread(request.sectors)) {
+		for (const sector of interleave(request.sectors)) {
 			const wanted = readOf(this.#source, request, sector);
 			const proof = this.#cache.take(wanted.key);
 			const known = proof === undefined ? this.#queue.failureOf(wanted.key) : { proof };
@@ -94,14 +88,14 @@ export class VanillaServer {
 			else ready.push(this.#served(recordOf(sector, known), 'cache'));
 			if (ready.length === limits.vanillaWindow) yield ready.splice(0);
 		}
-		// Room in the cache: what was read gives way.
-		this.#pumpAhead();
+		// Served proofs are now evictable, so more prefetches may fit.
+		this.#pumpPrefetch();
 		let wake = Promise.withResolvers<void>();
-		const room = new ReadRoom(this.#window);
+		const limiter = new ReadLimiter(this.#window);
 		const read = async (next: SectorRead): Promise<void> => {
-			room.enter(next.folder);
+			limiter.enter(next.folder);
 			const outcome = await this.#read(next, true);
-			room.leave(next.folder);
+			limiter.leave(next.folder);
 			ready.push(this.#served(recordOf(next.sector, outcome), 'disk'));
 			wake.resolve();
 		};
@@ -111,7 +105,7 @@ export class VanillaServer {
 			for (;;) {
 				signal.throwIfAborted();
 				while (ready.length < this.#window) {
-					const next = missing.take(room);
+					const next = missing.take(limiter);
 					if (next === undefined) break;
 					void read(next);
 				}
@@ -119,7 +113,7 @@ export class VanillaServer {
 					yield ready.splice(0);
 					continue;
 				}
-				if (room.isEmpty) return;
+				if (limiter.isEmpty) return;
 				await wake.promise;
 				wake = Promise.withResolvers<void>();
 			}
@@ -128,8 +122,8 @@ export class VanillaServer {
 		}
 	}
 
-	/** Replaces the list, most urgent first. Proofs of items that left it are dropped. */
-	openAhead(works: readonly AheadWork[]): void {
+	/** Replaces the prefetch list, most urgent first. Drops the proofs of partitions that left it. */
+	prefetch(works: readonly PrefetchWork[]): void {
 		this.#plan.replace(works);
 		this.#cache.retain((read) => this.#plan.wants(read));
 		const ids = new Set(works.map(({ work }) => work.id));
@@ -137,16 +131,16 @@ export class VanillaServer {
 			if (ids.has(id)) continue;
 			batch.drop();
 			this.#batches.delete(id);
-			this.#named.delete(id);
+			this.#logged.delete(id);
 		}
-		this.#pumpAhead();
+		this.#pumpPrefetch();
 	}
 
-	/** To be called once in each epoch: what failed is tried again. */
+	/** Call once per epoch to retry failed sectors. */
 	epochPassed(): void {
-		this.#queue.pardon();
+		this.#queue.clearFailures();
 		this.#plan.retryFailed();
-		this.#pumpAhead();
+		this.#pumpPrefetch();
 	}
 
 	async stop(): Promise<void> {
@@ -155,27 +149,27 @@ export class VanillaServer {
 		for (const batch of this.#batches.values()) batch.drop();
 	}
 
-	#pumpAhead(): void {
+	#pumpPrefetch(): void {
 		const bytesOf = ({ proofType }: Pick<WorkItem, 'proofType'>): number => proofShape(proofType).vanillaBytes;
-		const fits = (work: WorkItem): boolean => this.#cache.fits(this.#aheadBytes + bytesOf(work));
+		const fits = (work: WorkItem): boolean => this.#cache.fits(this.#prefetchBytes + bytesOf(work));
 		for (;;) {
-			const next = this.#plan.next(this.#aheadRoom, fits);
+			const next = this.#plan.next(this.#prefetchLimiter, fits);
 			if (next === undefined) return;
-			if (!this.#cache.has(next.key)) void this.#readAhead(next, bytesOf(next.challenge));
+			if (!this.#cache.has(next.key)) void this.#prefetchSector(next, bytesOf(next.challenge));
 		}
 	}
 
-	async #readAhead(next: SectorRead, vanillaBytes: number): Promise<void> {
-		this.#aheadRoom.enter(next.folder);
-		this.#aheadBytes += vanillaBytes;
+	async #prefetchSector(next: SectorRead, vanillaBytes: number): Promise<void> {
+		this.#prefetchLimiter.enter(next.folder);
+		this.#prefetchBytes += vanillaBytes;
 		const outcome = await this.#read(next, false);
-		this.#aheadRoom.leave(next.folder);
-		this.#aheadBytes -= vanillaBytes;
+		this.#prefetchLimiter.leave(next.folder);
+		this.#prefetchBytes -= vanillaBytes;
 		if ('proof' in outcome && this.#plan.wants(next) && !this.#cache.has(next.key)) {
 			this.#cache.put(next, outcome.proof);
 			this.#metrics.gauge('poster_vanilla_cache_bytes', this.#cache.bytes);
 		}
-		this.#pumpAhead();
+		this.#pumpPrefetch();
 	}
 
 	async #read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
@@ -184,18 +178,22 @@ export class VanillaServer {
 			if ('proof' in outcome) this.#batch(work.id).add(read.sector.number);
 			else if (outcome.failure !== 'unavailable') {
 				this.#batch(work.id).add(read.sector.number, outcome.failure);
-				this.#name(work, read.sector.number, outcome);
+				this.#logFailure(work, read.sector.number, outcome);
 			}
 		}
 		return outcome;
 	}
 
-	/** Each once while its item is open, although it is tried in each epoch. */
-	#name({ id, miner, deadline, partition }: WorkItem, sector: SectorNumber, { failure, detail }: ReadFailure): void {
-		const named = this.#named.get(id) ?? new Set();
+	/** Logs a sector once per partition, although it is retried every epoch. */
+	#logFailure(
+		{ id, miner, deadline, partition }: WorkItem,
+		sector: SectorNumber,
+		{ failure, detail }: ReadFailure,
+	): void {
+		const named = this.#logged.get(id) ?? new Set();
 		if (named.size >= limits.sectorsNamed || named.has(sector)) return;
-		this.#named.set(id, named.add(sector));
-		this.#log.warn({ miner, deadline, partition, sector, reason: failure, detail }, 'a sector cannot be opened');
+		this.#logged.set(id, named.add(sector));
+		this.#log.warn({ miner, deadline, partition, sector, reason: failure, detail }, 'cannot generate a vanilla proof');
 	}
 
 	#batch(work: WorkId): SectorBatch {
@@ -213,7 +211,7 @@ export class VanillaServer {
 	}
 }
 
-/** Taken as fast as the stream takes them, and no faster. */
+/** Applies the stream's backpressure to `groups`. */
 async function writeRecords(groups: AsyncIterable<readonly VanillaRecord[]>, bulk: BulkWriter): Promise<void> {
 	const writer = new RecordWriter(bulk);
 	for await (const records of groups) {

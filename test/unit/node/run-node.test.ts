@@ -4,7 +4,7 @@ import { runNode } from '../../../src/node/run-node.ts';
 import type { Outside } from '../../../src/node/runtime/services.ts';
 import type { StartOptions } from '../../../src/node/runtime/start-options.ts';
 
-test('a node that was told to end in the last step of its start does not run', async () => {
+test('a node that is stopped during its last startup step does not run', async () => {
 	const reason = new Error('told to end');
 	const options = { signal: AbortSignal.abort(reason) } as Partial<StartOptions> as StartOptions;
 	await assert.rejects(runNode(options, {} as Outside, new AsyncDisposableStack()), reason);

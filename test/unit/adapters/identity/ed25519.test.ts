@@ -8,7 +8,7 @@ import { nodeId } from '../../../../src/domain/ids.ts';
 
 const text = new TextEncoder().encode('a statement');
 
-test('a key made here is the same key to libp2p: protobuf, peer id, signatures both ways', async () => {
+test('a generated key has the same protobuf, peer id and signatures in libp2p', async () => {
 	const identity = Ed25519Identity.generate();
 	const key = privateKeyFromProtobuf(identity.toProtobuf());
 	assert.equal(peerIdFromPrivateKey(key).toString(), identity.id);
@@ -23,7 +23,7 @@ test('a key made by libp2p is read and written without a change', async () => {
 	assert.deepEqual(Buffer.from(identity.toProtobuf()), Buffer.from(privateKeyToProtobuf(key)));
 });
 
-test('a signature counts only for its signer, its bytes and in full', () => {
+test('a signature verifies only if it is complete and matches its signer and bytes', () => {
 	const [alice, bob] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
 	const signature = alice.sign(text);
 	assert.ok(bob.verify(alice.id, text, signature));
@@ -48,7 +48,7 @@ test('peer id and public key are each other’s inverse', () => {
 	assert.equal(peerIdOf(publicKeyOf(id) as Uint8Array), id);
 });
 
-test('bytes that are no key, or halves of two keys, are refused', () => {
+test('malformed keys and mismatched key pairs are rejected', () => {
 	const bytes = Ed25519Identity.generate().toProtobuf();
 	const other = Ed25519Identity.generate().toProtobuf();
 	const mixed = Buffer.concat([bytes.subarray(0, 36), other.subarray(36)]);

@@ -1,6 +1,6 @@
 /**
- * Run by store.test.ts on a small file system of its own, given as the argument: fills the disk under a store and frees
- * it again. Prints `ok` when the store refused, kept what it had, and went on.
+ * Run by store.test.ts with a small file system as its argument. Fills the disk and frees it again. Prints `ok` if the
+ * store rejected writes, kept its data and recovered.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

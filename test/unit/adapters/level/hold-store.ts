@@ -1,4 +1,4 @@
-/** Opens the store given as the argument, says so, and holds it until it is killed. */
+/** Opens the store given as the argument, prints a line, and holds the lock until killed. */
 import { openStore } from '../../../../src/adapters/level/store.ts';
 import { nodeId } from '../../../../src/domain/ids.ts';
 

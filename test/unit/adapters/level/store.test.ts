@@ -34,7 +34,7 @@ test('a store is opened once in a process', async () => {
 	await store.close();
 });
 
-test('the store of another identity is refused: its sequence numbers belong to that one', async () => {
+test('the store of another identity is rejected', async () => {
 	const folder = join(root, 'foreign');
 	await (await openStore(folder, owner)).close();
 	await assert.rejects(openStore(folder, nodeId('other')), (error) => isPosterError(error, 'store-foreign'));
@@ -53,8 +53,8 @@ test('a folder that cannot be made is store-io', async () => {
 	await assert.rejects(openStore('/dev/null/store', owner), (error) => isPosterError(error, 'store-io'));
 });
 
-/** LevelDB's next logs lie on a device that is always full: so it is met also where no file system may be mounted. */
-test('a write for which there is no room is refused, loses nothing, and is made once there is', {
+/** Links LevelDB's next log files to an always-full device, which needs no permission to mount. */
+test('a write without disk space is rejected, loses nothing and succeeds later', {
 	skip: !existsSync(FULL_DEVICE) && 'needs a device that is always full',
 }, async () => {
 	const folder = join(root, 'no-room');
@@ -88,7 +88,7 @@ const mount = (script: string): ReturnType<typeof spawnSync> =>
 	spawnSync('unshare', ['-Urm', 'sh', '-c', script], { encoding: 'utf8' });
 const canMount = mount(`mount -t tmpfs none ${root}`).status === 0;
 
-test('a full disk refuses writes, loses nothing, and is forgotten once there is space', {
+test('a store on a full disk rejects writes, loses nothing and recovers when space is freed', {
 	skip: !canMount && 'needs user namespaces',
 }, () => {
 	const script = `mount -t tmpfs -o size=64m none ${root} && exec ${process.execPath} ${helper('full-disk.ts')} ${root}`;

@@ -1,4 +1,4 @@
-/** A spool session over a worker that a test speaks for. */
+/** Tests a spool session against a scripted worker. */
 import assert from 'node:assert/strict';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,7 @@ import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
-test('a worker that takes up a spool again has its time for each sector, not for all of them', async () => {
+test('each resumed sector restarts the reply timeout', async () => {
 	const clock = new ManualClock();
 	const opened = Promise.withResolvers<JobListener>();
 	let killed = false;

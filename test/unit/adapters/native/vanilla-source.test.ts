@@ -17,7 +17,7 @@ import { until } from '../../../support/until.ts';
 import { fakeManifest } from '../../../support/work-items.ts';
 
 const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
-/** Silence is over after 30 ms. */
+/** The silence timeout expires after 30 ms. */
 const hasty: Clock = {
 	...systemClock,
 	now: () => monoMs(systemClock.now() * (limits.vanillaSilenceMs / 30)),
@@ -50,7 +50,7 @@ async function opened(
 	return { child, source };
 }
 
-test('a worker that opens nothing is ended, all that waits is told, and the next one starts', async (t) => {
+test('a silent worker is killed and restarted, and its jobs fail', async (t) => {
 	const { child, source } = await opened(t, 'mute', hasty);
 	await child.start();
 	const { pid } = child;
@@ -63,7 +63,7 @@ test('a worker that opens nothing is ended, all that waits is told, and the next
 	await until('another one runs', () => child.pid !== undefined && child.pid !== pid);
 });
 
-test('a look at many folders may take minutes: the worker goes on opening sectors meanwhile', async (t) => {
+test('a scan may take minutes without the worker being killed', async (t) => {
 	const clock = new ManualClock();
 	const { child, source } = await opened(t, 'mute', clock, clock);
 	await child.start();
@@ -77,7 +77,7 @@ test('a look at many folders may take minutes: the worker goes on opening sector
 	await looked;
 });
 
-/** Time that a test moves. */
+/** A manual clock. */
 function moved(): { clock: Clock; advance: (ms: number) => void } {
 	let now = 0;
 	let timers: { at: number; run: () => void }[] = [];
@@ -101,7 +101,7 @@ function moved(): { clock: Clock; advance: (ms: number) => void } {
 	return { clock, advance };
 }
 
-test('an answer to anybody is a sign of life for all, and nobody who does not wait is told', () => {
+test('any reply resets the silence timeout, and only waiting jobs are notified', () => {
 	const { clock, advance } = moved();
 	const watch = new SilenceWatch(clock, 100);
 	const told: string[] = [];
@@ -118,7 +118,7 @@ test('an answer to anybody is a sign of life for all, and nobody who does not wa
 	assert.deepEqual(told, ['second']);
 });
 
-test('a worker that has answered is not ended because the answers are taken slowly', async (t) => {
+test('a slow consumer does not get a finished worker killed', async (t) => {
 	const { clock, advance } = moved();
 	const { child, source } = await opened(t, 'sector-5-missing', clock);
 	await child.start();
@@ -126,7 +126,7 @@ test('a worker that has answered is not ended because the answers are taken slow
 	const sectors = request.sectors.slice(0, 1).map((sector) => ({ ...sector, number: sectorNumber(5) }));
 	const answers = source.open({ ...request, sectors }, new AbortController().signal)[Symbol.asyncIterator]();
 	assert.deepEqual((await answers.next()).value, { sector: 5, failure: 'missing', detail: 'no file' });
-	// The end of the answers is on its way with the last one.
+	// This round trip ensures that the `done` frame has arrived.
 	await child.request({ type: 'ask' }, new Uint8Array(0));
 	advance(2 * limits.vanillaSilenceMs);
 	assert.deepEqual(await answers.next(), { done: true, value: undefined });

@@ -1,4 +1,4 @@
-/** Where log lines go when nobody takes them, or when the process ends. */
+/** Logging with a stalled reader, a broken destination or a crashing process. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,7 +24,7 @@ function logging(t: TestContext, stderr: number, ...args: readonly string[]): Ch
 	return child;
 }
 
-test('a process whose log cannot be written goes on, and ends when it is told to', {
+test('a process with an unwritable log keeps running and can be stopped', {
 	skip: !existsSync(FULL_DEVICE) && 'needs /dev/full',
 }, async (t) => {
 	const child = logging(t, openSync(FULL_DEVICE, 'w'));
@@ -50,7 +50,7 @@ test('what was logged before a crash is written, in order', async (t) => {
 	);
 });
 
-test('a reader that stands still costs lines, which it is told of, and no wait without end', async (t) => {
+test('a stalled reader causes a reported loss of lines instead of an endless wait', async (t) => {
 	const path = join(root, 'pipe');
 	execFileSync('mkfifo', [path]);
 	const pipe = openSync(path, constants.O_RDWR | constants.O_NONBLOCK);

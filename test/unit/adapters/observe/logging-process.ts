@@ -1,6 +1,6 @@
 /**
- * Run by line-writer.test.ts, logs to stderr. `crash`: ends with an uncaught error right after its last lines. Otherwise it
- * says on stdout that it has logged, and goes on until SIGTERM.
+ * Run by line-writer.test.ts. Logs to stderr. With `crash` it then throws an uncaught error. Otherwise it prints a line
+ * to stdout and runs until SIGTERM.
  */
 import { createLog } from '../../../../src/adapters/observe/log.ts';
 

@@ -60,7 +60,7 @@ test('counters, gauges and histograms come out as Prometheus text, in a registry
 	assert.doesNotMatch(await createMetrics().text(), /poster_alarms_total/);
 });
 
-test('label values without end are counted together above the bound', async () => {
+test('label values above the series limit are counted together', async () => {
 	const metrics = createMetrics();
 	for (let i = 0; i < limits.metricSeries + 5; i++) metrics.count('poster_alarms_total', { code: String(i) });
 	const lines = (await metrics.text()).split('\n').filter((line) => line.startsWith('poster_alarms_total{'));
@@ -90,7 +90,7 @@ test('a cancelled timer does not run, and time is a whole number that never goes
 	assert.ok(Number.isInteger(before) && clock.now() >= before);
 });
 
-test('the loop monitor reports each time anew and warns of a block', async () => {
+test('the loop monitor resets after each report and warns of a block', async () => {
 	const timers: (() => void)[] = [];
 	const gauges: string[] = [];
 	const warnings: object[] = [];

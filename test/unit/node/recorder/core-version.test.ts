@@ -7,7 +7,7 @@ import { coreVersion, sourceVersion } from '../../../../src/node/recorder/core-v
 
 const SOURCES = resolve(import.meta.dirname, '../../../../src');
 
-test('the version changes with every source that decides, by content and by name, and with nothing else', async (t) => {
+test('the core version depends only on the names and contents of the core, codec and domain sources', async (t) => {
 	const root = await mkdtemp(join(tmpdir(), 'poster-core-version-'));
 	t.after(() => rm(root, { recursive: true, force: true }));
 	for (const folder of ['domain', 'codec', 'core', 'ports']) {

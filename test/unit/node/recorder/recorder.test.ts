@@ -15,7 +15,7 @@ after(() => rm(root, { recursive: true, force: true }));
 let folders = 0;
 const folder = (): string => join(root, String(folders++));
 
-test('a life is made again from its recording, every effect the same, with the decisions in words', async () => {
+test('a replay reproduces every effect and describes the decisions', async () => {
 	const path = folder();
 	const core = new RecordedCore(path);
 	await core.live(core.mesh.beginning());
@@ -34,7 +34,7 @@ test('a life is made again from its recording, every effect the same, with the d
 	assert.equal(core.metrics.total('poster_recorder_failed_total'), 0);
 });
 
-test('a segment begins with the state of its moment and is replayed alone', async () => {
+test('each segment starts with a snapshot and can be replayed alone', async () => {
 	const path = folder();
 	const core = new RecordedCore(path);
 	await core.live(core.mesh.beginning());
@@ -54,7 +54,7 @@ test('a segment begins with the state of its moment and is replayed alone', asyn
 	);
 });
 
-test('what a kill took from the end of the file is told, and what is before it is replayed', async () => {
+test('a truncated tail is reported, and the steps before it are replayed', async () => {
 	const path = folder();
 	const core = new RecordedCore(path);
 	await core.live(core.mesh.beginning());
@@ -118,7 +118,7 @@ test('an hour and 64 MiB are kept, and time without recording does not count', a
 	assert.equal((await readdir(path)).length, 1, 'the one that is written stays');
 });
 
-test('after the clock was set back, what was recorded before gives way, and never what is being written', async () => {
+test('after a backward clock change, earlier segments are deleted before the current one', async () => {
 	const path = folder();
 	const beforeMs = Date.parse('2026-01-01T12:00:00Z');
 	const afterMs = Date.parse('2026-01-01T03:00:00Z');
@@ -142,7 +142,7 @@ test('after the clock was set back, what was recorded before gives way, and neve
 	}
 });
 
-test('a disk that fails costs the recording, never a step, and recording begins anew', async () => {
+test('a disk error pauses recording without affecting steps', async () => {
 	const path = folder();
 	const disk = new FailingFolder(new SegmentFiles(path));
 	const core = new RecordedCore(disk);
@@ -151,7 +151,7 @@ test('a disk that fails costs the recording, never a step, and recording begins 
 	await until('it is told', () => core.metrics.total('poster_recorder_failed_total', { code: 'ENOSPC' }) === 1);
 	assert.deepEqual(
 		core.log.entries.map(({ level, message }) => [level, message]),
-		[['warn', 'the flight recorder pauses']],
+		[['warn', 'flight recorder paused']],
 	);
 	disk.failing = undefined;
 	await core.live(core.mesh.life(10));
@@ -164,7 +164,7 @@ test('a disk that fails costs the recording, never a step, and recording begins 
 	assert.deepEqual([steps[0]?.step, steps.length, steps[0]?.difference], [before, 1, null]);
 });
 
-test('a write that fails in the middle of a segment ends it, and what is before stays readable', async () => {
+test('a failed write ends the segment and leaves its earlier steps readable', async () => {
 	const path = folder();
 	const disk = new FailingFolder(new SegmentFiles(path));
 	const core = new RecordedCore(disk);
@@ -178,7 +178,7 @@ test('a write that fails in the middle of a segment ends it, and what is before 
 	assert.ok((await replayed(path)).every(({ difference }) => difference === null));
 });
 
-test('a disk that hangs fills no memory and holds up neither steps nor the end of the node', async (t) => {
+test('a hung disk does not grow memory or block steps or shutdown', async (t) => {
 	const disk = new FailingFolder(new SegmentFiles(folder()));
 	t.after(() => disk.end());
 	const core = new RecordedCore(disk);
@@ -198,7 +198,7 @@ test('a disk that hangs fills no memory and holds up neither steps nor the end o
 	await core.recorder.close();
 });
 
-test('data that the recorder does not know end the recording, not the step', async () => {
+test('unserializable data ends the recording but not the step', async () => {
 	const core = new RecordedCore(folder());
 	await core.live(core.mesh.beginning());
 	const strange = { type: 'measured', proofType: 10, sectors: 1, ms: 0.5 } as const;
@@ -213,7 +213,7 @@ async function sizes(path: string): Promise<number> {
 	return found.reduce((sum, { size }) => sum + size, 0);
 }
 
-/** A folder on a disk that fails or hangs when it is told to. */
+/** A directory that fails or hangs on demand. */
 class FailingFolder implements SegmentFolder {
 	readonly #folder: SegmentFolder;
 	failing: string | undefined;
@@ -239,7 +239,7 @@ class FailingFolder implements SegmentFolder {
 		};
 	}
 
-	/** Closes what a disk that hangs left open. */
+	/** Closes the files that a hang left open. */
 	async end(): Promise<void> {
 		await Promise.all(this.#files.map((file) => file.close()));
 	}

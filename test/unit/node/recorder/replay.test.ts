@@ -25,7 +25,7 @@ async function recorded(core: RecordedCore, path: string): Promise<string> {
 	return join(path, name as string);
 }
 
-/** A recording of the beginning of a life. */
+/** A short recording from the start of a run. */
 async function begun(): Promise<{ readonly file: string; readonly bytes: Buffer }> {
 	const path = folder();
 	const core = new RecordedCore(path);
@@ -34,7 +34,7 @@ async function begun(): Promise<{ readonly file: string; readonly bytes: Buffer 
 	return { file, bytes: await readFile(file) };
 }
 
-test('a recording of another core is refused by naming both, and compared when that is asked for', async () => {
+test('a recording of another core is rejected with both versions unless comparison is requested', async () => {
 	const path = folder();
 	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
 	await core.live(core.mesh.beginning());
@@ -49,7 +49,7 @@ test('a recording of another core is refused by naming both, and compared when t
 	assert.equal(steps.at(-1)?.difference, null, 'it decides alike all the same');
 });
 
-/** A core that takes the first claim for another reason, and waits with a write at some step before it. */
+/** A core that gives another reason for the first claim and delays an earlier write. */
 function otherwise(core: RecordedCore): (event: Event, now: number) => Step {
 	let steps = 0;
 	return (event, now) => {
@@ -64,7 +64,7 @@ function otherwise(core: RecordedCore): (event: Event, now: number) => Step {
 	};
 }
 
-test('the first other effect and the first other decision are named, with both words', async () => {
+test('a replay names the first differing effect and both versions of the first differing decision', async () => {
 	const path = folder();
 	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
 	await core.live(core.mesh.beginning(), otherwise(core));
@@ -81,7 +81,7 @@ test('the first other effect and the first other decision are named, with both w
 	);
 });
 
-test('what is no recording is refused as such, whatever it holds', async () => {
+test('a file that is not a recording is rejected', async () => {
 	const path = join(root, 'bad.rec');
 	const header = encodeHeader({ ...subject, wallMs: 0, now: 0, step: 0 });
 	const huge = Buffer.alloc(8, 0xff);
@@ -107,7 +107,7 @@ test('what is no recording is refused as such, whatever it holds', async () => {
 	await assert.rejects(replayed('/dev/null/x'), { code: 'file-io' });
 });
 
-test('a file that claims more than the bound is read no further, in little memory', async () => {
+test('an oversized frame length ends reading without a large allocation', async () => {
 	const path = join(root, 'long.rec');
 	const before = process.memoryUsage().rss;
 	const frame = Buffer.alloc(8);
@@ -117,7 +117,7 @@ test('a file that claims more than the bound is read no further, in little memor
 	assert.ok(process.memoryUsage().rss - before < limits.recorderFrameBytes * 4);
 });
 
-test('whatever happens to one byte of a recording, it is replayed up to there or refused, never taken for another', async () => {
+test('a corrupt byte ends or rejects the replay and never changes it', async () => {
 	const { file, bytes } = await begun();
 	await fc.assert(
 		fc.asyncProperty(fc.nat(bytes.length - 1), fc.integer({ min: 1, max: 255 }), async (at, flip) => {
@@ -138,7 +138,7 @@ test('whatever happens to one byte of a recording, it is replayed up to there or
 	);
 });
 
-test('frames with a right checksum and wrong content are refused or differ, and end', async () => {
+test('corrupt frames with valid checksums are rejected or reported as different', async () => {
 	const { file, bytes } = await begun();
 	await fc.assert(
 		fc.asyncProperty(fc.nat(), fc.nat(255), async (position, byte) => {
@@ -153,7 +153,7 @@ test('frames with a right checksum and wrong content are refused or differ, and 
 	);
 });
 
-/** One byte of one frame's content changed, and its checksum made right. */
+/** Changes one content byte of a frame and fixes its checksum. */
 function withOtherByte(bytes: Buffer, position: number, byte: number): Buffer {
 	const changed = Buffer.from(bytes);
 	const starts: number[] = [];
@@ -165,7 +165,7 @@ function withOtherByte(bytes: Buffer, position: number, byte: number): Buffer {
 	return changed;
 }
 
-test('a state that is none of the core is refused by the first step', async () => {
+test('an invalid snapshot fails on the first step', async () => {
 	const path = join(root, 'empty-state.rec');
 	const packer = new Packer();
 	packer.put(0);

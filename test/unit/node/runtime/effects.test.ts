@@ -3,12 +3,12 @@ import { test } from 'node:test';
 import { cidText } from '../../../../src/domain/ids.ts';
 import { type EffectParts, Effects } from '../../../../src/node/runtime/effects.ts';
 
-test('an effect that cannot be started ends the node, at once or later, and never escapes', async () => {
+test('an effect that throws or rejects is reported as fatal and does not escape', async () => {
 	const fatal: unknown[] = [];
 	const search = { type: 'search', cid: cidText('m'), work: {} as never } as const;
 	const broken = new TypeError('a bug');
 	const submitter = { search: () => Promise.reject(broken) };
-	// A role that this node does not have fails at once, a bug in a part later.
+	// A missing role fails synchronously. A bug in a component fails later.
 	for (const part of [undefined, submitter]) {
 		const parts = { submitter: part, fatal: (error: unknown) => fatal.push(error) };
 		new Effects(parts as unknown as EffectParts).run(search);

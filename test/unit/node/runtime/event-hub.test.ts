@@ -12,7 +12,7 @@ import { memoryMetrics } from '../../../support/memory-metrics.ts';
 const due = { partition: partitionIndex(2), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
 const item = workItem('testing', DUE_CHALLENGE, due);
 
-test('the log says at level info what became of each partition, once, and by its place', () => {
+test('each milestone of a partition is logged once at info level, with its miner and deadline', () => {
 	const log = memoryLog();
 	const hub = new EventHub(new ManualClock(), log, memoryMetrics(), (id) => (id === item.id ? item : undefined));
 	const told = (name: Decision['name'], reason: string): unknown => {

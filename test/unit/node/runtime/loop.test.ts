@@ -16,7 +16,7 @@ const nothing: Step = { persist: [], after: [] };
 const decision = (reason: string): Effect => ({ type: 'decision', decision: { name: 'claim', reason } });
 const head = (height: number): Event => ({ type: 'head', epoch: epoch(height) });
 
-function setup(step: (event: Event) => Step, clock: Clock = hurried(5), careful = false) {
+function setup(step: (event: Event) => Step, clock: Clock = hurried(5), safeMode = false) {
 	const store = new MemoryStore();
 	const metrics = memoryMetrics();
 	const ran: string[] = [];
@@ -38,7 +38,7 @@ function setup(step: (event: Event) => Step, clock: Clock = hurried(5), careful 
 				suspects.push(...among);
 			},
 			failed: (error) => failures.push(error),
-			careful: () => careful,
+			safeMode: () => safeMode,
 			rest: () => undefined,
 		},
 	);
@@ -51,7 +51,7 @@ function keeping(event: Event): Step {
 	return { persist: [{ type: 'put', key, value: Uint8Array.of(1) }], after: [decision(key)] };
 }
 
-test('effects wait until what was decided with them is on disk', async () => {
+test('effects run only after the writes of their step are stored', async () => {
 	const { store, ran, written, loop } = setup(keeping);
 	store.hold();
 	loop.enqueue(head(1));
@@ -66,7 +66,7 @@ test('effects wait until what was decided with them is on disk', async () => {
 	await loop.stop();
 });
 
-test('a refused write is tried again, and nothing is announced before it succeeds', async () => {
+test('a failed write is retried, and nothing is announced before it succeeds', async () => {
 	const { store, ran, written, metrics, loop } = setup(keeping);
 	store.failNext('store-full', 'store-io');
 	loop.enqueue(head(1));
@@ -79,7 +79,7 @@ test('a refused write is tried again, and nothing is announced before it succeed
 	await loop.stop();
 });
 
-test('a disk that hangs is told like one that refuses, and only the newest state of the chain waits for it', async () => {
+test('a hung store is reported as stalled, and only the newest chain state stays queued', async () => {
 	let now = 0;
 	const { store, ran, loop } = setup(keeping, { ...hurried(5), now: () => monoMs(now) });
 	store.hold();
@@ -95,7 +95,7 @@ test('a disk that hangs is told like one that refuses, and only the newest state
 	await loop.stop();
 });
 
-test('events of one run share one synced write, in their order', async () => {
+test('the events of one batch share one synced write, in order', async () => {
 	const { store, ran, loop } = setup(keeping);
 	for (let height = 0; height < limits.loopBatchEvents + 1; height++) loop.enqueue(head(height));
 	await until('all ran', () => ran.length === limits.loopBatchEvents + 1);
@@ -108,7 +108,7 @@ test('events of one run share one synced write, in their order', async () => {
 	await loop.stop();
 });
 
-test('questions of others are dropped above their bound, answers never', async () => {
+test('peer requests are dropped above the limit, and local events never are', async () => {
 	const seen: string[] = [];
 	const { store, metrics, loop } = setup((event) => {
 		seen.push(event.type);
@@ -155,7 +155,7 @@ test('the core ticks from the start, and no later tick is queued while one waits
 	assert.ok((stepped[2] as number) > (stepped[1] as number), 'one tick stands for all that came due meanwhile');
 });
 
-test('a core that fails is reported once with its event; nothing of that run is carried out', async () => {
+test('a core crash is reported once with its event, and no effect of the batch runs', async () => {
 	const { store, ran, crashes, loop } = setup((event) => {
 		if (event.type === 'head' && event.epoch === 2) throw new Error('bug');
 		return keeping(event);
@@ -171,8 +171,8 @@ test('a core that fails is reported once with its event; nothing of that run is 
 
 const question = (request: number): Event => ({ type: 'pull-asked', request, peer: 'p' as never, pull: {} as never });
 
-test('of a failure of the rules the inputs since they last ran are suspects, one alone where the node is careful', async () => {
-	for (const careful of [false, true]) {
+test('all inputs since the last tick are suspects of a crash, but only one in safe mode', async () => {
+	for (const safeMode of [false, true]) {
 		let asked = 0;
 		const { crashes, suspects, loop } = setup(
 			(event) => {
@@ -181,7 +181,7 @@ test('of a failure of the rules the inputs since they last ran are suspects, one
 				return nothing;
 			},
 			hurried(5),
-			careful,
+			safeMode,
 		);
 		loop.enqueue(question(1));
 		loop.enqueue({ type: 'tick' });
@@ -189,11 +189,11 @@ test('of a failure of the rules the inputs since they last ran are suspects, one
 		loop.enqueue({ type: 'tick' });
 		await until('the failure was reported', () => crashes.length > 0);
 		await loop.stop();
-		assert.deepEqual(suspects, careful ? [question(3)] : [question(2), question(3)]);
+		assert.deepEqual(suspects, safeMode ? [question(3)] : [question(2), question(3)]);
 	}
 });
 
-test('an input on which the core fails at once is the only suspect, and of an answer there is none', async () => {
+test('an input that crashes the core directly is the only suspect, and a local event is never one', async () => {
 	for (const poison of [question(7), head(7)]) {
 		const { crashes, suspects, loop } = setup((event) => {
 			if (event === poison) throw new Error('bug');
@@ -208,8 +208,8 @@ test('an input on which the core fails at once is the only suspect, and of an an
 	}
 });
 
-test('an input in whose step the rules fail over what came before is not blamed alone', async () => {
-	for (const careful of [false, true]) {
+test('the last input is not the only suspect when its step also runs the rules', async () => {
+	for (const safeMode of [false, true]) {
 		let dirty = false;
 		const { crashes, suspects, loop } = setup(
 			(event) => {
@@ -218,7 +218,7 @@ test('an input in whose step the rules fail over what came before is not blamed 
 				return nothing;
 			},
 			hurried(5),
-			careful,
+			safeMode,
 		);
 		loop.enqueue({ type: 'tick' });
 		loop.enqueue(question(1));
@@ -226,7 +226,7 @@ test('an input in whose step the rules fail over what came before is not blamed 
 		loop.enqueue(question(2));
 		await until('the failure was reported', () => crashes.length > 0);
 		await loop.stop();
-		assert.deepEqual(suspects, careful ? [] : [question(1), question(2)]);
+		assert.deepEqual(suspects, safeMode ? [] : [question(1), question(2)]);
 	}
 });
 
@@ -254,7 +254,7 @@ test('while nothing can be written only the newest state of the chain is kept', 
 	await loop.stop();
 });
 
-test('a write that fails for no reason of the disk, or that no waiting mends, ends the loop, and is told once', async () => {
+test('a permanent write error stops the loop and is reported once', async () => {
 	for (const reason of [new TypeError('a bug'), new PosterError('store-corrupt', 'a table is damaged')]) {
 		const { store, ran, failures, loop } = setup(keeping);
 		store.write = () => Promise.reject(reason);

@@ -15,7 +15,7 @@ after(() => rm(folder, { recursive: true, force: true }));
 const statement = (id: number): Event => ({ type: 'statement', raw: rawOf(id) }) as unknown as Event;
 const rawOf = (id: number): Uint8Array => Uint8Array.of(id & 255, id >> 8);
 
-test('a statement is kept away after the core failed on it twice, over restarts', async () => {
+test('a statement is quarantined after two crashes, across restarts', async () => {
 	const path = join(folder, 'twice.json');
 	await (await Quarantine.load(path)).blame([statement(1)], 7);
 	const second = await Quarantine.load(path);
@@ -26,7 +26,7 @@ test('a statement is kept away after the core failed on it twice, over restarts'
 	assert.equal(third.has(sha256Hex(rawOf(2))), false);
 });
 
-test('own observations are never kept away, and of several inputs none is; the next start is careful', async () => {
+test('a crash on a local event or on several inputs quarantines nothing but enables safe mode', async () => {
 	const path = join(folder, 'own.json');
 	const head: Event = { type: 'head', epoch: epoch(1) };
 	const quarantine = await Quarantine.load(path);
@@ -41,7 +41,7 @@ test('own observations are never kept away, and of several inputs none is; the n
 	assert.deepEqual([later.crashes, later.unexplained], [0, 0]);
 });
 
-test('questions are known by their peer, views by the miner and its deadlines of the moment', async () => {
+test('sync requests are identified by peer, and chain views by miner and current deadlines', async () => {
 	const quarantine = await Quarantine.load(join(folder, 'kinds.json'));
 	const asked = (type: 'sync-asked' | 'pull-asked', peer: string, request: number): Event =>
 		({ type, peer, request }) as unknown as Event;
@@ -70,9 +70,9 @@ test('questions are known by their peer, views by the miner and its deadlines of
 	}
 });
 
-test('names that an older version gave, which no input has any more, go; its failures still count', async () => {
+test('names in an older format are dropped, and the crash count is kept', async () => {
 	const path = join(folder, 'older.json');
-	// Once the hash of a peer's questions looked like that of a statement, and nothing would ever have dropped it.
+	// In that format a peer's sync requests look like a statement, which is never released.
 	const bare = sha256Hex(rawOf(1));
 	await writeFile(path, JSON.stringify({ failures: { [bare]: 2 }, crashes: 3, epoch: 7 }));
 	const older = await Quarantine.load(path);
@@ -81,7 +81,7 @@ test('names that an older version gave, which no input has any more, go; its fai
 	assert.equal((await readFile(path, 'utf8')).includes(bare), false);
 });
 
-test('the list is bounded, the oldest go first, and a damaged file is an empty list', async () => {
+test('the list evicts its oldest entries, and a damaged file counts as empty', async () => {
 	const path = join(folder, 'bound.json');
 	const quarantine = await Quarantine.load(path);
 	for (let id = 0; id < limits.quarantined + 1; id++) {

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Ending } from '../../../../src/node/runtime/shutdown.ts';
+import { Shutdown } from '../../../../src/node/runtime/shutdown.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 
-function ending() {
+function shutdown() {
 	const closed: string[] = [];
 	const log = memoryLog();
-	return { ending: new Ending(log, async () => void closed.push('closed')), closed, log };
+	return { shutdown: new Shutdown(log, async () => void closed.push('closed')), closed, log };
 }
 
-test('a start that fails meanwhile is broken off at its next step, and its caller alone closes', () => {
-	const { ending: node, closed } = ending();
+test('a fatal error during startup throws at the next check and leaves closing to the caller', () => {
+	const { shutdown: node, closed } = shutdown();
 	node.check();
 	const reason = new Error('the loop broke');
 	node.fail(reason);
@@ -19,8 +19,8 @@ test('a start that fails meanwhile is broken off at its next step, and its calle
 	assert.deepEqual(closed, []);
 });
 
-test('a start that is told to end is broken off with that reason, and no failure is logged', () => {
-	const { ending: node, closed, log } = ending();
+test('a stop during startup throws its reason and logs no error', () => {
+	const { shutdown: node, closed, log } = shutdown();
 	const reason = new Error('told');
 	node.stop(reason);
 	assert.throws(() => node.running(), reason);
@@ -28,7 +28,7 @@ test('a start that is told to end is broken off with that reason, and no failure
 });
 
 test('a running node closes once, for the first reason', async () => {
-	const { ending: node, closed } = ending();
+	const { shutdown: node, closed } = shutdown();
 	node.running();
 	const reason = new Error('the disk is gone');
 	node.fail(reason);
@@ -38,8 +38,8 @@ test('a running node closes once, for the first reason', async () => {
 	assert.deepEqual(closed, ['closed']);
 });
 
-test('a running node that is told to end has ended well when all is closed', async () => {
-	const { ending: node, closed } = ending();
+test('a graceful shutdown resolves after everything is closed', async () => {
+	const { shutdown: node, closed } = shutdown();
 	node.running();
 	node.stop(new Error('told'));
 	node.fail(new Error('what closing brings with it'));

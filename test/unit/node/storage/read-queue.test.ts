@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type SectorNumber, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SectorChallenge } from '../../../../src/domain/vanilla.ts';
-import { challengeGroup, sectorKey } from '../../../../src/node/storage/ahead-plan.ts';
+import { challengeGroup, sectorKey } from '../../../../src/node/storage/prefetch-plan.ts';
 import { type ReadOutcome, ReadQueue } from '../../../../src/node/storage/read-queue.ts';
 import { FakeVanillaSource } from '../../../fakes/fake-vanilla.ts';
 import { MINER } from '../../../support/core.ts';
@@ -11,7 +11,7 @@ import { memoryLog } from '../../../support/memory-log.ts';
 import { until } from '../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
 
-/** A queue over so many sectors; those it has opened are in `opened`. */
+/** `opened` collects the sectors that were read. */
 function setUp(sectors: number) {
 	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
 	const source = new FakeVanillaSource(MINER, manifest);
@@ -30,14 +30,14 @@ function setUp(sectors: number) {
 			void read(number, challenge).then((outcome) => 'proof' in outcome && opened.add(number));
 		}
 	};
-	/** The sector of a won block. */
+	/** Reads a WinningPoSt sector. */
 	const win = (index: number): Promise<ReadOutcome> => read(index, { ...challenge, proofType: 3 });
 	const keyOf = (index: number): string =>
 		sectorKey(challengeGroup(challenge), manifest[index] as (typeof manifest)[number]);
 	return { source, queue, opened, ask, win, keyOf };
 }
 
-test('sectors that hang keep others of their folder waiting only when they are many, and those of other folders never', async () => {
+test('hung reads block their own storage path only when they are many, and never another path', async () => {
 	const { source, queue, opened, ask } = setUp(200);
 	for (let sector = 0; sector < 100; sector++) {
 		source.folders.set(sectorNumber(sector), 1);
@@ -50,7 +50,7 @@ test('sectors that hang keep others of their folder waiting only when they are m
 	await queue.stop();
 });
 
-test('a disk that hangs keeps no other one waiting', async () => {
+test('a hung disk does not delay other disks', async () => {
 	const { source, queue, opened, ask } = setUp(200);
 	for (let sector = 0; sector < 100; sector++) {
 		source.folders.set(sectorNumber(sector), 1);
@@ -62,7 +62,7 @@ test('a disk that hangs keeps no other one waiting', async () => {
 	await queue.stop();
 });
 
-test('the worker may die of itself; a sector with which it dies time and again costs no other', async () => {
+test('reads are retried after a worker crash, and a sector that keeps crashing it fails alone', async () => {
 	const { source, queue, opened, ask, keyOf } = setUp(100);
 	source.fatal.add(sectorNumber(4));
 	ask(0, 100);
@@ -74,7 +74,7 @@ test('the worker may die of itself; a sector with which it dies time and again c
 	await queue.stop();
 });
 
-test('the sector of a won block waits for no window sector, not even after the worker died with it', async () => {
+test('a WinningPoSt sector never waits for WindowPoSt sectors, even after a worker crash', async () => {
 	const { source, queue, opened, ask, win } = setUp(100);
 	const all = Array.from({ length: limits.vanillaWindow }, (_, i) => sectorNumber(i));
 	for (const sector of all) source.hung.add(sector);
@@ -87,7 +87,7 @@ test('the sector of a won block waits for no window sector, not even after the w
 	await queue.stop();
 });
 
-test('that nobody could look at a sector is not remembered, that it is missing is for an epoch', async () => {
+test('missing is cached for an epoch, and unavailable is not cached', async () => {
 	const { source, queue, keyOf, ask } = setUp(2);
 	source.failures.set(sectorNumber(0), 'unavailable');
 	source.failures.set(sectorNumber(1), 'missing');
@@ -97,7 +97,7 @@ test('that nobody could look at a sector is not remembered, that it is missing i
 	await queue.stop();
 });
 
-test('of more sectors than are ever asked for nobody says anything, but for that of a won block', async () => {
+test('a full queue answers unavailable, except for a WinningPoSt sector', async () => {
 	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + limits.vanillaAsked + 2);
 	source.hold();
 	ask(0, limits.vanillaWindow + limits.vanillaAsked + 1);

@@ -39,7 +39,7 @@ const ahead = (manifest: Manifest, options: WorkOptions = {}) => ({
 	sectors: Bitfield.of(manifest.map(({ number }) => number)),
 });
 
-/** The same item as the core hears of it. */
+/** The same partition in the core's form. */
 function announcementOf(manifest: Manifest) {
 	const { kind, nonce, miner, periodStart, deadline, challenge, open, close, randomness, proofType, ...rest } =
 		workOf(manifest);
@@ -64,7 +64,7 @@ async function collect(server: VanillaServer, request: OpenRequest, signal = nev
 const sectorsOf = (records: readonly VanillaRecord[]): number[] => records.map(({ sector }) => sector);
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
 
-test('each sector asked for is answered once, with its proof or with the reason', async () => {
+test('each requested sector gets one proof or one failure', async () => {
 	const manifest = fakeManifest(...range(0, 100));
 	const { source, server } = setUp(manifest);
 	source.failures.set(sectorNumber(7), 'unreadable');
@@ -78,38 +78,38 @@ test('each sector asked for is answered once, with its proof or with the reason'
 	await server.stop();
 });
 
-test('the log names some of the sectors that cannot be opened, each once, with the reason', async () => {
+test('a bounded number of failed sectors is logged, each once with its reason', async () => {
 	const manifest = fakeManifest(...range(0, 20));
 	const { source, server, log } = setUp(manifest);
 	for (const { number } of manifest) source.failures.set(number, 'short');
-	server.openAhead([ahead(manifest)]);
+	server.prefetch([ahead(manifest)]);
 	await until('all were tried', () => source.attempts.length === 20);
 	server.epochPassed();
 	await until('all were tried again', () => source.attempts.length === 40);
 	await server.stop();
 	const { miner, deadline, partition } = workOf(manifest);
-	const named = log.entries.filter(({ message }) => message === 'a sector cannot be opened');
+	const named = log.entries.filter(({ message }) => message === 'cannot generate a vanilla proof');
 	const sectors = new Set(named.map(({ facts }) => Object(facts).sector));
 	assert.deepEqual([named.length, sectors.size], [limits.sectorsNamed, limits.sectorsNamed]);
 	const [sector] = sectors;
 	const about = { miner, deadline, partition, sector, reason: 'short', detail: 'as the test asked' };
-	assert.deepEqual(named[0], { level: 'warn', message: 'a sector cannot be opened', facts: about });
+	assert.deepEqual(named[0], { level: 'warn', message: 'cannot generate a vanilla proof', facts: about });
 });
 
-test('what was opened ahead is served without reading the disk again', async () => {
+test('a prefetched proof is served without another read', async () => {
 	const manifest = fakeManifest(...range(0, 40));
 	const { source, server, events } = setUp(manifest);
-	server.openAhead([ahead(manifest)]);
+	server.prefetch([ahead(manifest)]);
 	await until('all opened ahead', () => source.attempts.length === 40 && events.length > 0);
 	assert.deepEqual(sectorsOf(await collect(server, requestFor(manifest))), range(0, 40));
 	assert.equal(source.attempts.length, 40);
 	await server.stop();
 });
 
-test('sectors that are read at a time come from the whole partition, and so from all disks', async () => {
+test('concurrent reads are spread over the whole partition', async () => {
 	const manifest = fakeManifest(...range(0, 320));
 	const ways: ((server: VanillaServer) => unknown)[] = [
-		(server) => server.openAhead([ahead(manifest)]),
+		(server) => server.prefetch([ahead(manifest)]),
 		(server) => collect(server, requestFor(manifest)),
 	];
 	for (const [way, read] of ways.entries()) {
@@ -121,10 +121,10 @@ test('sectors that are read at a time come from the whole partition, and so from
 	}
 });
 
-test('a disk that hangs keeps the sectors of no other one waiting', async () => {
+test('a hung disk does not delay the sectors of other disks', async () => {
 	const manifest = fakeManifest(...range(0, 320));
 	const ways: ((server: VanillaServer) => unknown)[] = [
-		(server) => server.openAhead([ahead(manifest)]),
+		(server) => server.prefetch([ahead(manifest)]),
 		(server) => collect(server, requestFor(manifest)),
 	];
 	for (const read of ways) {
@@ -139,11 +139,11 @@ test('a disk that hangs keeps the sectors of no other one waiting', async () => 
 	}
 });
 
-test('items are opened ahead in the order of the list, and the core hears of every sector', async () => {
+test('partitions are prefetched in list order, and every outcome reaches the core', async () => {
 	const first = fakeManifest(...range(50, 70));
 	const second = fakeManifest(...range(0, 20));
 	const { source, server, events } = setUp([...first, ...second]);
-	server.openAhead([
+	server.prefetch([
 		ahead(first, { partition: 1 }),
 		ahead(second, { partition: 2, randomness: hex32('11'.repeat(32)) }),
 	]);
@@ -159,10 +159,10 @@ test('items are opened ahead in the order of the list, and the core hears of eve
 	await server.stop();
 });
 
-test('a full cache stops opening ahead; what was read makes room; what nobody read stays', async () => {
+test('a full cache pauses prefetching, and only served proofs are evicted', async () => {
 	const manifest = fakeManifest(...range(0, 30));
 	const { source, server } = setUp(manifest, 10);
-	server.openAhead([ahead(manifest)]);
+	server.prefetch([ahead(manifest)]);
 	await until('the cache is full', () => source.attempts.length === 10);
 	const taken = source.attempts.slice(0, 4).sort((a, b) => a - b) as SectorNumber[];
 	const asked = manifest.filter(({ number }) => taken.includes(number));
@@ -179,16 +179,16 @@ test('a full cache stops opening ahead; what was read makes room; what nobody re
 	await server.stop();
 });
 
-test('with a full cache a sector that is asked for is opened on request', async () => {
+test('a requested sector is read even when the cache is full', async () => {
 	const manifest = fakeManifest(...range(0, 30));
 	const { source, server } = setUp(manifest, 10);
-	server.openAhead([ahead(manifest)]);
+	server.prefetch([ahead(manifest)]);
 	await until('the cache is full', () => source.attempts.length === 10);
 	assert.deepEqual(sectorsOf(await collect(server, requestFor(manifest.slice(25)))), range(25, 30));
 	await server.stop();
 });
 
-test('driven by the core: everything opened ahead stays open until the item has a result', async () => {
+test('with the real core, prefetched proofs stay cached until the partition has a result', async () => {
 	const manifest = fakeManifest(...range(0, 300));
 	const sectors = Bitfield.of(range(0, 300));
 	const source = new FakeVanillaSource(MINER, manifest);
@@ -196,7 +196,7 @@ test('driven by the core: everything opened ahead stays open until the item has 
 	const take = (effects: readonly Effect[]): void => {
 		for (const effect of effects) {
 			if (effect.type !== 'open-ahead') continue;
-			server.openAhead(effect.works.map((entry) => ({ ...entry, manifest })));
+			server.prefetch(effect.works.map((entry) => ({ ...entry, manifest })));
 		}
 	};
 	let told = 0;
@@ -226,14 +226,14 @@ test('driven by the core: everything opened ahead stays open until the item has 
 	await server.stop();
 });
 
-test('a sector that leaves the list and comes back is opened again, the others are not', async () => {
+test('only a relisted sector is read again', async () => {
 	const manifest = fakeManifest(...range(0, 20));
 	const { source, server, events } = setUp(manifest);
 	const whole = ahead(manifest);
-	server.openAhead([whole]);
+	server.prefetch([whole]);
 	await until('all opened', () => events.reduce((sum, { ok }) => sum + ok.size, 0) === 20);
-	server.openAhead([{ ...whole, sectors: whole.sectors.subtract(Bitfield.of([3])) }]);
-	server.openAhead([whole]);
+	server.prefetch([{ ...whole, sectors: whole.sectors.subtract(Bitfield.of([3])) }]);
+	server.prefetch([whole]);
 	await until('it was opened again', () => source.attempts.length === 21);
 	assert.equal(source.attempts[20], 3);
 	await collect(server, requestFor(manifest));
@@ -241,33 +241,33 @@ test('a sector that leaves the list and comes back is opened again, the others a
 	await server.stop();
 });
 
-test('who asks is served before what is opened ahead', async () => {
+test('requested sectors are served before prefetches', async () => {
 	const manifest = fakeManifest(...range(0, 200));
 	const { source, server } = setUp(manifest);
 	source.hold();
-	server.openAhead([ahead(manifest)]);
+	server.prefetch([ahead(manifest)]);
 	const asked = collect(server, requestFor(manifest.slice(190)));
 	source.release();
 	await asked;
-	// What was read already came first.
+	// Reads that had already started finish first.
 	const last = Math.max(...range(190, 200).map((sector) => source.attempts.indexOf(sector as SectorNumber)));
 	assert.ok(last < limits.vanillaWindow + 10, `it was the ${last}th`);
 	await server.stop();
 });
 
-test('a failed sector is told, and tried again in the next epoch, not before', async () => {
+test('a failed sector is reported and not retried before the next epoch', async () => {
 	const manifest = fakeManifest(1, 2, 3);
 	const { source, server, events } = setUp(manifest);
 	source.failures.set(sectorNumber(2), 'missing');
 	const work = ahead(manifest);
 	const told = (code: string): number =>
 		events.flatMap(({ failed }) => failed).filter((fault) => fault.sector === 2 && fault.code === code).length;
-	server.openAhead([work]);
+	server.prefetch([work]);
 	await until('told once', () => told('missing') === 1);
-	// The list as it comes again, with a less urgent item behind.
+	// The same list again, followed by a less urgent partition.
 	const later = ahead(fakeManifest(9), { partition: 1 });
 	assert.deepEqual(await collect(server, requestFor(manifest.slice(1, 2))), [{ sector: 2, failure: 'missing' }]);
-	server.openAhead([work, later]);
+	server.prefetch([work, later]);
 	await until('the later one was tried', () => source.attempts.includes(sectorNumber(9)));
 	assert.deepEqual([told('missing'), source.attempts.length], [1, 4]);
 	server.epochPassed();
@@ -279,7 +279,7 @@ test('a failed sector is told, and tried again in the next epoch, not before', a
 	await server.stop();
 });
 
-test('a request with a wrong commitment spoils nothing for the right one', async () => {
+test('a request with a wrong commitment does not affect the right one', async () => {
 	const manifest = fakeManifest(1, 2);
 	const { server } = setUp(manifest);
 	const wrong = manifest.map((sector) => ({ ...sector, commR: hex32('00'.repeat(32)) }));
@@ -292,7 +292,7 @@ test('a request with a wrong commitment spoils nothing for the right one', async
 	await server.stop();
 });
 
-test('a sector that kills the reading worker costs itself alone, and is left alone until the next epoch', async () => {
+test('a sector that crashes the worker fails alone and is not retried before the next epoch', async () => {
 	const manifest = fakeManifest(...range(0, 100));
 	const { source, server, events } = setUp(manifest);
 	source.fatal.add(sectorNumber(4));
@@ -312,7 +312,7 @@ test('a sector that kills the reading worker costs itself alone, and is left alo
 	await server.stop();
 });
 
-test('a reader that takes nothing makes the server read no more than a window', async () => {
+test('the server reads at most one window ahead of a stalled consumer', async () => {
 	const manifest = fakeManifest(...range(0, 500));
 	const { source, server } = setUp(manifest);
 	const reading = server.open(requestFor(manifest), never);
@@ -324,7 +324,7 @@ test('a reader that takes nothing makes the server read no more than a window', 
 	await server.stop();
 });
 
-test('over the stream: garbage is reset, the answer to a request is whole, an abort ends it', async () => {
+test('a stream resets on a malformed request, completes a valid one and stops on abort', async () => {
 	const manifest = fakeManifest(...range(0, 50));
 	const { server, source } = setUp(manifest);
 	const server0 = new MemoryStreams(nodeId('s'), () => undefined);

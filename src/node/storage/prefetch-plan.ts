@@ -1,7 +1,6 @@
 /**
- * What is to be opened before anybody asks: the open work items of this machine's sectors, the most urgent first, and
- * what became of each sector. A sector that failed is tried again in a later epoch, not sooner: two failures that are an
- * epoch apart are what the core may tell others as a refusal.
+ * Tracks which local sectors to prefetch, most urgent partition first. A failed sector is retried in the next epoch,
+ * because the core publishes a refusal only after failures in two different epochs.
  */
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { SectorNumber } from '../../domain/ids.ts';
@@ -10,15 +9,14 @@ import { type CommittedSector, type Manifest, manifestIndex } from '../../domain
 import type { SectorChallenge } from '../../domain/vanilla.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
-import { FolderLines } from './folder-lines.ts';
 import type { ReadOutcome, SectorRead } from './read-queue.ts';
-import type { ReadRoom } from './read-room.ts';
-import { spread } from './spread.ts';
+import type { ReadLimiter } from './read-scheduling.ts';
+import { FolderQueues, interleave } from './read-scheduling.ts';
 
-export interface AheadWork {
+export interface PrefetchWork {
 	readonly work: WorkItem;
 	readonly manifest: Manifest;
-	/** Those of the manifest that lie on this machine. */
+	/** The manifest's sectors that are stored locally. */
 	readonly sectors: Bitfield;
 }
 
@@ -27,8 +25,8 @@ interface Progress {
 	readonly sectors: Bitfield;
 	readonly group: string;
 	readonly manifest: Manifest;
-	/** Not asked for yet, in the order of reading. */
-	readonly waiting: FolderLines<SectorNumber>;
+	/** Sectors not requested yet, in reading order. */
+	readonly waiting: FolderQueues<SectorNumber>;
 	readonly failed: Set<SectorNumber>;
 	readonly done: Set<SectorNumber>;
 }
@@ -37,7 +35,7 @@ export function challengeGroup({ proofType, miner, randomness }: SectorChallenge
 	return `${proofType}/${miner}/${randomness}`;
 }
 
-/** The commitment is part of it: a request with a wrong one must not spoil the answer to a right one. */
+/** Includes comm_r, so that a request with a wrong commitment cannot poison the result for the right one. */
 export function sectorKey(group: string, { number, commR }: CommittedSector): string {
 	return `${group}/${number}/${commR}`;
 }
@@ -52,9 +50,9 @@ export function readOf(
 	return { group, key: sectorKey(group, sector), challenge, sector, folder: source.folderOf(miner, sector.number) };
 }
 
-export class AheadPlan {
+export class PrefetchPlan {
 	readonly #source: Pick<VanillaSource, 'folderOf'>;
-	/** In the order of urgency. */
+	/** Most urgent first. */
 	#works: readonly Progress[] = [];
 	#byGroup: ReadonlyMap<string, readonly Progress[]> = new Map();
 
@@ -62,22 +60,22 @@ export class AheadPlan {
 		this.#source = source;
 	}
 
-	/** Replaces the list. What is known of an item that stays is kept. */
-	replace(works: readonly AheadWork[]): void {
+	/** Replaces the list and keeps the progress of partitions that remain. */
+	replace(works: readonly PrefetchWork[]): void {
 		const known = new Map(this.#works.map((progress) => [progress.work.id, progress]));
 		this.#works = works.slice(0, limits.vanillaWorks).map((next) => {
 			const progress = known.get(next.work.id);
 			if (progress === undefined) return this.#begin(next);
-			return progress.sectors.equals(next.sectors) ? progress : this.#goOn(progress, next);
+			return progress.sectors.equals(next.sectors) ? progress : this.#update(progress, next);
 		});
 		this.#byGroup = Map.groupBy(this.#works, ({ group }) => group);
 	}
 
-	/** The next sector to open that there is room for, asked for once; undefined when there is none, or no memory for it. */
-	next(room: ReadRoom, fits: (work: WorkItem) => boolean): SectorRead | undefined {
+	/** Takes the next sector that fits both the read limit and the cache. */
+	next(limiter: ReadLimiter, fits: (work: WorkItem) => boolean): SectorRead | undefined {
 		for (const progress of this.#works) {
 			while (fits(progress.work)) {
-				const number = progress.waiting.take(room);
+				const number = progress.waiting.take(limiter);
 				if (number === undefined) break;
 				const sector = progress.manifest[manifestIndex(progress.manifest, number)];
 				if (sector !== undefined && !progress.done.has(number)) return readOf(this.#source, progress.work, sector);
@@ -86,7 +84,7 @@ export class AheadPlan {
 		return undefined;
 	}
 
-	/** Notes the outcome of a sector, opened ahead or on request; returns the open items that it belongs to. */
+	/** Records the outcome of any read and returns the listed partitions that contain the sector. */
 	settle(read: SectorRead, outcome: ReadOutcome): readonly WorkItem[] {
 		const owners = this.#owners(read);
 		for (const { done, failed } of owners) {
@@ -96,7 +94,7 @@ export class AheadPlan {
 		return owners.map(({ work }) => work);
 	}
 
-	/** Lets failed sectors be tried again, after those that were not tried yet: a disk that hangs keeps no other waiting. */
+	/** Queues failed sectors behind the untried ones, so that a hung disk does not delay those. */
 	retryFailed(): void {
 		for (const progress of this.#works) {
 			progress.waiting.add(progress.failed);
@@ -104,7 +102,7 @@ export class AheadPlan {
 		}
 	}
 
-	/** Whether the sector belongs to an item of the list. */
+	/** Whether the sector belongs to a listed partition. */
 	wants(read: SectorRead): boolean {
 		return this.#owners(read).length > 0;
 	}
@@ -117,37 +115,37 @@ export class AheadPlan {
 		);
 	}
 
-	#begin({ work, manifest, sectors }: AheadWork): Progress {
+	#begin({ work, manifest, sectors }: PrefetchWork): Progress {
 		return {
 			work,
 			sectors,
 			group: challengeGroup(work),
 			manifest,
-			waiting: this.#lines(work, orderOf(manifest, sectors)),
+			waiting: this.#queues(work, orderOf(manifest, sectors)),
 			failed: new Set(),
 			done: new Set(),
 		};
 	}
 
-	/** Another set of sectors of the same item: those that stay are where they were, the ones asked for included. */
-	#goOn(before: Progress, { sectors }: AheadWork): Progress {
+	/** Applies a changed sector set. Remaining sectors keep their progress, including reads in flight. */
+	#update(before: Progress, { sectors }: PrefetchWork): Progress {
 		const stays = (number: SectorNumber): boolean => sectors.has(number);
 		const added = orderOf(before.manifest, sectors.subtract(before.sectors));
 		return {
 			...before,
 			sectors,
-			waiting: this.#lines(before.work, [...before.waiting.items().filter(stays), ...added]),
+			waiting: this.#queues(before.work, [...before.waiting.items().filter(stays), ...added]),
 			failed: new Set([...before.failed].filter(stays)),
 			done: new Set([...before.done].filter(stays)),
 		};
 	}
 
-	#lines({ miner }: WorkItem, sectors: Iterable<SectorNumber>): FolderLines<SectorNumber> {
-		return new FolderLines((sector) => this.#source.folderOf(miner, sector), sectors);
+	#queues({ miner }: WorkItem, sectors: Iterable<SectorNumber>): FolderQueues<SectorNumber> {
+		return new FolderQueues((sector) => this.#source.folderOf(miner, sector), sectors);
 	}
 }
 
-/** In which those of the manifest are read that lie here. */
+/** The manifest's local sectors in reading order. */
 function orderOf(manifest: Manifest, sectors: Bitfield): readonly SectorNumber[] {
-	return spread(manifest.map(({ number }) => number).filter((number) => sectors.has(number)));
+	return interleave(manifest.map(({ number }) => number).filter((number) => sectors.has(number)));
 }

@@ -1,22 +1,22 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { AheadPlan } from '../../../../src/node/storage/ahead-plan.ts';
+import { PrefetchPlan } from '../../../../src/node/storage/prefetch-plan.ts';
 import type { SectorRead } from '../../../../src/node/storage/read-queue.ts';
-import { ReadRoom } from '../../../../src/node/storage/read-room.ts';
+import { ReadLimiter } from '../../../../src/node/storage/read-scheduling.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
 
 const manifest = fakeManifest(1, 2, 3);
 const list = (...numbers: readonly number[]) => [{ work: workOf(manifest), manifest, sectors: Bitfield.of(numbers) }];
 
-/** Each sector lies in the storage folder of its number. */
-const newPlan = (): AheadPlan => new AheadPlan({ folderOf: (_miner, sector) => sector });
+/** Each sector has its own storage path. */
+const newPlan = (): PrefetchPlan => new PrefetchPlan({ folderOf: (_miner, sector) => sector });
 
-/** Where there is room and memory for all. */
-const nextOf = (plan: AheadPlan): SectorRead | undefined => plan.next(new ReadRoom(1), () => true);
+/** Ignores the read and cache limits. */
+const nextOf = (plan: PrefetchPlan): SectorRead | undefined => plan.next(new ReadLimiter(1), () => true);
 
-/** Everything that is to be opened now; odd sectors can be, even ones cannot. */
-function openAll(plan: AheadPlan): number[] {
+/** Takes all pending sectors. Odd ones succeed and even ones fail. */
+function openAll(plan: PrefetchPlan): number[] {
 	const opened: number[] = [];
 	for (let read = nextOf(plan); read !== undefined; read = nextOf(plan)) {
 		opened.push(read.sector.number);
@@ -26,14 +26,14 @@ function openAll(plan: AheadPlan): number[] {
 	return opened;
 }
 
-test('each sector of the list is given once', () => {
+test('each listed sector is returned once', () => {
 	const plan = newPlan();
 	plan.replace(list(1, 3));
 	assert.deepEqual(openAll(plan), [1, 3]);
 	assert.deepEqual(openAll(plan), []);
 });
 
-test('what is known of a sector stays while it is on the list; one that comes back is opened again', () => {
+test('a sector keeps its progress while listed and is read again after being relisted', () => {
 	const plan = newPlan();
 	plan.replace(list(1, 2, 3));
 	assert.deepEqual(openAll(plan), [1, 2, 3]);
@@ -44,7 +44,7 @@ test('what is known of a sector stays while it is on the list; one that comes ba
 	assert.deepEqual(openAll(plan), [2, 3]);
 });
 
-test('what failed is given again when it may be retried, what was opened is not', () => {
+test('a retry returns only the failed sectors', () => {
 	const plan = newPlan();
 	plan.replace(list(1, 2));
 	openAll(plan);
@@ -52,25 +52,25 @@ test('what failed is given again when it may be retried, what was opened is not'
 	assert.deepEqual(openAll(plan), [2]);
 });
 
-test('a sector that there is no room or no memory for is the next again', () => {
+test('a sector that exceeds the read or cache limit stays next in line', () => {
 	const plan = newPlan();
 	plan.replace(list(1, 2));
-	const room = new ReadRoom(1);
-	room.enter(1);
-	assert.equal(plan.next(room, () => true)?.sector.number, 2);
+	const limiter = new ReadLimiter(1);
+	limiter.enter(1);
+	assert.equal(plan.next(limiter, () => true)?.sector.number, 2);
 	assert.equal(
-		plan.next(room, () => true),
+		plan.next(limiter, () => true),
 		undefined,
 	);
-	room.leave(1);
+	limiter.leave(1);
 	assert.equal(
-		plan.next(room, () => false),
+		plan.next(limiter, () => false),
 		undefined,
 	);
-	assert.equal(plan.next(room, () => true)?.sector.number, 1);
+	assert.equal(plan.next(limiter, () => true)?.sector.number, 1);
 });
 
-test('a sector belongs to the listed items that hold it under the same commitment and challenge', () => {
+test('a sector belongs to the listed partitions with the same commitment and challenge', () => {
 	const plan = newPlan();
 	plan.replace(list(1, 2));
 	const read = nextOf(plan) as SectorRead;

@@ -5,8 +5,8 @@ import { PosterError } from '../../../../src/domain/errors.ts';
 import type { Hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Manifest } from '../../../../src/domain/manifest.ts';
-import { AheadLoader } from '../../../../src/node/storage/ahead-loader.ts';
-import type { AheadWork } from '../../../../src/node/storage/ahead-plan.ts';
+import { PrefetchLoader } from '../../../../src/node/storage/prefetch-loader.ts';
+import type { PrefetchWork } from '../../../../src/node/storage/prefetch-plan.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
 
@@ -17,11 +17,11 @@ const listOf = (count: number, from = 0) =>
 		return { work: workOf(manifest, { partition: from + i }), manifest, sectors: Bitfield.of([from + i]) };
 	});
 
-/** A book that answers in later turns of the loop and counts what is asked of it. */
+/** An asynchronous manifest store that counts reads. */
 function setUp(works: ReturnType<typeof listOf>) {
 	const disk = new Map<Hex32, Manifest>(works.map(({ work, manifest }) => [work.sectorRoot, manifest]));
 	const reads: Hex32[] = [];
-	const told: (readonly AheadWork[])[] = [];
+	const told: (readonly PrefetchWork[])[] = [];
 	const bench = { disk, reads, told, most: 0, failing: false };
 	let reading = 0;
 	const get = async (root: Hex32): Promise<Manifest | undefined> => {
@@ -32,14 +32,14 @@ function setUp(works: ReturnType<typeof listOf>) {
 		if (bench.failing) throw new PosterError('store-io', 'as the test asked');
 		return disk.get(root);
 	};
-	const loader = new AheadLoader({ book: { get }, log: memoryLog() }, (list) => told.push(list));
+	const loader = new PrefetchLoader({ book: { get }, log: memoryLog() }, (list) => told.push(list));
 	const opened = (): readonly number[] => (told.at(-1) ?? []).map(({ work }) => work.partition);
 	return { loader, bench, opened };
 }
 
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
 
-test('of a long list the most urgent items are loaded, as many as the plan takes, one at a time', async () => {
+test('only the most urgent manifests of a long list are loaded, one at a time', async () => {
 	const works = listOf(limits.vanillaWorks + 50);
 	const { loader, bench, opened } = setUp(works);
 	await loader.open({ works });
@@ -48,7 +48,7 @@ test('of a long list the most urgent items are loaded, as many as the plan takes
 	assert.equal(bench.most, 1);
 });
 
-test('an item that stays is not loaded again, and one that leaves is gone at once', async () => {
+test('a listed manifest is loaded once, and an unlisted partition is dropped at once', async () => {
 	const works = listOf(100);
 	const { loader, bench, opened } = setUp(works);
 	await loader.open({ works });
@@ -62,7 +62,7 @@ test('an item that stays is not loaded again, and one that leaves is gone at onc
 	assert.equal(bench.reads.length, 101, 'what left is kept no longer');
 });
 
-test('lists that come faster than manifests hold nothing up: what was loaded counts, and the newest list wins', async () => {
+test('when lists change during loading, loaded manifests are used and the newest list wins', async () => {
 	const works = listOf(40);
 	const { loader, bench, opened } = setUp(works);
 	const first = loader.open({ works });
@@ -77,7 +77,7 @@ test('lists that come faster than manifests hold nothing up: what was loaded cou
 	assert.equal(bench.reads.length, 30);
 });
 
-test('a manifest that cannot be read keeps no other one away, and is tried again with the next list', async () => {
+test('an unreadable manifest does not block others and is retried with the next list', async () => {
 	const works = listOf(3);
 	const { loader, bench, opened } = setUp(works);
 	await loader.open({ works: works.slice(0, 2) });
@@ -89,7 +89,7 @@ test('a manifest that cannot be read keeps no other one away, and is tried again
 	assert.deepEqual(opened(), [0, 1, 2]);
 });
 
-test('after its end nothing is opened any more, also not what is being loaded', async () => {
+test('nothing is prefetched after stop, even if a manifest was loading', async () => {
 	const works = listOf(3);
 	const { loader, opened } = setUp(works);
 	const loading = loader.open({ works });

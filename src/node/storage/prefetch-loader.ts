@@ -1,7 +1,6 @@
 /**
- * Brings the manifests of the items to open ahead into memory: only of those that the plan takes, one after another, and
- * each once while its item stays. The list comes anew with each result and can have thousands of items: to decode all
- * of them in one go held the event loop for seconds.
+ * Loads the manifests of the partitions to prefetch, one at a time and each only once. The core sends a new list with
+ * every result. It can name thousands of partitions, and decoding them all would block the event loop for seconds.
  */
 import type { EffectOf } from '../../core/api.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -10,56 +9,55 @@ import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
 import type { Log } from '../../ports/log.ts';
 import type { ManifestBook } from '../chain/manifest-store.ts';
-import type { AheadWork } from './ahead-plan.ts';
+import type { PrefetchWork } from './prefetch-plan.ts';
 
 type Wanted = EffectOf<'open-ahead'>['works'];
 
-export interface AheadLoaderPorts {
+export interface PrefetchLoaderPorts {
 	readonly book: Pick<ManifestBook, 'get'>;
 	readonly log: Log;
 }
 
-export class AheadLoader {
-	readonly #ports: AheadLoaderPorts;
-	readonly #openAhead: (works: readonly AheadWork[]) => void;
+export class PrefetchLoader {
+	readonly #ports: PrefetchLoaderPorts;
+	readonly #prefetch: (works: readonly PrefetchWork[]) => void;
 	/** The newest list. */
 	#wanted: Wanted = [];
-	/** Of the list's items, as the plan holds them. */
+	/** By sector root. */
 	readonly #manifests = new Map<Hex32, Manifest>();
 	#loading = false;
-	/** A manifest came since the plan heard of the list. */
-	#untold = false;
+	/** A manifest was loaded since the last `#publish`. */
+	#dirty = false;
 
-	/** `openAhead` replaces the list of what is opened. */
-	constructor(ports: AheadLoaderPorts, openAhead: (works: readonly AheadWork[]) => void) {
+	/** `prefetch` replaces the server's prefetch list. */
+	constructor(ports: PrefetchLoaderPorts, prefetch: (works: readonly PrefetchWork[]) => void) {
 		this.#ports = ports;
-		this.#openAhead = openAhead;
+		this.#prefetch = prefetch;
 	}
 
-	/** Effect `open-ahead`. Items whose manifest is in memory count at once, the others when all of theirs are. */
+	/** Handles `open-ahead`. Partitions with a loaded manifest are passed on at once, and the others after loading. */
 	async open({ works }: Pick<EffectOf<'open-ahead'>, 'works'>): Promise<void> {
 		this.#wanted = works.slice(0, limits.vanillaWorks);
-		this.#tell();
+		this.#publish();
 		if (this.#loading) return;
 		this.#loading = true;
 		try {
 			await this.#load();
 		} catch (error) {
-			// What is not opened ahead is opened on request.
+			// These sectors are still read on request.
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code }, 'less is opened ahead: a manifest could not be read');
+			this.#ports.log.warn({ error, code: error.code }, 'cannot read a manifest for prefetching');
 		} finally {
 			this.#loading = false;
 		}
-		if (this.#untold) this.#tell();
+		if (this.#dirty) this.#publish();
 	}
 
-	/** Nothing more is opened ahead. */
 	stop(): void {
 		this.#wanted = [];
 	}
 
-	/** Starts over with each newer list. Every read gives the event loop a turn. */
+	/** Restarts when the list changes. Each read yields to the event loop. */
 	async #load(): Promise<void> {
 		let list: Wanted;
 		do {
@@ -69,18 +67,18 @@ export class AheadLoader {
 				const manifest = await this.#ports.book.get(work.sectorRoot);
 				if (manifest !== undefined) {
 					this.#manifests.set(work.sectorRoot, manifest);
-					this.#untold = true;
+					this.#dirty = true;
 				}
 				if (list !== this.#wanted) break;
 			}
 		} while (list !== this.#wanted);
 	}
 
-	#tell(): void {
-		this.#untold = false;
+	#publish(): void {
+		this.#dirty = false;
 		const roots = new Set(this.#wanted.map(({ work }) => work.sectorRoot));
 		for (const root of this.#manifests.keys()) if (!roots.has(root)) this.#manifests.delete(root);
-		this.#openAhead(
+		this.#prefetch(
 			this.#wanted.flatMap(({ work, sectors }) => {
 				const manifest = this.#manifests.get(work.sectorRoot);
 				return manifest === undefined ? [] : [{ work, manifest, sectors }];
