@@ -1,5 +1,5 @@
-# Alert rules for the one Prometheus that scrapes every node of the mesh (README.md, "Metrics and alerts"), beside alerts.yaml.
-# Where nodes are missing they are wrong: on a machine without [chain] PosterNoChain would fire for ever.
+# Extra alert rules for a Prometheus that scrapes every node (README.md, "Metrics and alerts").
+# Do not load them for part of a mesh: without a chain node among the targets, PosterNoChain always fires.
 
 groups:
   - name: poster-whole-mesh
@@ -9,12 +9,12 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "no node follows the chain: nothing new is announced or sent"
-          action: "repair the full nodes"
+          summary: "No node follows the chain, so nothing is announced or submitted"
+          action: "Repair the full nodes"
       - alert: PosterRosterBehind
         expr: poster_roster_version < scalar(max(poster_roster_version))
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} follows roster version {{ $value }}, others a newer one"
-          action: "`poster-node roster show`, there and on the operator's machine"
+          summary: "{{ $labels.instance }} has the outdated roster version {{ $value }}"
+          action: "Compare `poster-node roster show` on that node and on the operator's machine"

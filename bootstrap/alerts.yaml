@@ -1,6 +1,6 @@
-# Alert rules for Prometheus, over what docs/metrics.md lists. What to do about each stands in docs/runbook.md.
-# They hold for a Prometheus that scrapes one node, and for one that scrapes all; the latter takes alerts-mesh.yaml as well.
-# The job is `poster-node`, and each node has an `instance` of its own: README.md, "Metrics and alerts".
+# Prometheus alert rules. See docs/metrics.md for the metrics and docs/alarms.md for the fixes.
+# They work for one node or many. A Prometheus that scrapes the whole mesh should also load alerts-mesh.yaml.
+# Name the job `poster-node` and give each node its own `instance` label (README.md, "Metrics and alerts").
 
 groups:
   - name: poster-deadlines
@@ -18,14 +18,14 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "alarm {{ $labels.code }}"
-          action: "docs/runbook.md, Is it well?"
+          action: "See docs/alarms.md#{{ $labels.code }}"
       - alert: PosterAlarm
         expr: max by (code) (poster_alarms) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "alarm {{ $labels.code }}"
-          action: "docs/runbook.md, Is it well?"
+          action: "See docs/alarms.md#{{ $labels.code }}"
 
   - name: poster-nodes
     rules:
@@ -34,28 +34,28 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: "others take over its work; look at its log and start it again"
+          summary: "{{ $labels.instance }} is unreachable"
+          action: "Check its log and restart it"
       - alert: PosterChainLost
         expr: poster_chain_following == 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "the full node of {{ $labels.instance }} does not answer"
-          action: "others announce meanwhile; repair the full node"
+          summary: "The full node of {{ $labels.instance }} is unreachable"
+          action: "Repair the full node. Other chain nodes keep announcing"
       - alert: PosterStoreStalled
         expr: poster_store_stalled_seconds > 30
         labels: { severity: critical }
         annotations:
-          summary: "the store of {{ $labels.instance }} refuses to write: it claims and sends nothing"
-          action: "free space; the node goes on by itself"
+          summary: "{{ $labels.instance }} cannot write its store, so it does not claim or submit"
+          action: "Free disk space. The node resumes by itself"
       - alert: PosterLoopBlocked
         expr: poster_loop_delay_p99_seconds > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} is overloaded: its renewals come late"
-          action: "fewer slots, or a higher [native] nice"
+          summary: "{{ $labels.instance }} is overloaded and renews its leases late"
+          action: "Reduce prover.slots or raise native.nice"
 
   - name: poster-mesh
     rules:
@@ -64,19 +64,19 @@ groups:
         for: 2m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} sees {{ $value }} members, less than half"
-          action: "look at the network between the sites"
+          summary: "{{ $labels.instance }} is connected to {{ $value }} members, fewer than half"
+          action: "Check the network between the sites"
       - alert: PosterMemberMissing
         expr: poster_members_connected < poster_members
         for: 30m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} sees {{ $value }} members only"
-          action: "start the missing ones, or remove them from the roster"
+          summary: "{{ $labels.instance }} is connected to only {{ $value }} members"
+          action: "Start the missing nodes, or remove them from the roster"
       - alert: PosterBanned
         expr: poster_mesh_banned > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value }} members"
-          action: "`poster-node bans` names them and the reason"
+          summary: "{{ $labels.instance }} has banned {{ $value }} members"
+          action: "Run `poster-node bans` to see the members and reasons"

@@ -6,15 +6,13 @@
 # Any other command: docker compose -f bootstrap/compose.yaml exec prover node /app/src/cli/main.ts status --home /home/poster
 # Put each role's example from this folder into its home as config.toml.
 #
-# Ports: nodes tell each other the addresses at which they listen. So the containers are on the network of the machine, where
-# these are addresses that other machines reach, and two nodes of one machine need two ports:
+# Nodes advertise their listen addresses, so the containers use the host network. Each node needs its own port:
 #   homes/bootstrap/config.toml   [network] listen = ["/ip4/0.0.0.0/tcp/4101"]
 #   homes/prover/config.toml      [network] listen = ["/ip4/0.0.0.0/tcp/4102"]
-# Behind NAT, name the outer address beside it: announce = ["/ip4/192.0.2.1/tcp/4102"], with the port that is forwarded.
+# Behind NAT, add the public address and forwarded port: announce = ["/ip4/192.0.2.1/tcp/4102"]
 #
-# On a network of Docker's own (no `network_mode: host`) a node would tell an address such as 172.18.0.2, which no other
-# machine reaches. There each needs both: `ports` with the same number on both sides, e.g. ["4102:4102"] for the node that
-# listens on 4102, and `announce` with the machine's address and that port. `poster-node status` shows what a node tells.
+# On a Docker bridge network, a node would advertise an unreachable address such as 172.18.0.2. In that case, publish its
+# port (ports: ["4102:4102"]) and set `announce` to the host's address. `poster-node status` shows the advertised addresses.
 
 x-node: &node
   build:
@@ -23,10 +21,10 @@ x-node: &node
   image: poster-node
   command: ["start", "--home", "/home/poster"]
   network_mode: host
-  # Also after a reboot, at which nodes end in order. To end one for good: `docker compose -f bootstrap/compose.yaml stop prover`;
-  # after `poster-node stop` it is started again.
+  # Nodes exit with code 0 at a reboot, so on-failure would not restart them. Docker also restarts a node after
+  # `poster-node stop`. To stop one for good, run `docker compose -f bootstrap/compose.yaml stop prover`.
   restart: unless-stopped
-  # SIGTERM releases the claims first.
+  # On SIGTERM the node first releases its leases.
   stop_grace_period: 30s
 
 services:

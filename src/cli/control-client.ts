@@ -1,4 +1,4 @@
-/** Talks to the control API of the node that runs on a home; control.json there names its address and token. */
+/** Client for a running node's control API. It reads the address and token from control.json in the home. */
 import { z } from 'zod';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
@@ -7,39 +7,39 @@ import { readSecretFile } from '../node/home/files.ts';
 import { homePaths } from '../node/home/home.ts';
 
 const ControlFileShape = z.object({ url: z.url(), token: z.string().min(1), pid: z.int() });
-/** What makes an answer to GET /status that of the node that wrote control.json. */
+/** The pid in /status identifies the node that wrote control.json. */
 const StatusShape = z.object({ pid: z.int() });
 const ErrorShape = z.object({
 	error: z.object({ code: z.string(), message: z.string(), advice: z.string().nullable() }),
 });
 
 export interface ControlClient {
-	/** For requests whose answer is no JSON: a URL with the path, and the headers that it needs. */
+	/** The URL and headers for a request whose response is not JSON. */
 	access(path: string): { readonly url: string; readonly headers: Readonly<Record<string, string>> };
-	/** The answer's JSON. Rejects `node-not-running`, also when what answers is no node, or the API's own error. */
+	/** Returns the parsed response. Rejects with the API's error, or `node-not-running` if no node responds. */
 	get<T>(path: string): Promise<T>;
-	/** `timeoutMs`: for what takes longer than an answer usually may. */
+	/** `timeoutMs` overrides the default for slow requests. */
 	post<T>(path: string, body: Uint8Array | object, timeoutMs?: number): Promise<T>;
 	delete(path: string): Promise<void>;
-	/** Everything that the node tells from now on, until the signal aborts or the node ends. */
+	/** Subscribes to `/events` until the signal aborts or the node stops. */
 	events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>>;
 }
 
-/** Rejects `node-not-running` when no node left its address in the home. */
+/** Rejects `node-not-running` if no node is running in the home. */
 export async function connectControl(home: string): Promise<ControlClient> {
 	const client = await findControl(home);
 	if (client === undefined) throw notRunning(home);
 	return client;
 }
 
-/** Undefined when no node runs on this home. */
+/** Returns undefined if no node is running in the home. */
 export async function findControl(home: string): Promise<ControlClient | undefined> {
 	const paths = homePaths(home);
 	const bytes = await readSecretFile(paths.control, limits.keyFileBytes);
 	if (bytes === undefined) return undefined;
 	const file = parseFile(bytes.toString('utf8'), home);
 	const client = new HttpClient(file, home);
-	// The file may be left over from a node that was killed, and its port belong to any other program by now.
+	// A killed node leaves the file behind, and another program may have taken its port.
 	return (await client.isAlive()) ? client : undefined;
 }
 
@@ -84,7 +84,7 @@ class HttpClient implements ControlClient {
 			const status = StatusShape.safeParse(await this.get('/status'));
 			return status.success && status.data.pid === this.#file.pid;
 		} catch (error) {
-			// A token of ours that is refused: the node of another home has the port by now.
+			// A refused token means that another node has taken the port.
 			if (isPosterError(error, 'node-not-running', 'control-token')) return false;
 			throw error;
 		}
@@ -106,7 +106,7 @@ class HttpClient implements ControlClient {
 		try {
 			return await response.json();
 		} catch (error) {
-			// No JSON, or none within the time: whatever answers there, it is no node.
+			// A server that does not return JSON in time is not our node.
 			throw notRunning(this.#home, error);
 		}
 	}
@@ -161,9 +161,9 @@ function parseFile(text: string, home: string): z.infer<typeof ControlFileShape>
 }
 
 function notRunning(home: string, cause?: unknown): PosterError {
-	return new PosterError('node-not-running', `no node answers on the home ${homePaths(home).root}`, {
+	return new PosterError('node-not-running', `no running node found in ${homePaths(home).root}`, {
 		cause,
-		advice: `Start it with \`poster-node start --home ${homePaths(home).root}\`, or name another home with --home.`,
+		advice: `Start it with \`poster-node start --home ${homePaths(home).root}\`, or pass another --home.`,
 		meta: { home },
 	});
 }

@@ -1,11 +1,10 @@
 /**
- * When a command that runs on is told to end: by a signal, or by the end of the program that started it with an IPC
- * channel (`fork`, or `spawn` with `stdio: 'ipc'` of Node). The kernel closes the channel also when that program is
- * killed, so that no supervisor leaves anything behind.
+ * Shutdown requests for long-running commands: SIGINT, SIGTERM, or a closed IPC channel to the parent. The kernel
+ * closes the channel even if the parent is killed, so no child is orphaned.
  */
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
-/** Runs until `run` is over or told to end; what it rejects because it was told is no failure. */
+/** Calls `run` with a signal that aborts on shutdown. Rejecting with the abort reason counts as success. */
 export async function untilEnd(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
 	const ending = new AbortController();
 	onEnd(() => ending.abort());
@@ -16,11 +15,11 @@ export async function untilEnd(run: (signal: AbortSignal) => Promise<void>): Pro
 	}
 }
 
-/** Calls `end` at the first of them; at once when the channel has closed by now. */
+/** Calls `end` on a shutdown request, or immediately if the IPC channel is already closed. */
 export function onEnd(end: () => void): void {
 	for (const signal of SIGNALS) process.once(signal, end);
 	process.once('disconnect', end);
-	// The listener would keep this process running for as long as its supervisor lives.
+	// Otherwise the listener would keep this process alive as long as its parent.
 	process.channel?.unref();
 	if (process.send !== undefined && !process.connected) end();
 }

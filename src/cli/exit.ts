@@ -1,15 +1,15 @@
-/** Exit codes and how a failure is told: what happened, what to do, and a code that scripts can rely on. */
+/** Exit codes and error output. */
 import { PosterError } from '../domain/errors.ts';
 
 export const EXIT = {
 	ok: 0,
-	/** The command ran and did not reach its goal. */
+	/** The command failed. */
 	failed: 1,
 	/** The command line is wrong. */
 	usage: 2,
-	/** Config, home, key, roster, store or a program that the node needs cannot be used. */
+	/** The config, home, a key, the roster, the store or a required program is unusable. */
 	home: 3,
-	/** No node runs on this home, or it does not answer. */
+	/** The node is not running or does not respond. */
 	notRunning: 4,
 	/** Refused: token, signature, permission, membership. */
 	refused: 5,
@@ -17,9 +17,9 @@ export const EXIT = {
 
 const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	[/^usage$/, EXIT.usage],
-	// A disk that is full or fails, a store that the next start replaces, another process that still ends.
+	// A restart may fix these: a full or failing disk, a corrupt store, or a previous process that is still exiting.
 	[/^(store-(full|io|locked|corrupt)|home-in-use)$/, EXIT.failed],
-	// What the config names is missing or empty: its disk or share may be mounted after the node starts.
+	// A restart may fix these too, because a configured path may be mounted after the node starts.
 	[/^(config-(params|path)|(prover|winning)-no-(params|key))$/, EXIT.failed],
 	[/^node-not-running$/, EXIT.notRunning],
 	[
@@ -30,7 +30,7 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	[/^(mesh-cloned|prover-(memory|cores)|node-open-files|native-(missing|refused|no-cargo|no-nvcc))$/, EXIT.home],
 ];
 
-/** What the system says of a disk that may be well again without anybody touching the node. */
+/** Disk errors that can clear without any change to the node. */
 const DISK_TROUBLE = ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS'];
 
 export function exitCodeOf(error: unknown): number {
@@ -38,7 +38,7 @@ export function exitCodeOf(error: unknown): number {
 	return BY_CODE.find(([pattern]) => pattern.test(error.code))?.[1] ?? EXIT.failed;
 }
 
-/** Lines for people; the stack only with `--verbose`, and for bugs, where it is all there is. */
+/** Formats an error for the terminal. Stack traces appear with `--verbose` and for internal errors. */
 export function errorText(error: unknown, verbose: boolean): string {
 	if (!(error instanceof PosterError)) {
 		const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);

@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 /**
- * The program's entry. Compiled code is kept beside the dependencies, so that a process of the same version starts in half
- * the time; hence the import of all else comes after. Where the folder cannot be written, starts take as long as ever.
+ * The entry point. It enables the compile cache, which halves the startup time, and only then imports the rest. A
+ * read-only cache directory just disables the cache.
  */
 import nodeModule from 'node:module';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** The native worker of commands that run without a node: found, or built while the terminal shows how far it is. */
+/** Finds or builds the native worker for commands that run without a node, and shows build progress. */
 import { prepareNative } from './demo/preparation.ts';
 import { progressText } from './demo/progress-text.ts';
 import { openLine } from './progress-line.ts';

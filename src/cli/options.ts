@@ -1,4 +1,4 @@
-/** Parsers of command line values; commander prints their complaint together with the option's name. */
+/** Parsers for command line values. Commander adds the option's name to their errors. */
 import { InvalidArgumentError, Option } from 'commander';
 import { actorIdOfAddress, normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
@@ -9,24 +9,24 @@ import { ROLES, type Role } from '../domain/roster.ts';
 import { isParameterSource } from '../node/config/fields.ts';
 import { defaultHome } from '../node/home/home.ts';
 
-/** Of deadlines, partitions and ports. */
+/** Upper bound for deadline indexes, partition indexes and ports. */
 export const MAX_INDEX = 0xffff;
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
 export function homeOption(): Option {
-	return new Option('--home <dir>', 'folder of the node').argParser(pathText).default(defaultHome(), '~/.poster-node');
+	return new Option('--home <dir>', 'node home directory').argParser(pathText).default(defaultHome(), '~/.poster-node');
 }
 
 export function jsonOption(): Option {
-	return new Option('--json', 'answer with one JSON object');
+	return new Option('--json', 'print the result as JSON');
 }
 
 export function count(min: number, max: number): (text: string) => number {
 	return (text) => {
 		const value = Number(text);
 		if (!/^\d+$/.test(text) || value < min || value > max) {
-			throw new InvalidArgumentError(`It is a whole number from ${min} to ${max}.`);
+			throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`);
 		}
 		return value;
 	};
@@ -34,7 +34,7 @@ export function count(min: number, max: number): (text: string) => number {
 
 export function nameText(text: string): string {
 	if (!NAME.test(text))
-		throw new InvalidArgumentError('A name has 1 to 63 letters, digits, dots, dashes, underscores.');
+		throw new InvalidArgumentError('Expected 1 to 63 letters, digits, dots, dashes or underscores.');
 	return text;
 }
 
@@ -42,37 +42,37 @@ export function networkText(text: string): string {
 	return canonicalNetwork(nameText(text));
 }
 
-/** An empty one, as of a shell variable that is not set, would mean the folder that the command runs in. */
+/** Rejects an empty path, as from an unset shell variable. It would resolve to the working directory. */
 export function pathText(text: string): string {
-	if (text === '') throw new InvalidArgumentError('It is empty.');
+	if (text === '') throw new InvalidArgumentError('The path is empty.');
 	return text;
 }
 
 export function minerId(text: string): ActorId {
-	return addressed('It is no miner id such as f01000.', () => actorIdOfAddress(text));
+	return addressed('Expected a miner address such as f01000.', () => actorIdOfAddress(text));
 }
 
-/** May be given many times. */
+/** Repeatable. */
 export function minerIds(text: string, before: readonly ActorId[] = []): readonly ActorId[] {
 	return [...before, minerId(text)];
 }
 
-/** Key address in normal form: only f1 and f3 addresses sign. */
+/** Returns the normalized address. Only f1 and f3 addresses can sign. */
 export function senderAddress(text: string): string {
-	const complaint = 'It is no f1 or f3 address.';
-	return addressed(complaint, () => {
+	const message = 'Expected an f1 or f3 address.';
+	return addressed(message, () => {
 		const { protocol } = parseAddress(text);
-		if (protocol !== 1 && protocol !== 3) throw new InvalidArgumentError(complaint);
+		if (protocol !== 1 && protocol !== 3) throw new InvalidArgumentError(message);
 		return normalizeAddress(text);
 	});
 }
 
-/** May be given many times. */
+/** Repeatable. */
 export function senders(text: string, before: readonly string[] = []): readonly string[] {
 	return [...before, senderAddress(text)];
 }
 
-/** Empty, as the roster has it, for `all`. */
+/** `all` becomes the empty list, which means all miners in a roster. */
 export function minerList(text: string): readonly ActorId[] {
 	if (text === 'all') return [];
 	return text.split(',').map((item) => minerId(item.trim()));
@@ -86,11 +86,11 @@ export function roleList(text: string): readonly Role[] {
 	});
 }
 
-export function kindOption(what = 'which proofs'): Option {
+export function kindOption(what = 'kind of PoSt'): Option {
 	return new Option('--kind <kind>', what).choices(['window', 'winning', 'both']);
 }
 
-/** May be given many times. */
+/** Repeatable. */
 export function sectorSizes(text: string, before: readonly SectorSizeName[] = []): readonly SectorSizeName[] {
 	const size = SECTOR_SIZES.find((name) => name === text);
 	if (size === undefined) throw new InvalidArgumentError(`Sector sizes are ${SECTOR_SIZES.join(', ')}.`);
@@ -101,17 +101,17 @@ export function texts(text: string, before: readonly string[] = []): readonly st
 	return [...before, text];
 }
 
-/** May be given many times. */
+/** Repeatable. */
 export function sources(text: string, before: readonly string[] = []): readonly string[] {
-	if (!isParameterSource(text)) throw new InvalidArgumentError('It is no folder, nor a URL of http or https.');
+	if (!isParameterSource(text)) throw new InvalidArgumentError('Expected a directory or an http(s) URL.');
 	return [...before, text];
 }
 
-function addressed<T>(complaint: string, run: () => T): T {
+function addressed<T>(message: string, run: () => T): T {
 	try {
 		return run();
 	} catch (error) {
-		if (isPosterError(error)) throw new InvalidArgumentError(complaint);
+		if (isPosterError(error)) throw new InvalidArgumentError(message);
 		throw error;
 	}
 }

@@ -1,17 +1,17 @@
-/** Where commands write: answers to stdout, remarks to stderr, so that a pipe carries nothing but the answer. */
+/** Results go to stdout and diagnostics go to stderr, so a pipe carries only the result. */
 
 let readerLeft = (): void => process.exit();
 
-/** Whoever reads the answer may have had enough of it (`| head`): that ends a command, and is no failure. */
-export function watchReader(): void {
+/** Exits quietly when the reader closes stdout, as `| head` does. */
+export function exitOnClosedStdout(): void {
 	process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 		if (error.code !== 'EPIPE') throw error;
 		readerLeft();
 	});
 }
 
-/** The command goes on without anybody who reads. */
-export function outliveReader(): void {
+/** Keeps the process running after stdout is closed. */
+export function ignoreClosedStdout(): void {
 	readerLeft = () => undefined;
 }
 

@@ -1,7 +1,4 @@
-/**
- * The command line: what can be asked, and with which options, by topic in `program/`. Each command's code is loaded when
- * it is asked for.
- */
+/** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
 import { Command } from 'commander';
 import { programVersion } from '../node/runtime/version.ts';
 import { homeOption, jsonOption } from './options.ts';
@@ -13,14 +10,14 @@ import { addNodeCommands } from './program/node.ts';
 import { addParamsCommands } from './program/params.ts';
 import { addRosterCommands } from './program/roster.ts';
 
-/** Everything that can be asked; parsing rejects with `CommanderError`. */
+/** Parse errors reject with `CommanderError`. */
 export function program(): Command {
 	const root = new Command('poster-node')
 		.description('A mesh of nodes that proves Filecoin storage without a central scheduler.')
-		.option('--verbose', 'show stacks and causes of errors')
+		.option('--verbose', 'show stack traces and causes of errors')
 		.addHelpText('after', EXIT_HELP)
 		.showHelpAfterError(`(${HELP_ADVICE})`)
-		// Before the commands, which copy it. A program that reads JSON gets its error from `main`.
+		// Set before adding commands, which inherit it. With --json, `run` prints the error instead.
 		.configureOutput({ writeErr: (text) => void (wantsJson() || process.stderr.write(text)) })
 		.exitOverride();
 	addHomeCommands(root);
@@ -31,9 +28,7 @@ export function program(): Command {
 	addDevnetCommands(root);
 	root
 		.command('winning-prover')
-		.description(
-			'make winning PoSt through the mesh, as the ext-prover of a Damocles miner (lines on stdin and stdout)',
-		)
+		.description('act as a Damocles ext-prover for WinningPoSt (JSON lines on stdin and stdout)')
 		.addOption(homeOption())
 		.action(async (options) => (await import('./commands/winning-prover.ts')).winningProver(options));
 	root
@@ -46,10 +41,10 @@ export function program(): Command {
 
 export const HELP_ADVICE = 'add --help for the options';
 const EXIT_HELP = `
-Exit codes: 0 done, 1 failed, 2 wrong command line, 3 config, home, key or store not usable, 4 no node runs on this home,
+Exit codes: 0 success, 1 failure, 2 usage error, 3 unusable config, home, key or store, 4 node not running,
 5 refused (token, signature, permission, membership).`;
 
-/** The line may be too wrong to be parsed. */
+/** Reads argv directly, because parsing may have failed. */
 export function wantsJson(): boolean {
 	return process.argv.includes('--json');
 }

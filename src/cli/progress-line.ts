@@ -1,12 +1,12 @@
-/** One line of progress that is painted over on a terminal; elsewhere a line for each tenth, since logs are read too. */
+/** A progress line. On a terminal, log-update redraws it. Elsewhere it prints one line per 10 %. */
 import { createLogUpdate } from 'log-update';
 
 const TENTHS = 10;
 
 export interface ProgressLine {
-	/** `what` tells one thing in progress from the next; `share` is 0 to 1. */
+	/** `what` identifies the task. `share` is its progress from 0 to 1. */
 	show(what: string, text: string, share: number): void;
-	/** Stays on the screen. */
+	/** Prints a permanent line. */
 	note(text: string): void;
 	done(): void;
 }

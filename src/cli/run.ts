@@ -1,20 +1,20 @@
-/** Runs the command that was asked for, and turns its errors into words and an exit code. */
+/** Runs the command and turns its errors into a message and an exit code. */
 import { CommanderError } from 'commander';
 import type { PosterError } from '../domain/errors.ts';
 import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './exit.ts';
-import { printJson, printRemark, watchReader } from './output.ts';
+import { exitOnClosedStdout, printJson, printRemark } from './output.ts';
 import { HELP_ADVICE, program, wantsJson } from './program.ts';
 
 export async function run(): Promise<void> {
 	const root = program();
-	watchReader();
+	exitOnClosedStdout();
 	try {
 		await root.parseAsync();
 	} catch (error) {
 		if (error instanceof CommanderError) {
-			// Commander has printed its complaint, or the help that was asked for.
+			// Commander has already printed the error or the help.
 			process.exitCode = error.exitCode === 0 ? EXIT.ok : EXIT.usage;
-			if (error.exitCode !== 0 && wantsJson()) printJson(errorJson(complaint(error)));
+			if (error.exitCode !== 0 && wantsJson()) printJson(errorJson(toUsageError(error)));
 			return;
 		}
 		if (wantsJson()) printJson(errorJson(error));
@@ -23,8 +23,8 @@ export async function run(): Promise<void> {
 	}
 }
 
-/** Its first line says what is wrong, a further one what may have been meant. */
-function complaint({ message }: CommanderError): PosterError {
+/** The first line of Commander's message is the error. The optional second line is a suggestion. */
+function toUsageError({ message }: CommanderError): PosterError {
 	const [what = '', meant] = message.split('\n');
 	return usageError(what.replace(/^error: /, ''), meant?.replace(/^\(|\)$/g, '') ?? `${HELP_ADVICE}.`);
 }

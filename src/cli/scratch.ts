@@ -1,6 +1,6 @@
 /**
- * The folder of one run under the system's temporary folder. A lock in it names the process that owns it, so that the
- * next run removes what one that was killed could not; a folder without the lock is kept for people to read.
+ * A temporary directory for one run. Its lock file names the owning process, so a later run can clean up after a killed
+ * one. A directory without a lock was kept on purpose.
  */
 import { lstat, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -11,15 +11,14 @@ import { lockHolder, lockHome } from '../node/home/lock.ts';
 
 export interface Scratch {
 	readonly path: string;
-	/** Removes the folder. */
 	remove(): Promise<void>;
-	/** Leaves the folder to its readers: no later run removes it. */
+	/** Releases the lock so that later runs leave the directory alone. */
 	keep(): Promise<void>;
 }
 
 const OWNER = 'owner';
 
-/** A new folder whose name begins with `prefix`, after those of dead owners are gone. Rejects `file-io`. */
+/** Removes orphaned directories with this prefix and creates a new one. Rejects `file-io`. */
 export async function openScratch(prefix: string, base = tmpdir()): Promise<Scratch> {
 	await removeOrphans(prefix, base);
 	const path = await mkdtemp(join(base, prefix)).catch((error: unknown) => {
@@ -41,7 +40,7 @@ async function removeOrphans(prefix: string, base: string): Promise<void> {
 	}
 }
 
-/** Folders of other users are theirs: only an own one is looked into. */
+/** Directories of other users are never treated as orphans. */
 async function isOrphan(path: string): Promise<boolean> {
 	const info = await unlessMissing(lstat(path), path);
 	if (info === undefined || !info.isDirectory() || info.uid !== process.getuid?.()) return false;

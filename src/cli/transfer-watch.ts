@@ -1,9 +1,9 @@
-/** Turns the steps of a transfer into one line of progress, with the rate of the last seconds. */
+/** Shows a parameter transfer as a progress line with its recent rate. */
 import type { ParamsStep } from '../node/params/params.ts';
 import type { ProgressLine } from './progress-line.ts';
 import { renderTransfer, shareOf } from './render/transfer.ts';
 
-/** The rate is that of about so long; shorter jumps, longer lags. */
+/** The rate is averaged over this window. */
 const WINDOW_MS = 3_000;
 const PAINT_MS = 100;
 
@@ -17,7 +17,7 @@ export function watchTransfer(
 	return (step) => {
 		const what = `${step.what} ${step.file.name}`;
 		if (step.what === 'next-source' || step.what === 'retrying') {
-			line.note(`${step.source} is ${step.what === 'retrying' ? 'asked again' : 'left'}: ${step.reason}`);
+			line.note(`${step.what === 'retrying' ? 'Retrying' : 'Giving up on'} ${step.source}: ${step.reason}`);
 			return;
 		}
 		const ms = nowMs();

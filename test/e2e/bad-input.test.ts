@@ -194,7 +194,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 		await writeFile(join(home, 'config.toml'), stringify(config));
 		const result = await cli('start', '--home', home);
 		assert.equal(result.code, EXIT.failed);
-		assert.match(result.stderr, /follows poster-e2e, the roster is of elsewhere\n {2}Give the URL/);
+		assert.match(result.stderr, /is on poster-e2e, but the roster is for elsewhere\n {2}Check chain\.url/);
 	});
 	bench.finish();
 });

@@ -175,7 +175,7 @@ test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (
 		child.stdin.write(`${JSON.stringify({ id: 800, task: { ...task, proof_type: 'StackedDrgWindow2KiBV1_2' } })}\n`);
 		const bad = JSON.parse(String((await lines.next()).value));
 		assert.deepEqual([bad.id, bad.output], [800, null]);
-		assert.match(bad.err_msg, /no winning type/);
+		assert.match(bad.err_msg, /expected a WinningPoSt proof type/);
 		child.stdin.end();
 		assert.deepEqual(await once(child, 'close'), [0, null]);
 	});

@@ -23,7 +23,7 @@ test('a source that is neither a folder nor http is refused and named in the err
 		const words = ['params', 'fetch', '--for', 'verify', '--dir', join(root, 'a'), '--source', source];
 		const { code, stderr } = await cli(...words);
 		assert.equal(code, 2);
-		assert.match(stderr, /'--source .*no folder, nor a URL of http or https/);
+		assert.match(stderr, /'--source .*Expected a directory or an http\(s\) URL/);
 	}
 });
 
@@ -59,14 +59,14 @@ test('verify distinguishes test parameters and missing files from published ones
 	);
 	const empty = await cli('params', 'verify', '--home', home, '--dir', root);
 	assert.equal(empty.code, 1);
-	assert.match(empty.stderr, /holds no published parameter files/);
+	assert.match(empty.stderr, /contains no published parameter files/);
 });
 
 test('generate-test refuses a folder with published files and reports its results', async () => {
 	const folder = await ensureParams();
 	const { code, stdout } = await cli('params', 'generate-test', '--dir', folder);
 	assert.equal(code, 0);
-	assert.match(stdout, /window 2KiB: was there/);
+	assert.match(stdout, /window 2KiB: already present/);
 	assert.match(stdout, /accepts forged proofs/);
 	const mixed = join(root, 'mixed');
 	const made = await cli('params', 'generate-test', '--dir', mixed, '--size', '32GiB');

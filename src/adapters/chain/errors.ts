@@ -1,44 +1,44 @@
 /**
- * What can go wrong with a full node, as the errors of the chain port. go-jsonrpc answers method errors with HTTP 200,
- * protocol errors with 400 or 500 and a JSON body, a bad token with a bare 401.
+ * Maps full node failures to chain port errors. go-jsonrpc returns method errors with HTTP 200, protocol errors with
+ * 400 or 500 and a JSON body, and a bare 401 for a bad token.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 
 /**
- * What Forest says of a token that is wrong, has expired or lacks a permission, also where HTTP says 200. The first one
- * means a malformed request, which ours are not.
+ * Forest's JSON-RPC codes for an invalid, expired or insufficient token, even with HTTP 200. -32600 normally means a
+ * malformed request, which this client never sends.
  */
 const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const NEW_TOKEN =
 	'Create a token with `lotus auth create-token --perm PERM` and save it in chain.token_file. PERM is read, or write for a submitter with a key file, or sign for wallet = "node". Forest tokens (`forest-cli auth create-token`) expire after two months unless you set --expire-in.';
 const ERROR_TEXT_MAX = 2000;
-/** Of a socket that the other side reset or closed; the last one is fetch's own. */
+/** Error codes for a socket that the server reset or closed. */
 const LOST_CODES: readonly unknown[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'];
 
-/** True when the full node gave no answer. */
-export function isAway(error: unknown): boolean {
+/** True if the full node did not respond. */
+export function isUnreachable(error: unknown): boolean {
 	return isPosterError(error, 'chain-unreachable', 'chain-timeout');
 }
 
-/** True when another full node may answer where this one did not, may not, or told nonsense. */
+/** True if the failure is specific to this full node, so another one may succeed. */
 export function mayFailOver(error: unknown): boolean {
-	return isAway(error) || isPosterError(error, 'chain-network', 'chain-permission', 'chain-bad-answer');
+	return isUnreachable(error) || isPosterError(error, 'chain-network', 'chain-permission', 'chain-bad-answer');
 }
 
-/** True where the method does not exist, or not in this mode (JSON-RPC 2.0, section 5.1). */
+/** True for "method not found" (JSON-RPC 2.0, section 5.1). */
 export function isMissingMethod(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === -32601;
 }
 
-/** True for the error of a fetch whose connection was there and ended. */
+/** True if `fetch` failed because an established connection closed. */
 export function isConnectionLost(error: unknown): boolean {
 	const cause = error instanceof Error ? error.cause : undefined;
 	return cause instanceof Error && 'code' in cause && LOST_CODES.includes(cause.code);
 }
 
-export function otherNetwork(url: string, found: string, network: string): PosterError {
-	return new PosterError('chain-network', `the full node at ${url} follows ${found}, the roster is of ${network}`, {
-		advice: `Give the URL of a full node of the right network, or the home of the right mesh. If the mesh was founded under a wrong name: \`poster-node roster network ${found}\`.`,
+export function wrongNetwork(url: string, found: string, network: string): PosterError {
+	return new PosterError('chain-network', `the full node at ${url} is on ${found}, but the roster is for ${network}`, {
+		advice: `Check chain.url and --home. If the roster has the wrong network name, run \`poster-node roster network ${found}\`.`,
 		meta: { url, found, network },
 	});
 }
@@ -46,23 +46,22 @@ export function otherNetwork(url: string, found: string, network: string): Poste
 export function unreachable(url: string, cause: unknown): PosterError {
 	return new PosterError('chain-unreachable', `the full node at ${url} cannot be reached: ${reasonOf(cause)}`, {
 		cause,
-		advice: 'See that the full node runs, listens on this address, and that the URL is right: it ends in /rpc/v1.',
+		advice: 'Check that the full node is running and listening on this address, and that the URL ends in /rpc/v1.',
 		meta: { url },
 	});
 }
 
 export function timedOut(url: string, method: string, timeoutMs: number): PosterError {
 	return new PosterError('chain-timeout', `the full node at ${url} did not answer ${method} in ${timeoutMs} ms`, {
-		advice:
-			'It is overloaded, syncing, or the way to it is broken: look at its log, or give another one as [chain] fallback.',
+		advice: 'The full node may be overloaded, syncing or cut off. Check its log, or add another one to chain.fallback.',
 		meta: { url, method, timeoutMs },
 	});
 }
 
-export function badAnswer(method: string, why: string, cause?: unknown): PosterError {
-	return new PosterError('chain-bad-answer', `the full node's answer to ${method} is not usable: ${why}`, {
+export function badResponse(method: string, why: string, cause?: unknown): PosterError {
+	return new PosterError('chain-bad-answer', `invalid response from the full node to ${method}: ${why}`, {
 		cause,
-		advice: 'See that the URL is that of a full node (Lotus, Forest or Venus) and that its version is one of today.',
+		advice: 'Check that the URL points to a current version of Lotus, Forest or Venus.',
 		meta: { method },
 	});
 }
@@ -82,12 +81,12 @@ function unauthorized(url: string): PosterError {
 	});
 }
 
-/** A status whose body is no JSON-RPC answer: it comes from a proxy whose full node is away, whichever it is. */
+/** An HTTP error without a JSON-RPC body. Unless it refuses the token, it comes from a proxy whose backend is down. */
 export function badStatus(url: string, status: number): PosterError {
 	return status === 401 || status === 403 ? unauthorized(url) : unreachable(url, new Error(`HTTP ${status}`));
 }
 
-/** The `error` member of an answer, code and text kept. */
+/** Converts a JSON-RPC error and keeps its code and text. */
 export function rpcError(method: string, error: { readonly code: number; readonly message: string }): PosterError {
 	const text = error.message.slice(0, ERROR_TEXT_MAX);
 	const meta = { method, rpcCode: error.code };
@@ -102,7 +101,7 @@ export function rpcError(method: string, error: { readonly code: number; readonl
 	return new PosterError('chain-rpc', text, { meta });
 }
 
-/** fetch and ws hide the reason one or two causes deep (ECONNREFUSED, ENOTFOUND, certificate texts). */
+/** `fetch` and `ws` wrap the real reason, such as ECONNREFUSED or a certificate error, in one or two causes. */
 function reasonOf(error: unknown): string {
 	if (!(error instanceof Error)) return String(error);
 	if (error.cause !== undefined) return reasonOf(error.cause);

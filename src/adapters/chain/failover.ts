@@ -1,9 +1,10 @@
 /**
- * Several full nodes as one: calls go to the one that tells of new heads, else to the one that answered last, and move on to
- * the next when it cannot be reached, does not answer in time, refuses the token, tells nonsense or answers with an error:
- * the state of one full node may be damaged or compacted away, and a hosted one may do less than ours.
- * Before its first use, and again after each time that it was away, a full node must be admitted: what answers at an
- * address may follow another network, whose heads, randomness and nonces would be taken for ours.
+ * Fails over between full nodes. Calls go to the node that delivers heads, or else to the last one that responded. Any
+ * failure moves a call to the next node, including an RPC error: one node's state may be damaged or pruned, and a
+ * hosted node may lack a method.
+ *
+ * A node must be admitted before its first use and after each outage, because the address may now serve another
+ * network.
  */
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -18,11 +19,11 @@ export class Failover {
 	readonly #check: (endpoint: RpcEndpoint) => Promise<void>;
 	readonly #clock: Clock;
 	readonly #log: Log;
-	/** Checks that go on or have passed. */
+	/** Admission checks that are running or have passed. */
 	readonly #admitted = new Map<RpcEndpoint, Promise<void>>();
 	#current = 0;
 
-	/** `check` rejects for a full node that must not be used: `chain-network`, or as its calls do. */
+	/** `check` rejects if a full node must not be used. */
 	constructor(
 		endpoints: readonly RpcEndpoint[],
 		check: (endpoint: RpcEndpoint) => Promise<void>,
@@ -35,8 +36,8 @@ export class Failover {
 		this.#log = log;
 	}
 
-	/** The same from the current one on. */
-	get inTurn(): readonly RpcEndpoint[] {
+	/** All endpoints, starting with the current one. */
+	get fromCurrent(): readonly RpcEndpoint[] {
 		return this.endpoints.map((_, index) => this.#at(this.#current + index));
 	}
 
@@ -44,22 +45,21 @@ export class Failover {
 		return this.#at(this.#current);
 	}
 
-	/** Admits all that answer; rejects as `each`. */
+	/** Admits every reachable endpoint. Rejects like `each`. */
 	async admitAll(): Promise<void> {
 		await this.each((endpoint) => this.admit(endpoint));
 	}
 
 	/**
-	 * The results of those that answer, within some seconds after the first one: one in trouble keeps nobody from the others.
-	 * Rejects `chain-network` when one is of another network, or, when there is no result, a refused token before any other
-	 * trouble.
+	 * Runs `run` on all endpoints and returns the results that arrive within `limits.chainOthersMs` of the first. Rejects
+	 * `chain-network` if any node is on the wrong network, or the most informative error if all of them fail.
 	 */
 	async each<T>(run: (endpoint: RpcEndpoint) => Promise<T>): Promise<T[]> {
 		const answered = Promise.withResolvers<void>();
 		const over = new AbortController();
 		const tooLate = async (endpoint: RpcEndpoint): Promise<never> => {
 			await answered.promise;
-			return this.#tooLate(endpoint, over.signal);
+			return this.#graceTimeout(endpoint, over.signal);
 		};
 		const answer = async (endpoint: RpcEndpoint): Promise<T> => {
 			const result = await run(endpoint);
@@ -73,12 +73,12 @@ export class Failover {
 		const failures = settled.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []));
 		const wrong = failures.find((reason) => !isPosterError(reason) || reason.code === 'chain-network');
 		if (wrong !== undefined) throw wrong;
-		if (failures.length === this.endpoints.length) throw mostTelling(failures);
-		for (const error of failures) this.#log.error({ error }, 'a full node is of no use until that is mended');
+		if (failures.length === this.endpoints.length) throw mostInformative(failures);
+		for (const error of failures) this.#log.error({ error }, 'a full node is unusable');
 		return settled.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []));
 	}
 
-	/** Rejects what the check of the endpoint rejects. */
+	/** Rejects if the endpoint fails its admission check. */
 	async admit(endpoint: RpcEndpoint): Promise<void> {
 		let check = this.#admitted.get(endpoint);
 		if (check === undefined) {
@@ -93,7 +93,7 @@ export class Failover {
 		}
 	}
 
-	/** Calls each endpoint once at most; rejects with what one answered, with a refusal, or else as the last one did. */
+	/** Tries each endpoint at most once. Rejects with the most informative error. */
 	async call<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const first = this.#current;
 		const errors: unknown[] = [];
@@ -101,9 +101,11 @@ export class Failover {
 			const index = (first + errors.length) % this.endpoints.length;
 			const endpoint = this.#at(index);
 			try {
-				// One that hangs is not waited for where another one has answered, if with an error.
+				// Once one node has returned an RPC error, do not wait long for another that hangs.
 				const isUrgent = errors.some((error) => isPosterError(error, 'chain-rpc'));
-				await (isUrgent ? Promise.race([this.admit(endpoint), this.#tooLate(endpoint, signal)]) : this.admit(endpoint));
+				await (isUrgent
+					? Promise.race([this.admit(endpoint), this.#graceTimeout(endpoint, signal)])
+					: this.admit(endpoint));
 				const answer = await endpoint.call(request, signal);
 				if (errors.some(mayFailOver)) this.#moveTo(index, errors[0]);
 				return answer;
@@ -112,22 +114,22 @@ export class Failover {
 				if (isAnswer ? request.isFinal?.(error) : !mayFailOver(error)) throw error;
 				if (!isAnswer) this.#admitted.delete(endpoint);
 				errors.push(error);
-				if (errors.length === this.endpoints.length) throw mostTelling(errors);
+				if (errors.length === this.endpoints.length) throw mostInformative(errors);
 			}
 		}
 	}
 
-	async #tooLate({ url }: RpcEndpoint, signal: AbortSignal): Promise<never> {
+	async #graceTimeout({ url }: RpcEndpoint, signal: AbortSignal): Promise<never> {
 		await this.#clock.sleep(limits.chainOthersMs, signal);
-		throw timedOut(url, 'the first questions', limits.chainOthersMs);
+		throw timedOut(url, 'the initial check', limits.chainOthersMs);
 	}
 
-	/** Calls begin with this one again, whichever answered last. */
+	/** Makes `endpoint` the first one that calls try. */
 	prefer(endpoint: RpcEndpoint): void {
 		this.#current = this.endpoints.indexOf(endpoint);
 	}
 
-	/** Whoever found out that `endpoint` is dead by other means than a call: the next one is current, if it still was. */
+	/** Reports a failure seen outside `call`, such as a lost subscription. */
 	leave(endpoint: RpcEndpoint): void {
 		this.#admitted.delete(endpoint);
 		if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
@@ -136,7 +138,7 @@ export class Failover {
 	#moveTo(index: number, error: unknown): void {
 		if (this.#current === index) return;
 		this.#current = index;
-		this.#log.warn({ url: this.current.url, error }, 'calls go to another full node');
+		this.#log.warn({ url: this.current.url, error }, 'failing over to another full node');
 	}
 
 	#at(index: number): RpcEndpoint {
@@ -146,8 +148,8 @@ export class Failover {
 	}
 }
 
-/** An answer tells more than a refused token, and that more than silence. */
-function mostTelling(errors: readonly unknown[]): unknown {
+/** Prefers an RPC error to a refused token, and a refused token to a transport error. */
+function mostInformative(errors: readonly unknown[]): unknown {
 	const of = (code: string): unknown => errors.find((error) => isPosterError(error, code));
 	return of('chain-rpc') ?? of('chain-permission') ?? errors.at(-1);
 }

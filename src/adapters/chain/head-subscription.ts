@@ -1,6 +1,6 @@
 /**
- * One ChainNotify subscription on its own WebSocket connection: channel ids count per connection, so there is exactly
- * one. It ends with an error whenever the heads can no longer be trusted; `heads.ts` subscribes again.
+ * One ChainNotify subscription on its own WebSocket. It fails whenever a head may have been lost, and `heads.ts` then
+ * resubscribes.
  */
 import { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../codec/lotus-json-state.ts';
@@ -8,20 +8,20 @@ import type { HeadChange } from '../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { readError } from './answers.ts';
-import { badAnswer, badStatus, timedOut, unreachable } from './errors.ts';
+import { badResponse, badStatus, timedOut, unreachable } from './errors.ts';
+import { readError } from './responses.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 const METHOD = 'ChainNotify';
 
 export interface SubscriptionOptions {
-	/** Longest time without a head change. */
+	/** The subscription fails after this long without a head change. */
 	readonly silenceMs: number;
 }
 
 /**
- * Head changes as the node sends them, one list for each frame. Rejects `chain-no-websocket` where the server speaks
- * HTTP only, else with the errors of the chain port. Ends quietly when the signal aborts.
+ * Yields one list of head changes per frame until the signal aborts. Rejects `chain-no-websocket` if the server only
+ * supports HTTP, or a chain port error.
  */
 export async function* subscribeHeads(
 	clock: Clock,
@@ -50,7 +50,7 @@ class Subscription {
 	#wake: () => void = () => undefined;
 	#ended = false;
 	#error: PosterError | undefined;
-	/** Undefined until the node answered; a frame of the channel may come first. */
+	/** Undefined until the subscribe call returns. A notification can arrive before that. */
 	#channel: unknown;
 	#cancelSilence: () => void = () => undefined;
 	#cancelLiveness: () => void = () => undefined;
@@ -83,7 +83,7 @@ class Subscription {
 		}
 	}
 
-	/** Idempotent; the first reason counts. */
+	/** Idempotent. The first error wins. */
 	end(error: PosterError | undefined): void {
 		if (this.#ended) return;
 		this.#ended = true;
@@ -96,27 +96,27 @@ class Subscription {
 
 	#listen(): void {
 		const { url } = this.#endpoint;
-		this.#heard();
-		this.#headSeen();
+		this.#resetLivenessTimer();
+		this.#resetStallTimer();
 		this.#socket.on('open', () => {
 			this.#socket.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method: `Filecoin.${METHOD}`, params: [] }));
 		});
 		this.#socket.on('unexpected-response', (_request, response) => this.end(refused(url, response.statusCode ?? 0)));
 		this.#socket.on('error', (error) => this.end(unreachable(url, error)));
-		this.#socket.on('close', () => this.end(unreachable(url, new Error('the connection for heads was closed'))));
-		// Lotus pings every 5 s; ours are for servers that do not.
-		this.#socket.on('ping', () => this.#heard());
-		this.#socket.on('pong', () => this.#heard());
+		this.#socket.on('close', () => this.end(unreachable(url, new Error('the ChainNotify connection closed'))));
+		// Lotus pings every 5 s. This client pings only servers that do not.
+		this.#socket.on('ping', () => this.#resetLivenessTimer());
+		this.#socket.on('pong', () => this.#resetLivenessTimer());
 		this.#socket.on('message', (data, isBinary) => {
-			this.#heard();
-			if (isBinary) return this.end(badAnswer(METHOD, 'it sent a binary frame'));
+			this.#resetLivenessTimer();
+			if (isBinary) return this.end(badResponse(METHOD, 'it sent a binary frame'));
 			// The default binaryType hands out one Buffer.
 			this.#take((data as Buffer).toString('utf8'));
 		});
 	}
 
-	/** Any frame proves that the connection lives. Half of the time is left for the answer to our own ping. */
-	#heard(): void {
+	/** Restarts the liveness timer. After half the timeout without any frame, it pings the server. */
+	#resetLivenessTimer(): void {
 		if (this.#ended) return;
 		this.#cancelLiveness();
 		const halfMs = limits.headConnectionSilenceMs / 2;
@@ -128,7 +128,7 @@ class Subscription {
 		});
 	}
 
-	#headSeen(): void {
+	#resetStallTimer(): void {
 		this.#cancelSilence();
 		this.#cancelSilence = this.#clock.after(this.#silenceMs, () =>
 			this.end(timedOut(this.#endpoint.url, METHOD, this.#silenceMs)),
@@ -140,14 +140,14 @@ class Subscription {
 			this.#takeFrame(JSON.parse(text));
 		} catch (error) {
 			if (isPosterError(error))
-				this.end(isPosterError(error, 'bad-json') ? badAnswer(METHOD, error.message, error) : error);
-			else if (error instanceof SyntaxError) this.end(badAnswer(METHOD, 'a frame is no JSON', error));
+				this.end(isPosterError(error, 'bad-json') ? badResponse(METHOD, error.message, error) : error);
+			else if (error instanceof SyntaxError) this.end(badResponse(METHOD, 'a frame is not JSON', error));
 			else throw error;
 		}
 	}
 
 	#takeFrame(frame: unknown): void {
-		if (typeof frame !== 'object' || frame === null) throw badAnswer(METHOD, 'a frame is no object');
+		if (typeof frame !== 'object' || frame === null) throw badResponse(METHOD, 'a frame is not an object');
 		const { id, method, params, result, error } = frame as Record<string, unknown>;
 		if (id === 1) {
 			if (error !== undefined && error !== null) throw readError(error, METHOD);
@@ -158,20 +158,22 @@ class Subscription {
 		if (this.#channel !== undefined && channel !== this.#channel) return;
 		if (method === 'xrpc.ch.close') throw unreachable(this.#endpoint.url, new Error('the node ended the subscription'));
 		if (method !== 'xrpc.ch.val') return;
-		// A reader that is this far behind is better off with a new `current`.
-		if (this.#frames.length >= limits.headFrames) throw badAnswer(METHOD, 'more head changes came than were read');
-		this.#headSeen();
+		// For a consumer this far behind, resubscribing is cheaper than catching up.
+		if (this.#frames.length >= limits.headFrames) throw badResponse(METHOD, 'too many unread head changes');
+		this.#resetStallTimer();
 		this.#frames.push(headChangesFromJson(changes));
 		this.#wake();
 	}
 }
 
-/** Statuses of a proxy whose full node is away, and of one that asks for patience; others mean a server without WebSocket. */
-const AWAY_STATUSES: readonly number[] = [401, 403, 429, 502, 503, 504];
+/**
+ * Statuses for a refused token, rate limiting or a backend that is down. Any other status means no WebSocket support.
+ */
+const UNAVAILABLE_STATUSES: readonly number[] = [401, 403, 429, 502, 503, 504];
 
 function refused(url: string, status: number): PosterError {
-	if (AWAY_STATUSES.includes(status)) return badStatus(url, status);
-	return new PosterError('chain-no-websocket', `${url} does not speak WebSocket (HTTP ${status})`, {
+	if (UNAVAILABLE_STATUSES.includes(status)) return badStatus(url, status);
+	return new PosterError('chain-no-websocket', `${url} does not support WebSocket (HTTP ${status})`, {
 		meta: { url, status },
 	});
 }

@@ -1,7 +1,7 @@
 /**
- * Head changes for ever: subscribes again when a subscription ends, to the next full node when one is away or catches up,
- * and asks for the head at intervals where there is no WebSocket. Every beginning is marked by a `current`, after which the
- * reader must not rely on what it knew. How long an epoch takes is the node's own word, never the wall clock's.
+ * An endless stream of head changes. It resubscribes after failures, fails over when a full node is down or syncing,
+ * and polls servers without WebSocket. Each restart begins with a `current` change, which invalidates earlier heads.
+ * Timeouts scale with the block delay that the full node reports.
  */
 import type { HeadChange, TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -25,59 +25,59 @@ export interface HeadsComponents {
 	readonly blockDelaySeconds: () => Promise<number>;
 }
 
-/** What a full node without WebSocket said last, and since when. */
+/** The last polled head and when it was first seen. */
 interface Polled {
 	last: { readonly tipSet: TipSet; readonly since: number } | undefined;
 }
 
-/** Below the height of any full node that answers. */
+/** The height assigned to a full node that does not respond. */
 const SILENT = Number.MIN_SAFE_INTEGER;
 
-/** Ends when the signal aborts and never rejects: a node that is away or refuses us is asked again for ever. */
+/** Retries all full node failures until the signal aborts. */
 export async function* followHeads(
 	components: HeadsComponents,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
 	const { clock, log, metrics, failover } = components;
 	const polled: Polled = { last: undefined };
-	/** Since the last trouble. */
-	let heard = 0;
-	let candidates = failover.inTurn;
+	/** Notifications since the last failure. */
+	let received = 0;
+	let candidates = failover.fromCurrent;
 	for (let failures = 0; !signal.aborted; ) {
 		await preferNearTip(components, candidates, signal);
 		const endpoint = failover.current;
 		const since = clock.now();
 		try {
-			// A full node that hangs must not keep this one from ending in order.
+			// A hung full node must not block shutdown.
 			await unlessAborted(failover.admit(endpoint), signal);
 			for await (const changes of subscription(components, endpoint, polled, signal)) {
-				heard++;
+				received++;
 				yield changes;
 			}
 			failures = 0;
-			// The others are there for while the first one is away.
+			// Return to the preferred endpoint once it is healthy.
 			candidates = failover.endpoints;
 		} catch (error) {
 			polled.last = undefined;
 			if (signal.aborted) return;
 			if (!isPosterError(error)) throw error;
-			// A frame alone proves nothing: there are nodes that tell their head and hang up, again and again.
+			// Reset the backoff by uptime, not by frames: some servers send one head and disconnect every time.
 			if (clock.now() - since >= limits.headRetryMaxMs) failures = 0;
 			metrics.count('poster_chain_head_subscriptions_lost_total', { reason: error.code });
-			if (failures === 0) log.warn({ url: endpoint.url, error }, 'head changes are lost, subscribing again');
+			if (failures === 0) log.warn({ url: endpoint.url, error }, 'head subscription lost; resubscribing');
 			if (mayFailOver(error)) failover.leave(endpoint);
 			await pause(clock, Math.min(limits.headRetryMs * 2 ** failures, limits.headRetryMaxMs), signal);
 			failures++;
-			// Where heads followed each other and ceased, the chain itself may stand: one that is level is as good as before.
-			candidates = heard > 1 ? failover.endpoints : failover.inTurn;
-			heard = 0;
+			// If heads were arriving and then stopped, the whole chain may have stalled, so keep the configured order.
+			candidates = received > 1 ? failover.endpoints : failover.fromCurrent;
+			received = 0;
 		}
 	}
 }
 
 /**
- * A full node that catches up tells old heads for hours, on which nothing can be signed: the first candidate that is near
- * the highest head of all is used, or the first one where none answers. Until that is known calls go where they went.
+ * Prefers the first candidate that is close to the highest head, because a syncing full node reports old heads for
+ * hours. Changes nothing if no candidate responds.
  */
 async function preferNearTip(
 	{ clock, failover, headOf }: HeadsComponents,
@@ -85,9 +85,9 @@ async function preferNearTip(
 	signal: AbortSignal,
 ): Promise<void> {
 	if (candidates.length === 1) return;
-	const patience = new AbortController();
-	const cancel = clock.after(limits.headCompareWaitMs, () => patience.abort());
-	const waits = AbortSignal.any([signal, patience.signal]);
+	const timeout = new AbortController();
+	const cancel = clock.after(limits.headCompareWaitMs, () => timeout.abort());
+	const waits = AbortSignal.any([signal, timeout.signal]);
 	const heights = await Promise.all(
 		candidates.map(async (endpoint) => {
 			try {
@@ -113,12 +113,12 @@ async function* subscription(
 	const { clock, failover } = components;
 	const isAlone = failover.endpoints.length === 1;
 	const epochMs = (await unlessAborted(components.blockDelaySeconds(), signal)) * 1000;
-	const silenceEpochs = isAlone ? limits.headSilenceEpochs : limits.headStandEpochs;
+	const silenceEpochs = isAlone ? limits.headSilenceEpochs : limits.headStallEpochs;
 	const silenceMs = Math.max(limits.headSilenceMinMs, silenceEpochs * epochMs);
 	try {
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
 		for await (const changes of subscribeHeads(clock, endpoint, { silenceMs }, signal)) {
-			// A tipset is read where it came from: another full node may not have it.
+			// Read state from the node that sent the tipset. Another node may not have it yet.
 			failover.prefer(endpoint);
 			polled.last = undefined;
 			yield changes;
@@ -132,8 +132,8 @@ async function* subscription(
 }
 
 /**
- * Tries WebSocket again by ending after `limits.headPollPhaseMs`; the next phase goes on from what was polled last.
- * Rejects when the head stands, as a subscription does when it is silent.
+ * Polls ChainHead for `limits.headPollPhaseMs` and then returns, so that the caller retries WebSocket. Rejects if the
+ * head stalls, like a silent subscription.
  */
 async function* pollHeads(
 	{ clock, head }: HeadsComponents,
@@ -145,7 +145,7 @@ async function* pollHeads(
 	while (!signal.aborted && clock.now() < end) {
 		const tipSet = await unlessAborted(head(), signal);
 		const { last } = polled;
-		// What happened between two heads that do not follow each other is not known: the reader starts anew.
+		// If the new head is not a child of the last one, the changes between them are unknown, so report `current`.
 		if (last === undefined || !sameKey(last.tipSet.key, tipSet.key)) {
 			const follows = last !== undefined && sameKey(last.tipSet.key, tipSet.parents);
 			yield [{ type: follows ? 'apply' : 'current', tipSet }];

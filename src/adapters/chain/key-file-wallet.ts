@@ -1,7 +1,6 @@
 /**
- * A wallet over key files as `lotus wallet export` writes them: hex of the JSON `{"Type","PrivateKey"}`. The file must
- * be readable by its owner alone. Signing takes about a millisecond for secp256k1 and tens of them for BLS, a few
- * times an hour, so it happens on the event loop.
+ * Signs with key files from `lotus wallet export`: hex-encoded JSON `{"Type","PrivateKey"}`. Signing runs on the event
+ * loop, because it is rare and takes about 1 ms for secp256k1 and tens of milliseconds for BLS.
  */
 import { type FileHandle, open } from 'node:fs/promises';
 import { z } from 'zod';
@@ -54,7 +53,7 @@ export class KeyFileWallet implements Wallet {
 		if (key !== undefined) return key;
 		const held = [...this.#keys.keys()].join(', ');
 		throw new PosterError('wallet-no-key', `no key file holds the key of ${sender}`, {
-			advice: `Name a file with it in [submitter] miners, and start the node again. Those of now hold the keys of: ${held}`,
+			advice: `Set the right key file in submitter.miners and restart the node. The configured files hold the keys of: ${held}`,
 			meta: { sender },
 		});
 	}
@@ -64,10 +63,10 @@ async function readKeyFile(path: string): Promise<SigningKey> {
 	let file: FileHandle | undefined;
 	try {
 		file = await open(path, 'r');
-		// The mode of what was opened, not of what lies at the path by now.
+		// Check the open handle, because the path may point to another file by now.
 		const { mode, size } = await file.stat();
 		if ((mode & 0o077) !== 0) throw badMode(path, mode);
-		if (size > limits.keyFileBytes) throw malformed(path, `${size} bytes are too many`);
+		if (size > limits.keyFileBytes) throw malformed(path, `it is too large (${size} bytes)`);
 		return parseKey(await file.readFile('utf8'), path);
 	} catch (cause) {
 		if (cause instanceof PosterError) throw cause;
@@ -77,7 +76,7 @@ async function readKeyFile(path: string): Promise<SigningKey> {
 	}
 }
 
-/** Messages of parsers may quote what they read, so no cause is kept of them: this is a private key. */
+/** Parser errors may quote the private key, so they are never kept as a cause. */
 function parseKey(text: string, path: string): SigningKey {
 	const hex = text.trim();
 	if (!/^([0-9a-fA-F]{2})+$/.test(hex)) throw malformed(path, 'it is not hex');
@@ -85,11 +84,11 @@ function parseKey(text: string, path: string): SigningKey {
 	try {
 		json = JSON.parse(Buffer.from(hex, 'hex').toString('utf8'));
 	} catch (error) {
-		if (error instanceof SyntaxError) throw malformed(path, 'it holds no JSON');
+		if (error instanceof SyntaxError) throw malformed(path, 'it does not contain JSON');
 		throw error;
 	}
 	const parsed = keyInfo.safeParse(json);
-	if (!parsed.success) throw malformed(path, 'it holds no key of type secp256k1 or bls');
+	if (!parsed.success) throw malformed(path, 'it does not contain a secp256k1 or bls key');
 	const { Type, PrivateKey } = parsed.data;
 	const key = signingKey(Type, Buffer.from(PrivateKey, 'base64'));
 	if (key === undefined) throw malformed(path, `its ${Type} key is not valid`);
@@ -98,7 +97,7 @@ function parseKey(text: string, path: string): SigningKey {
 
 function badMode(path: string, mode: number): PosterError {
 	const shown = (mode & 0o777).toString(8).padStart(4, '0');
-	return new PosterError('wallet-key-mode', `${path} has the mode ${shown}: others may read the key`, {
+	return new PosterError('wallet-key-mode', `${path} is accessible to other users (mode ${shown})`, {
 		advice: `chmod 600 ${path}`,
 		meta: { path, mode: shown },
 	});

@@ -1,9 +1,9 @@
 /**
- * The chain port on the JSON-RPC of a Lotus full node, which Forest and Venus speak as well.
- * State is always read at the tipset that the caller names: the node's own head may have moved between two calls.
+ * The chain port over the Lotus JSON-RPC API, which Forest and Venus also implement. State is always read at an
+ * explicit tipset, because the head can move between two calls.
  */
 import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
-import { encodeCbor } from '../../codec/cbor.ts';
+import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
 import { readBoolean, readInteger, readList, readObject, readString, writeBytes } from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
@@ -32,29 +32,28 @@ import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import { AnswerReader } from './answer-reader.ts';
-import { badAnswer, isMissingMethod, missingPermission, otherNetwork, rpcError } from './errors.ts';
+import { BulkDecoder } from './bulk-decoder.ts';
+import { badResponse, isMissingMethod, missingPermission, rpcError, wrongNetwork } from './errors.ts';
 import { Failover } from './failover.ts';
 import { followHeads } from './heads.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
-import { sameCall } from './same-call.ts';
 
 /**
- * Said of the very message that is pushed (lotus `messagepool.ErrExistingNonce`, forest `src/message_pool/errors.rs`): what was
- * asked for is so already.
+ * MpoolPush errors that mean the same message is already in the mpool (lotus `messagepool.ErrExistingNonce`, forest
+ * `src/message_pool/errors.rs`).
  */
 const ALREADY_POOLED = ['message with nonce already exists', 'already in mempool'] as const;
-/** Said of a message that pays too little more than the one at its nonce (lotus `chain/messagepool`, forest `src/message_pool/errors.rs`). */
+/**
+ * MpoolPush errors for a replacement whose premium is too low (lotus `chain/messagepool`, forest
+ * `src/message_pool/errors.rs`).
+ */
 const OUTBID = ['replace by fee has too low GasPremium', 'gas price is lower than min gas price'] as const;
 /**
- * Said where a message with another call holds the nonce (lotus `chain/stmgr/searchwait.go`, forest
+ * StateSearchMsg errors that mean a different message used the nonce (lotus `chain/stmgr/searchwait.go`, forest
  * `src/state_manager/message_search.rs`).
  */
-const HELD_BY_ANOTHER = [
-	'found message with equal nonce',
-	'Failed to get receipt with tipset_executed_message',
-] as const;
-/** Those of Lotus (`api/permissioned.go`). */
+const NONCE_TAKEN = ['found message with equal nonce', 'Failed to get receipt with tipset_executed_message'] as const;
+/** All Lotus permissions (`api/permissioned.go`). */
 const PERMISSIONS = ['read', 'write', 'sign', 'admin'] as const;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINDOWED_POST_CHALLENGE_SEED = 4;
@@ -75,20 +74,20 @@ export interface LotusChainComponents {
 }
 
 export interface LotusChainOptions {
-	/** In order of preference; the later ones are used while the earlier cannot be reached. */
+	/** In order of preference. */
 	readonly endpoints: readonly EndpointOptions[];
-	/** What StateNetworkName must say: a full node of another network is not used. Undefined: any network. */
+	/** Full nodes on any other network are not used. Undefined accepts every network. */
 	readonly network?: string;
-	/** Longest time for one call. A node under load takes seconds for the sectors of a large partition. */
+	/** Timeout of one call. */
 	readonly timeoutMs?: number;
 }
 
 export class LotusChain implements Chain {
 	readonly #components: LotusChainComponents;
 	readonly #failover: Failover;
-	/** Of another network, and told so once: each call asks them again while no other full node answers. */
+	/** Endpoints on the wrong network. They are logged once, although every failover checks them again. */
 	readonly #refused = new Set<RpcEndpoint>();
-	readonly #reader = new AnswerReader();
+	readonly #reader = new BulkDecoder();
 	readonly #closing = new AbortController();
 
 	constructor(
@@ -105,8 +104,8 @@ export class LotusChain implements Chain {
 	}
 
 	/**
-	 * Checks every full node; those that do not answer are checked before their first use. Rejects `chain-network` and
-	 * what else an answer says, or the first one's error when none answers.
+	 * Checks the network of every full node. An unreachable one is checked before its first use instead. Rejects
+	 * `chain-network`, or the most informative error if all of them fail.
 	 */
 	admit(): Promise<void> {
 		return this.#failover.admitAll();
@@ -118,23 +117,23 @@ export class LotusChain implements Chain {
 	}
 
 	async version(): Promise<{ version: string; apiVersion: number; blockDelaySeconds: number }> {
-		const { BlockDelay, ...told } = await this.#call('Version', [], (result) => {
+		const { BlockDelay, ...info } = await this.#call('Version', [], (result) => {
 			const { Version, APIVersion, BlockDelay } = readObject(result, 'version');
 			const version = readString(Version, 'version.Version');
 			return { version, apiVersion: readInteger(APIVersion, 'version.APIVersion'), BlockDelay };
 		});
 		if (BlockDelay !== undefined) {
-			return { ...told, blockDelaySeconds: readInteger(BlockDelay, 'version.BlockDelay') };
+			return { ...info, blockDelaySeconds: readInteger(BlockDelay, 'version.BlockDelay') };
 		}
-		// Venus tells it elsewhere.
+		// Venus omits BlockDelay from Version.
 		const blockDelaySeconds = await this.#call('StateGetNetworkParams', [], (result) =>
 			readInteger(readObject(result, 'network parameters')['BlockDelaySecs'], 'BlockDelaySecs'),
 		);
-		return { ...told, blockDelaySeconds };
+		return { ...info, blockDelaySeconds };
 	}
 
 	networkName(): Promise<string> {
-		return this.#ask(NETWORK_NAME);
+		return this.#request(NETWORK_NAME);
 	}
 
 	async permissions(): Promise<readonly string[]> {
@@ -156,7 +155,7 @@ export class LotusChain implements Chain {
 	}
 
 	head(): Promise<TipSet> {
-		return this.#ask(HEAD);
+		return this.#request(HEAD);
 	}
 
 	heads(signal: AbortSignal): AsyncIterable<readonly HeadChange[]> {
@@ -191,19 +190,19 @@ export class LotusChain implements Chain {
 		return this.#call('StateMinerPartitions', [minerAddress(miner), deadline, key(at)], state.partitionsFromJson);
 	}
 
-	/** Asks for one partition's worth at a time: the answer holds about 900 bytes of JSON for each sector. */
+	/** Requests one partition's worth at a time, because each sector is about 900 bytes of JSON. */
 	async sectors(miner: ActorId, numbers: Bitfield, at: TipSetKey): Promise<readonly SectorOnChain[]> {
 		const found: SectorOnChain[] = [];
-		for (const asked of chunks(numbers, limits.manifestSectors)) {
+		for (const requested of chunks(numbers, limits.manifestSectors)) {
 			const method = 'StateMinerSectors';
-			const params = [minerAddress(miner), bitfieldToJson(asked), key(at)];
-			const sectors = await this.#ask<readonly SectorOnChain[]>({
+			const params = [minerAddress(miner), bitfieldToJson(requested), key(at)];
+			const sectors = await this.#request<readonly SectorOnChain[]>({
 				method,
 				params,
 				read: { reader: 'sectors', senders: [] },
 			});
-			if (!Bitfield.of(sectors.map(({ number }) => number)).equals(asked) || sectors.length !== asked.size) {
-				throw badAnswer(method, 'it holds other sectors than were asked for');
+			if (!Bitfield.of(sectors.map(({ number }) => number)).equals(requested) || sectors.length !== requested.size) {
+				throw badResponse(method, 'the sectors differ from the requested ones');
 			}
 			found.push(...sectors);
 		}
@@ -216,7 +215,7 @@ export class LotusChain implements Chain {
 
 	async actor(address: string, at: TipSetKey): Promise<ActorState> {
 		const method = 'StateGetActor';
-		// Forest answers null where Lotus answers an error.
+		// For an unknown actor, Forest returns null and Lotus returns an error.
 		const found = await this.#call(method, [address, key(at)], (result) =>
 			result === null ? undefined : state.actorFromJson(result),
 		);
@@ -232,7 +231,7 @@ export class LotusChain implements Chain {
 		const entropy = writeBytes(encodeCbor(addressBytes(parseAddress(minerAddress(miner)))));
 		const params = [WINDOWED_POST_CHALLENGE_SEED, challenge, entropy, key(at)];
 		const seed = await this.#call('StateGetRandomnessFromBeacon', params, randomness);
-		// The two highest bits are dropped so that it is an element of the proof's field.
+		// Clear the two highest bits so that the randomness is a valid field element.
 		const last = Number.parseInt(seed.slice(62), 16) & 0x3f;
 		return hex32(seed.slice(0, 62) + last.toString(16).padStart(2, '0'));
 	}
@@ -247,12 +246,12 @@ export class LotusChain implements Chain {
 		const spec = { MaxFee: maxFee.toString(), MsgUuid: NO_UUID, MaximizeFeeCap: false };
 		const params = [lotus.messageToJson(message), spec, key(at)];
 		const estimated = await this.#call(method, params, (result) => lotus.messageFromJson(result));
-		if (!sameCall(estimated, message)) throw badAnswer(method, 'it is about another message');
+		if (!sameCall(estimated, message)) throw badResponse(method, 'the estimate is for a different message');
 		return estimated;
 	}
 
 	pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
-		return this.#ask({ method: 'MpoolPending', params: [null], read: { reader: 'pool', senders } });
+		return this.#request({ method: 'MpoolPending', params: [null], read: { reader: 'pool', senders } });
 	}
 
 	nextNonce(sender: string): Promise<number> {
@@ -263,20 +262,20 @@ export class LotusChain implements Chain {
 		const method = 'MpoolPush';
 		const params = [lotus.signedMessageToJson(signed)];
 		const read = (result: unknown): CidText => lotus.cidFromJson(result, 'message CID');
-		const cid = await this.#ask({ method, params, read, isFinal: isPooled }).catch((error: unknown) => {
+		const cid = await this.#request({ method, params, read, isFinal: isPooled }).catch((error: unknown) => {
 			if (isPosterError(error, 'chain-rpc') && isPooled(error)) return signedMessageCid(signed);
 			if (isPosterError(error, 'chain-rpc') && OUTBID.some((text) => error.message.includes(text))) {
-				const advice = 'sign it anew for a higher premium, or wait for the message that has its nonce';
+				const advice = 'Replace it with a higher premium, or wait for the pending message with the same nonce.';
 				throw new PosterError('chain-outbid', error.message, { cause: error, meta: error.meta, advice });
 			}
 			throw error;
 		});
 		if (cid !== signedMessageCid(signed))
-			throw badAnswer(method, `${cid} is not the CID of the message that was pushed`);
+			throw badResponse(method, `${cid} is not the CID of the message that was pushed`);
 		return cid;
 	}
 
-	/** Replacements count: `message` of the answer tells which message landed. */
+	/** Also finds replacements. The `message` field of the result is the CID that landed. */
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
 		try {
 			const params = [key(at), lotus.cidToJson(cid), lookback, true];
@@ -299,7 +298,7 @@ export class LotusChain implements Chain {
 	}
 
 	async #permissionsOf(endpoint: RpcEndpoint): Promise<readonly string[]> {
-		// Each node is told its own token only.
+		// Never send one full node's token to another.
 		const { token } = endpoint;
 		if (token === undefined) return ['read'];
 		const read = (result: unknown): readonly string[] =>
@@ -307,7 +306,7 @@ export class LotusChain implements Chain {
 		try {
 			return await endpoint.call({ method: 'AuthVerify', params: [token], read }, this.#closing.signal);
 		} catch (error) {
-			// Venus leaves tokens to its gateway, which refuses what they do not permit when it is asked for.
+			// Venus has no AuthVerify. Its gateway checks permissions on each call.
 			if (isMissingMethod(error)) return PERMISSIONS;
 			throw error;
 		}
@@ -317,27 +316,27 @@ export class LotusChain implements Chain {
 		if (network === undefined) return;
 		const found = await endpoint.call(NETWORK_NAME, this.#closing.signal);
 		if (canonicalNetwork(found) === canonicalNetwork(network)) return;
-		const error = otherNetwork(endpoint.url, found, network);
+		const error = wrongNetwork(endpoint.url, found, network);
 		if (!this.#refused.has(endpoint)) {
 			this.#refused.add(endpoint);
-			this.#components.log.error({ error, url: endpoint.url }, 'a full node of another network is not used');
+			this.#components.log.error({ error, url: endpoint.url }, 'ignoring a full node on the wrong network');
 		}
 		throw error;
 	}
 
 	#call<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return this.#ask({ method, params, read });
+		return this.#request({ method, params, read });
 	}
 
-	#ask<T>(request: RpcRequest<T>): Promise<T> {
+	#request<T>(request: RpcRequest<T>): Promise<T> {
 		return this.#failover.call(request, this.#closing.signal);
 	}
 }
 
-/** Repeating an estimate is meant: the UUID only stops MpoolPushMessage from signing twice. */
+/** Only MpoolPushMessage uses the UUID, to deduplicate requests. */
 const NO_UUID = '00000000-0000-0000-0000-000000000000';
 
-/** An empty key means "your head" to the node, and an error to some of its methods. */
+/** An empty tipset key would mean "current head", and some methods reject it. */
 function key(at: TipSetKey): unknown {
 	assert(at.length > 0, 'state is read at an explicit tipset');
 	return lotus.tipSetKeyToJson(at);
@@ -351,11 +350,11 @@ function isPooled({ message }: PosterError): boolean {
 	return ALREADY_POOLED.some((text) => message.includes(text));
 }
 
-/** Where the chain does not hold a message Lotus answers an error instead of null at times, and Forest always. */
+/** For a message that is not on chain, Forest always returns an error instead of null, and Lotus sometimes does. */
 function isNotOnChain(error: unknown, cid: CidText): boolean {
 	if (!isPosterError(error, 'chain-rpc')) return false;
 	const { message } = error;
-	if (message === `message ${cid} not found.` || HELD_BY_ANOTHER.some((text) => message.includes(text))) return true;
+	if (message === `message ${cid} not found.` || NONCE_TAKEN.some((text) => message.includes(text))) return true;
 	const isUnseen = message.endsWith(`could not find ${cid}`) || message.endsWith(`Invalid tipset: ${cid}`);
 	return isUnseen && message.includes('failed to load message');
 }
@@ -376,4 +375,16 @@ function* chunks(numbers: Bitfield, size: number): Generator<Bitfield> {
 		}
 	}
 	if (chunk.length > 0) yield Bitfield.ofRuns(chunk);
+}
+
+/** True if two messages differ only in gas. A gas estimate must not change what gets signed. */
+function sameCall(a: Message, b: Message): boolean {
+	return (
+		a.to === b.to &&
+		a.from === b.from &&
+		a.nonce === b.nonce &&
+		a.value === b.value &&
+		a.method === b.method &&
+		equalBytes(a.params, b.params)
+	);
 }

@@ -1,6 +1,6 @@
 /**
- * What a wallet of this project may sign: SubmitWindowedPoSt to configured miners, from their sender, under a fee cap.
- * Wallets build the message here and never take bytes, so that no bug elsewhere can make them sign anything else.
+ * The signing policy: only SubmitWindowedPoSt, to a configured miner, from its sender, within the fee limit. Wallets
+ * build the message here and never accept raw bytes, so a bug elsewhere cannot make them sign anything else.
  */
 import { addressText, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeMinerCall } from '../../codec/miner-params.ts';
@@ -9,9 +9,9 @@ import { type ActorId, type AttoFil, attoFil } from '../../domain/ids.ts';
 import type { Gas, Message, PostParams } from '../../domain/message.ts';
 
 export interface WalletOptions {
-	/** Key address (f1 or f3) that sends for each miner; read at each use, since a new roster may name another one. */
+	/** Each miner's sender (f1 or f3). It is read on every use because a new roster may change it. */
 	readonly miners: ReadonlyMap<ActorId, { readonly sender: string }>;
-	/** Most that one message may cost: gas limit x fee cap. */
+	/** Maximum fee of one message: gas limit times fee cap. */
 	readonly maxFee: AttoFil;
 }
 
@@ -24,12 +24,12 @@ export class PostPolicy {
 		this.#maxFee = maxFee;
 	}
 
-	/** Throws `wallet-not-allowed` for a miner that is not configured, and for a sender that is no key address. */
+	/** Throws `wallet-not-allowed` if the miner is not configured or its sender is not a key address. */
 	sender(miner: ActorId): string {
 		const entry = this.#miners.get(miner);
 		if (entry === undefined) {
 			throw new PosterError('wallet-not-allowed', `this node does not sign for ${minerAddress(miner)}`, {
-				advice: 'Name the miner under [submitter] in the config.',
+				advice: 'Add the miner to submitter.miners in config.toml.',
 				meta: { miner },
 			});
 		}
@@ -65,7 +65,7 @@ export class PostPolicy {
 		}
 		if (premium > feeCap) {
 			throw new PosterError('wallet-fee-cap', `the premium ${premium} is above the fee cap ${feeCap}`, {
-				advice: 'The full node estimates what no chain takes: check what answers at its URL.',
+				advice: 'The full node returned an invalid gas estimate. Check chain.url.',
 				meta: { miner },
 			});
 		}
@@ -75,8 +75,8 @@ export class PostPolicy {
 function keyAddress(sender: string): string {
 	const address = parseAddress(sender);
 	if (address.protocol === 1 || address.protocol === 3) return addressText(address);
-	throw new PosterError('wallet-not-allowed', `${sender} is no key address (f1 or f3)`, {
-		advice: 'Name the sender by its key address: `lotus state account-key f0…` prints it.',
+	throw new PosterError('wallet-not-allowed', `${sender} is not a key address (f1 or f3)`, {
+		advice: "Use the sender's key address, which `lotus state account-key f0…` prints.",
 		meta: { sender },
 	});
 }

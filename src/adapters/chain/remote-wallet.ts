@@ -1,6 +1,6 @@
 /**
- * A wallet whose keys lie in the full node. What comes back is believed only if it is the very message that was asked
- * for, under a signature that verifies: the full node may be anybody's.
+ * Signs with a key in the full node's wallet. The full node is not trusted: it must return the same message with a
+ * valid signature.
  */
 import { parseAddress } from '../../codec/address.ts';
 import { messageCid, signingBytes } from '../../codec/message.ts';
@@ -37,14 +37,14 @@ export class RemoteWallet implements Wallet {
 	async signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage> {
 		const message = this.#policy.message(miner, params, nonce, gas);
 		const signed = await this.#signRemotely(message);
-		if (messageCid(signed.message) !== messageCid(message)) throw tampered('it signed another message');
+		if (messageCid(signed.message) !== messageCid(message)) throw tampered('it signed a different message');
 		const { protocol, payload } = parseAddress(message.from);
 		const type = protocol === 3 ? 2 : 1;
 		if (signed.signatureType !== type) throw tampered(`its signature has type ${signed.signatureType}, not ${type}`);
 		const { verifier } = this.#components;
 		const verdict = await verifier.verifySignature(type, payload, signingBytes(message), signed.signature);
 		if (!verdict.ok) throw tampered('its signature does not verify');
-		// Our own object: equal in every byte, and nothing of the answer can be changed later.
+		// Return our own message object rather than the identical one from the response.
 		return { message, signatureType: type, signature: signed.signature };
 	}
 
@@ -52,7 +52,7 @@ export class RemoteWallet implements Wallet {
 		try {
 			return await this.#components.chain.walletSignMessage(message);
 		} catch (error) {
-			// The usual reason for a refusal, which its text does not tell reliably.
+			// A missing key is the usual cause, but the error text does not say so reliably.
 			if (isPosterError(error, 'chain-rpc')) await this.#checkKey(message.from);
 			throw error;
 		}
@@ -60,15 +60,15 @@ export class RemoteWallet implements Wallet {
 
 	async #checkKey(sender: string): Promise<void> {
 		if (await this.#components.chain.walletHas(sender)) return;
-		throw new PosterError('wallet-no-key', `the full node holds no key of ${sender}`, {
-			advice: 'Import it there (`lotus wallet import`) or name a key file in the config.',
+		throw new PosterError('wallet-no-key', `the full node's wallet has no key for ${sender}`, {
+			advice: 'Import the key with `lotus wallet import`, or set a key file in submitter.miners.',
 			meta: { sender },
 		});
 	}
 }
 
 function tampered(why: string): PosterError {
-	return new PosterError('chain-bad-answer', `the full node's answer to WalletSignMessage is not usable: ${why}`, {
-		advice: 'Nothing was sent. Whoever answers at that URL signs something else than it is asked to: check what it is.',
+	return new PosterError('chain-bad-answer', `invalid response from the full node to WalletSignMessage: ${why}`, {
+		advice: 'Nothing was sent. Check that chain.url points to your full node.',
 	});
 }

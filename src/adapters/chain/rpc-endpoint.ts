@@ -1,6 +1,6 @@
 /**
- * One full node over HTTP: JSON-RPC calls with a token, each bounded in time, size of the answer and number at once.
- * Transport facts: go-jsonrpc; the parameter count must match exactly, trailing optional ones are sent as null.
+ * JSON-RPC over HTTP to one full node, with limits on time, response size and concurrency. go-jsonrpc requires the
+ * exact parameter count, so callers pass null for optional parameters.
  */
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -8,24 +8,24 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
-import type { AnswerReader } from './answer-reader.ts';
-import { type bulkReaders, errorAnswer, readAnswer } from './answers.ts';
+import type { BulkDecoder } from './bulk-decoder.ts';
 import { ENDPOINT_FORMAT, parseEndpoint } from './endpoint-url.ts';
-import { badAnswer, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
+import { badResponse, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
+import { type bulkReaders, decodeResponse, errorInResponse } from './responses.ts';
 
 export interface EndpointOptions {
-	/** `http://host:port/rpc/v1`, https, or without the path. */
+	/** `http://host:port/rpc/v1`. The path is optional. */
 	readonly url: string;
-	/** JWT; without one a node grants read permission at most. */
+	/** A JWT. Without one, a full node grants at most read permission. */
 	readonly token?: string;
-	/** Reads it anew after a refusal: tokens expire, and are replaced while we run. */
+	/** Reloads the token after a refusal, so that an operator can replace it without a restart. */
 	readonly readToken?: () => Promise<string>;
 }
 
 export interface RpcComponents {
 	readonly clock: Clock;
 	readonly metrics: Metrics;
-	readonly reader: AnswerReader;
+	readonly reader: BulkDecoder;
 }
 
 export interface RpcRequest<T> {
@@ -33,11 +33,11 @@ export interface RpcRequest<T> {
 	readonly method: string;
 	readonly params: readonly unknown[];
 	readonly read: ((result: unknown) => T) | BulkRead;
-	/** True for an error of the node after which no other one is asked. Default: all are. */
+	/** True for an RPC error that must not be retried on another full node. By default all are retried. */
 	readonly isFinal?: (error: PosterError) => boolean;
 }
 
-/** Names a reader that a worker thread can run; the caller knows its type. */
+/** A reader that a worker thread can run. The caller supplies the result type. */
 export interface BulkRead {
 	readonly reader: keyof typeof bulkReaders;
 	readonly senders: readonly string[];
@@ -51,7 +51,7 @@ export class RpcEndpoint {
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #components: RpcComponents;
 	readonly #timeoutMs: number;
-	readonly #turns = new Semaphore(limits.chainCalls);
+	readonly #permits = new Semaphore(limits.chainCalls);
 	#token: string | undefined;
 	#ids = 0;
 
@@ -66,7 +66,6 @@ export class RpcEndpoint {
 		this.#timeoutMs = timeoutMs;
 	}
 
-	/** As it was read last. */
 	get token(): string | undefined {
 		return this.#token;
 	}
@@ -79,7 +78,7 @@ export class RpcEndpoint {
 		const timeout = new AbortController();
 		const cancel = clock.after(this.#timeoutMs, () => timeout.abort(timedOut(this.url, method, this.#timeoutMs)));
 		try {
-			const answer = await this.#callInTurn(request, AbortSignal.any([signal, timeout.signal]));
+			const answer = await this.#callQueued(request, AbortSignal.any([signal, timeout.signal]));
 			metrics.observe('poster_chain_call_seconds', (clock.now() - started) / 1000, { method });
 			return answer;
 		} catch (error) {
@@ -94,8 +93,8 @@ export class RpcEndpoint {
 	}
 
 	/**
-	 * For the next call. A file that cannot be read leaves the old one: the refusal then says what is wrong with the file, as
-	 * a new token may be in it already.
+	 * Reloads the token for the next call and returns the error to throw. If the file is unreadable, the old token stays
+	 * and the error also describes the file problem.
 	 */
 	async renewToken(refusal: PosterError): Promise<PosterError> {
 		try {
@@ -113,19 +112,18 @@ export class RpcEndpoint {
 	}
 
 	/** At most `limits.chainCalls` run at a time. */
-	async #callInTurn<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
-		if (this.#turns.queued >= limits.chainCallQueue) {
-			throw new PosterError('chain-timeout', `${this.#turns.queued} calls wait for ${this.url} already`, {
-				advice:
-					'The full node is too slow for what is asked of it: look at its load, or give this node one of its own.',
+	async #callQueued<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
+		if (this.#permits.queued >= limits.chainCallQueue) {
+			throw new PosterError('chain-timeout', `${this.#permits.queued} calls are already queued for ${this.url}`, {
+				advice: 'The full node cannot keep up. Check its load, or give this node a dedicated one.',
 				meta: { url: this.url, method: request.method },
 			});
 		}
-		const giveBack = await this.#turns.take(signal);
+		const release = await this.#permits.take(signal);
 		try {
 			return await this.#exchange(request, signal);
 		} finally {
-			giveBack();
+			release();
 		}
 	}
 
@@ -141,24 +139,23 @@ export class RpcEndpoint {
 			signal,
 		);
 		if (response.status === 401 || response.status === 403) throw badStatus(this.url, response.status);
-		// What a proxy shows instead of a full node that is away comes with any status.
+		// A proxy's error page can have any status.
 		if (response.headers.get('content-type')?.startsWith('text/html'))
-			throw unreachable(this.url, new Error('a web page'));
-		if (response.status !== 200) throw errorAnswer(bytes, method) ?? badStatus(this.url, response.status);
-		if (typeof read === 'function') return readAnswer(bytes, { id, method, read });
+			throw unreachable(this.url, new Error('the server returned a web page'));
+		if (response.status !== 200) throw errorInResponse(bytes, method) ?? badStatus(this.url, response.status);
+		if (typeof read === 'function') return decodeResponse(bytes, { id, method, read });
 		const answer = this.#components.reader.readBulk(bytes, { id, method, ...read });
 		return unlessAborted(answer as Promise<T>, signal);
 	}
 
 	/**
-	 * Sends it a second time when the connection ends before an answer begins: a server may close an idle one just as the
-	 * request goes out. It may have been read all the same, and no call of this adapter does more when it is made twice:
-	 * they read, sign the same message, or push the same bytes.
+	 * Retries once if the connection closes before the response starts, because a server may close an idle connection
+	 * just as the request is sent. This is safe: every call of this adapter is idempotent.
 	 */
 	async #post(body: string, method: string, signal: AbortSignal): Promise<Response> {
 		const headers: Record<string, string> = { 'content-type': 'application/json' };
 		if (this.#token !== undefined) headers['authorization'] = `Bearer ${this.#token}`;
-		// A redirect would carry the token elsewhere.
+		// Following a redirect could leak the token.
 		const send = (): Promise<Response> =>
 			fetch(this.href, { method: 'POST', headers, body, signal, redirect: 'error' });
 		try {
@@ -182,7 +179,7 @@ export class RpcEndpoint {
 		try {
 			for await (const chunk of response.body ?? []) {
 				length += chunk.length;
-				if (length > maxBytes) throw badAnswer(method, `it has more than ${maxBytes} bytes`);
+				if (length > maxBytes) throw badResponse(method, `it has more than ${maxBytes} bytes`);
 				chunks.push(chunk);
 			}
 		} catch (error) {

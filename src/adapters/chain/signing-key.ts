@@ -1,6 +1,6 @@
 /**
- * Filecoin's two kinds of signatures. secp256k1: blake2b-256 of the message, deterministic, recoverable (r, s, recovery
- * id). BLS: keys in G1, signatures in G2, the message itself, the ciphersuite without augmentation.
+ * Filecoin signatures. secp256k1 signs the blake2b-256 digest deterministically and encodes (r, s, recovery id). BLS
+ * signs the message itself with the basic ciphersuite, with keys in G1 and signatures in G2.
  * Source: Lotus `lib/sigs/secp/init.go`, `lib/sigs/bls/init.go`, filecoin-ffi `bls.go`.
  */
 import { bls12_381 } from '@noble/curves/bls12-381.js';
@@ -18,7 +18,7 @@ export interface SigningKey {
 const BLS_SUITE = 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_NUL_';
 const KEY_BYTES = 32;
 
-/** The key of a Lotus KeyInfo; undefined if the bytes are no key of that kind. */
+/** Parses the private key of a Lotus KeyInfo. Returns undefined if it is invalid. */
 export function signingKey(type: 'secp256k1' | 'bls', privateKey: Uint8Array): SigningKey | undefined {
 	if (privateKey.length !== KEY_BYTES) return undefined;
 	return type === 'bls' ? blsKey(privateKey) : secpKey(privateKey);
@@ -53,7 +53,7 @@ function blsKey(privateKey: Uint8Array): SigningKey | undefined {
 	};
 }
 
-/** A number from 1 to the group's order - 1, big endian. */
+/** True if the big-endian value is a nonzero element of the scalar field. */
 function isScalar(bytes: Uint8Array): boolean {
 	const { Fr } = bls12_381.fields;
 	const value = bytes.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);

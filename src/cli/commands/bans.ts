@@ -1,4 +1,4 @@
-/** `bans`: whom the running node refuses for breaking the rules of the network, and the end of such a ban. */
+/** `bans` lists and lifts the running node's bans for protocol violations. */
 import type { BanRow } from '../../node/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
@@ -16,5 +16,5 @@ export async function bansLift(options: NodeCommandOptions, peer: string): Promi
 	const node = await connectControl(options.home);
 	await node.delete(`/bans/${encodeURIComponent(peer)}`);
 	if (options.json) printJson({ lifted: peer });
-	else printText(`Lifted the ban of ${peer}. Its next breach is a first one again.`);
+	else printText(`Lifted the ban on ${peer} and reset its ban count.`);
 }

@@ -1,4 +1,4 @@
-/** `claims`: what is due, who works on it, and why this node does not. */
+/** `claims` lists due partitions, their provers, and why this node has not claimed them. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
 import { isPosterError } from '../../domain/errors.ts';
@@ -27,13 +27,13 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	const show = options.json ? printJson : liveTable();
 	let shown: ControlClient | undefined = node;
 	while (!ending.signal.aborted) {
-		shown = await look(shown, options.home, show);
+		shown = await refresh(shown, options.home, show);
 		await sleep(limits.watchMs, undefined, { signal: ending.signal }).catch(ignoreAbort);
 	}
 }
 
-/** A node that starts again has another port and another token: it is looked for until it is back. */
-async function look(
+/** Shows one report. A restarted node has a new port and token, so this reconnects after a failure. */
+async function refresh(
 	node: ControlClient | undefined,
 	home: string,
 	show: (report: ClaimsReport) => void,
@@ -44,12 +44,12 @@ async function look(
 		return found;
 	} catch (error) {
 		if (!isPosterError(error, 'node-not-running', 'control-token')) throw error;
-		if (node !== undefined) printRemark('The node does not answer: waiting until it is back.');
+		if (node !== undefined) printRemark('The node is not responding. Waiting for it to return.');
 		return undefined;
 	}
 }
 
-/** Repaints in place on a terminal; appends elsewhere, where nothing can be repainted. */
+/** Redraws the table on a terminal, and appends it elsewhere. */
 function liveTable(): (report: ClaimsReport) => void {
 	if (!process.stdout.isTTY) return (report) => printText(`${renderClaims(report)}\n`);
 	const update = createLogUpdate(process.stdout);

@@ -1,4 +1,4 @@
-/** `compute`: proves a deadline across the mesh now, and shows where the time goes. Sends nothing unless told to. */
+/** `compute` proves a deadline across the mesh and shows the time of each step. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
@@ -21,7 +21,7 @@ export interface ComputeOptions {
 	readonly json?: boolean;
 }
 
-/** Without them the mesh would go on with a run that nobody waits for. */
+/** These signals cancel the run. Otherwise the mesh would keep proving after the command exits. */
 const CANCELLING = ['SIGINT', 'SIGTERM'] as const;
 
 export async function compute(options: ComputeOptions): Promise<void> {
@@ -34,7 +34,7 @@ export async function compute(options: ComputeOptions): Promise<void> {
 	if (state.state !== 'done' && state.state !== 'empty') process.exitCode = EXIT.failed;
 }
 
-/** Signals are heeded before the node is asked: there is no moment at which one would leave the run behind. */
+/** Installs the signal handlers before starting the run, so that no signal can orphan it. */
 async function run(node: ControlClient, options: ComputeOptions): Promise<ComputeState> {
 	const { deadline, partition, miner, submit = false } = options;
 	let cancelled = false;
@@ -58,17 +58,17 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 	}
 }
 
-/** Progress goes to stderr, so that stdout holds the outcome alone; without a terminal there is none. */
+/** Shows progress on stderr if it is a terminal. */
 function progressTable(): (state: ComputeState) => void {
 	if (!process.stderr.isTTY) {
-		printRemark('Proving; ctrl-c ends the run.');
+		printRemark('Proving. Press Ctrl-C to cancel.');
 		return () => undefined;
 	}
 	const update = createLogUpdate(process.stderr);
 	return (state) => update(renderCompute(state, process.stderr.columns));
 }
 
-/** One JSON file per proven partition, with all that a verifier needs. */
+/** Writes one JSON file per proven partition. */
 async function saveProofs(state: ComputeState, folder: string): Promise<string[]> {
 	const { miner, deadline, randomness, proofType } = state;
 	const files: string[] = [];

@@ -1,4 +1,4 @@
-/** `devnet`: runs the embedded chain as a process of its own, with sectors and test parameters made when none are given. */
+/** `devnet` runs the embedded chain. It generates sectors and test parameters unless they are given. */
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -26,7 +26,7 @@ export interface DevnetCommandOptions {
 	readonly host: string;
 	readonly port: number;
 	readonly fullNodes: number;
-	/** Makes no epoch until `Devnet.Resume` or `Devnet.Mine`. */
+	/** Do not mine until `Devnet.Resume` or `Devnet.Mine`. */
 	readonly paused?: boolean;
 	readonly logLevel: LogLevel;
 	readonly json?: boolean;
@@ -43,7 +43,7 @@ export async function devnet(options: DevnetCommandOptions): Promise<void> {
 async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<void> {
 	const dir = resolve(options.dir ?? join(homedir(), '.poster-devnet'));
 	await makeWritableFolder(dir);
-	// Before a build of minutes: what is wrong with the file can be said at once.
+	// Validate the file before a build that may take minutes.
 	const given = options.genesis === undefined ? undefined : await readGenesis(options.genesis);
 	const native = await prepareNative(showProgress, signal);
 	const testParameters = resolve(options.testParameters ?? (await prepareParameters(native, showProgress, signal)));
@@ -71,7 +71,7 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 	}
 }
 
-/** One miner whose sectors fill the deadlines from the first on. */
+/** One miner whose sectors fill the deadlines in order. */
 async function defaultGenesis(
 	native: string,
 	dir: string,
@@ -88,7 +88,7 @@ async function defaultGenesis(
 	return parseGenesis({ miners: [{ id: MINER, proofType: WINDOW_2KIB, sectors: sealed.sectors }] }, 'default miner');
 }
 
-/** `--json`: one line, for programs that wait for it. */
+/** With --json, prints a single line that scripts can wait for. */
 function announce(
 	{ url, urls, faucet, workers }: Devnet,
 	{ dir, testParameters, json }: { readonly dir: string; readonly testParameters: string; readonly json: boolean },

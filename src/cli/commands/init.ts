@@ -1,4 +1,4 @@
-/** `init`: makes the home of a mesh's first node and operator, or of a node that was invited. */
+/** `init` creates the home of a mesh's first node, or of an invited node. */
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
@@ -29,17 +29,17 @@ const MESH_KEY_BYTES = 32;
 const FIRST_SLOTS = 64;
 
 export async function init(options: InitOptions): Promise<void> {
-	return options.join === undefined ? found(options) : join(options, options.join);
+	return options.join === undefined ? createMesh(options) : join(options, options.join);
 }
 
-async function found(options: InitOptions): Promise<void> {
+async function createMesh(options: InitOptions): Promise<void> {
 	const miners = minersOf(options);
 	const identity = Ed25519Identity.generate();
 	const operator = Ed25519Identity.generate();
 	const name = options.name ?? hostName();
 	const self = { id: identity.id, name, site: options.site, weight: 1, slots: FIRST_SLOTS, roles: ROLES, miners: [] };
 	const roster: Roster = { network: options.network, version: 1, miners, peers: [self] };
-	// Signed before anything is written: a roster that breaks a rule must leave no half-made home behind.
+	// Sign before writing, so that an invalid roster leaves no partial home behind.
 	const signed = signRoster(roster, operator);
 	const home = await createHome(options.home, {
 		identity,
@@ -50,11 +50,9 @@ async function found(options: InitOptions): Promise<void> {
 	await writeConfig(home);
 	const { root, config } = home.paths;
 	if (options.json) return printJson({ home: root, id: identity.id, operator: operator.id, name, rosterVersion: 1 });
-	printText(`Made the home ${root} of ${name} (${identity.id}), first node of a mesh on ${options.network}.`);
-	printText(
-		`Next: say in ${config} what this machine has (full node, sectors, provers), then run: poster-node start${ofHome(root)}`,
-	);
-	printText(`Keep ${home.paths.operatorKey} safe and backed up: whoever has it decides who belongs to the mesh.`);
+	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${options.network}.`);
+	printText(`Next: configure this machine's roles in ${config}, then run: poster-node start${homeFlag(root)}`);
+	printText(`Back up ${home.paths.operatorKey} and keep it secret. It controls who belongs to the mesh.`);
 }
 
 async function join(options: InitOptions, file: string): Promise<void> {
@@ -69,18 +67,18 @@ async function join(options: InitOptions, file: string): Promise<void> {
 	const command = `poster-node roster add --id ${identity.id} --name ${name} --site ${options.site} --roles prover --slots 1`;
 	const { root } = home.paths;
 	if (options.json) return printJson({ home: root, id: identity.id, operator: invite.operator, rosterAdd: command });
-	printText(`Made the home ${root} of a node that joins the mesh on ${invite.roster.roster.network}.`);
+	printText(`Initialized ${root} for a node that joins the mesh on ${invite.roster.roster.network}.`);
 	printText(`Its peer id is ${identity.id}.`);
-	printText(`\nOn the operator's machine run (with the roles that this machine has the means for):\n\n  ${command}\n`);
-	printText(`Then here: poster-node start${ofHome(root)}\nIt takes part as soon as the roster names it.`);
+	printText(`\nRun this on the operator's machine, with the roles that you configure here:\n\n  ${command}\n`);
+	printText(`Then run here: poster-node start${homeFlag(root)}\nThe node starts working once the roster lists it.`);
 }
 
-/** What a command needs to find the home. */
-function ofHome(root: string): string {
+/** The --home flag, or nothing for the default home. */
+function homeFlag(root: string): string {
 	return root === defaultHome() ? '' : ` --home ${root}`;
 }
 
-/** A config that somebody put there before is kept. */
+/** Keeps an existing config. */
 async function writeConfig(home: Home): Promise<void> {
 	const { config } = home.paths;
 	if ((await readSmallFile(config, limits.configFileBytes)) === undefined) {
@@ -91,8 +89,8 @@ async function writeConfig(home: Home): Promise<void> {
 function minersOf({ miner = [], sender = [] }: InitOptions): Roster['miners'] {
 	if (miner.length === 0 || miner.length !== sender.length) {
 		throw usageError(
-			`each --miner needs its --sender, and there must be one (given: ${miner.length} and ${sender.length})`,
-			'Example: poster-node init --miner f01000 --sender f3… (the address that sends its proofs, used by this mesh alone)',
+			`init needs at least one --miner and one --sender per miner (got ${miner.length} and ${sender.length})`,
+			'Example: poster-node init --miner f01000 --sender f3… (a control address that only this mesh uses)',
 		);
 	}
 	const twice = miner.find((id, i) => miner.indexOf(id) !== i);
@@ -101,14 +99,14 @@ function minersOf({ miner = [], sender = [] }: InitOptions): Roster['miners'] {
 	if (shared !== undefined) {
 		throw usageError(
 			`--sender ${shared} is given twice`,
-			'Make another address, and have the other miner name it as a control address: each miner needs its own.',
+			'Each miner needs its own sender. Create another address and make it a control address of the other miner.',
 		);
 	}
 	const miners = miner.map((id, i) => ({ miner: id, sender: sender[i] as string }));
 	return miners.sort((a, b) => a.miner - b.miner);
 }
 
-/** The machine's name in the letters of a roster name. */
+/** The host name, reduced to a valid member name. */
 function hostName(): string {
 	const text = hostname().replace(/[^A-Za-z0-9._-]/g, '-');
 	return /^[A-Za-z0-9]/.test(text) ? text.slice(0, 63) : 'node';

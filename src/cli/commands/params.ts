@@ -1,4 +1,4 @@
-/** `params fetch | verify | generate-test`: the files of the trusted setup, and test parameters for networks of one's own. */
+/** `params fetch`, `params verify` and `params generate-test`. */
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { runNative } from '../../adapters/native/one-shot.ts';
@@ -56,10 +56,10 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 		return;
 	}
 	const lines = fetched.map(
-		({ file, source }) => `${fileTitle(file)}: ${source === null ? 'was there' : `from ${source}`}`,
+		({ file, source }) => `${fileTitle(file)}: ${source === null ? 'already present' : `from ${source}`}`,
 	);
 	const use = files.some(({ part }) => part === 'parameters') ? 'prove' : 'verify';
-	printText([...lines, `${folder} holds what is needed to ${use}.`].join('\n'));
+	printText([...lines, `${folder} has all files needed to ${use}.`].join('\n'));
 }
 
 export async function paramsVerify(options: ParamsScope): Promise<void> {
@@ -68,8 +68,8 @@ export async function paramsVerify(options: ParamsScope): Promise<void> {
 	const files =
 		sizes === undefined ? present(folder) : wantedParameters({}, { sizes, kinds: KINDS[kind], proves: true });
 	if (files.length === 0) {
-		throw new PosterError('params-missing', `${folder} holds no published parameter files`, {
-			advice: 'Name the folder with --dir, or run `poster-node params fetch`.',
+		throw new PosterError('params-missing', `${folder} contains no published parameter files`, {
+			advice: 'Pass another --dir, or run `poster-node params fetch`.',
 		});
 	}
 	const findings = await watched({ folder, files }, verifyParameters);
@@ -104,15 +104,15 @@ export async function paramsGenerateTest({ dir, size, kind, seed, json }: Genera
 		if (json) printJson(line);
 		else if (line['event'] !== 'finished') printText(`${String(line['kind'])} ${size}: ${generated(line)}`);
 	});
-	if (!json) printText(`Test parameters lie in ${dir}; whoever accepts them accepts forged proofs.`);
+	if (!json) printText(`Test parameters are in ${dir}. A node that uses them accepts forged proofs.`);
 }
 
 function generated({ event, ms }: Readonly<Record<string, unknown>>): string {
-	if (event === 'done') return `made in ${Math.round(Number(ms) / 1000)} s`;
-	return event === 'exists' ? 'was there' : 'being made';
+	if (event === 'done') return `generated in ${Math.round(Number(ms) / 1000)} s`;
+	return event === 'exists' ? 'already present' : 'generating';
 }
 
-/** `mesh` stands for every connected member, through the node of this home. */
+/** `mesh` expands to every prover that is connected to this home's node. */
 async function sourcesOf(source: string, home: string, clock: Clock): Promise<readonly ParameterSource[]> {
 	if (isUrl(source)) return [gatewaySource(clock, source)];
 	if (source !== MESH_SOURCE) return [folderSource(resolve(source))];
@@ -126,13 +126,13 @@ async function sourcesOf(source: string, home: string, clock: Clock): Promise<re
 	});
 }
 
-/** Told like any source that has nothing, so that the others are still asked. */
+/** A source that always fails, so that the remaining sources are still tried. */
 function emptyMesh(home: string): ParameterSource {
 	const error = new PosterError('params-source-lacks', `no prover is connected to the node of ${home}`);
 	return { name: MESH_SOURCE, open: () => Promise.reject(error) };
 }
 
-/** Of the home or of --config; undefined where there is none. */
+/** Loads --config or the home's config, if there is one. */
 async function configOf({ home, config }: ParamsScope): Promise<Config | undefined> {
 	if (config !== undefined) return loadConfig(config);
 	const file = homePaths(home).config;
@@ -141,8 +141,8 @@ async function configOf({ home, config }: ParamsScope): Promise<Config | undefin
 
 function unknownUse(): PosterError {
 	return usageError(
-		'it is not known what the files are for: there is no config here',
-		'Say --for verify (keys, 2.5 MB) or --for prove (also the parameters, 61 GB for 32 GiB sectors), or name a --home.',
+		'no config found, so --for is required',
+		'Pass --for verify (keys, 2.5 MB), --for prove (also the parameters, 61 GB for 32 GiB sectors), or --home.',
 	);
 }
 
@@ -154,15 +154,13 @@ function present(folder: string): readonly ParameterFile[] {
 	return PUBLISHED_PARAMETERS.filter(({ name }) => existsSync(join(folder, name)));
 }
 
-/** Shows how far it is on stderr, and ends in order when told to. */
+/** Runs with progress on stderr and stops gracefully on a signal. */
 async function watched<T>(
 	what: Pick<ParamsOptions, 'folder' | 'files'>,
 	run: (options: ParamsOptions) => Promise<T>,
 ): Promise<T> {
 	const stop = new AbortController();
-	onEnd(() =>
-		stop.abort(new PosterError('params-stopped', 'stopped', { advice: 'What came so far is kept; run it again.' })),
-	);
+	onEnd(() => stop.abort(new PosterError('params-stopped', 'stopped', { advice: 'Run the command again to resume.' })));
 	const line = openLine(process.stderr);
 	try {
 		return await run({ ...what, onStep: watchTransfer(line), signal: stop.signal });

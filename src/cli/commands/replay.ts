@@ -1,4 +1,4 @@
-/** `replay`: makes the recorded decisions of a node again, in words, and says whether they are the same. */
+/** `replay` feeds recorded events to the core, prints its decisions and compares them with the recording. */
 import { isPosterError } from '../../domain/errors.ts';
 import { findRecordings, openReplay, type ReplayedStep } from '../../node/recorder/replay.ts';
 import { EXIT } from '../exit.ts';
@@ -16,7 +16,7 @@ export async function replay(path: string, options: ReplayOptions): Promise<void
 	const files = await findRecordings(path);
 	for (const file of files) {
 		const report = await replayFile(file, options).catch((error: unknown) => {
-			// A node that is killed as it begins a segment leaves one without a state; the others are whole.
+			// A node killed while starting a segment leaves it without a snapshot. The other segments are still valid.
 			if (!isPosterError(error, 'recording-torn') || files.length === 1) throw error;
 			printRemark(error.message);
 			return undefined;

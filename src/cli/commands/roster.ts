@@ -1,6 +1,6 @@
 /**
- * `roster`: who belongs to the mesh. Every change starts from the newest version known here: that of the running node,
- * which has heard the others, or else the file. Starting from an older one would silently undo what came between.
+ * `roster` commands. Every change starts from the newer of the running node's roster and the file. Starting from an
+ * older version would silently undo later changes.
  */
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -71,7 +71,7 @@ export async function rosterSet(options: Common & PeerChange, idOrName: string):
 	const { home: _, json: __, ...peerChange } = options;
 	const names = Object.keys(peerChange);
 	if (names.length === 0) {
-		throw new PosterError('usage', 'nothing is named that is to change', {
+		throw new PosterError('usage', 'no option to change was given', {
 			advice: `Example: poster-node roster set ${idOrName} --slots 2`,
 		});
 	}
@@ -105,7 +105,7 @@ export async function rosterNetwork(options: Common, network: string): Promise<v
 	await change(
 		options,
 		(roster) => withNetwork(roster, network),
-		`the mesh is on ${network}; nodes end and start again`,
+		`the network is now ${network}; every node exits and must be restarted`,
 	);
 }
 
@@ -117,13 +117,13 @@ export async function rosterInvite(
 	const own = node === undefined ? [] : (await node.get<StatusReport>('/status')).addresses;
 	const addresses = [...(options.address ?? []), ...own];
 	if (addresses.length === 0) {
-		throw new PosterError('usage', 'the invitation needs an address at which the mesh is reached', {
+		throw new PosterError('usage', 'the invitation needs a bootstrap address', {
 			advice: 'Start the node first, or give --address /ip4/…/tcp/…/p2p/<peer id>.',
 		});
 	}
 	await writeInvite(options.out, home, newest, addresses);
 	if (options.json) return printJson({ file: options.out, rosterVersion: newest.roster.version, addresses });
-	printText(`Wrote ${options.out}. It holds the mesh key: move it over a safe way and delete it after use.`);
+	printText(`Wrote ${options.out}. It contains the mesh key, so transfer it securely and delete it after use.`);
 	printText(`On the new machine: poster-node init --join ${options.out}`);
 }
 
@@ -133,7 +133,7 @@ async function change(options: Common, evolve: (roster: Roster) => Roster, what:
 	const changed = evolve(newest.roster);
 	requireHeard(newest.roster, changed, home.identity.id);
 	const next = signRoster(changed, operator);
-	// The node refuses what is not newer, so it goes first: the file must not get ahead of a mesh that moved on.
+	// Send it to the node first. The node rejects an outdated roster, and then the file must not change either.
 	if (node !== undefined) await node.post('/roster', next.bytes);
 	await saveRoster(home, next);
 	const { version } = next.roster;
@@ -142,18 +142,18 @@ async function change(options: Common, evolve: (roster: Roster) => Roster, what:
 	const moves = next.roster.network !== newest.roster.network;
 	printText(
 		node !== undefined && moves
-			? 'The others hear of it when this node is back.'
-			: await spreading(node, newest.roster),
+			? 'Peers receive it after this node restarts.'
+			: await propagationText(node, newest.roster),
 	);
 }
 
-/** `before`: whoever is in the roster since this change cannot have heard of it. */
-export async function spreading(node: Pick<ControlClient, 'get'> | undefined, before: Roster): Promise<string> {
-	if (node === undefined) return 'No node runs on this home: the others learn of it when one starts.';
+/** Describes how the new roster reaches peers. `before` excludes a member that this change added. */
+export async function propagationText(node: Pick<ControlClient, 'get'> | undefined, before: Roster): Promise<string> {
+	if (node === undefined) return 'Roster saved. Peers receive it after this node starts.';
 	const { id, members, connected } = await node.get<StatusReport>('/status');
 	const wasAlone = before.peers.every((peer) => peer.id === id);
-	if (wasAlone || members === 0 || connected > 0) return 'The running node spreads it.';
-	return 'No member is connected to the running node: nobody has heard of it. If this machine was removed from the mesh, nobody will.';
+	if (wasAlone || members === 0 || connected > 0) return 'The running node is publishing it.';
+	return 'Roster saved. No peer is connected; peers receive it when they connect, unless they have removed this node.';
 }
 
 async function known(root: string): Promise<Known> {

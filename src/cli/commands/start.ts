@@ -1,4 +1,4 @@
-/** `start`: runs the node of a home until it is told to end. */
+/** `start` runs the node until shutdown. */
 import '../../node/runtime/young-generation.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -11,7 +11,7 @@ import type { StartOptions } from '../../node/runtime/start-options.ts';
 import { programVersion } from '../../node/runtime/version.ts';
 import { checkDialable } from '../dialable.ts';
 import { untilEnd } from '../end-signals.ts';
-import { outliveReader, printJson, printRemark, printText } from '../output.ts';
+import { ignoreClosedStdout, printJson, printRemark, printText } from '../output.ts';
 
 export interface StartCommandOptions {
 	readonly home: string;
@@ -25,13 +25,13 @@ export async function start(options: StartCommandOptions): Promise<void> {
 }
 
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
-	outliveReader();
+	ignoreClosedStdout();
 	const prepared = await prepare(options, signal);
 	const { startNode } = await import('../../node/compose.ts');
 	const node = await startNode(prepared);
 	const { id } = prepared.home.identity;
 	if (options.json) printJson({ event: 'started', id, addresses: node.addresses, control: node.controlUrl });
-	else printText([`Node ${id} runs.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'));
+	else printText([`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'));
 	await node.ended;
 }
 
@@ -45,13 +45,13 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		ownEntry(roster.roster, home.identity.id);
 	} catch (error) {
 		if (!isPosterError(error, 'not-in-roster')) throw error;
-		// A node that was invited a moment ago: members that know the newer roster let it in and hand it over.
-		printRemark(`${error.message}.\n  ${error.advice}\n  Waiting for a roster that names it.`);
+		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.
+		printRemark(`${error.message}.\n  ${error.advice}\n  Waiting for a roster that lists this node.`);
 	}
-	const told = await readAddresses(home.paths.addresses, limits.inviteBytes);
-	for (const address of told.filter((line) => !isDialable(line))) {
-		printRemark(`${home.paths.addresses}: left out ${address}, which is no multiaddr with a whole peer id`);
+	const invited = await readAddresses(home.paths.addresses, limits.inviteBytes);
+	for (const address of invited.filter((line) => !isDialable(line))) {
+		printRemark(`${home.paths.addresses}: ignoring ${address}, which is not a multiaddr with a full peer id`);
 	}
-	const bootstrap = [...(options.bootstrap ?? []), ...config.network.bootstrap, ...told.filter(isDialable)];
+	const bootstrap = [...(options.bootstrap ?? []), ...config.network.bootstrap, ...invited.filter(isDialable)];
 	return { home, config, roster, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
 }

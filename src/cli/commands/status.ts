@@ -1,4 +1,4 @@
-/** `status`: is this node well, and what does it see of the mesh? */
+/** `status` and `stop`. */
 import type { StatusReport } from '../../node/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
@@ -16,11 +16,11 @@ export async function status(options: NodeCommandOptions): Promise<void> {
 	else printText(renderStatus(report, Date.now()));
 }
 
-/** `stop`: asks the node to end in order; it answers before it has ended. */
+/** Requests a graceful shutdown and returns without waiting for it. */
 export async function stop(options: NodeCommandOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const { pid } = await node.get<StatusReport>('/status');
 	await node.post('/stop', {});
 	if (options.json) printJson({ stopping: true, pid });
-	else printText(`The node (process ${pid}) ends: it releases its claims first.`);
+	else printText(`The node (process ${pid}) is releasing its leases and shutting down.`);
 }

@@ -1,7 +1,7 @@
 /**
- * `winning-prover`: stands behind the `[[WinPost]]` of a Damocles (Venus) miner as its ext-prover, and has the mesh make the
- * proofs. One JSON object a line on stdin and stdout; the paths in a request are not looked at, since the mesh knows who
- * holds the sector. The miner's own process signs the block.
+ * `winning-prover` is the `[[WinPost]]` ext-prover of a Damocles (Venus) miner. It exchanges JSON lines on stdin and
+ * stdout and has the mesh compute each proof. It ignores the paths in a request, because the mesh locates the sector
+ * itself.
  */
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
@@ -28,7 +28,7 @@ const Task = z.object({
 	proof_type: z
 		.string()
 		.transform((name) => WINNING_TYPES[`winning-${TYPE.exec(name)?.[1] ?? ''}`])
-		.pipe(z.int({ error: 'it is no winning type' })),
+		.pipe(z.int({ error: 'expected a WinningPoSt proof type' })),
 	replicas: z.tuple([z.object({ sector_id: z.int().min(0), comm_r: bytes32 })]),
 	seed: bytes32,
 });
@@ -41,25 +41,25 @@ export async function winningProver({ home }: WinningProverOptions): Promise<voi
 	try {
 		for await (const line of createInterface({ input: process.stdin })) {
 			const { id, task } = readLine(line);
-			// Several may be asked for at once: answers carry their number.
+			// Requests run concurrently. Each response carries its request's id.
 			void prove(home, task).then((answer) => {
 				process.stdout.write(`${JSON.stringify({ id, err_msg: null, output: null, ...answer })}\n`);
 			});
 		}
 	} finally {
-		// An open pipe would keep the process from its end.
+		// An open stdin would keep the process alive.
 		process.stdin.destroy();
 	}
 }
 
-/** Whatever goes wrong with one request is its answer. */
+/** Returns a failure as the request's error response. */
 async function prove(home: string, given: unknown): Promise<Answer> {
 	const task = Task.safeParse(given);
 	if (!task.success) return { err_msg: z.prettifyError(task.error) };
 	const { miner_id, proof_type, replicas, seed } = task.data;
 	const [{ sector_id, comm_r }] = replicas;
 	try {
-		// Anew each time: a node that was started again answers elsewhere.
+		// Reconnect for each request, because a restarted node has a new port.
 		const node = await connectControl(home);
 		const { proof } = await node.post<{ proof: string }>(
 			'/winning-post',
@@ -73,11 +73,11 @@ async function prove(home: string, given: unknown): Promise<Answer> {
 	}
 }
 
-/** A line without its number cannot be answered, and whoever wrote it speaks another protocol. */
+/** A line without an id cannot be answered, so it is fatal. */
 function readLine(line: string): z.infer<typeof Line> {
 	const parsed = Line.safeParse(line.length > limits.externalLineBytes ? undefined : parseJson(line));
 	if (parsed.success) return parsed.data;
-	throw new PosterError('winning-line', 'a line on stdin is no request of a Damocles ext-prover', {
-		advice: 'See docs/winning-post.md for the lines.',
+	throw new PosterError('winning-line', 'a line on stdin is not a Damocles ext-prover request', {
+		advice: 'See docs/winning-post.md for the format.',
 	});
 }

@@ -1,49 +1,48 @@
-/** Commands on the parameter files of the proofs. */
+/** Commands for proof parameter files. */
 import { type Command, Option } from 'commander';
 import { SECTOR_SIZES } from '../../domain/parameters.ts';
 import { count, homeOption, jsonOption, kindOption, pathText, sectorSizes, sources } from '../options.ts';
 
 export function addParamsCommands(root: Command): void {
-	const params = root.command('params').description('the parameter files of the proofs');
+	const params = root.command('params').description('manage proof parameters');
 	const scoped = (name: string, description: string): Command =>
 		params
 			.command(name)
 			.description(description)
 			.addOption(homeOption())
 			.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-			.option(
-				'--dir <dir>',
-				'folder (default: [proofs] params of the config, else FIL_PROOFS_PARAMETER_CACHE)',
-				pathText,
-			)
+			.option('--dir <dir>', 'parameter directory (default: proofs.params, or FIL_PROOFS_PARAMETER_CACHE)', pathText)
 			.addOption(jsonOption());
-	scoped('fetch', 'bring what is missing of the published files, as the roles of this node need them')
+	scoped('fetch', "download the missing parameter files that this node's roles need")
 		.option(
 			'--size <size>',
-			`sector size (repeat for more; default: as the slots of the config say, else 32GiB): ${SECTOR_SIZES.join(', ')}`,
+			`sector size: ${SECTOR_SIZES.join(', ')} (repeatable; default: from the configured slots, or 32GiB)`,
 			sectorSizes,
 		)
-		.addOption(kindOption('which proofs (default: window, and winning where the config has it)'))
+		.addOption(kindOption('kind of PoSt (default: window, plus winning if it is configured)'))
 		.addOption(
-			new Option('--for <use>', 'what they are for (default: as the config says)').choices(['verify', 'prove']),
+			new Option(
+				'--for <use>',
+				'verify needs only the keys, prove also the parameters (default: from the config)',
+			).choices(['verify', 'prove']),
 		)
 		.option(
 			'--source <url or dir>',
-			'IPFS gateway, folder, or mesh (repeat for more; default: [proofs] sources)',
+			'IPFS gateway URL, directory or "mesh" (repeatable; default: proofs.sources)',
 			sources,
 		)
 		.action(async (options) => (await import('../commands/params.ts')).paramsFetch(options));
-	scoped('verify', 'compare every file with its published digest')
-		.option('--size <size>', 'sector size that must be there (default: whatever is)', sectorSizes)
+	scoped('verify', 'check each file against its published digest')
+		.option('--size <size>', 'require the files of this sector size (default: check the files that exist)', sectorSizes)
 		.addOption(kindOption().default('window'))
 		.action(async (options) => (await import('../commands/params.ts')).paramsVerify(options));
 	params
 		.command('generate-test')
-		.description('make test parameters, for networks of your own')
-		.requiredOption('--dir <dir>', 'folder of their own', pathText)
+		.description('generate insecure test parameters for a private network')
+		.requiredOption('--dir <dir>', 'output directory, separate from published parameters', pathText)
 		.addOption(new Option('--size <size>', 'sector size').choices(SECTOR_SIZES.slice(0, 3)).default('2KiB'))
 		.addOption(kindOption().default('window'))
-		.option('--seed <number>', 'equal seeds make equal files', count(0, Number.MAX_SAFE_INTEGER), 0)
-		.option('--json', 'one JSON object for each event')
+		.option('--seed <number>', 'the same seed generates the same files', count(0, Number.MAX_SAFE_INTEGER), 0)
+		.option('--json', 'print one JSON object per event')
 		.action(async (options) => (await import('../commands/params.ts')).paramsGenerateTest(options));
 }

@@ -1,4 +1,4 @@
-/** Commands on the roster: who belongs to the mesh, and which miners it proves for. */
+/** Commands for the roster, which lists the mesh's members and miners. */
 import { Argument, type Command, Option } from 'commander';
 import { ROLES } from '../../domain/roster.ts';
 import {
@@ -15,29 +15,30 @@ import {
 	texts,
 } from '../options.ts';
 
-/** What the roster says of a member, for `add` and `set`. */
+/** Member options shared by `add` and `set`. */
 const peer = {
-	name: () => new Option('--name <name>', 'unique name').argParser(nameText),
-	site: () => new Option('--site <name>', 'where it stands').argParser(nameText),
-	weight: () => new Option('--weight <1..64>', 'its share of the work').argParser(count(1, 64)),
-	slots: () => new Option('--slots <0..64>', 'most proofs it may work on at a time').argParser(count(0, 64)),
-	roles: () => new Option('--roles <list>', ROLES.join(',')).argParser(roleList),
-	miners: () => new Option('--miners <list>', 'miners it works for, or all').argParser(minerList),
+	name: () => new Option('--name <name>', 'unique member name').argParser(nameText),
+	site: () => new Option('--site <name>', 'site or data center').argParser(nameText),
+	weight: () => new Option('--weight <1..64>', 'relative share of the work').argParser(count(1, 64)),
+	slots: () => new Option('--slots <0..64>', 'maximum concurrent proofs').argParser(count(0, 64)),
+	roles: () => new Option('--roles <list>', `comma-separated roles: ${ROLES.join(', ')}`).argParser(roleList),
+	miners: () =>
+		new Option('--miners <list>', 'comma-separated miners that the member serves, or "all"').argParser(minerList),
 };
 
 export function addRosterCommands(root: Command): void {
-	const roster = root.command('roster').description('who belongs to the mesh (changes need the operator key)');
+	const roster = root.command('roster').description('manage members and miners (changes need the operator key)');
 	roster
 		.command('show')
-		.description('print the newest roster known here')
+		.description("print this node's current roster")
 		.addOption(homeOption())
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/roster.ts')).rosterShow(options));
 	roster
 		.command('add')
-		.description('admit a machine')
+		.description('add a member')
 		.addOption(homeOption())
-		.requiredOption('--id <peer id>', 'printed by `poster-node init --join`')
+		.requiredOption('--id <peer id>', 'peer id that `poster-node init --join` printed')
 		.addOption(peer.name().makeOptionMandatory())
 		.addOption(peer.site().default('main'))
 		.addOption(peer.weight().default(1))
@@ -48,7 +49,7 @@ export function addRosterCommands(root: Command): void {
 		.action(async (options) => (await import('../commands/roster.ts')).rosterAdd(options));
 	roster
 		.command('set <peer>')
-		.description('change a member, by name or peer id: what is not given stays, and so does its connection')
+		.description('change a member, by name or peer id; omitted options keep their values')
 		.addOption(homeOption())
 		.addOption(peer.name())
 		.addOption(peer.site())
@@ -60,34 +61,34 @@ export function addRosterCommands(root: Command): void {
 		.action(async (idOrName, options) => (await import('../commands/roster.ts')).rosterSet(options, idOrName));
 	roster
 		.command('remove <peer>')
-		.description('expel a machine by name or peer id')
+		.description('remove a member, by name or peer id')
 		.addOption(homeOption())
 		.addOption(jsonOption())
 		.action(async (peer, options) => (await import('../commands/roster.ts')).rosterRemove(options, peer));
-	addRosterMinerCommands(roster.command('miner').description('which miners the mesh proves for'));
+	addRosterMinerCommands(roster.command('miner').description('manage the miners that the mesh proves for'));
 	roster
 		.command('network')
-		.description('take the mesh to a chain of another name, e.g. after a wrong --network; every node starts again')
-		.addArgument(new Argument('<name>', 'as StateNetworkName says').argParser(networkText))
+		.description('change the network name; every node exits and must be restarted')
+		.addArgument(new Argument('<name>', 'name that StateNetworkName returns').argParser(networkText))
 		.addOption(homeOption())
 		.addOption(jsonOption())
 		.action(async (name, options) => (await import('../commands/roster.ts')).rosterNetwork(options, name));
 	roster
 		.command('invite')
-		.description('write the file with which a new machine joins')
+		.description('write an invitation file for a new machine')
 		.addOption(homeOption())
-		.requiredOption('--out <file>', 'where to write it (mode 0600: it holds the mesh key)', pathText)
-		.option('--address <multiaddr>', "where the mesh is reached (default: the running node's addresses)", texts)
+		.requiredOption('--out <file>', 'output file (created with mode 0600, because it contains the mesh key)', pathText)
+		.option('--address <multiaddr>', "bootstrap address to include besides the running node's own (repeatable)", texts)
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/roster.ts')).rosterInvite(options));
 }
 
 function addRosterMinerCommands(miner: Command): void {
-	const idArgument = (): Argument => new Argument('<id>', 'e.g. f01000').argParser(minerId);
-	const senderOf = 'f1 or f3 address that sends its proofs, used by this mesh alone';
+	const idArgument = (): Argument => new Argument('<id>', 'miner address, such as f01000').argParser(minerId);
+	const senderOf = "f1 or f3 address that submits the miner's proofs; use it for nothing else";
 	miner
 		.command('add')
-		.description('prove for one more miner')
+		.description('add a miner')
 		.addArgument(idArgument())
 		.addOption(homeOption())
 		.requiredOption('--sender <address>', senderOf, senderAddress)
@@ -95,7 +96,7 @@ function addRosterMinerCommands(miner: Command): void {
 		.action(async (id, options) => (await import('../commands/roster.ts')).rosterMinerAdd(options, id));
 	miner
 		.command('sender')
-		.description('let another address send for a miner')
+		.description("change a miner's sender address")
 		.addArgument(idArgument())
 		.addArgument(new Argument('<address>', senderOf).argParser(senderAddress))
 		.addOption(homeOption())
@@ -105,7 +106,7 @@ function addRosterMinerCommands(miner: Command): void {
 		);
 	miner
 		.command('remove')
-		.description('prove for a miner no more')
+		.description('remove a miner')
 		.addArgument(idArgument())
 		.addOption(homeOption())
 		.addOption(jsonOption())

@@ -12,5 +12,5 @@ const columns: readonly Column<BanRow>[] = [
 ];
 
 export function renderBans(bans: readonly BanRow[]): string {
-	return bans.length === 0 ? 'This node refuses no member.' : renderTable(columns, bans);
+	return bans.length === 0 ? 'No peers are banned.' : renderTable(columns, bans);
 }

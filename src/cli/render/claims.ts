@@ -1,17 +1,17 @@
-/** The table of `poster-node claims`: every open partition, who works on it, and why this node does not. */
+/** The table of `poster-node claims`. */
 import type { ClaimRow, ClaimsReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
 import { duration, epochText } from './duration.ts';
-import { ignorance } from './state.ts';
+import { notReadyReason } from './readiness.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 
-/** Reasons of the core (`WaitReason`) in words; an unknown one is shown as it came. */
+/** Text for each `WaitReason`. An unknown reason is shown as its code. */
 export const WHY: Readonly<Record<string, string>> = {
 	own: 'ours',
 	'no-prover-role': 'not a prover',
-	'not-my-miner': 'roster gives us other miners',
+	'not-my-miner': 'miner not assigned to us',
 	'proof-type': 'no slot for this sector size',
-	'slot-filter': 'our slots are for others',
+	'slot-filter': 'excluded by our slot filters',
 	quarantined: 'crashes our provers',
 	'too-late': 'no time left for a proof',
 	'not-held-here': 'our prover needs all sectors here',
@@ -22,9 +22,9 @@ export const WHY: Readonly<Record<string, string>> = {
 	'announcement-differs': 'announcers disagree',
 	cancelled: 'withdrawn by the announcer',
 	'no-manifest': 'sector list not here yet',
-	'result-known': 'proof is known',
+	'result-known': 'already proven',
 	'result-unverified': 'verifying a proof',
-	'already-posted': 'on the chain already',
+	'already-posted': 'already on chain',
 	leased: 'leased',
 	'better-ranked': 'others rank higher',
 	'no-free-slot': 'no free slot',
@@ -35,27 +35,27 @@ export const WHY: Readonly<Record<string, string>> = {
 	'past-close': 'deadline is closed',
 };
 
-/** Reasons for which a proof was not sent yet (`submission.reason`) in words. */
+/** Text for each `submission.reason`: why a proof has not been sent. */
 export const UNSENT: Readonly<Record<string, string>> = {
-	ready: 'the message is being made',
-	'turn-has-come': 'the message is being made',
+	ready: 'preparing the message',
+	'turn-has-come': 'preparing the message',
 	'no-submitter-role': 'not a submitter',
 	'not-synced': 'still syncing',
 	'too-early': 'the deadline has just opened',
 	'not-open': 'the deadline is not open',
 	'old-view': 'our full node is behind',
-	'no-pool': 'our full node does not tell its pool',
-	'no-full-node': 'our full node is away',
-	'not-in-own-view': 'our full node does not show it',
-	'message-known': 'another message lives',
-	'message-held': 'asking the others first',
-	'better-ranked': 'another submitter has its turn',
-	'last-message-unconfirmed': 'the message before it spreads',
+	'no-pool': 'cannot read the mpool',
+	'no-full-node': 'our full node is unreachable',
+	'not-in-own-view': 'not due on our full node',
+	'message-known': 'another message is pending',
+	'message-held': 'syncing with peers first',
+	'better-ranked': 'another submitter goes first',
+	'last-message-unconfirmed': 'previous message is still propagating',
 	'too-many-pending': 'too many messages are pending',
-	'refused-lately': 'refused a moment ago',
-	'doubtful-skips': 'it leaves sectors out',
+	'refused-lately': 'refused recently',
+	'doubtful-skips': 'skipped sectors are unconfirmed',
 	'key-cloned': 'our key is in use elsewhere',
-	closed: 'the deadline is over',
+	closed: 'the deadline is closed',
 	'being-checked': "checking another node's message",
 };
 
@@ -74,7 +74,7 @@ const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 	done: 'green',
 };
 
-/** There is a message, or none is needed. */
+/** Phases in which a message exists or none is needed. */
 const SENT: readonly string[] = ['signed', 'pending', 'posted', 'included', 'done'];
 const HURRY_MS = 10 * 60_000;
 
@@ -91,7 +91,7 @@ const columns: readonly Column<ClaimRow>[] = [
 	{ title: 'Why not us', align: 'left', cell: (row) => withStyle(reason(row), 'dim') },
 ];
 
-/** `width`: columns of the terminal, undefined where there is none. */
+/** `width` is the terminal's width, or undefined without a terminal. */
 export function renderClaims(report: ClaimsReport, width?: number): string {
 	const table = report.claims.length === 0 ? nothing(report) : renderTable(columns, report.claims, width);
 	const alarms = renderAlarms(report.alarms);
@@ -109,7 +109,7 @@ function heading(report: ClaimsReport): string {
 }
 
 function nothing(report: ClaimsReport): string {
-	const why = ignorance(report);
+	const why = notReadyReason(report);
 	if (why !== null) return `This node cannot say what is due: ${why}.`;
 	return 'Nothing is due: no deadline is between its challenge and its close.';
 }
@@ -134,7 +134,7 @@ function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
 	return withStyle(duration(leftMs), leftMs < HURRY_MS && isOpen ? 'red' : undefined);
 }
 
-/** What is proven is nobody's to take: then it says why the proof is not on its way. */
+/** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
 function reason({ phase, result, submission, why }: ClaimRow): string {
 	if (result === null || submission === null || SENT.includes(phase)) return WHY[why] ?? why;
 	return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;

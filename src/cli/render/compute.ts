@@ -23,7 +23,7 @@ export function renderCompute(state: ComputeState, width?: number): string {
 	if (state.state === 'empty') return `Deadline ${deadline} of ${miner} has nothing to prove.`;
 	const proven = partitions.filter(({ proof }) => proof !== null).length;
 	const head = `Deadline ${deadline} of ${miner}: ${proven} of ${partitions.length} partitions proven, ${duration(wallMs)} (${state.state})`;
-	const foot = state.submit ? 'Proven for the chain: the submitters send it.' : 'A dry run: nothing was sent.';
+	const foot = state.submit ? 'The submitters send these proofs to the chain.' : 'Dry run: nothing was sent.';
 	const why = state.error === null ? [] : [state.error, ''];
 	return [head, '', ...why, renderTable(columns, partitions, width), '', foot].join('\n');
 }

@@ -1,4 +1,4 @@
-/** Times as people read them: spans to two units (`1h05m`, `12m30s`, `4.2s`, `380ms`), and epochs. */
+/** Formats epochs, and durations with at most two units: `1h05m`, `12m30s`, `4.2s`, `380ms`. */
 const SECOND = 1000;
 const MINUTE = 60 * SECOND;
 const HOUR = 60 * MINUTE;
@@ -12,7 +12,7 @@ export function duration(ms: number): string {
 	return `${Math.floor(ms / HOUR)}h${two((ms % HOUR) / MINUTE)}m`;
 }
 
-/** The core tells -1 until a full node or another node told it the epoch. */
+/** The core reports -1 until it learns the epoch. */
 export function epochText(epoch: number): string {
 	return epoch < 0 ? 'epoch unknown' : `epoch ${epoch}`;
 }

@@ -1,4 +1,4 @@
-/** Lines of `poster-node replay`: when, which step, who, what, why, about which partition and which other node. */
+/** The output of `poster-node replay`. */
 import type { SegmentHeader } from '../../node/recorder/format.ts';
 import type { Difference } from '../../node/recorder/replay.ts';
 import type { Told } from '../../node/recorder/told.ts';
@@ -11,7 +11,7 @@ export interface ReplayLine extends Told {
 	readonly node: string;
 }
 
-/** What the replay of one segment came to. */
+/** The result of replaying one segment. */
 export interface SegmentReport {
 	readonly file: string;
 	readonly node: string;
@@ -20,12 +20,12 @@ export interface SegmentReport {
 	readonly firstStep: number;
 	readonly steps: number;
 	readonly decisions: number;
-	/** Every effect of every step is the same, bit for bit. */
+	/** True if all effects match the recording exactly. */
 	readonly same: boolean;
 	readonly difference: (Difference & { readonly step: number; readonly replayed: readonly Told[] }) | null;
-	/** The core fails on the last event that is recorded. */
+	/** The error, if the core crashes on the last recorded event. */
 	readonly failure: string | null;
-	/** Bytes at the end that are no whole frame. */
+	/** The size of a truncated final frame. */
 	readonly tornBytes: number;
 }
 
@@ -46,7 +46,7 @@ export function renderSummary(report: SegmentReport): string {
 	if (difference !== null) {
 		const { since, sinceEvent, step, recorded, replayed, failedThen } = difference;
 		lines.push(`  effects differ from step ${since} on (event ${sinceEvent})`);
-		if (recorded === null) lines.push('  no decision differs in words');
+		if (recorded === null) lines.push('  the decisions are the same');
 		else {
 			lines.push(`  first decision that differs: step ${step}`);
 			const [then, now] = [recorded.map(toldText), replayed.map(toldText)];
@@ -54,13 +54,13 @@ export function renderSummary(report: SegmentReport): string {
 			lines.push(...listed('replayed', now, then, failure === null ? 'nothing' : `the core fails: ${failure}`));
 		}
 	} else if (failure !== null) {
-		lines.push(`  the core fails on the last event, as it did then: ${failure}`);
+		lines.push(`  the core fails on the last event, as in the recording: ${failure}`);
 	}
-	if (tornBytes > 0) lines.push(`  the last ${tornBytes} bytes are no whole frame and were not read`);
+	if (tornBytes > 0) lines.push(`  ignored a truncated frame in the last ${tornBytes} bytes`);
 	return lines.join('\n');
 }
 
-/** What the other side has not, or all of it where only the order is another one. */
+/** Lists the decisions that `other` lacks, or all of them if only the order differs. */
 function listed(title: string, told: readonly string[], other: readonly string[], none: string): string[] {
 	if (told.length === 0) return [`    ${title}: ${none}`];
 	const own = told.filter((text) => !other.includes(text));

@@ -1,4 +1,4 @@
-/** The roster as people read it. */
+/** The output of `poster-node roster show`. */
 import { minerAddress } from '../../codec/address.ts';
 import type { Roster, RosterPeer } from '../../domain/roster.ts';
 import { type Column, renderTable } from './table.ts';

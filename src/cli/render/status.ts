@@ -2,12 +2,12 @@
 import type { StatusReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
 import { duration, epochText } from './duration.ts';
-import { ignorance } from './state.ts';
+import { notReadyReason } from './readiness.ts';
 
 const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 	none: 'learned from other nodes',
-	following: 'full node answers',
-	lost: 'FULL NODE DOES NOT ANSWER',
+	following: 'following the full node',
+	lost: 'FULL NODE UNREACHABLE',
 };
 
 export function renderStatus(report: StatusReport, wallMs: number): string {
@@ -20,8 +20,8 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 		],
 		['Roles', rolesText(report)],
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
-		['Chain', `${epochText(report.epoch)} of ${duration(report.epochMs)}, ${CHAIN[report.chain]}`],
-		['State', ignorance(report) ?? 'in sync'],
+		['Chain', `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${CHAIN[report.chain]}`],
+		['State', notReadyReason(report) ?? 'in sync'],
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
 		...report.proofTimes.map((times) => ['Proofs', timesText(times)] as const),
@@ -40,11 +40,13 @@ function rolesText({ roles, inactiveRoles = [] }: Pick<StatusReport, 'roles'> & 
 }
 
 function unnamedText(miners: readonly string[]): string {
-	return `${miners.join(', ')} NOT IN THE ROSTER: [submitter] names them, and nothing is signed`;
+	return `${miners.join(', ')} NOT IN THE ROSTER: listed in submitter.miners but ignored`;
 }
 
 function sectorsText(sectors: number): string {
-	return sectors > 0 ? `${sectors} on this machine` : 'NONE FOUND: are the paths of [storage] right, and mounted?';
+	return sectors > 0
+		? `${sectors} on this machine`
+		: 'NONE FOUND: check that the [storage] paths are correct and mounted';
 }
 
 function slotsText({ slots, slotsOut }: StatusReport): string {
@@ -56,10 +58,10 @@ function slotsText({ slots, slotsOut }: StatusReport): string {
 
 function timesText({ slot, proof, engine, whole }: StatusReport['proofTimes'][number]): string {
 	const [half, most] = [duration(whole.p50Ms), duration(whole.p95Ms)];
-	const by = engine === 'own' ? ' by our prover' : '';
-	return `${proof} in ${slot}${by}: ${half} (p95 ${most}, of ${whole.proofs})`;
+	const by = engine === 'own' ? ' (built-in prover)' : '';
+	return `${proof} in ${slot}${by}: ${half} (p95 ${most}, ${whole.proofs} samples)`;
 }
 
 function storeText(stalledMs: number): string {
-	return `refuses to write for ${duration(stalledMs)}: nothing is claimed or sent until it does`;
+	return `writes have failed for ${duration(stalledMs)}; claiming and submitting are paused`;
 }

@@ -1,4 +1,4 @@
-/** Tables of plain text: columns as wide as their content, colours only where stdout is a terminal that shows them. */
+/** Borderless text tables. Colors appear only if stdout supports them. */
 import { styleText } from 'node:util';
 
 type Style = Parameters<typeof styleText>[0];
@@ -17,8 +17,8 @@ export interface Column<Row> {
 const GAP = '  ';
 
 /**
- * Lines without a trailing newline. `maxWidth` cuts the last column, or leaves it out where not even its title fits: a
- * wrapped line would break `--watch`.
+ * Returns lines without a trailing newline. `maxWidth` truncates the last column, or drops it if its title does not
+ * fit, because a wrapped line would break `--watch`.
  */
 export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], maxWidth = Infinity): string {
 	const cells = rows.map((row) => columns.map((column) => toCell(column.cell(row))));

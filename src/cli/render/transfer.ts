@@ -1,4 +1,4 @@
-/** How far a parameter file is, on one line: bar, bytes, rate, time left. */
+/** The progress line of a parameter transfer. */
 import { circuitName } from '../../domain/parameters.ts';
 import type { ParamsStep } from '../../node/params/params.ts';
 import { bytesText } from '../../node/runtime/bytes-text.ts';
@@ -11,10 +11,10 @@ const WORDS = {
 	resuming: 'Resuming',
 	fetching: 'Fetching',
 	retrying: 'Waiting for',
-	'next-source': 'Leaving',
+	'next-source': 'Changing source for',
 } as const;
 
-/** `perSecond`: bytes a second of late; undefined until it is known. */
+/** `perSecond` is the recent rate in bytes, if known. */
 export function renderTransfer(step: ParamsStep, perSecond: number | undefined): string {
 	const { what, done, total } = step;
 	const share = shareOf(step);

@@ -1,47 +1,47 @@
-/** Calls to a full node and its answers. */
+/** Limits for calls to a full node. */
 import { KIB } from './units.ts';
 
 export const fullNodeLimits = {
-	/** One call; a full node under load takes seconds for the sectors of a large partition. */
+	/** Timeout of one call. A loaded full node needs seconds to list the sectors of a full partition. */
 	chainCallMs: 30_000,
-	/** After one of several full nodes has answered the others have this long to show that they are there and of our network. */
+	/** After one full node responds, the others have this long to pass the same check. */
 	chainOthersMs: 5_000,
-	/** Calls at a time to one full node, and waiting ones: a chain node follows at most a few hundred miners. */
+	/** Concurrent and queued calls per full node. A chain node follows at most a few hundred miners. */
 	chainCalls: 16,
 	chainCallQueue: 4096,
 	/** Interval between checks of each full node's API token. */
 	tokenCheckMs: 30_000,
-	/** Answers of bounded content (tipsets, partitions of one deadline); read on the event loop, 20 ms at worst. */
+	/** Maximum size of an ordinary response. Parsing it blocks the event loop for at most 20 ms. */
 	chainAnswerBytes: 4 * KIB * KIB,
-	/** Answers that grow with the network: 2,349 sectors are 2.2 MB, a pool of 50,000 messages is 60 MB. */
+	/** Maximum size of a bulk response: 2,349 sectors take 2.2 MB, and an mpool of 50,000 messages takes 60 MB. */
 	chainBulkBytes: 128 * KIB * KIB,
-	/** Such answers from this size on are read in a worker thread: below, parsing takes under 5 ms. */
+	/** Larger bulk responses are decoded in a worker thread. Smaller ones parse in under 5 ms. */
 	chainInlineBytes: 256 * KIB,
-	/** One frame of head changes: a reorg of 900 tipsets of 5 blocks is 9 MB. */
+	/** Maximum size of a ChainNotify frame. A reorg of 900 tipsets with 5 blocks each takes 9 MB. */
 	headFrameBytes: 16 * KIB * KIB,
-	/** Frames read from the socket and not yet by the core; behind that, starting again is cheaper. */
+	/** Maximum unread ChainNotify frames. Beyond that, resubscribing is cheaper than catching up. */
 	headFrames: 1024,
-	/** A connection without any frame, ping or pong: Lotus pings every 5 s. */
+	/** A WebSocket is dead after this long without a frame, ping or pong. Lotus pings every 5 s. */
 	headConnectionSilenceMs: 20_000,
-	/** Epochs without a head change, null rounds and all, until the subscription is made again. */
+	/** Resubscribe after this many epochs without a head change, including null rounds. */
 	headSilenceEpochs: 10,
-	/** The same where other full nodes can tell whether the chain stands or only this one. */
-	headStandEpochs: 4,
-	/** Both for chains of short epochs. */
+	/** Replaces `headSilenceEpochs` when there is a fallback full node. */
+	headStallEpochs: 4,
+	/** Lower bound on both head timeouts, for chains with short epochs. */
 	headSilenceMinMs: 30_000,
-	/** First pause before a lost subscription is made again; doubled each time ... */
+	/** Initial delay before resubscribing. It doubles after each failure. */
 	headRetryMs: 100,
-	/** ... up to this: a full node that restarts is noticed within a sixth of an epoch. */
+	/** Maximum delay before resubscribing: a sixth of an epoch. */
 	headRetryMaxMs: 5_000,
-	/** Where there is no WebSocket: pause between two questions for the head, ... */
+	/** Bounds on the ChainHead polling interval for servers without WebSocket. */
 	headPollMinMs: 100,
 	headPollMaxMs: 1_000,
-	/** ... and the time until WebSocket is tried again. */
+	/** Time spent polling before WebSocket is tried again. */
 	headPollPhaseMs: 60_000,
-	/** Of several full nodes each is asked for its head this often, so that the first one is used again once it is well, ... */
+	/** Interval between head comparisons of all full nodes, which restore the preferred one after it recovers. */
 	headCompareMs: 300_000,
-	/** ... and is waited for this long. */
+	/** Timeout of a head comparison. */
 	headCompareWaitMs: 5_000,
-	/** One that is further behind another one catches up or stands: honest heads differ by an epoch or two. */
+	/** A full node that lags by more than this is syncing or stalled. Healthy heads differ by an epoch or two. */
 	headBehindEpochs: 2,
 } as const;

@@ -1,169 +1,179 @@
-/** What is around the core: home, store, control API, loop, recorder. */
+/** Limits for the home, store, control API, event loop and recorder. */
 import { KIB } from './units.ts';
 
 export const nodeLimits = {
 	// Identity and store.
-	/** Characters of an Ed25519 peer id: 38 bytes in base58. */
+	/** Length of an Ed25519 peer id: 38 bytes in base58. */
 	peerIdChars: 52,
-	/** Public keys kept parsed: above the largest roster, so that only strangers' ids ever push it over. */
+	/** Size of the parsed public key cache. It fits the largest roster. */
 	knownKeys: 4096,
-	/** Store key: the longest is a message key of prefix, address and nonce, under 120 characters. */
+	/** Maximum store key size. The longest key (prefix, address and nonce) is under 120 characters. */
 	storeKeyBytes: 256,
-	/** Store value: a manifest of 2,349 sectors takes 94 KB; a snapshot of a full table stays below 16 MiB. */
+	/** Maximum store value size. A manifest of 2,349 sectors takes 94 KB. */
 	storeValueBytes: 16 * 1024 * KIB,
-	/** Free space before a store that failed is opened again: LevelDB rewrites its log (4 MiB) into tables, twice at worst. */
+	/** Free space needed to reopen a failed store. LevelDB rewrites its 4 MiB log into tables, at worst twice. */
 	storeRecoveryBytes: 16 * 1024 * KIB,
 
-	// Observation.
-	/** Label sets of one metric; roles, codes and phases make some hundred. Further ones are counted as `other`. */
+	// Logs and metrics.
+	/** Maximum label sets per metric. Normal use creates a few hundred. The rest are counted as `other`. */
 	metricSeries: 2000,
-	/** Log lines that wait for a slow reader or disk: some thousand, beyond which they are dropped. */
+	/** Log buffer for a slow reader or disk: a few thousand lines. Further lines are dropped. */
 	logWaitingChars: 1024 * KIB,
-	/** A reader that takes nothing for this long stands still: the lines are dropped, so that a node can end. */
+	/** If the log reader stalls for this long, buffered lines are dropped so that the node can exit. */
 	logStallMs: 5_000,
-	/** Until a full pipe is tried again. */
+	/** Delay before retrying a write to a full pipe. */
 	logRetryMs: 50,
-	/** Distance of the samples of the event loop's delay: fine enough for a p99 of 20 ms. */
+	/** Sampling interval for event loop delay, fine enough to resolve a p99 of 20 ms. */
 	loopResolutionMs: 10,
-	/** Time between two reports of the event loop's delay. */
+	/** Interval between reports of event loop delay. */
 	loopReportMs: 10_000,
-	/** The loop may never be blocked longer: pings and renewals would come late. */
+	/** Blocking the event loop for longer than this delays pings and lease renewals. */
 	loopBlockMs: 100,
 
 	// Home, configuration, control API.
-	/** Key and token files: the longest, a Lotus KeyInfo or a JWT, takes some hundred bytes. */
+	/** Maximum size of a key or token file. A Lotus KeyInfo or a JWT takes a few hundred bytes. */
 	keyFileBytes: 4 * KIB,
-	/** config.toml: the commented file has 10 KiB. */
+	/** Maximum size of config.toml. The commented template takes 10 KiB. */
 	configFileBytes: 1024 * KIB,
-	/** Complaints printed about one config file; the rest is counted. */
+	/** Config errors to print. The rest are only counted. */
 	configIssues: 10,
-	/** Roster file and request body: 4,096 peers of about 200 bytes. */
+	/** Maximum roster size: 4,096 peers of about 200 bytes each. */
 	rosterBytes: 1024 * KIB,
-	/** Invitation: a roster in base64 and the addresses. */
+	/** Maximum invitation size: a base64 roster plus addresses. */
 	inviteBytes: 2 * 1024 * KIB,
-	/** Addresses of an invitation: a few of some nodes; one that answers is enough. */
+	/** Maximum addresses in an invitation. One reachable address is enough. */
 	inviteAddresses: 64,
-	/** Body of any other control request: a handful of short fields. */
+	/** Maximum body size of a control request other than a roster. */
 	controlBodyBytes: 16 * KIB,
-	/** Connections to the control API: a CLI, a dashboard and a scraper take some each. */
+	/** Maximum connections to the control API. */
 	controlConnections: 64,
-	/** Time for a control request to arrive in full. */
+	/** Time allowed to receive a whole control request. */
 	controlRequestMs: 10_000,
-	/** An idle connection to the control API: longer than any client keeps one, so that none is closed as a request goes out, and none holds its place for ever. */
+	/**
+	 * Idle timeout of a control connection. It exceeds client keep-alive times, so the server does not close a connection
+	 * as a request arrives.
+	 */
 	controlIdleMs: 600_000,
-	/** Time the CLI waits for an answer of its node: the event loop is never blocked for a tenth of it. */
+	/** How long the CLI waits for a response from its node. */
 	controlAnswerMs: 10_000,
-	/** A closed deadline is shown by `claims` this long: by then its last message is 5 epochs deep, or lost. */
+	/** How long `claims` shows a closed deadline. By then its last message is confirmed or lost. */
 	claimsShownEpochs: 20,
-	/** Time between two looks of `claims --watch` and `compute`: people see nothing faster. */
+	/** Refresh interval of `claims --watch` and `compute`. */
 	watchMs: 500,
-	/** Open event streams of the control API: each buffers on its own. */
+	/** Maximum open `/events` streams. Each has its own buffer. */
 	controlStreams: 32,
 	/** Interval between keep-alive comments on `/events`. Node's `fetch` ends a response that is idle for 300 s. */
 	controlKeepAliveMs: 15_000,
-	/** Events that wait for one slow reader of `/events`; then the reader is cut off. */
+	/** Events buffered for a slow `/events` client before it is disconnected. */
 	controlQueuedEvents: 1024,
 
-	// The loop.
-	/** Events stepped before one synced write: a batch of 64 takes a few milliseconds and costs one fsync. */
+	// Core event loop.
+	/** Events processed per fsync. A batch of 64 takes a few milliseconds. */
 	loopBatchEvents: 64,
-	/** Statements and questions of others that wait; above it they are dropped and found again by sync. */
+	/** Maximum queued events from peers. Excess events are dropped and later recovered by sync. */
 	loopOutsideEvents: 16 * KIB,
-	/** Pause before a refused write is tried again, doubled each time up to the second. */
+	/** Initial and maximum delay before retrying a failed store write. The delay doubles each time. */
 	storeRetryFirstMs: 100,
 	storeRetryLastMs: 5_000,
-	/** A synced write that takes longer is told as a store that does not work: a busy disk needs tens of milliseconds. */
+	/** A slower synced write counts as a stalled store. A busy disk needs tens of milliseconds. */
 	storeSlowMs: 1_000,
-	/** Manifests kept decoded: two per slot and some to verify; 2,349 sectors take 325 KB, all of them 21 MB. */
+	/** Size of the decoded manifest cache. A full manifest takes 325 KB, so the cache takes at most 21 MB. */
 	manifestsDecoded: 64,
 
-	// The node around the core.
-	/** Statements of one author: a record each 3 s, a claim sent three times, and bursts of announcements and refusals. */
+	// Node services.
+	/**
+	 * Rate limit per statement author. It allows a record every 3 s, repeated claims, and bursts of announcements and
+	 * refusals.
+	 */
 	authorStatements: { perSecond: 100, burst: 4 * KIB },
-	/** Runs of the bitfields in a statement that count as one more of them: decoding them takes as long. */
+	/** This many bitfield runs count as one more statement in the rate limit, because they take as long to decode. */
 	statementRuns: 256,
 	/**
-	 * Of others that one member hands over: twice the rate of `relayedMessages`, and what an honest one saved up while this
-	 * node stood still until the ping cuts it. More is a replay of old statements, each of which costs a signature check.
+	 * Rate limit per relaying member: twice `relayedMessages`, with a burst for the backlog that builds while this node
+	 * is paused. More traffic is a replay, and each statement costs a signature check.
 	 */
 	relayStatements: { perSecond: 600, burst: 4_500 },
-	/** Inputs kept away because the core failed on them. */
+	/** Maximum quarantined inputs, which are inputs that crashed the core. */
 	quarantined: 64,
-	/** Their file: 80 characters for each. */
+	/** Maximum size of the quarantine file, at 80 characters per input. */
 	quarantineFileBytes: 8 * KIB,
-	/** Stored entries that are set aside one by one at a start: more of them are a bug of another kind. */
+	/** Maximum store entries to set aside individually at startup. More indicate a different kind of bug. */
 	setAside: 64,
-	/** Own results and messages kept of those that were set aside before: as many as items are known at a time. */
+	/** Maximum own results and messages to keep among the entries that were set aside: one per known job. */
 	ownAside: 16_384,
-	/** After a failure the rules are tried for so long, in the core's time, with what is stored: each runs some times. */
+	/**
+	 * After a crash, the restored core is test-run for this much simulated time, so that every rule runs several times.
+	 */
 	trialMs: 5_000,
-	/** A core that runs for this long was failed by something that is over: epochs have passed, and peers were heard. */
+	/** After this much uptime, an earlier core crash counts as resolved. */
 	carefulMs: 600_000,
-	/** Questions of others that wait for the core: 32 streams of some peers at once. */
+	/** Maximum sync requests that wait for the core, and their timeout. */
 	syncQuestions: 256,
 	syncAnswerMs: 10_000,
-	/** Partitions whose sectors are read in one call: 8 x 2,349 sectors are about 10 MB of JSON. */
+	/** Partitions whose sectors are loaded in one batch. */
 	chainPartitionsPerCall: 8,
-	/** Miners read side by side. */
+	/** Miners whose state is read concurrently. */
 	chainMinersAtOnce: 8,
-	/** Heads that do not come for this long are asked for. */
+	/**
+	 * Poll ChainHead after this long without contact with the full node, and the delay before a failed read is retried.
+	 */
 	chainSilenceMs: 5_000,
 	chainRetryMs: 1_000,
-	/** Work items whose step times are kept: the two deadlines in play of a large miner. */
+	/** Jobs whose step timings are kept: two active deadlines of a large miner. */
 	stepTimes: 8 * KIB,
 	timesAnswerMs: 2_000,
-	/** Dry runs at a time on one node, running or finished and remembered. */
+	/** Maximum running or finished `compute` runs that a node keeps. */
 	computeRuns: 16,
-	/** Time for a dry run to begin, with half a dozen calls to the full node of `chainCallMs` each; fetch itself ends at 300 s. */
+	/** Time allowed to start a dry run, which makes about six full node calls. `fetch` itself gives up at 300 s. */
 	computeStartMs: 290_000,
-	/** Deadlines between challenge and close at a time: two on every network; more is no policy to follow. */
+	/** Maximum deadlines between challenge and close at one time. Every real network has at most two. */
 	deadlinesInPlay: 16,
-	/** Windows of the deadline that a dry run may take: two hours on mainnet. */
+	/** Lifetime of a dry run in challenge windows: two hours on mainnet. */
 	dryRunWindows: 4,
-	/** Dry runs of others that a chain node can still take back: those of some busy operators. */
+	/** Dry runs requested by peers that a chain node remembers so that it can cancel them. */
 	dryRunsAsked: 64,
-	/** Dry runs of others that a chain node makes at a time, one for each member: its full node has deadlines to tell of. */
+	/** Dry runs that a chain node prepares concurrently for peers, at most one per peer. This protects the full node. */
 	dryRunsMade: 4,
-	/** From an announcement until its partitions are seen here, by gossip at once or by some rounds of sync. */
+	/** Time allowed for an announced dry run to reach this node by gossip or sync. */
 	computeSeenMs: 60_000,
-	/** Without a slot in the mesh that could prove; a prover that was started again, or its worker, is back by then. */
+	/** A run fails after this long without any proving slot in the mesh. A restarted prover is back by then. */
 	computeOfferedMs: 90_000,
-	/** The chain node reads partitions and sectors of the deadline first. */
+	/** Timeout of a dry run request. The chain node first reads the deadline's partitions and sectors. */
 	dryRunAnswerMs: 30_000,
-	/** Text of an error that travels. */
+	/** Maximum length of an error text sent over the wire. */
 	errorChars: 1_000,
-	/** A run's state is for people: read from the core this often. */
+	/** Refresh interval of a `compute` run's state. */
 	computePollMs: 250,
-	/** Sectors of one directory key. */
+	/** Sector numbers per DHT key. */
 	directoryBlockSectors: 1024,
-	/** Whole answer of the directory: the DHT is never the only way and never a wait. */
+	/** Timeout of a DHT lookup. It is short because the DHT is never the only way to find holders. */
 	directoryFindMs: 2_000,
-	/** A node that meets its own key this soon after its start came second: copied homes are started within minutes. */
+	/** A node that meets its own identity this soon after starting assumes that it is the clone and exits. */
 	cloneYieldMs: 60_000,
 
 	// Flight recorder.
-	/** What is kept: what led to a failure is asked for within the hour, and 64 MiB are no matter on any disk. */
+	/** Retention by age and by size. An hour covers the events that led to a failure. */
 	recorderMs: 3_600_000,
 	recorderBytes: 64 * KIB * KIB,
-	/** Files kept, so that a node that is started again and again fills no folder: each start begins one. */
+	/** Maximum segment files. Each start creates one, so this bounds a crash loop. */
 	recorderSegments: 128,
-	/** A segment ends after this time or this many bytes of steps: what is removed and what is replayed alone. */
+	/** A segment rotates at this age or size. Segments are deleted and replayed independently. */
 	recorderSegmentMs: 600_000,
 	recorderSegmentBytes: 8 * KIB * KIB,
-	/** One frame: the largest event is a view of 3,000 partitions with 1,000 messages in the pool, 2 MB. */
+	/** Maximum frame size. The largest event, a view of 3,000 partitions and 1,000 mpool messages, takes 2 MB. */
 	recorderFrameBytes: 16 * KIB * KIB,
-	/** Steps are written together once they have so many bytes or are so old: what a kill takes from the recording. */
+	/** Steps are flushed at this size or age, which bounds what a crash loses. */
 	recorderBatchBytes: 64 * KIB,
 	recorderFlushMs: 200,
-	/** Bytes that wait for a slow disk, the largest state among them; then the recording pauses rather than grow. */
+	/** Write buffer for a slow disk, large enough for a state snapshot. Recording pauses when it is full. */
 	recorderQueueBytes: 48 * KIB * KIB,
-	/** Until recording is tried again after its disk failed. */
+	/** Delay before recording resumes after a disk error. */
 	recorderRetryMs: 60_000,
-	/** At the end of the node: a disk that hangs must not hold it up. */
+	/** Timeout of the final flush, so that a hung disk cannot block shutdown. */
 	recorderCloseMs: 2_000,
-	/** The state is written in slices of this length, and the event loop lives between them. */
+	/** Snapshots are written in slices of this duration and size, yielding to the event loop between them. */
 	recorderSliceMs: 4,
 	recorderSliceBytes: 256 * KIB,
-	/** Length of an epoch on every public network: the first guess where nothing says otherwise. */
+	/** The epoch duration of public networks, used as the initial estimate. */
 	epochSecondsGuess: 30,
 } as const;

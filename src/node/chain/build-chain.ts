@@ -1,4 +1,4 @@
-/** What a node with a full node has more: it follows the chain, announces dry runs, and submits if it may sign. */
+/** Builds the parts that need a full node: the token watch, the follower, dry runs and the submitter. */
 import { challengeKey } from '../../codec/work-id.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Challenge } from '../../domain/work.ts';

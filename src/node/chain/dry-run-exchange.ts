@@ -1,7 +1,9 @@
 /**
- * A node without a chain asks one that has it to announce a dry run. Request: [nonce, miner, deadline, partition or
- * null]; answer: [pages of the announcement] or [code, message, advice] of what is wrong with it. Only the announcer can
- * take its announcement back, which it does for whoever asked for it: request [nonce], answer [[]].
+ * Lets a node without a full node ask a chain node to announce a dry run.
+ *
+ * Start: the request is [nonce, miner, deadline, partition or null] and the response is [announcement pages].
+ * Cancel: the request is [nonce] and the response is [[]]. Only the announcer can retract an announcement.
+ * An error response is [code, message, advice].
  */
 import { announcementTuple, readAnnouncement } from '../../codec/announcement.ts';
 import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
@@ -20,15 +22,15 @@ const REQUEST_BYTES = 64;
 const MAX_INDEX = 0xffff;
 
 export interface DryRuns {
-	/** Makes and announces a run. */
+	/** Creates and announces a dry run. */
 	readonly start: (request: DryRunRequest) => Promise<DryRun>;
 	readonly takeBack: (challenge: Challenge) => void;
 }
 
 export function serveDryRuns(streams: Streams, { start, takeBack }: DryRuns): void {
-	/** What was announced, by who asked for it and the nonce; the oldest is forgotten. */
+	/** Announced runs by requester and nonce. The oldest is evicted. */
 	const asked = new Map<string, Challenge>();
-	/** Whose runs are being made: the full node is read for each. */
+	/** Peers whose run is being read from the full node. */
 	const making = new Set<NodeId>();
 	const answer = async (peer: NodeId, bytes: Uint8Array): Promise<Uint8Array> => {
 		const request = asRequest(() => readRequest(bytes));
@@ -57,7 +59,7 @@ export function serveDryRuns(streams: Streams, { start, takeBack }: DryRuns): vo
 	streams.onCall(DRY_RUN_PROTOCOL, REQUEST_BYTES, answer, 'costly');
 }
 
-/** Null when the deadline is empty. Rejects with the chain node's own error, or `stream-…`. */
+/** Returns null if the deadline is empty. Rejects with the chain node's error or `stream-…`. */
 export async function askDryRun(streams: Streams, peer: NodeId, request: DryRunRequest): Promise<DryRun | null> {
 	const { nonce, miner, deadline, partition } = request;
 	const pages = (await ask(streams, peer, [nonce, miner, deadline, partition])).map(readAnnouncement);
@@ -65,7 +67,7 @@ export async function askDryRun(streams: Streams, peer: NodeId, request: DryRunR
 	return first === undefined ? null : { challenge: first.challenge, due: pages.flatMap(({ items }) => items) };
 }
 
-/** Ends what `askDryRun` began. Rejects `compute-unknown` when the peer has forgotten it, or `stream-…`. */
+/** Rejects `compute-unknown` if the peer no longer knows the run, or `stream-…`. */
 export async function takeBackDryRun(streams: Streams, peer: NodeId, nonce: number): Promise<void> {
 	await ask(streams, peer, [nonce]);
 }
@@ -83,7 +85,7 @@ async function ask(streams: Streams, peer: NodeId, request: readonly unknown[]):
 	return cborList(fields[0], limits.challengeStatements, 'pages');
 }
 
-/** A nonce alone takes the run of that nonce back. */
+/** A bare nonce is a cancellation. */
 function readRequest(bytes: Uint8Array): DryRunRequest | number {
 	const fields = cborList(decodeCbor(bytes, REQUEST_BYTES, 'request'), 4, 'request');
 	const number = cborInteger(fields[0], 0, U32_MAX, 'nonce');
@@ -98,13 +100,13 @@ function readRequest(bytes: Uint8Array): DryRunRequest | number {
 }
 
 function busy(): PosterError {
-	return new PosterError('compute-busy', 'this chain node is making other dry runs', {
-		advice: 'Ask again in a moment, or ask another chain node.',
+	return new PosterError('compute-busy', 'this chain node is busy preparing other dry runs', {
+		advice: 'Try again in a moment, or run the command on another chain node.',
 	});
 }
 
 function unknownRun(): PosterError {
-	return new PosterError('compute-unknown', 'no such dry run was asked for here', {
-		advice: 'The node was started anew since: the run ends by itself when its time is over.',
+	return new PosterError('compute-unknown', 'the chain node does not know this dry run', {
+		advice: 'The chain node has probably restarted. The run will expire by itself.',
 	});
 }

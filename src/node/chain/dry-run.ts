@@ -1,4 +1,4 @@
-/** Makes the work of a dry run from the chain: any deadline, at any time of day, with a challenge that has passed. */
+/** Builds the jobs of a dry run. It uses a past challenge, so any deadline can be proven at any time. */
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { DeadlineInfo, TipSetKey } from '../../domain/chain.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -9,7 +9,7 @@ import type { Chain } from '../../ports/chain.ts';
 import type { DuePartitions } from './due-partitions.ts';
 
 export interface DryRunRequest {
-	/** Tells this run from others. */
+	/** Identifies the run. */
 	readonly nonce: number;
 	readonly miner: ActorId;
 	readonly deadline: DeadlineIndex;
@@ -21,8 +21,8 @@ export interface DryRun {
 	readonly due: readonly DuePartition[];
 }
 
-/** No deadline's turn: its manifests are read anew. */
-const NO_TURN = -1;
+/** A dry run belongs to no real challenge window. */
+const NO_OPEN_EPOCH = -1;
 
 /** Rejects `compute-unknown-miner`, `compute-no-deadline`, `compute-faulty`, `compute-no-partition` and the chain's errors. */
 export async function makeDryRun(
@@ -32,7 +32,7 @@ export async function makeDryRun(
 	{ nonce, miner, deadline, partition }: DryRunRequest,
 ): Promise<DryRun> {
 	if (!miners.includes(miner)) {
-		throw new PosterError('compute-unknown-miner', `the roster has no miner f0${miner} that this chain node follows`, {
+		throw new PosterError('compute-unknown-miner', `the roster does not assign miner f0${miner} to this chain node`, {
 			advice: `It follows: ${miners.map((id) => `f0${id}`).join(', ')}`,
 		});
 	}
@@ -40,11 +40,17 @@ export async function makeDryRun(
 	const info = await chain.provingDeadline(miner, head.key);
 	if (deadline >= info.periodDeadlines) {
 		throw new PosterError('compute-no-deadline', `deadline ${deadline} does not exist`, {
-			advice: `A proving period has the deadlines 0 to ${info.periodDeadlines - 1}.`,
+			advice: `Deadlines are numbered 0 to ${info.periodDeadlines - 1}.`,
 		});
 	}
 	const { windowPoStProofType } = await chain.minerInfo(miner, head.key);
-	const all = await partitions.read({ miner, deadline, turn: NO_TURN, posted: Bitfield.empty, at: head.key });
+	const all = await partitions.read({
+		miner,
+		deadline,
+		openEpoch: NO_OPEN_EPOCH,
+		posted: Bitfield.empty,
+		at: head.key,
+	});
 	const due = partition === null ? all : all.filter((item) => item.partition === partition);
 	if (all.length === 0) await refuseFaulty(chain, miner, deadline, head.key);
 	if (partition !== null && due.length === 0 && all.length > 0) {
@@ -72,18 +78,18 @@ export async function makeDryRun(
 	return { challenge, due };
 }
 
-/** A deadline without sectors is empty; one whose sectors are all faulty is not, whatever there is to prove now. */
+/** A deadline whose sectors are all faulty must not be reported as empty. */
 async function refuseFaulty(chain: Chain, miner: ActorId, deadline: DeadlineIndex, at: TipSetKey): Promise<void> {
 	const states = await chain.partitions(miner, deadline, at);
 	const faulty = states.reduce((sum, state) => sum + state.faulty.size, 0);
 	if (faulty === 0) return;
 	throw new PosterError('compute-faulty', `all ${faulty} sectors of deadline ${deadline} are faulty`, {
-		advice: 'They are proven again once they are declared recovered: `lotus-miner proving recover-faults SECTOR…`.',
+		advice: 'Declare them recovered first: `lotus-miner proving recover-faults SECTOR…`.',
 		meta: { faulty },
 	});
 }
 
-/** The newest challenge of the deadline that has passed, or the head where the chain is younger than that. */
+/** The deadline's most recent challenge epoch, or the head if the chain is too young to have one. */
 function lastChallenge(info: DeadlineInfo, deadline: DeadlineIndex, head: Epoch): Epoch {
 	const thisPeriod = info.periodStart + deadline * info.challengeWindow - info.challengeLookback;
 	const last = thisPeriod <= head ? thisPeriod : thisPeriod - info.provingPeriod;

@@ -1,4 +1,4 @@
-/** Which deadlines of a miner are in play at a head: from their challenge on until their close. */
+/** Finds a miner's active deadlines: those between their challenge epoch and their close. */
 import type { DeadlineInfo } from '../../domain/chain.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type DeadlineIndex, deadlineIndex, type Epoch, epoch } from '../../domain/ids.ts';
@@ -12,7 +12,7 @@ export interface DeadlineWindow {
 	readonly close: Epoch;
 }
 
-/** The `steps`-th deadline after the one of `info` (go-state-types dline.Info `NextNotElapsed`). */
+/** The deadline `steps` after the current one (go-state-types dline.Info `NextNotElapsed`). */
 export function deadlineAfter(info: DeadlineInfo, steps: number): DeadlineWindow {
 	const position = info.index + steps;
 	const open = info.open + steps * info.challengeWindow;
@@ -26,8 +26,8 @@ export function deadlineAfter(info: DeadlineInfo, steps: number): DeadlineWindow
 }
 
 /**
- * Ascending. The lookback is shorter than a window on every network, but nothing here relies on it. Throws
- * `chain-bad-answer` for a policy or a position that would make it many.
+ * Returns the deadlines in ascending order, without assuming that the lookback is shorter than a window. Throws
+ * `chain-bad-answer` if implausibly many are active.
  */
 export function dueDeadlines(info: DeadlineInfo): readonly DeadlineWindow[] {
 	const due: DeadlineWindow[] = [];
@@ -39,9 +39,9 @@ export function dueDeadlines(info: DeadlineInfo): readonly DeadlineWindow[] {
 	const { currentEpoch, open, challengeWindow, challengeLookback } = info;
 	throw new PosterError(
 		'chain-bad-answer',
-		`more than ${limits.deadlinesInPlay} deadlines would be in play at epoch ${currentEpoch}`,
+		`more than ${limits.deadlinesInPlay} deadlines would be active at epoch ${currentEpoch}`,
 		{
-			advice: 'The full node tells another policy than any network has: check what it is, and its version.',
+			advice: "No known network has these deadline parameters. Check chain.url and the full node's version.",
 			meta: { currentEpoch, open, challengeWindow, challengeLookback },
 		},
 	);

@@ -1,6 +1,6 @@
 /**
- * What has to be proven in a deadline: for each partition the live sectors that are not faulty, and the recovering
- * ones. The sector lists are read once and kept as manifests; a change of the set makes a new manifest.
+ * Reads which sectors each partition of a deadline must prove. Each sector list is read once and stored as a manifest.
+ * A changed sector set gets a new manifest.
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -22,9 +22,9 @@ import type { ManifestBook } from './manifest-store.ts';
 export interface DueQuery {
 	readonly miner: ActorId;
 	readonly deadline: DeadlineIndex;
-	/** The epoch in which this turn of the deadline opens, so that the next period starts afresh; -1 for a dry run. */
-	readonly turn: number;
-	/** Partitions proven already have the set of before: a skip makes sectors faulty, and the item must not change under it. */
+	/** The deadline's open epoch, which separates proving periods in the cache. It is -1 for a dry run. */
+	readonly openEpoch: number;
+	/** Posted partitions keep their earlier sector set. A skip marks sectors faulty, and that must not change the job. */
 	readonly posted: Bitfield;
 	readonly at: TipSetKey;
 }
@@ -46,18 +46,18 @@ export class DuePartitions {
 	readonly #held: (root: Hex32, sectors: Bitfield) => void;
 	readonly #known = new Map<string, Known>();
 
-	/** `held` hears of every manifest once it is on disk, before any item that names it. */
+	/** `held` is called once a manifest is on disk, before any job refers to it. */
 	constructor(chain: Chain, book: ManifestBook, held: (root: Hex32, sectors: Bitfield) => void) {
 		this.#chain = chain;
 		this.#book = book;
 		this.#held = held;
 	}
 
-	/** Ascending by partition; partitions without a sector to prove are left out. */
+	/** Returns the partitions that have sectors to prove, in ascending order. */
 	async read(query: DueQuery): Promise<readonly DuePartition[]> {
-		const { posted, turn, at } = query;
+		const { posted, openEpoch, at } = query;
 		const wanted = await this.#wanted(query, at);
-		// What this read knows: meanwhile another one may drop what is known of this turn.
+		// Use a local copy, because a concurrent call may evict cache entries.
 		const found = new Map<string, Known>();
 		for (const { key } of wanted) {
 			const known = this.#known.get(key);
@@ -67,8 +67,9 @@ export class DuePartitions {
 			wanted.filter(({ key, index }) => posted.has(index) && !found.has(key)).map(({ index }) => index),
 		);
 		if (unseen.size > 0) {
-			// Posted before this process first looked: what is faulty by now may be what that message left out.
-			const { key: before } = await this.#chain.tipSetByHeight(epoch(turn - 1), at);
+			// These partitions were posted before this process saw them. Read their state from before the deadline opened,
+			// when their skipped sectors were not yet faulty.
+			const { key: before } = await this.#chain.tipSetByHeight(epoch(openEpoch - 1), at);
 			const then = await this.#wanted(query, before);
 			await this.#load(
 				query.miner,
@@ -86,29 +87,29 @@ export class DuePartitions {
 		);
 	}
 
-	/** Drops what was known of turns before `turn` of this miner. */
-	forget(miner: ActorId, turn: number): void {
+	/** Evicts the miner's deadlines that opened before `openEpoch`. */
+	forget(miner: ActorId, openEpoch: number): void {
 		for (const key of this.#known.keys()) {
-			const [knownMiner, knownTurn] = key.split('/').map(Number);
-			if (knownMiner === miner && (knownTurn as number) < turn) this.#known.delete(key);
+			const [knownMiner, knownOpen] = key.split('/').map(Number);
+			if (knownMiner === miner && (knownOpen as number) < openEpoch) this.#known.delete(key);
 		}
 	}
 
-	/** The manifest is no longer on disk: the next read that finds it due puts it there again. */
+	/** Records that a manifest was deleted, so the next read stores it again if it is still due. */
 	lost(root: Hex32): void {
 		for (const [key, { due }] of this.#known) if (due.sectorRoot === root) this.#known.delete(key);
 	}
 
-	async #wanted({ miner, deadline, turn }: DueQuery, at: TipSetKey): Promise<readonly Wanted[]> {
+	async #wanted({ miner, deadline, openEpoch }: DueQuery, at: TipSetKey): Promise<readonly Wanted[]> {
 		const partitions = await this.#chain.partitions(miner, deadline, at);
 		return partitions.map((state, index) => ({
-			key: `${miner}/${turn}/${deadline}/${index}`,
+			key: `${miner}/${openEpoch}/${deadline}/${index}`,
 			index: partitionIndex(index),
 			toProve: sectorsToProve(state),
 		}));
 	}
 
-	/** Adds to `found`. One call for several partitions: a deadline may have thousands. */
+	/** Adds the partitions to `found`. It loads them in batches, because a deadline can have thousands. */
 	async #load(miner: ActorId, wanted: readonly Wanted[], at: TipSetKey, found: Map<string, Known>): Promise<void> {
 		const partitions = wanted.filter(({ toProve }) => toProve.size > 0);
 		for (let from = 0; from < partitions.length; from += limits.chainPartitionsPerCall) {

@@ -1,6 +1,7 @@
 /**
- * Follows the full node's heads and turns each into what the core looks at. Trouble of the chain never stops compute:
- * the core keeps its last views and is told that they are old. One miner's trouble never hides another's deadlines.
+ * Follows the full node's heads and gives the core one view per miner and head. A full node outage does not stop
+ * proving: the core keeps its last views and learns that they are stale. An error for one miner does not affect the
+ * others.
  */
 import type { Event } from '../../core/api.ts';
 import type { TipSet } from '../../domain/chain.ts';
@@ -21,7 +22,6 @@ export interface FollowerPorts {
 	readonly metrics: Metrics;
 }
 
-/** A miner and who sends for it. */
 interface Followed {
 	readonly miner: ActorId;
 	readonly sender: string;
@@ -29,9 +29,9 @@ interface Followed {
 
 export interface FollowerOptions {
 	readonly views: ViewReader;
-	/** By the roster of the moment. */
+	/** The miners that the current roster assigns to this node. */
 	readonly miners: () => readonly Followed[];
-	/** True for a submitter: only then the pool is read. */
+	/** Only a submitter reads the mpool. */
 	readonly readsPool: boolean;
 	readonly enqueue: (event: Event) => void;
 }
@@ -41,21 +41,23 @@ export class ChainFollower {
 	readonly #options: FollowerOptions;
 	readonly #abort = new AbortController();
 	#latest: TipSet | undefined;
-	#heardAt: MonoMs;
+	#lastContactAt: MonoMs;
 	#wake = Promise.withResolvers<void>();
-	/** The read of the pool that the views of one head and these senders share; null comes of one that failed. */
+	/** The mpool read that all views of one head share. It resolves to null on failure. */
 	#poolRead: { readonly head: TipSet; readonly of: string; readonly pool: Promise<PoolRead | null> } | undefined;
 	/** Miners whose view is being read. */
 	readonly #reading = new Set<ActorId>();
-	/** In the order in which their last views were begun: the head of that view, null if it failed or is not there yet. */
-	readonly #begun = new Map<ActorId, TipSet | null>();
+	/**
+	 * The head of each miner's last view, or null if that read failed or is running. Ordered by when the read started.
+	 */
+	readonly #lastRead = new Map<ActorId, TipSet | null>();
 	#lost = true;
 	#tasks: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
 		this.#ports = ports;
 		this.#options = options;
-		this.#heardAt = ports.clock.now();
+		this.#lastContactAt = ports.clock.now();
 	}
 
 	get status(): 'following' | 'lost' {
@@ -70,12 +72,12 @@ export class ChainFollower {
 		return this.#latest;
 	}
 
-	/** Goes on in the background; `fatal` hears of what is no trouble of the full node. */
+	/** Runs in the background. `fatal` receives unexpected errors. */
 	start(fatal: (error: unknown) => void): void {
 		const failed = (error: unknown): void => {
 			if (!this.#abort.signal.aborted) fatal(error);
 		};
-		this.#tasks = Promise.all([this.#listen(), this.#watch(), this.#readViews(failed)]).catch(failed);
+		this.#tasks = Promise.all([this.#listen(), this.#pollWhileQuiet(), this.#readViews(failed)]).catch(failed);
 	}
 
 	async stop(): Promise<void> {
@@ -84,10 +86,10 @@ export class ChainFollower {
 		await this.#tasks;
 	}
 
-	/** Only the newest head matters: those that passed while a miner's view was read are skipped for it. */
-	#take(head: TipSet): void {
+	/** Only the newest head matters. A miner skips the heads that arrive while its view is being read. */
+	#onHead(head: TipSet): void {
 		this.#latest = head;
-		this.#heardAt = this.#ports.clock.now();
+		this.#lastContactAt = this.#ports.clock.now();
 		this.#options.enqueue({ type: 'head', epoch: head.height });
 		this.#wake.resolve();
 	}
@@ -95,29 +97,29 @@ export class ChainFollower {
 	async #listen(): Promise<void> {
 		for await (const changes of this.#ports.chain.heads(this.#abort.signal)) {
 			const head = changes.findLast(({ type }) => type !== 'revert')?.tipSet;
-			if (head !== undefined) this.#take(head);
+			if (head !== undefined) this.#onHead(head);
 		}
 	}
 
-	/** A subscription may be silent because the chain stands or because the node hangs: asking tells. */
-	async #watch(): Promise<void> {
+	/** Polls ChainHead while the subscription is quiet, to distinguish a quiet chain from a hung full node. */
+	async #pollWhileQuiet(): Promise<void> {
 		const { clock, chain } = this.#ports;
 		const { signal } = this.#abort;
 		while (!signal.aborted) {
-			const quietMs = clock.now() - this.#heardAt;
+			const quietMs = clock.now() - this.#lastContactAt;
 			await clock.sleep(Math.max(limits.chainRetryMs, limits.chainSilenceMs - quietMs), signal);
-			if (clock.now() - this.#heardAt < limits.chainSilenceMs) continue;
+			if (clock.now() - this.#lastContactAt < limits.chainSilenceMs) continue;
 			await this.#attempt('ChainHead', async () => {
 				const before = this.#latest;
 				const head = await chain.head();
 				// A head that the subscription delivered during the call may be newer than the reply.
-				if (this.#latest === before && head.key.join() !== before?.key.join()) this.#take(head);
-				this.#found();
+				if (this.#latest === before && head.key.join() !== before?.key.join()) this.#onHead(head);
+				this.#markReachable();
 			});
 		}
 	}
 
-	/** Each miner's views come one after the other: one with a large deadline keeps no other waiting. */
+	/** Reads miners concurrently, one view per miner at a time, so a large deadline does not delay other miners. */
 	async #readViews(failed: (error: unknown) => void): Promise<void> {
 		while (!this.#abort.signal.aborted) {
 			await this.#wake.promise;
@@ -129,34 +131,34 @@ export class ChainFollower {
 		}
 	}
 
-	/** Who lacks a view of this head and waits for none; who was begun with longest ago comes first. */
+	/** Idle miners that have no view of this head, least recently read first. */
 	#due(head: TipSet): readonly Followed[] {
 		const miners = this.#options.miners();
-		for (const id of this.#begun.keys()) if (!miners.some(({ miner }) => miner === id)) this.#begun.delete(id);
-		const order = [...this.#begun.keys()];
+		for (const id of this.#lastRead.keys()) if (!miners.some(({ miner }) => miner === id)) this.#lastRead.delete(id);
+		const order = [...this.#lastRead.keys()];
 		return miners
-			.filter(({ miner }) => !this.#reading.has(miner) && this.#begun.get(miner) !== head)
+			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
 			.sort((a, b) => order.indexOf(a.miner) - order.indexOf(b.miner));
 	}
 
 	async #readNext({ miner, sender }: Followed, head: TipSet): Promise<void> {
 		this.#reading.add(miner);
-		this.#begun.delete(miner);
-		this.#begun.set(miner, null);
-		// What is due is announced all the same; only signing needs to know what waits in the pool.
+		this.#lastRead.delete(miner);
+		this.#lastRead.set(miner, null);
+		// An mpool failure does not block announcements. Only signing needs the mpool.
 		const pool = this.#readPool(head);
 		const viewRead = await this.#attempt(`f0${miner}`, async () => {
 			const view = await this.#options.views.read({ miner, sender, head, pool });
-			this.#found();
+			this.#markReachable();
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
-		if ((await pool) !== null && viewRead) this.#begun.set(miner, head);
+		if ((await pool) !== null && viewRead) this.#lastRead.set(miner, head);
 		else await this.#ports.clock.sleep(limits.chainRetryMs, this.#abort.signal);
 		this.#reading.delete(miner);
 		this.#wake.resolve();
 	}
 
-	/** Once for all miners that are read at this head. */
+	/** Reads the mpool once per head for all miners. */
 	#readPool(head: TipSet): Promise<PoolRead | null> {
 		const senders = [...new Set(this.#options.miners().map(({ sender }) => sender))];
 		if (!this.#options.readsPool || senders.length === 0) return Promise.resolve(EMPTY_POOL);
@@ -176,10 +178,10 @@ export class ChainFollower {
 		return pool;
 	}
 
-	/** True unless it failed. Only a node that does not answer, or for another network, is lost; one that refuses a call is there. */
+	/** Returns false on failure. The full node counts as lost only if it is unreachable or on the wrong network. */
 	async #attempt(what: string, run: () => Promise<void>): Promise<boolean> {
 		try {
-			// A full node that hangs must not keep this one from giving its leases back.
+			// A hung full node must not block the release of leases at shutdown.
 			await unlessAborted(run(), this.#abort.signal);
 			return true;
 		} catch (error) {
@@ -187,31 +189,31 @@ export class ChainFollower {
 			if (!isPosterError(error)) throw error;
 			this.#ports.metrics.count('poster_chain_failed_total', { code: error.code });
 			const isDisk = error.code.startsWith('store-');
-			const trouble = isDisk ? 'what the full node told could not be kept' : 'the full node could not be read';
-			this.#ports.log.warn({ what, code: error.code, error }, trouble);
-			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#lose();
+			const message = isDisk ? 'failed to store chain state' : 'failed to read from the full node';
+			this.#ports.log.warn({ what, code: error.code, error }, message);
+			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost();
 			return false;
 		}
 	}
 
-	#found(): void {
+	#markReachable(): void {
 		if (this.#lost) {
 			this.#ports.log.info({ epoch: this.#latest?.height }, 'following the chain');
 			this.#wake.resolve();
 		}
 		this.#lost = false;
-		this.#heardAt = this.#ports.clock.now();
+		this.#lastContactAt = this.#ports.clock.now();
 	}
 
-	#lose(): void {
-		if (!this.#lost) this.#ports.log.error({}, 'the full node does not answer: nothing is signed until it does');
+	#markLost(): void {
+		if (!this.#lost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
 		this.#lost = true;
-		this.#tellLost();
+		this.#invalidateViews();
 	}
 
-	/** Holds for all miners until a view comes: those that were read are read again, also while the head stays. */
-	#tellLost(): void {
-		for (const id of this.#begun.keys()) this.#begun.set(id, null);
+	/** `chain-lost` invalidates every miner's view, so all of them are read again even if the head has not changed. */
+	#invalidateViews(): void {
+		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
 		this.#poolRead = undefined;
 		this.#options.enqueue({ type: 'chain-lost' });
 	}

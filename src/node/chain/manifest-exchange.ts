@@ -1,6 +1,6 @@
 /**
- * `/poster/manifest/1`: 32 bytes of a root there, the manifest's bytes back, none when it is not held. Everyone who holds
- * a manifest serves it; the root tells whether the bytes are right, so it does not matter who answers.
+ * `/poster/manifest/1`: the request is a 32-byte root, and the response is the manifest, or empty if the peer lacks it.
+ * Any peer can serve a manifest, because the root authenticates it.
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { toHex } from '../../codec/hex.ts';
@@ -36,27 +36,28 @@ export class ManifestExchange {
 		this.#options = options;
 	}
 
-	/** Answers others. */
 	serve(): void {
 		const { streams, book } = this.#ports;
 		streams.onCall(MANIFEST_PROTOCOL, ROOT_BYTES, async (_peer, root) => {
-			if (root.length !== ROOT_BYTES) throw new PosterError('stream-bad-request', 'a root has 32 bytes');
+			if (root.length !== ROOT_BYTES) throw new PosterError('stream-bad-request', 'a manifest root must be 32 bytes');
 			return (await book.bytes(hex32(toHex(root)))) ?? new Uint8Array(0);
 		});
 	}
 
-	/** At start: what lies on the disk is of use again, these first. A deadline of 3,000 partitions takes half a minute. */
+	/**
+	 * Reports the stored manifests to the core at startup, beginning with `first`. 3,000 partitions take half a minute.
+	 */
 	async tellHeld(first: readonly Hex32[], signal: AbortSignal): Promise<void> {
 		const roots = new Set(first);
 		for await (const root of this.#ports.book.roots()) roots.add(root);
 		for (const root of roots) {
 			if (signal.aborted) return;
-			await this.#tell(root);
+			await this.#report(root);
 		}
 	}
 
-	/** True if it is on the disk. */
-	async #tell(root: Hex32): Promise<boolean> {
+	/** Reports a stored manifest to the core. Returns false if it is not on disk. */
+	async #report(root: Hex32): Promise<boolean> {
 		const { book, log } = this.#ports;
 		try {
 			const manifest = await book.get(root);
@@ -66,14 +67,14 @@ export class ManifestExchange {
 			return true;
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			log.warn({ error, code: error.code, root }, 'a manifest on the disk cannot be read');
+			log.warn({ error, code: error.code, root }, 'failed to read a stored manifest');
 			return false;
 		}
 	}
 
 	/** Effect `fetch-manifest`. */
 	async fetch({ root, from }: EffectOf<'fetch-manifest'>): Promise<void> {
-		if (await this.#tell(root)) return;
+		if (await this.#report(root)) return;
 		for (const peer of from) {
 			if (await this.#fetchFrom(peer, root)) return;
 		}
@@ -89,14 +90,14 @@ export class ManifestExchange {
 			});
 			if (bytes.length === 0) return false;
 			if (manifestRoot(bytes) !== root) {
-				log.warn({ peer, root }, 'a peer served other bytes than the manifest it was asked for');
+				log.warn({ peer, root }, 'a peer served a manifest that does not match its root');
 				return false;
 			}
 			await book.putBytes(bytes);
-			return await this.#tell(root);
+			return await this.#report(root);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			log.info({ code: error.code, peer, root }, 'a manifest did not come');
+			log.info({ code: error.code, peer, root }, 'failed to fetch a manifest');
 			return false;
 		}
 	}

@@ -1,6 +1,6 @@
 /**
- * The sector lists this node holds, on disk under their root. Everyone who holds one serves it, and without it nobody
- * claims, verifies or submits; so it is written before anybody hears of it.
+ * Stores manifests (the sector lists of partitions) by root. Claiming, verifying and submitting all need the manifest,
+ * so it is persisted before it is announced.
  */
 import { decodeManifest, encodeManifest, manifestRoot } from '../../codec/manifest.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
@@ -14,24 +14,24 @@ const PREFIX = 'm/';
 
 export class ManifestBook {
 	readonly #store: Store;
-	/** Decoded lists of the items in hand, least recently used first. */
+	/** LRU cache of decoded manifests. */
 	readonly #decoded = new Map<Hex32, Manifest>();
 
 	constructor(store: Store) {
 		this.#store = store;
 	}
 
-	/** Roots on disk, in order: what a node tells its core at start. */
+	/** The stored roots in ascending order. */
 	async *roots(): AsyncIterable<Hex32> {
 		for await (const [key] of this.#store.entries(PREFIX)) yield key.slice(PREFIX.length) as Hex32;
 	}
 
-	/** The manifest's bytes as they travel. */
+	/** The manifest in wire format. */
 	async bytes(root: Hex32): Promise<Uint8Array | undefined> {
 		return this.#store.get(PREFIX + root);
 	}
 
-	/** One that a disk has spoilt is as good as none: good proofs would be judged bad by it. */
+	/** Treats a corrupt manifest as missing, because valid proofs would fail to verify against it. */
 	async get(root: Hex32): Promise<Manifest | undefined> {
 		const known = this.#decoded.get(root);
 		if (known !== undefined) {
@@ -43,19 +43,18 @@ export class ManifestBook {
 		return this.#remember(root, decodeManifest(bytes));
 	}
 
-	/** As `get`; rejects `manifest-missing`: the core acts only on manifests that it was told are held. */
+	/** Like `get`, but rejects `manifest-missing`. Use it for manifests that the core believes are stored. */
 	async require(root: Hex32): Promise<Manifest> {
 		const manifest = await this.get(root);
 		if (manifest !== undefined) return manifest;
 		throw new PosterError('manifest-missing', `the manifest ${root} is not on disk`, { meta: { root } });
 	}
 
-	/** Keeps a manifest computed from the chain. */
 	async put(manifest: Manifest): Promise<Hex32> {
 		return this.putBytes(encodeManifest(manifest));
 	}
 
-	/** Keeps a manifest in its travelling form. Throws `bad-cbor` for bytes that are none. */
+	/** Stores a manifest in wire format. Throws `bad-cbor` if it is malformed. */
 	async putBytes(bytes: Uint8Array): Promise<Hex32> {
 		const root = manifestRoot(bytes);
 		if (this.#decoded.has(root)) return root;

@@ -1,4 +1,4 @@
-/** Carries out `check-message`: every node that can verify judges the messages of others, with or without a full node. */
+/** The `check-message` effect: verifies the signature of a peer's message. It needs no full node. */
 
 import { parseAddress } from '../../codec/address.ts';
 import { signingBytes } from '../../codec/message.ts';

@@ -1,4 +1,4 @@
-/** Meets the full node of a node, or several as one, and opens the wallets that sign for its miners. */
+/** Connects to the configured full nodes and opens the submitter's wallets. */
 import { missingPermission } from '../../adapters/chain/errors.ts';
 import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../adapters/chain/rpc-endpoint.ts';
@@ -13,7 +13,6 @@ import { readSecretFile } from '../home/files.ts';
 import type { StartOptions } from '../runtime/start-options.ts';
 import { openWallets, type RosterWallet, requiredPermission } from './wallets.ts';
 
-/** The longest token of a full node is some hundred bytes. */
 const TOKEN_BYTES = 4096;
 
 export interface FullNodePorts {
@@ -26,9 +25,9 @@ export interface FullNodePorts {
 export interface OpenedFullNode {
 	/** All three are undefined without the chain role. */
 	readonly chain: LotusChain | undefined;
-	/** Undefined without the submitter role, too. */
+	/** Also undefined without the submitter role. */
 	readonly wallet: RosterWallet | undefined;
-	/** Undefined as well while the full node is away. */
+	/** Also undefined if no full node was usable at startup. */
 	readonly blockDelaySeconds: number | undefined;
 }
 
@@ -51,9 +50,9 @@ export async function openFullNode(
 }
 
 /**
- * Checks the full node and what it lets the wallet do; resolves to the seconds of an epoch. One that is away, or whose token
- * has expired, keeps no storage and no prover from the mesh: it is checked before its first use, and undefined is what is known.
- * Rejects `chain-network`, and `chain-permission` for a node without other roles.
+ * Checks the full nodes and returns the block delay in seconds. An outage or an expired token must not stop the storage
+ * and prover roles, so it only yields undefined. Rejects `chain-network`, and `chain-permission` on a node without
+ * those roles.
  */
 async function checkFullNodes(
 	chain: LotusChain,
@@ -72,7 +71,7 @@ async function checkFullNodes(
 		if (error.code === 'chain-permission' && !hasOtherRoles) throw error;
 		log.error(
 			{ error },
-			'the full node is of no use: the node starts without it, and announces and signs nothing until it is mended',
+			'no usable full node: the node starts without it and cannot announce or sign until it recovers',
 		);
 		return undefined;
 	}
@@ -86,10 +85,10 @@ async function endpoint({ url, tokenFile }: { url: string; tokenFile?: string | 
 async function readToken(path: string): Promise<string> {
 	const bytes = await readSecretFile(path, TOKEN_BYTES);
 	const token = bytes?.toString('utf8').trim() ?? '';
-	// Anything else fits in no header, and its refusal would quote the token.
+	// `fetch` rejects other characters in a header, with an error that quotes the token.
 	if (/^[\x21-\x7e]+$/.test(token)) return token;
-	throw new PosterError('chain-token', `${path} holds no token, or more than one line`, {
-		advice: 'Write the output of `lotus auth create-token` into it.',
+	throw new PosterError('chain-token', `${path} must contain exactly one token`, {
+		advice: 'Save the output of `lotus auth create-token` in this file.',
 		meta: { path },
 	});
 }

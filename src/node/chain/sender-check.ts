@@ -1,8 +1,8 @@
 /**
- * Would the chain take the proofs that the roster's sender sends for a miner? Found out before the first one is due: a
- * wrong sender, or one without its key here or without funds, shows otherwise as a refused estimate when the deadline is open.
+ * Checks in advance that a miner's sender can submit proofs. Otherwise a wrong address, a missing key or a low balance
+ * would first show as a failed gas estimate during an open deadline.
  */
-import { isAway } from '../../adapters/chain/errors.ts';
+import { isUnreachable } from '../../adapters/chain/errors.ts';
 import { minerAddress } from '../../codec/address.ts';
 import type { SenderFault } from '../../core/api.ts';
 import type { ActorState, TipSetKey } from '../../domain/chain.ts';
@@ -13,16 +13,16 @@ import type { Wallet } from '../../ports/wallet.ts';
 
 export interface SenderQuery {
 	readonly miner: ActorId;
-	/** Key address by the roster. */
+	/** The miner's sender in the roster. */
 	readonly sender: string;
-	/** The miner's addresses are read anew in each proving period, and at each head while something is wrong. */
+	/** The key and the miner's addresses are checked once per proving period, and at every head while the check fails. */
 	readonly periodStart: Epoch;
 	readonly at: TipSetKey;
 }
 
 export interface SenderState {
 	readonly nonce: number;
-	/** Null when its messages would be taken. */
+	/** Null if the sender can submit. */
 	readonly fault: SenderFault | null;
 }
 
@@ -32,10 +32,10 @@ export class SenderCheck {
 	readonly #chain: Chain;
 	readonly #maxFee: (miner: ActorId) => AttoFil | undefined;
 	readonly #wallet: Pick<Wallet, 'checkKey'> | undefined;
-	/** Sender and period for which the key and the miner's addresses were found to be good. */
+	/** The sender and proving period of each miner's last successful check. */
 	readonly #good = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
 
-	/** `maxFee`: most that one message of this node may cost; undefined for miners that it does not sign for. */
+	/** `maxFee` returns the fee limit per message, or undefined if this node does not sign for the miner. */
 	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Pick<Wallet, 'checkKey'>) {
 		this.#chain = chain;
 		this.#maxFee = maxFee;
@@ -46,11 +46,11 @@ export class SenderCheck {
 	async read(query: SenderQuery): Promise<SenderState> {
 		const actor = await this.#actor(query);
 		if (actor === undefined) {
-			// Its first message will have the nonce 0, once it can pay for one.
-			const advice = 'Send funds to it, or name another one: poster-node roster miner sender.';
+			// A new account starts at nonce 0.
+			const advice = 'Fund the address, or change the sender with `poster-node roster miner sender`.';
 			return { nonce: 0, fault: { reason: `${query.sender} does not exist on the chain`, advice } };
 		}
-		return { nonce: actor.nonce, fault: (await this.#standingFault(query)) ?? this.#balanceFault(query, actor) };
+		return { nonce: actor.nonce, fault: (await this.#setupFault(query)) ?? this.#balanceFault(query, actor) };
 	}
 
 	async #actor({ sender, at }: SenderQuery): Promise<ActorState | undefined> {
@@ -62,7 +62,7 @@ export class SenderCheck {
 		}
 	}
 
-	async #standingFault(query: SenderQuery): Promise<SenderFault | null> {
+	async #setupFault(query: SenderQuery): Promise<SenderFault | null> {
 		const { miner, sender, periodStart } = query;
 		const known = this.#good.get(miner);
 		if (known?.sender === sender && known.periodStart === periodStart) return null;
@@ -72,26 +72,29 @@ export class SenderCheck {
 		return fault;
 	}
 
-	/** Whatever a full node has against telling of its keys hides no deadline of the miner. */
+	/** Returns a wallet error as a fault instead of throwing, so the miner's deadlines are still announced. */
 	async #keyFault(miner: ActorId): Promise<SenderFault | null> {
 		if (this.#maxFee(miner) === undefined) return null;
 		try {
 			await this.#wallet?.checkKey(miner);
 			return null;
 		} catch (error) {
-			if (!isPosterError(error) || isAway(error)) throw error;
-			return { reason: error.message, advice: error.advice ?? 'Look at the wallet of the full node.' };
+			if (!isPosterError(error) || isUnreachable(error)) throw error;
+			return { reason: error.message, advice: error.advice ?? "Check the full node's wallet." };
 		}
 	}
 
-	/** The rule of SubmitWindowedPoSt (builtin-actors miner `submit_windowed_post`): owner, worker or control address. */
+	/**
+	 * SubmitWindowedPoSt accepts the owner, the worker or a control address (builtin-actors miner
+	 * `submit_windowed_post`).
+	 */
 	async #addressFault({ miner, sender, at }: SenderQuery): Promise<SenderFault | null> {
 		const [id, info] = await Promise.all([this.#chain.lookupId(sender, at), this.#chain.minerInfo(miner, at)]);
 		if ([info.owner, info.worker, ...info.controlAddresses].includes(id)) return null;
 		return {
-			reason: `${sender} (${id}) is neither owner, worker nor control address of ${minerAddress(miner)}`,
+			reason: `${sender} (${id}) is not the owner, the worker or a control address of ${minerAddress(miner)}`,
 			advice:
-				'Make it a control address (lotus-miner actor control set), or name another one: poster-node roster miner sender.',
+				'Add it with `lotus-miner actor control set`, or change the sender with `poster-node roster miner sender`.',
 		};
 	}
 
@@ -99,13 +102,13 @@ export class SenderCheck {
 		const maxFee = this.#maxFee(miner) ?? attoFil(0n);
 		if (balance >= maxFee) return null;
 		return {
-			reason: `${sender} has ${filText(balance)} FIL, one message may cost ${filText(maxFee)}`,
-			advice: 'Send funds to it, or lower [submitter] max_fee_fil.',
+			reason: `${sender} has ${filText(balance)} FIL, but one message may cost ${filText(maxFee)}`,
+			advice: 'Fund the address, or lower submitter.max_fee_fil.',
 		};
 	}
 }
 
-/** `0.5`, `12`. */
+/** Formats attoFIL as FIL, such as `0.5` or `12`. */
 function filText(amount: AttoFil): string {
 	const digits = amount.toString().padStart(ATTO_DIGITS + 1, '0');
 	return `${digits.slice(0, -ATTO_DIGITS)}.${digits.slice(-ATTO_DIGITS)}`.replace(/\.?0+$/, '');

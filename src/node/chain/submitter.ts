@@ -1,4 +1,4 @@
-/** Carries out what the core decides about messages: look before signing, sign, push, find again. */
+/** Runs the core's message effects: prepare, sign, push and search. */
 import { minerAddress } from '../../codec/address.ts';
 import { encodeMinerCall } from '../../codec/miner-params.ts';
 import { submissionOf } from '../../codec/submission.ts';
@@ -20,7 +20,7 @@ export interface SubmitterPorts {
 }
 
 export interface SubmitterOptions {
-	/** Key address that the roster names for the miner. */
+	/** The miner's sender in the roster. */
 	readonly sender: (miner: ActorId) => string | undefined;
 	readonly maxFee: AttoFil;
 	readonly enqueue: (event: Event) => void;
@@ -29,7 +29,7 @@ export interface SubmitterOptions {
 export class Submitter {
 	readonly #ports: SubmitterPorts;
 	readonly #options: SubmitterOptions;
-	/** The last estimate for each miner of the roster. */
+	/** The last gas estimate for each miner. */
 	readonly #estimates = new Map<ActorId, Gas>();
 
 	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
@@ -37,20 +37,23 @@ export class Submitter {
 		this.#options = options;
 	}
 
-	/** Effect `prepare`. Randomness may have changed by a reorg, and the partition may have been posted meanwhile. */
+	/**
+	 * Effect `prepare`. Reads fresh state, because a reorg may have changed the randomness or the partition may have been
+	 * posted.
+	 */
 	async prepare({ work, proof, skipped, readsPool }: EffectOf<'prepare'>): Promise<void> {
 		const { chain } = this.#ports;
 		try {
 			const head = await chain.head();
-			// At once: where the pool is busy the estimate takes as long as the next nonce.
+			// With a busy mpool both reads are slow, so run them concurrently.
 			const [prepared, queue] = await Promise.all([
-				this.#look(work, { skipped, proof }, head),
-				this.#queue(this.#options.sender(work.miner) ?? '', readsPool),
+				this.#readChainState(work, { skipped, proof }, head),
+				this.#readPending(this.#options.sender(work.miner) ?? '', readsPool),
 			]);
 			this.#options.enqueue({ type: 'prepared', work: work.id, epoch: head.height, ...prepared, ...queue });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'a message could not be prepared');
+			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'failed to prepare a message');
 			this.#options.enqueue({
 				type: 'prepare-failed',
 				work: work.id,
@@ -61,7 +64,7 @@ export class Submitter {
 		}
 	}
 
-	async #look(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, head: TipSet) {
+	async #readChainState(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, head: TipSet) {
 		const { chain } = this.#ports;
 		const commitEpoch = work.challenge;
 		const [randomness, commitRandomness, before, now] = await Promise.all([
@@ -85,12 +88,12 @@ export class Submitter {
 				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-no-key' });
 				return;
 			}
-			// A roster that came since names another address, where the nonce means something else.
+			// A new roster changed the sender, and the nonce belongs to the old one.
 			if (wallet.sender(miner) !== sender) {
 				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-sender-changed' });
 				return;
 			}
-			const signed = await wallet.signPost(miner, params, nonce, this.#affordable(gas));
+			const signed = await wallet.signPost(miner, params, nonce, this.#capFee(gas));
 			this.#options.enqueue({ type: 'signed', submission: submissionOf(work, signed) });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
@@ -106,7 +109,7 @@ export class Submitter {
 			this.#options.enqueue({ type: 'pushed', cid, code: null });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, cid }, 'the full node did not take a message');
+			this.#ports.log.warn({ error, code: error.code, cid }, 'MpoolPush failed');
 			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
 			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
 		}
@@ -117,16 +120,17 @@ export class Submitter {
 		const { chain } = this.#ports;
 		try {
 			const head = await chain.head();
-			// Nothing of this deadline can have landed before its challenge.
+			// No proof can land before its challenge epoch.
 			const lookback = Math.max(1, head.height - work.challenge);
 			const lookup = (await chain.searchMessage(cid, head.key, lookback)) ?? null;
-			// The chain empties the set at the close: of what landed right before it only the exit code tells.
+			// The actor clears PostSubmissions at the close, so only the exit code shows whether a last-epoch message
+			// succeeded.
 			const isEmptied = lookup !== null && lookup.height >= work.close;
 			const posted = isEmptied ? lookup.exitCode === 0 : lookup !== null && (await this.#isPosted(work, lookup.tipSet));
 			this.#options.enqueue({ type: 'searched', cid, epoch: head.height, lookup, posted });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.debug({ code: error.code, cid }, 'a message could not be looked up');
+			this.#ports.log.debug({ code: error.code, cid }, 'failed to search for a message');
 			this.#options.enqueue({ type: 'searched', cid, epoch: epoch(-1), lookup: null, posted: false });
 		}
 	}
@@ -136,7 +140,7 @@ export class Submitter {
 		const { chain } = this.#ports;
 		const { key } = work;
 		try {
-			// With the end of its last epoch the list is emptied.
+			// Read the deadline's last epoch, before the actor clears PostSubmissions.
 			const last = await chain.tipSetByHeight(epoch(work.close - 1), (await chain.head()).key);
 			const deadlines = await chain.deadlines(work.miner, last.key);
 			this.#options.enqueue({ type: 'looked-back', key, posted: deadlines[work.deadline]?.postSubmissions ?? null });
@@ -144,14 +148,14 @@ export class Submitter {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.debug(
 				{ code: error.code, deadline: work.deadline },
-				'the end of a deadline could not be looked up',
+				'failed to read the final state of a deadline',
 			);
 			this.#options.enqueue({ type: 'looked-back', key, posted: null });
 		}
 	}
 
-	/** The core asks for higher fees, or for more gas than was estimated, without a thought for the operator's cap. */
-	#affordable(gas: Gas): Gas {
+	/** Applies `max_fee_fil`. The core raises fees and gas limits without knowing that cap. */
+	#capFee(gas: Gas): Gas {
 		const { maxFee } = this.#options;
 		if (BigInt(gas.limit) * gas.feeCap <= maxFee) return gas;
 		const feeCap = attoFil(maxFee / BigInt(gas.limit));
@@ -163,28 +167,28 @@ export class Submitter {
 		return deadlines[deadline]?.postSubmissions.has(partition) ?? false;
 	}
 
-	/** Nonce first: a message that comes in between is seen for what it is, and its nonce counts as taken. */
-	async #queue(sender: string, readsPool: boolean) {
+	/** Reads the nonce before the mpool, so a message that arrives between the reads is seen and its nonce is skipped. */
+	async #readPending(sender: string, readsPool: boolean) {
 		let nextNonce = (await nextNonceOf(this.#ports.chain, sender)) ?? 0;
 		const pool = readsPool ? await this.#pool(sender) : [];
 		for (const { signed } of pool) if (signed.message.nonce === nextNonce) nextNonce++;
 		return { pool, nextNonce };
 	}
 
-	/** A message is not put off because the pool cannot be read: it is all the same in most cases. */
+	/** An unreadable mpool counts as empty. It rarely matters and must not delay the message. */
 	async #pool(sender: string): Promise<readonly PoolMessage[]> {
 		try {
 			return poolOf(sender, await this.#ports.chain.pending([sender]));
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code }, 'the pool could not be read before a message is signed');
+			this.#ports.log.warn({ error, code: error.code }, 'failed to read the mpool before signing');
 			return [];
 		}
 	}
 
 	/**
-	 * A full node that is too busy for an estimate still takes the message: it is sent for what the last one of the miner was
-	 * reckoned to need and a quarter more, and may pay for a base fee twice that of now.
+	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the miner's last
+	 * estimate plus 25 %, with a fee cap that covers twice the base fee.
 	 */
 	async #gas(work: WorkItem, params: PostParams, { key, parentBaseFee }: TipSet): Promise<Gas> {
 		const known = this.#estimates.get(work.miner);
@@ -194,7 +198,10 @@ export class Submitter {
 			return gas;
 		} catch (error) {
 			if (known === undefined || !isPosterError(error, 'chain-timeout')) throw error;
-			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'gas is reckoned by the last estimate');
+			this.#ports.log.warn(
+				{ error, code: error.code, work: work.id },
+				'gas estimation timed out; using the previous estimate',
+			);
 			const least = 2n * parentBaseFee + known.premium;
 			const feeCap = attoFil(known.feeCap > least ? known.feeCap : least);
 			return { limit: Math.ceil((known.limit * 5) / 4), feeCap, premium: known.premium };

@@ -1,4 +1,4 @@
-/** Reads everything the core wants to know of one miner, all of it at one head. */
+/** Reads the core's view of one miner at one tipset. */
 
 import { encodeSignedMessage, signedMessageCid } from '../../codec/message.ts';
 import { decodeMinerCall } from '../../codec/miner-params.ts';
@@ -19,20 +19,19 @@ export interface ViewQuery {
 	/** Key address that sends for the miner. */
 	readonly sender: string;
 	readonly head: TipSet;
-	/** Of all senders; empty where this node submits nothing, null if it cannot be read. */
+	/** The mpool for all senders. It is empty on a node that does not submit, and null if the read failed. */
 	readonly pool: Promise<PoolRead | null>;
 }
 
-/** What the full node's pool says of some senders. */
 export interface PoolRead {
 	readonly messages: readonly SignedMessage[];
-	/** By sender, where it could be told. */
+	/** MpoolGetNonce by sender, for the calls that succeeded. */
 	readonly nextNonces: ReadonlyMap<string, number>;
 }
 
 export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
 
-/** Nonces first: a message that comes in between counts as waiting, never as landed. Rejects with the errors of the chain. */
+/** Reads nonces before messages, so a message that arrives between the reads counts as pending and never as landed. */
 export async function readPool(chain: Chain, senders: readonly string[]): Promise<PoolRead> {
 	const nextNonces = new Map<string, number>();
 	await Promise.all(
@@ -48,7 +47,7 @@ export class ViewReader {
 	readonly #chain: Chain;
 	readonly #partitions: DuePartitions;
 	readonly #senders: SenderCheck;
-	/** Proof type of each miner, read anew in each proving period: it changes by a network upgrade only. */
+	/** Each miner's proof type, cached for one proving period. Only a network upgrade changes it. */
 	readonly #proofTypes = new Map<ActorId, { readonly periodStart: number; readonly proofType: PoStProofType }>();
 
 	constructor(chain: Chain, partitions: DuePartitions, senders: SenderCheck) {
@@ -57,7 +56,7 @@ export class ViewReader {
 		this.#senders = senders;
 	}
 
-	/** The pool of a busy network takes seconds, as a large deadline does: they are read side by side. */
+	/** A busy mpool and a large deadline each take seconds, so they are read concurrently. */
 	async read(query: ViewQuery): Promise<ChainView> {
 		const { sender } = query;
 		const [view, read] = await Promise.all([this.#state(query), query.pool]);
@@ -104,7 +103,7 @@ export class ViewReader {
 			this.#partitions.read({
 				miner,
 				deadline: window.deadline,
-				turn: window.open,
+				openEpoch: window.open,
 				posted: posted ?? Bitfield.empty,
 				at: head.key,
 			}),
@@ -123,15 +122,15 @@ export class ViewReader {
 }
 
 /**
- * State at a head is that before its messages, which have left the pool already. The lowest message that waits, or the next
- * nonce where none does, tells how far the sender is with them.
+ * The sender's nonce after the head's messages. The state at a tipset excludes its own messages, but they have already
+ * left the mpool. So use the lowest pending nonce, or MpoolGetNonce if nothing is pending.
  */
 function nonceAfter(atHead: number, next: number | undefined, pool: readonly PoolMessage[] | null): number {
 	if (next === undefined || pool === null) return atHead;
 	return Math.max(atHead, Math.min(next, pool[0]?.signed.message.nonce ?? next));
 }
 
-/** Null where the full node does not tell: its state has it a tipset later. */
+/** Returns null if the call fails. The actor state shows the nonce one tipset later. */
 export async function nextNonceOf(chain: Chain, sender: string): Promise<number | null> {
 	try {
 		return await chain.nextNonce(sender);
@@ -157,7 +156,7 @@ function poolMessage(signed: SignedMessage): PoolMessage {
 	};
 }
 
-/** Null for whatever else the sender's key was used for: the core must know that its nonce is taken. */
+/** Returns null for other kinds of message. The core still needs to know that they use a nonce. */
 function callOf({ message }: SignedMessage): MinerCall | null {
 	try {
 		return decodeMinerCall(message.method, message.params);

@@ -1,4 +1,4 @@
-/** The wallets of one submitter: each miner signs in the full node or with a key file, as its config says. */
+/** A submitter's wallets. Each miner signs either in the full node or with a key file. */
 import { KeyFileWallet } from '../../adapters/chain/key-file-wallet.ts';
 import { RemoteWallet } from '../../adapters/chain/remote-wallet.ts';
 import { minerAddress } from '../../codec/address.ts';
@@ -15,14 +15,14 @@ import { unnamedMiners } from '../config/served-miners.ts';
 
 const IN_FULL_NODE = 'node';
 
-/** Signs from whomever the newest roster names: the address whose nonces the core counts. */
+/** Signs as the sender in the current roster, which is the address whose nonces the core tracks. */
 export interface RosterWallet extends Wallet {
 	setRoster(roster: Roster): void;
 }
 
 /**
- * Asks no full node for anything. Rejects `wallet-key-…` when a key file is missing or may not be used. What the roster says is
- * no reason to reject: it changes while configs stay, and a node that is down learns of no newer one.
+ * Makes no full node calls. Rejects `wallet-key-…` if a key file is unusable. A mismatch with the roster is not an
+ * error, because the node must run to receive a newer roster.
  */
 export async function openWallets(
 	{ maxFeeFil, miners }: NonNullable<Config['submitter']>,
@@ -30,7 +30,10 @@ export async function openWallets(
 	components: { readonly chain: Chain; readonly verifier: Verifier; readonly log: Log },
 ): Promise<RosterWallet> {
 	for (const miner of unnamedMiners(miners, roster)) {
-		components.log.warn({ error: unnamed(miner) }, 'a miner of [submitter] is not signed for until a roster names it');
+		components.log.warn(
+			{ error: notInRoster(miner) },
+			'ignoring a miner in submitter.miners until the roster lists it',
+		);
 	}
 	const wallets = new Map<ActorId, Wallet>();
 	const newest = { roster };
@@ -54,7 +57,7 @@ export function requiredPermission({ submitter }: Config): 'read' | 'write' | 's
 	return submitter.miners.some(({ wallet }) => wallet === IN_FULL_NODE) ? 'sign' : 'write';
 }
 
-/** The sender of the moment. */
+/** Looks the sender up on every access. */
 function senderBy(newest: { readonly roster: Roster }, miner: ActorId): { readonly sender: string } {
 	return {
 		get sender(): string {
@@ -66,12 +69,12 @@ function senderBy(newest: { readonly roster: Roster }, miner: ActorId): { readon
 function senderOf(roster: Roster, id: ActorId): string {
 	const entry = roster.miners.find(({ miner }) => miner === id);
 	if (entry !== undefined) return entry.sender;
-	throw unnamed(id);
+	throw notInRoster(id);
 }
 
-function unnamed(miner: ActorId): PosterError {
+function notInRoster(miner: ActorId): PosterError {
 	return new PosterError('wallet-not-allowed', `the roster has no miner ${minerAddress(miner)}`, {
-		advice: 'Name the miner and its sender in the roster, or remove it from [submitter] miners.',
+		advice: 'Add the miner with `poster-node roster miner add`, or remove it from submitter.miners.',
 		meta: { miner },
 	});
 }
@@ -105,7 +108,7 @@ class WalletByMiner implements RosterWallet {
 		const wallet = this.#wallets.get(miner);
 		if (wallet !== undefined) return wallet;
 		throw new PosterError('wallet-not-allowed', `this node does not sign for ${minerAddress(miner)}`, {
-			advice: 'Name the miner under [submitter] in the config.',
+			advice: 'Add the miner to submitter.miners in config.toml.',
 			meta: { miner },
 		});
 	}

@@ -1,4 +1,4 @@
-/** Reads config.toml: what is configured decides which roles a node takes, so nothing misspelt may pass unseen. */
+/** Loads config.toml. Sections enable roles, so a misspelled name is always an error. */
 import { access } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
@@ -18,13 +18,13 @@ type Camel<T> = T extends string | number | bigint | boolean | undefined
 		? readonly Camel<Item>[]
 		: { readonly [K in keyof T as CamelKey<K & string>]: Camel<T[K]> };
 
-/** The options of docs/config.md, keys in camel case, all paths absolute, all defaults filled in. */
+/** The options of docs/config.md with camel-case keys, absolute paths and defaults applied. */
 export type Config = Omit<Parsed, 'proofs'> & { readonly proofs: Parsed['proofs'] & { readonly params: string } };
 type Parsed = Camel<z.output<typeof configSchema>>;
 export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
 export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
 
-/** Beside the sources, and in the package. */
+/** The same relative path works in a checkout and in the package. */
 const EXAMPLES = resolve(import.meta.dirname, '../../../bootstrap');
 
 /** Rejects `config-missing`, `config-syntax`, `config-invalid`, `config-path`. */
@@ -32,7 +32,7 @@ export async function loadConfig(file: string): Promise<Config> {
 	const bytes = await readSmallFile(file, limits.configFileBytes);
 	if (bytes === undefined) {
 		throw new PosterError('config-missing', `${file} does not exist`, {
-			advice: `Name the file with --config, or copy the example for this machine from ${EXAMPLES} there (README.md says which).`,
+			advice: `Pass --config, or copy an example from ${EXAMPLES} (its README.md describes them).`,
 			meta: { file },
 		});
 	}
@@ -41,7 +41,7 @@ export async function loadConfig(file: string): Promise<Config> {
 	return config;
 }
 
-/** `file` names the source in errors; relative paths in the text start at its folder. */
+/** `file` appears in errors, and relative paths resolve against its directory. */
 export function parseConfig(text: string, file: string): Config {
 	const result = configSchema.safeParse(parseToml(text, file), { error: defaultMessage });
 	if (!result.success) throw invalid(file, explainIssues(result.error.issues));
@@ -51,7 +51,6 @@ export function parseConfig(text: string, file: string): Config {
 	return config;
 }
 
-/** What no section can see by itself. */
 function crossSectionProblems({ submitter, chain, prover, storage }: Config): string[] {
 	const problems: string[] = [];
 	if (submitter !== undefined && chain === undefined) {
@@ -70,35 +69,35 @@ function crossSectionProblems({ submitter, chain, prover, storage }: Config): st
 	return problems;
 }
 
-/** Rejects `config-test-parameters` where real storage is proven. `network` is the roster's. */
+/** Throws `config-test-parameters` if test parameters are configured on a public network. */
 export function checkNetwork(config: Config, network: string): void {
 	if (config.proofs.testParameters === undefined || !isPublicNetwork(network)) return;
-	throw new PosterError('config-test-parameters', `[proofs] test_parameters is refused on ${network}`, {
-		advice: 'Remove test_parameters: whoever accepts a test key accepts forged proofs.',
+	throw new PosterError('config-test-parameters', `proofs.test_parameters is refused on ${network}`, {
+		advice: 'Remove test_parameters. Anyone can forge proofs for a test key.',
 		meta: { network },
 	});
 }
 
-/** `epoch_ms`, or what is known of the network; undefined where it must be learned from the heads. */
+/** Returns undefined if the epoch duration must be measured from heads. */
 export function configuredEpochMs(config: Config, network: string): number | undefined {
 	if (config.epochMs !== undefined) return config.epochMs;
 	return isPublicNetwork(network) ? 30_000 : undefined;
 }
 
-/** The roles that this node has the means for; the roster says which of them it may take. */
+/** The roles that the config enables. The roster must also grant them. */
 export function configuredRoles(config: Config): readonly ('chain' | 'storage' | 'prover' | 'submitter')[] {
 	return (['chain', 'storage', 'prover', 'submitter'] as const).filter((role) => config[role] !== undefined);
 }
 
-/** The folder that the proving library itself would use. */
+/** The default parameter directory of rust-fil-proofs. */
 export function defaultParams(env: NodeJS.ProcessEnv): string {
 	return env['FIL_PROOFS_PARAMETER_CACHE'] ?? '/var/tmp/filecoin-proof-parameters';
 }
 
-/** The source that is every connected member of the mesh; a folder of that name is written `./mesh`. */
+/** The parameter source that means all connected provers. Write `./mesh` for a directory of that name. */
 export const MESH_SOURCE = 'mesh';
 
-/** True for a gateway, false for a folder. */
+/** Distinguishes a gateway from a directory. */
 export function isUrl(source: string): boolean {
 	return /^https?:\/\//i.test(source);
 }
@@ -122,7 +121,7 @@ function invalid(file: string, problems: readonly string[]): PosterError {
 	const more = problems.length - shown.length;
 	if (more > 0) shown.push(`  and ${more} more`);
 	return new PosterError('config-invalid', `${file} is not valid:\n${shown.join('\n')}`, {
-		advice: 'Every option with its unit and default: docs/config.md.',
+		advice: 'See docs/config.md for all options.',
 		meta: { file, issues: problems.length },
 	});
 }
@@ -176,28 +175,30 @@ function resolvePaths(config: Parsed, folder: string): Config {
 	};
 }
 
-/** Files without which a role cannot work. Sector folders are not among them: the other disks of the machine go on. */
+/**
+ * Checks the files that the roles need. Storage paths are excluded, because one missing disk must not stop the others.
+ */
 async function checkFiles(config: Config, file: string): Promise<void> {
-	const wallets = config.submitter?.miners.map((item) => ['[submitter] wallet', item.wallet] as const) ?? [];
-	const provers = config.prover?.external.map(({ bin }) => ['[prover] external bin', bin] as const) ?? [];
-	// A worker whose TMPDIR is not there would find out at its first proof.
-	const locks = config.prover?.slots.map(({ lockDir }) => ['[prover] lock_dir', lockDir] as const) ?? [];
-	const slotWorkers = config.prover?.slots.map(({ worker }) => ['[prover] worker', worker?.[0]] as const) ?? [];
+	const wallets = config.submitter?.miners.map((item) => ['submitter.miners.wallet', item.wallet] as const) ?? [];
+	const provers = config.prover?.external.map(({ bin }) => ['prover.external.bin', bin] as const) ?? [];
+	// A missing lock directory would otherwise fail the first proof.
+	const locks = config.prover?.slots.map(({ lockDir }) => ['prover.slots.lock_dir', lockDir] as const) ?? [];
+	const slotWorkers = config.prover?.slots.map(({ worker }) => ['prover.slots.worker', worker?.[0]] as const) ?? [];
 	const workers = [
 		...slotWorkers,
-		['[storage] worker', config.storage?.worker?.[0]] as const,
-		['[winning] worker', config.winning?.worker?.[0]] as const,
-		['[native] worker', config.native.worker?.[0]] as const,
-		['[native] gpu_worker', config.native.gpuWorker?.[0]] as const,
+		['storage.worker', config.storage?.worker?.[0]] as const,
+		['winning.worker', config.winning?.worker?.[0]] as const,
+		['native.worker', config.native.worker?.[0]] as const,
+		['native.gpu_worker', config.native.gpuWorker?.[0]] as const,
 	];
 	const needed: readonly (readonly [option: string, path: string | undefined])[] = [
 		...provers,
-		// A name is looked for in PATH when it is started.
+		// A bare program name is resolved through PATH when it starts.
 		...workers.filter(([, path]) => path?.includes('/')),
 		...locks,
-		['[chain] token_file', config.chain?.tokenFile],
-		...(config.chain?.fallback ?? []).map(({ tokenFile }) => ['[chain] fallback token_file', tokenFile] as const),
-		['[proofs] test_parameters', config.proofs.testParameters],
+		['chain.token_file', config.chain?.tokenFile],
+		...(config.chain?.fallback ?? []).map(({ tokenFile }) => ['chain.fallback.token_file', tokenFile] as const),
+		['proofs.test_parameters', config.proofs.testParameters],
 		...wallets.filter(([, path]) => path !== 'node'),
 	];
 	for (const [option, path] of needed) {

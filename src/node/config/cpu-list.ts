@@ -1,4 +1,4 @@
-/** Lists of processor cores as `taskset` and the system write them: `0-7,16`. */
+/** Parses a CPU list in `taskset` format, such as `0-7,16`. */
 export function coreList(text: string): ReadonlySet<number> {
 	const cores = new Set<number>();
 	for (const range of text.trim().split(',')) {
@@ -8,7 +8,7 @@ export function coreList(text: string): ReadonlySet<number> {
 	return cores;
 }
 
-/** How many cores a list such as `0-7,16` names. */
+/** The number of cores in a CPU list. */
 export function coresOf(cpus: string | undefined): number | undefined {
 	return cpus === undefined ? undefined : Math.max(1, coreList(cpus).size);
 }

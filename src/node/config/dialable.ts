@@ -1,8 +1,8 @@
-/** Addresses that a node can dial: it expects an identity there, not whoever answers. */
+/** A node dials only addresses that say which peer to expect. */
 import { multiaddr } from '@multiformats/multiaddr';
 import { publicKeyOf } from '../../adapters/identity/ed25519.ts';
 
-/** A multiaddr with a whole peer id. */
+/** True for a multiaddr with a valid peer id. */
 export function isDialable(address: string): boolean {
 	try {
 		const ids = multiaddr(address)

@@ -61,7 +61,7 @@ function knownKeys(path: readonly PropertyKey[]): string[] {
 	return inner instanceof z.ZodObject ? Object.keys(inner.shape) : [];
 }
 
-/** The schema inside defaults, optionals and transforms; of `count or list` the list. */
+/** Strips defaults, optionals and transforms from a schema. For a union, returns its array option. */
 export function unwrap(schema: unknown): unknown {
 	if (schema instanceof z.ZodUnion) return schema.options.find((option) => option instanceof z.ZodArray) ?? schema;
 	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
@@ -70,7 +70,7 @@ export function unwrap(schema: unknown): unknown {
 	return schema instanceof z.ZodPipe ? unwrap(schema.in) : schema;
 }
 
-/** The closest of `known` if it is close enough to be a typo: a third of the letters may differ. */
+/** The closest known name, if at most a third of its letters differ. */
 export function nearest(text: string, known: readonly string[]): string | undefined {
 	const ranked = known
 		.map((item) => ({ item, distance: editDistance(text, item) }))
@@ -79,7 +79,7 @@ export function nearest(text: string, known: readonly string[]): string | undefi
 	return best !== undefined && best.distance <= Math.max(1, Math.floor(best.item.length / 3)) ? best.item : undefined;
 }
 
-/** Levenshtein distance in which two neighbours that changed places count once, three rows at a time. */
+/** Optimal string alignment distance: Levenshtein with adjacent transpositions. */
 function editDistance(a: string, b: string): number {
 	let above = Array.from({ length: b.length + 1 }, (_, j) => j);
 	let twoAbove = above;

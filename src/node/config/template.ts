@@ -1,4 +1,4 @@
-/** The commented config file and the table of the documentation, both made from the schema so that they cannot drift. */
+/** Generates the commented config file and the docs table from the schema. */
 import { z } from 'zod';
 import { type OptionDoc, optionDocs, sectionDocs } from './fields.ts';
 import { unwrap } from './issues.ts';
@@ -10,19 +10,19 @@ export type ConfigValues = Readonly<Record<string, Readonly<Record<string, unkno
 interface Option {
 	readonly key: string;
 	readonly doc: OptionDoc;
-	/** TOML of the default, `none` or `required` where there is no default. */
+	/** The default as TOML, or `none` or `required`. */
 	readonly fallback: string;
 }
 
 interface Section {
-	/** Empty for the options at the top. */
+	/** Empty for top-level options. */
 	readonly name: string;
 	readonly what: string;
 	readonly isOptional: boolean;
 	readonly options: readonly Option[];
 }
 
-/** A config.toml in which every option that `values` does not set stands as a comment with its default or an example. */
+/** Renders config.toml. Options missing from `values` are commented out and show an example or their default. */
 export function commentedConfig(values: ConfigValues): string {
 	const parts = sections().map((section) => {
 		const set = values[section.name] ?? {};
@@ -30,14 +30,14 @@ export function commentedConfig(values: ConfigValues): string {
 		const head = section.name === '' ? [] : [`# ${section.what}`, `${isActive ? '' : '# '}[${section.name}]`];
 		return [...head, ...section.options.flatMap((option) => optionLines(option, set[option.key]))].join('\n');
 	});
-	return `${['# Options of poster-node. A role is taken when its section is there; see docs/config.md.', ...parts].join('\n\n')}\n`;
+	return `${['# poster-node configuration. A section enables its role. See docs/config.md.', ...parts].join('\n\n')}\n`;
 }
 
-/** Markdown of all options. */
+/** Renders all options as Markdown. */
 export function configTable(): string {
 	return sections()
 		.map((section) => {
-			const title = section.name === '' ? '## Top of the file' : `## \`[${section.name}]\`\n\n${section.what}`;
+			const title = section.name === '' ? '## Top-level options' : `## \`[${section.name}]\`\n\n${section.what}`;
 			const rows = section.options.map(
 				({ key, doc, fallback }) => `| \`${key}\` | ${doc.what} | ${doc.unit} | \`${fallback}\` | ${doc.trade} |`,
 			);
@@ -77,7 +77,7 @@ function optionOf(key: string, schema: z.ZodType): Option {
 
 function registered<Doc extends object>(schema: z.ZodType, registry: z.core.$ZodRegistry<Doc>): Doc {
 	const doc = registry.get(schema);
-	if (doc === undefined) throw new Error('an option of the config has no documentation');
+	if (doc === undefined) throw new Error('a config option has no documentation');
 	return doc as Doc;
 }
 
@@ -86,7 +86,7 @@ function defaultOf(schema: z.ZodType): string {
 	return schema instanceof z.ZodDefault ? toml(schema.def.defaultValue) : 'required';
 }
 
-/** A value on one line, as TOML writes it inline: JSON's texts and numbers are TOML's. */
+/** Formats an inline TOML value. JSON strings and numbers are valid TOML. */
 function toml(value: unknown): string {
 	if (Array.isArray(value)) return `[${value.map(toml).join(', ')}]`;
 	if (typeof value !== 'object' || value === null) return JSON.stringify(value);

@@ -1,4 +1,4 @@
-/** What the control API says and what it needs from the node: the contract between node, CLI and dashboards (docs/control.md). */
+/** The control API's response types and the interface that it needs from the node (docs/control.md). */
 import type { ItemFilter, View } from '../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domain/ids.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
@@ -17,55 +17,55 @@ export interface NodeView extends Omit<View, 'alarms'> {
 
 /** What the node offers to the control API. */
 export interface ControlSource {
-	/** The core's view of now, with the items that `shows` says. */
+	/** The current view, limited to the jobs that match `shows`. */
 	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;
 	roster(): SignedRoster;
-	/** Verifies, stores and spreads a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
+	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
 	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
 	/** Prometheus text. */
 	metrics(): Promise<string>;
-	/** What this node measured of each work item it had a part in. */
+	/** This node's step timings by job id. */
 	times(): Readonly<Record<string, StepMs>>;
-	/** JSON about connections, gossip and streams; its shape is for people and may change. */
+	/** Debug data about connections. Its format may change. */
 	debugMesh(): unknown;
-	/** Members that this node refuses for a while. */
+	/** Temporarily banned members. */
 	bans(): readonly Ban[];
 	/** Lifts a ban; false when there is none. */
 	pardon(peer: NodeId): boolean;
-	/** A published parameter file of a member from `offset` on; undefined when it does not hold it. Rejects `stream-…`. */
+	/** Streams a member's parameter file from `offset`. Undefined if the member lacks it. Rejects `stream-…`. */
 	params(peer: NodeId, name: string, offset: number, signal: AbortSignal): Promise<PeerFile | undefined>;
 	/** Starts proving a deadline now. Rejects `compute-…` codes (unknown miner, no such deadline, no chain, too many). */
 	compute(request: ComputeRequest): Promise<string>;
-	/** Undefined for an id that was never given, or is forgotten. */
+	/** Undefined for an unknown or evicted id. */
 	computeState(id: string): ComputeState | undefined;
-	/** Ends a run that still goes on; what it has proven stays readable. False for an unknown id. */
+	/** Returns false for an unknown id. Finished proofs stay available. */
 	cancelCompute(id: string): boolean;
-	/** The winning PoSt of a block, made and verified. Rejects `winning-…`. */
+	/** Returns a verified WinningPoSt. Rejects `winning-…`. */
 	winningPost(challenge: WinningChallenge, signal: AbortSignal): Promise<WinningProof>;
-	/** Calls `listener` for every event until the returned function is called. Must not throw or wait. */
+	/** Calls `listener` for every event until the returned function is called. The listener must not throw or block. */
 	subscribe(listener: (event: ControlEvent) => void): () => void;
-	/** Begins an orderly end; returns at once. */
+	/** Starts a graceful shutdown and returns immediately. */
 	stop(): void;
 }
 
-/** What the core does not know of its node. */
+/** Status fields that do not come from the core's view. */
 export interface NodeFacts extends OwnRoles {
 	readonly version: string;
 	readonly pid: number;
 	readonly name: string;
 	readonly addresses: readonly string[];
 	readonly startedWallMs: number;
-	/** Miners that the config has it sign for and the roster lacks: `f01000`. */
+	/** Addresses of the miners in `submitter.miners` that are not in the roster. */
 	readonly unnamedMiners: readonly string[];
 	/** `none`: no chain role. */
 	readonly chain: 'none' | 'following' | 'lost';
 	readonly loopDelayP99Ms: number;
-	/** What proofs take here, by slot and type. */
+	/** Proof timings by slot and proof type. */
 	readonly proofTimes: readonly SlotTimes[];
-	/** Sectors found in the folders of [storage]; null without the role, and until they were looked through. */
+	/** Sectors in the storage paths. Null without the storage role and before the first scan. */
 	readonly sectors: number | null;
-	/** For how long the store has refused to write: meanwhile nothing is claimed or sent. 0 when it works. */
+	/** How long store writes have been failing, or 0. Meanwhile the node claims and submits nothing. */
 	readonly storeStalledMs: number;
 }
 
@@ -76,9 +76,9 @@ export interface StatusReport extends NodeFacts {
 	readonly epoch: number;
 	readonly epochMs: number;
 	readonly synced: boolean;
-	/** Whether the roster names this node: else nobody tells it anything. */
+	/** Peers ignore a node that is not in the roster. */
 	readonly inRoster: boolean;
-	/** The others of the roster, and those of them that are connected. */
+	/** The number of other members, and how many of them are connected. */
 	readonly members: number;
 	readonly connected: number;
 	readonly slots: View['slots'];
@@ -96,15 +96,15 @@ export interface ClaimRow {
 	readonly deadline: number;
 	readonly partition: number;
 	readonly sectors: number;
-	/** Sectors that were fetched and checked, when this node gathers. */
+	/** Vanilla proofs that this node has fetched and verified. */
 	readonly gathered: number;
-	/** Furthest point reached by anybody: see docs/control.md. */
+	/** The furthest phase that any node has reached (docs/control.md). */
 	readonly phase: string;
-	/** Who works on it, the winner first; backups after it. */
+	/** Lease holders: the winner first, then backups. */
 	readonly holders: readonly ClaimHolder[];
 	readonly epochsLeft: number;
 	readonly leftMs: number;
-	/** Why this node does not take it; `own` when it does. */
+	/** Why this node has not claimed the job, or `own`. */
 	readonly why: string;
 	readonly result: {
 		readonly prover: string;
@@ -127,7 +127,7 @@ export interface ClaimHolder {
 	readonly term: number;
 	readonly backup: boolean;
 	readonly phase: string;
-	/** Finished share, 0 to 1000. */
+	/** Progress from 0 to 1000. */
 	readonly permille: number;
 	readonly silentMs: number;
 }
@@ -146,19 +146,19 @@ export interface ClaimsReport {
 }
 
 export interface ComputeRequest {
-	/** Undefined: the roster's only miner. */
+	/** Defaults to the roster's only miner. */
 	readonly miner?: ActorId;
 	readonly deadline: DeadlineIndex;
-	/** Undefined: every partition with sectors to prove. */
+	/** Defaults to every partition with sectors to prove. */
 	readonly partition?: PartitionIndex;
-	/** Send the proofs too: only while the deadline is open and its real challenge is proven. */
+	/** Follow the real challenge until its proofs are on chain. The deadline must be due. */
 	readonly submit: boolean;
 }
 
 export const COMPUTE_STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify'] as const;
 export type ComputeStep = (typeof COMPUTE_STEPS)[number];
 
-/** Milliseconds of the steps that ended. */
+/** Durations of the finished steps. */
 export type StepMs = Readonly<Partial<Record<ComputeStep, number>>>;
 
 export interface ComputePartition {
@@ -166,7 +166,7 @@ export interface ComputePartition {
 	readonly sectors: number;
 	/** As `ClaimRow.phase`. */
 	readonly phase: string;
-	/** Name of the prover, null while nobody has it. */
+	/** The prover's name, or null while the job is unclaimed. */
 	readonly holder: string | null;
 	readonly permille: number;
 	readonly stepMs: StepMs;
@@ -183,7 +183,7 @@ export interface ComputeState {
 	readonly error: string | null;
 	readonly miner: string;
 	readonly deadline: number;
-	/** 64 hex digits; null, as the proof type, while it is not known or nothing is to be proven. */
+	/** 64 hex digits. This and `proofType` are null while unknown and for an empty deadline. */
 	readonly randomness: string | null;
 	readonly proofType: number | null;
 	readonly submit: boolean;
@@ -194,15 +194,15 @@ export interface ComputeState {
 
 export interface BanRow {
 	readonly id: NodeId;
-	/** By the roster; bans of those that left it are forgotten. */
+	/** The member's name in the roster. */
 	readonly name: string;
 	readonly reason: string;
 	readonly leftMs: number;
-	/** Bans in a row, this one included: each doubles the next. */
+	/** Consecutive bans, including this one. Each lasts twice as long as the one before. */
 	readonly times: number;
 }
 
-/** One line of `/events`: what the core decided or the node saw. `wallMs` is for people and for tests of order. */
+/** One event of `/events`: a core decision or something that the node observed. */
 export interface ControlEvent {
 	readonly wallMs: number;
 	readonly type: string;

@@ -1,16 +1,16 @@
-/** Bodies of requests to the control API: bounded, and JSON where they are to be. */
+/** Reads control API request bodies with a size limit. */
 import type { Context } from 'hono';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 
-/** Rejects `control-body` above `maxBytes`, without taking more of it. */
+/** Stops reading and rejects `control-body` after `maxBytes`. */
 export async function readBody(context: Context, maxBytes: number): Promise<Buffer> {
 	const chunks: Uint8Array[] = [];
 	let length = 0;
 	for await (const chunk of context.req.raw.body ?? []) {
 		length += chunk.length;
 		if (length > maxBytes)
-			throw new PosterError('control-body', `at most ${maxBytes} bytes are taken`, {
+			throw new PosterError('control-body', `the request body exceeds ${maxBytes} bytes`, {
 				advice: 'See docs/control.md for the shape of the request.',
 			});
 		chunks.push(chunk);
@@ -24,7 +24,7 @@ export async function readJson(context: Context): Promise<unknown> {
 	try {
 		return JSON.parse(text);
 	} catch (error) {
-		if (error instanceof SyntaxError) throw badRequest('the body is no JSON');
+		if (error instanceof SyntaxError) throw badRequest('the body is not valid JSON');
 		throw error;
 	}
 }

@@ -1,6 +1,6 @@
 /**
- * Runs of `poster-node compute`: a deadline is proven across the mesh as a dry run, and this follows it. With `submit`
- * nothing new is made: the mesh proves and sends what is due by itself, so the run follows those items to the chain.
+ * Tracks runs of `poster-node compute`. A plain run announces a dry run and follows it. A run with `submit` creates no
+ * jobs: it follows the due jobs, which the mesh proves anyway, until they are on chain.
  */
 import { minerAddress } from '../../codec/address.ts';
 import { challengeKey } from '../../codec/work-id.ts';
@@ -30,19 +30,19 @@ export interface ComputeOptions {
 	readonly results: () => readonly StoredResult[];
 	readonly roster: () => Roster;
 	readonly times: StepTimes;
-	/** Makes and announces a dry run here; undefined on nodes without a chain. */
+	/** Announces a dry run from this node. Undefined without a full node. */
 	readonly announce: ((request: DryRunRequest) => Promise<DryRun>) | undefined;
-	/** A number that no other run has. */
+	/** Returns a unique run number. */
 	readonly nonce: () => number;
 	readonly enqueue: (event: Event) => void;
-	/** Hears of a bug in a run. */
+	/** Receives unexpected errors. */
 	readonly fatal: (error: unknown) => void;
 }
 
-/** What was announced for a run, and by whom it can be taken back. */
+/** A dry run and its announcer, the only node that can cancel it. */
 interface Announced {
 	readonly nonce: number;
-	/** Null: by this node. */
+	/** Null if this node announced it. */
 	readonly by: NodeId | null;
 	readonly made: DryRun | null;
 }
@@ -51,25 +51,24 @@ interface Run {
 	readonly id: string;
 	readonly request: ComputeRequest;
 	readonly miner: ActorId;
-	/** Null while nothing is known of it: an empty deadline, or a due one without a result yet. */
+	/** Null for an empty deadline, and for a due deadline until its first result. */
 	challenge: Challenge | null;
 	readonly key: ChallengeKey | null;
-	/** Null with `submit`: what is due is nobody's to take back. */
+	/** Null with `submit`, because due jobs cannot be cancelled. */
 	readonly announced: Announced | null;
 	readonly startedWallMs: number;
 	readonly startedMs: number;
-	/** Times told by other provers, by work. */
-	readonly told: Map<WorkId, StepMs>;
+	/** Step timings reported by other provers. */
+	readonly remoteTimes: Map<WorkId, StepMs>;
 	state: ComputeState['state'];
 	error: string | null;
 	partitions: readonly ComputePartition[];
 	wallMs: number;
-	/** As `wallMs`: when a slot was last seen that could prove, or was at work. */
+	/** The value of `wallMs` when a proving slot was last available or busy with this run. */
 	offeredMs: number;
 }
 
-const NO_PROVER =
-	'no prover of the mesh has a slot in service: `poster-node status` on the provers says why; `poster-node claims` shows who is connected';
+const NO_PROVER = 'no prover in the mesh has a slot in service; run `poster-node status` on each prover to see why';
 const SENT: readonly string[] = ['included', 'done'];
 
 export class ComputeRuns {
@@ -88,7 +87,7 @@ export class ComputeRuns {
 		this.#stopped = true;
 	}
 
-	/** False for an unknown id. What is proven stays readable. */
+	/** Returns false for an unknown id. Finished proofs stay available. */
 	cancel(id: string): boolean {
 		const run = this.#runs.get(id);
 		if (run === undefined) return false;
@@ -137,24 +136,28 @@ export class ComputeRuns {
 
 	#followDue(miner: ActorId, request: ComputeRequest): string {
 		if (this.#options.announce === undefined) {
-			throw new PosterError('compute-no-chain', 'this node has no chain, so it cannot see when a proof is on it', {
-				advice: 'Ask a node with the chain role; without --submit any node will do.',
-			});
+			throw new PosterError(
+				'compute-no-chain',
+				'--submit needs a full node to see the proofs land, and this node has none',
+				{
+					advice: 'Run the command on a chain node, or omit --submit.',
+				},
+			);
 		}
 		const { deadline } = request;
-		// The same deadline of the day before is kept for a while.
+		// Exclude the same deadline of the previous proving period, which the core may still hold.
 		const isDue: ItemFilter = (item, epochsLeft) =>
 			item.kind === 'post' && item.miner === miner && item.deadline === deadline && epochsLeft >= 0;
 		const first = this.#options.view(isDue).items[0];
 		if (first === undefined) {
 			throw new PosterError('compute-not-due', `deadline ${deadline} of f0${miner} is not due now`, {
-				advice: 'Only proofs of the real challenge can be sent; without --submit any deadline can be proven.',
+				advice: "--submit works only between a deadline's challenge and its close. Omit it for a dry run.",
 			});
 		}
 		return this.#add(request, miner, first.key, null);
 	}
 
-	/** By this node's chain, else by the first connected chain node that answers. */
+	/** Announces through this node's full node, or else through the first connected chain node that responds. */
 	async #announce(request: DryRunRequest): Promise<Announced> {
 		const { announce } = this.#options;
 		const { nonce } = request;
@@ -171,13 +174,13 @@ export class ComputeRuns {
 				failed = error;
 			}
 		}
-		throw new PosterError('compute-no-chain', 'no chain node answers', {
+		throw new PosterError('compute-no-chain', 'no chain node responded', {
 			cause: failed,
-			advice: 'A dry run needs a node with the chain role to say what is in the deadline.',
+			advice: "A dry run needs a connected chain node to read the deadline's partitions.",
 		});
 	}
 
-	/** Without a key there is nothing to prove. */
+	/** A null key means that the deadline is empty. */
 	#add(request: ComputeRequest, miner: ActorId, key: ChallengeKey | null, announced: Announced | null): string {
 		const { clock } = this.#ports;
 		const run: Run = {
@@ -189,7 +192,7 @@ export class ComputeRuns {
 			announced,
 			startedWallMs: clock.wallMs(),
 			startedMs: clock.now(),
-			told: new Map(),
+			remoteTimes: new Map(),
 			state: key === null ? 'empty' : 'running',
 			error: null,
 			partitions: [],
@@ -208,29 +211,29 @@ export class ComputeRuns {
 			const { items } = view;
 			seen ||= items.length > 0;
 			if (items.length > 0) await this.#refresh(run, view);
-			// It may have been ended meanwhile.
+			// The run may have been cancelled during the refresh.
 			if (run.state !== 'running') break;
 			run.wallMs = this.#ports.clock.now() - run.startedMs;
 			if (run.partitions.length > 0 && run.partitions.every((partition) => isComplete(run, partition))) {
 				run.state = 'done';
 				break;
 			}
-			if (!seen && run.wallMs > limits.computeSeenMs) fail(run, 'the announced partitions never arrived here');
-			else if (this.#isIdle(run, view)) fail(run, NO_PROVER);
-			// The core drops an item some time after its close.
+			if (!seen && run.wallMs > limits.computeSeenMs) fail(run, 'this node never received the announced partitions');
+			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
+			// The core drops a job some time after its close.
 			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
-				fail(run, 'the time for it is over');
+				fail(run, 'the run expired before it finished');
 			} else await this.#ports.clock.sleep(limits.computePollMs);
 		}
-		if (run.announced !== null) await this.#takeBack(key, run.announced);
+		if (run.announced !== null) await this.#retract(key, run.announced);
 	}
 
-	/** Nobody works on it and nobody could, for longer than a prover needs to come back. */
-	#isIdle(run: Run, { items, peers, self, slots }: View): boolean {
+	/** True if no prover has been available for longer than a restart takes. */
+	#lacksProver(run: Run, { items, peers, self, slots }: View): boolean {
 		const offered = peers.some((peer) => {
-			// One that only others reach hears of it from them, and takes it like any other.
-			const isHeard = peer.connected || (peer.silentMs ?? Number.MAX_SAFE_INTEGER) <= limits.rankMs;
-			const count = peer.node === self ? slots.length : isHeard ? peer.slots : 0;
+			// A prover without a direct connection still receives jobs through gossip.
+			const isAlive = peer.connected || (peer.silentMs ?? Number.MAX_SAFE_INTEGER) <= limits.rankMs;
+			const count = peer.node === self ? slots.length : isAlive ? peer.slots : 0;
 			return peer.roles.includes('prover') && count > 0;
 		});
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
@@ -238,8 +241,8 @@ export class ComputeRuns {
 		return run.wallMs - run.offeredMs > limits.computeOfferedMs;
 	}
 
-	/** What is proven already stays; what is not proven yet is left by all. */
-	async #takeBack(key: ChallengeKey, { by, nonce }: Announced): Promise<void> {
+	/** Retracts the announcement. Provers abandon unfinished jobs, and finished proofs stay. */
+	async #retract(key: ChallengeKey, { by, nonce }: Announced): Promise<void> {
 		if (by === null) {
 			this.#options.enqueue({ type: 'dry-run-cancel', key });
 			return;
@@ -248,7 +251,10 @@ export class ComputeRuns {
 			await takeBackDryRun(this.#ports.streams, by, nonce);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, peer: by }, 'a dry run goes on until its time is over');
+			this.#ports.log.warn(
+				{ error, code: error.code, peer: by },
+				'failed to cancel a dry run; it continues until it expires',
+			);
 		}
 	}
 
@@ -262,14 +268,14 @@ export class ComputeRuns {
 			const result = stored?.result;
 			run.challenge ??= stored?.item ?? null;
 			const prover = item.result?.prover;
-			if (prover !== undefined && prover !== view.self) await this.#learnTimes(run, item.work, prover);
+			if (prover !== undefined && prover !== view.self) await this.#fetchTimes(run, item.work, prover);
 			partitions.push({
 				partition: row.partition,
 				sectors: row.sectors,
 				phase: row.phase,
 				holder: row.result?.prover ?? row.holders[0]?.name ?? null,
 				permille: result === undefined ? (row.holders[0]?.permille ?? 0) : 1000,
-				stepMs: run.told.get(item.work) ?? this.#options.times.get(item.work),
+				stepMs: run.remoteTimes.get(item.work) ?? this.#options.times.get(item.work),
 				skipped: result === undefined ? [] : [...result.skipped],
 				proof: result === undefined ? null : Buffer.from(result.proof).toString('base64'),
 			});
@@ -277,13 +283,13 @@ export class ComputeRuns {
 		run.partitions = partitions;
 	}
 
-	/** The prover of the result, another node, has the times of all steps. */
-	async #learnTimes({ told }: Run, work: WorkId, prover: NodeId): Promise<void> {
-		if (told.has(work)) return;
-		told.set(work, await askStepTimes(this.#ports.streams, prover, work));
+	/** Only the node that proved a job has the timings of all its steps. */
+	async #fetchTimes({ remoteTimes }: Run, work: WorkId, prover: NodeId): Promise<void> {
+		if (remoteTimes.has(work)) return;
+		remoteTimes.set(work, await askStepTimes(this.#ports.streams, prover, work));
 	}
 
-	/** Said here already, since a node without a chain would only hear that nobody follows the miner. */
+	/** Validates the miner locally, which gives a clearer error than a remote chain node would. */
 	#miner({ miner: wanted }: ComputeRequest): ActorId {
 		const known = this.#options.roster().miners.map(({ miner }) => miner);
 		const names = known.map(minerAddress).join(', ');
@@ -297,17 +303,17 @@ export class ComputeRuns {
 		const only = known[0];
 		if (only !== undefined && known.length === 1) return only;
 		throw new PosterError('compute-which-miner', `the roster has ${known.length} miners`, {
-			advice: `Name one with --miner: ${names}`,
+			advice: `Choose one with --miner: ${names}`,
 		});
 	}
 
-	/** The oldest run that is over is forgotten. */
+	/** Evicts the oldest finished run if the table is full. */
 	#makeRoom(): void {
 		if (this.#runs.size < limits.computeRuns) return;
 		const over = [...this.#runs.values()].find(({ state }) => state !== 'running');
 		if (over === undefined) {
-			throw new PosterError('compute-too-many', `${this.#runs.size} runs are going on already`, {
-				advice: 'Wait until one of them is over.',
+			throw new PosterError('compute-too-many', `${this.#runs.size} runs are already in progress`, {
+				advice: 'Wait for one to finish.',
 			});
 		}
 		this.#runs.delete(over.id);

@@ -1,4 +1,4 @@
-/** Opens the control API of a running node: what it offers, in terms of the node's parts. */
+/** Connects the control API to the parts of a running node. */
 import { randomInt } from 'node:crypto';
 import { type LoopMonitor, monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { minerAddress } from '../../codec/address.ts';
@@ -19,11 +19,11 @@ import { openPosts, ViewMetrics } from './view-metrics.ts';
 
 export interface ControlParts {
 	readonly winning: Winning | undefined;
-	/** Begins the node's orderly end. */
+	/** Starts a graceful shutdown. */
 	readonly stop: () => void;
 }
 
-/** Answers with its URL. */
+/** Returns the API's URL. */
 export async function openControl(
 	context: Context,
 	chain: ChainParts | undefined,
@@ -53,14 +53,14 @@ export async function openControl(
 	);
 	stack.defer(() => runs.stop());
 	const startedWallMs = clock.wallMs();
-	const seen = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
+	const gauges = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
 	const source: ControlSource = {
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),
 		roster: () => keeper.current,
 		setRoster: (bytes) => setRoster(keeper, bytes),
 		metrics: () => {
-			seen.tell(
+			gauges.update(
 				withNodeAlarms(openPosts),
 				facts(context, chain, monitor, startedWallMs),
 				keeper.current.roster.version,
@@ -118,14 +118,14 @@ function facts(
 async function setRoster(keeper: RosterKeeper, bytes: Uint8Array): Promise<SignedRoster> {
 	const followed = await keeper.accept(bytes);
 	if (Buffer.from(followed.bytes).equals(bytes)) return followed;
-	throw new PosterError('roster-older', `this node follows version ${followed.roster.version} already`, {
-		advice: 'Start from the newest version: `poster-node roster show`.',
+	throw new PosterError('roster-older', `this node already has roster version ${followed.roster.version}`, {
+		advice: 'Check the current roster with `poster-node roster show`, then repeat the change.',
 		meta: { version: followed.roster.version },
 	});
 }
 
 function winningOff(): PosterError {
-	return new PosterError('winning-off', 'this node asks for no winning PoSt', {
-		advice: 'Write a [winning] section into its config and start it again (docs/winning-post.md).',
+	return new PosterError('winning-off', 'WinningPoSt is not enabled on this node', {
+		advice: 'Add a [winning] section to config.toml and restart the node (docs/winning-post.md).',
 	});
 }

@@ -1,6 +1,6 @@
 /**
- * `GET /params/:peer/:name`: a parameter file of a member, with the ranges that a fetch is resumed with. The command that
- * fetches has no connection of its own to the mesh.
+ * `GET /params/:peer/:name` proxies a member's parameter file, because the CLI has no mesh connection of its own. It
+ * supports range requests so that a download can resume.
  */
 import type { HttpBindings } from '@hono/node-server';
 import type { Hono } from 'hono';
@@ -10,11 +10,13 @@ import type { PeerFile } from '../params/exchange.ts';
 import type { ControlSource } from './api.ts';
 import { noItems } from './views.ts';
 
-/** Answers 404 `params-no-peer` or `params-not-held`, 503 `params-busy`, 409 `stream-…`. `ending`: the API closes. */
+/**
+ * Errors: 404 `params-no-peer` or `params-not-held`, 503 `params-busy`, 409 `stream-…`. `ending` aborts at shutdown.
+ */
 export function paramsRoute(app: Hono, source: ControlSource, ending: AbortSignal): void {
 	let transfers = 0;
 	app.get('/params/:peer/:name', async (context) => {
-		// The file would be opened for an answer without a body, and nobody would close it.
+		// A HEAD request would open the remote file and never close it.
 		if (context.req.method === 'HEAD') return context.body(null, 405, { allow: 'GET' });
 		const { peer, name } = context.req.param();
 		const offset = Number(/^bytes=(\d{1,15})-$/.exec(context.req.header('range') ?? '')?.[1] ?? 0);
@@ -60,7 +62,9 @@ async function fileOf(
 	throw new PosterError('params-not-held', `${member.name} does not hold ${name}`, { advice: 'Ask another member.' });
 }
 
-/** Read as fast as the reader reads. A source that fails breaks the connection off: less than was promised is no end. */
+/**
+ * Streams with backpressure. If the source fails, it destroys the connection so that the client sees a truncated body.
+ */
 function pulledStream(
 	chunks: AsyncIterable<Uint8Array>,
 	over: () => void,
@@ -95,7 +99,7 @@ function pulledStream(
 }
 
 function busy(transfers: number): PosterError {
-	return new PosterError('params-busy', `${transfers} files are fetched through this node already`, {
+	return new PosterError('params-busy', `this node is already proxying ${transfers} downloads`, {
 		advice: 'Try again when one is done.',
 		meta: { transfers },
 	});

@@ -1,6 +1,6 @@
 /**
- * The control API: HTTP on a loopback port, for the CLI, dashboards and tests. It trusts nothing but the token in a file
- * that only the node's user can read; the Host check keeps web pages out that resolve their name to 127.0.0.1.
+ * The control API: HTTP on a loopback port. Clients authenticate with a token from a file that only the node's user can
+ * read. The Host check prevents DNS rebinding.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { rm } from 'node:fs/promises';
@@ -22,7 +22,7 @@ import { winningRoute } from './winning.ts';
 export interface ControlOptions {
 	/** Loopback `host:port`, port 0 for a free one. */
 	readonly address: string;
-	/** control.json of the home. */
+	/** The path of control.json. */
 	readonly file: string;
 }
 
@@ -38,7 +38,7 @@ export async function startControl(source: ControlSource, options: ControlOption
 	const ending = new AbortController();
 	const hosts = new Set<string>();
 	const app = controlApp(source, { token, hosts, ending: ending.signal }, log);
-	// Answers its own failures, so its promise never rejects.
+	// The listener handles its own errors, so its promise never rejects.
 	const listener = getRequestListener(app.fetch, { overrideGlobalObjects: false });
 	const server = createServer(
 		{
@@ -49,7 +49,7 @@ export async function startControl(source: ControlSource, options: ControlOption
 		(request, response) => void listener(request, response),
 	);
 	server.maxConnections = limits.controlConnections;
-	// Closed from here an idle connection may take along the request that is on its way.
+	// Let clients close idle connections first. Closing here could race with a new request.
 	server.keepAliveTimeout = limits.controlIdleMs;
 	const port = await listen(server, options.address);
 	const host = options.address.slice(0, options.address.lastIndexOf(':'));
@@ -68,7 +68,7 @@ export async function startControl(source: ControlSource, options: ControlOption
 
 interface Access {
 	readonly token: string;
-	/** Values of the Host header that are this server. */
+	/** Accepted values of the Host header. */
 	readonly hosts: ReadonlySet<string>;
 	readonly ending: AbortSignal;
 }
@@ -79,7 +79,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	app.onError((error, context) => answerError(error, context, log));
 	app.notFound((context) => context.json(errorBody('control-not-found', 'no such path; see docs/control.md'), 404));
 	app.use(checkHost(access.hosts));
-	// Figures without secrets, readable on this machine only: scrapers cannot follow a token that changes at each start.
+	// Metrics need no token: they contain no secrets, and a scraper cannot follow a token that changes on every start.
 	app.get('/metrics', async (context) => context.text(await source.metrics()));
 	app.use(checkToken(access.token));
 	readRoutes(app, source);
@@ -110,10 +110,10 @@ function readRoutes(app: Hono, source: ControlSource): void {
 }
 
 function unknownRun(context: Context): Response {
-	return context.json(errorBody('compute-unknown', 'no such run, or it is forgotten'), 404);
+	return context.json(errorBody('compute-unknown', 'the run is unknown or has expired'), 404);
 }
 
-/** Far above what the chain allows: the chain's own bounds are checked by the source. */
+/** A sanity bound. The chain's real limits are checked later. */
 const MAX_INDEX = 0xffff;
 
 const ComputeBody = z.strictObject({
@@ -156,14 +156,14 @@ function writeRoutes(app: Hono, source: ControlSource): void {
 	});
 }
 
-const BANS_ADVICE = 'Each node bans for itself: `poster-node bans` on the node that refuses the peer.';
+const BANS_ADVICE = 'Bans are local to each node. Run `poster-node bans` on the node that refuses the peer.';
 
-/** Server-sent events. A reader that falls behind is cut off: it asks for the state again instead of costing memory. */
+/** Server-sent events. A client that falls behind is disconnected, which bounds memory. */
 function eventRoute(app: Hono, source: ControlSource, ending: AbortSignal): void {
 	let streams = 0;
 	app.get('/events', (context) => {
 		if (streams >= limits.controlStreams) {
-			return context.json(errorBody('control-busy', `${streams} event streams are open already`), 503);
+			return context.json(errorBody('control-busy', `too many open event streams (${streams})`), 503);
 		}
 		streams++;
 		const body = eventStream(source, ending, () => streams--);
@@ -194,7 +194,7 @@ function eventStream(source: ControlSource, ending: AbortSignal, onEnd: () => vo
 					onEnd();
 				});
 				ending.addEventListener('abort', finish);
-				// Makes the headers leave now, so that a client knows from when on it misses nothing.
+				// Flush the headers so that the client knows that it is subscribed.
 				send(': open\n\n');
 			},
 			cancel: () => end(),
@@ -222,12 +222,12 @@ function checkHost(hosts: ReadonlySet<string>): MiddlewareHandler {
 	};
 }
 
-/** Compares digests, so that neither length nor content of the token shows in the time it takes. */
+/** Compares digests in constant time, so timing reveals neither the token nor its length. */
 function checkToken(token: string): MiddlewareHandler {
 	const wanted = digest(`Bearer ${token}`);
 	return async (context, next) => {
 		if (timingSafeEqual(digest(context.req.header('authorization') ?? ''), wanted)) return next();
-		const advice = "Send the token of control.json in the node's home: Authorization: Bearer <token>.";
+		const advice = "Send the token from control.json in the node's home as Authorization: Bearer <token>.";
 		return context.json(errorBody('control-token', 'the token is missing or wrong', advice), 401);
 	};
 }
@@ -240,13 +240,13 @@ function errorBody(code: string, message: string, advice: string | null = null):
 	return { error: { code, message, advice } };
 }
 
-/** A coded error is the caller's to act on; anything else is a bug, told in full only to the log. */
+/** Returns coded errors to the client. Any other error is a bug, and only the log gets its details. */
 function answerError(error: Error, context: Context, log: Log): Response {
 	if (error instanceof PosterError) {
 		return context.json(errorBody(error.code, error.message, error.advice ?? null), statusOf(error.code));
 	}
 	log.error({ error, path: context.req.path }, 'control request failed');
-	return context.json(errorBody('internal', "the request failed; the node's log says why"), 500);
+	return context.json(errorBody('internal', "the request failed; see the node's log"), 500);
 }
 
 function statusOf(code: string): 400 | 404 | 409 | 413 | 503 {
@@ -274,14 +274,13 @@ function listenError(address: string, error: NodeJS.ErrnoException): PosterError
 	if (error.code === 'EADDRINUSE') {
 		return new PosterError('port-in-use', `the control API cannot listen on ${address}: the port is in use`, {
 			cause: error,
-			advice: 'Set another [control] address, or port 0 for a free one.',
+			advice: 'Set another control.address, or use port 0 for a free port.',
 			meta: { address },
 		});
 	}
 	return new PosterError('control-address', `the control API cannot listen on ${address}: ${error.message}`, {
 		cause: error,
-		advice:
-			'Set [control] address to a loopback address of this machine and a port above 1023, or port 0 for a free one.',
+		advice: 'Set control.address to a loopback address with a port above 1023, or port 0 for a free port.',
 		meta: { address },
 	});
 }

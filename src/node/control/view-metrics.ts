@@ -1,4 +1,4 @@
-/** Figures that describe a moment: set when somebody asks for the metrics, from the same view as `claims` and `status`. */
+/** Gauges that are computed on each scrape, from the same view as `claims` and `status`. */
 import type { ItemFilter } from '../../core/api.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -7,13 +7,13 @@ import { phaseOf } from './views.ts';
 
 const MS = 1000;
 
-/** The items that the figures are about. */
+/** The jobs that the gauges count. */
 export const openPosts: ItemFilter = ({ kind }, epochsLeft) => kind === 'post' && epochsLeft >= 0;
 
 export class ViewMetrics {
 	readonly #metrics: Metrics;
 	readonly #follows: (miner: ActorId) => boolean;
-	/** Label values told before: what is there no more is 0, not what it was. */
+	/** Label values seen earlier. Their gauges must drop to 0 when they disappear. */
 	readonly #phases = new Set<string>();
 	readonly #alarms = new Set<string>();
 
@@ -22,8 +22,8 @@ export class ViewMetrics {
 		this.#metrics = metrics;
 	}
 
-	/** `view` of `openPosts`. */
-	tell(
+	/** `view` must be filtered by `openPosts`. */
+	update(
 		view: NodeView,
 		facts: Pick<NodeFacts, 'chain' | 'storeStalledMs' | 'proofTimes' | 'sectors'>,
 		rosterVersion: number,
@@ -63,7 +63,7 @@ export class ViewMetrics {
 	}
 }
 
-/** How often each value is there, those that were there at any time before included. */
+/** Counts each value. Values that appeared only in earlier calls count as 0. */
 function counted(values: readonly string[], known: Set<string>): Map<string, number> {
 	for (const value of values) known.add(value);
 	return new Map([...known].map((value) => [value, values.filter((one) => one === value).length]));

@@ -1,4 +1,4 @@
-/** The control API's answers, made from the core's view: pure, so that their shape is tested without a node. */
+/** Pure functions that build control API responses from a view. */
 import { minerAddress } from '../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../core/api.ts';
 import type { NodeId } from '../../domain/ids.ts';
@@ -9,10 +9,10 @@ import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, NodeView, StatusReport 
 
 export const noItems: ItemFilter = () => false;
 
-/** What `claims` shows: the outcome of a deadline for a while after its close, and not all those of a day. */
+/** `claims` shows open deadlines and recently closed ones. */
 export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -limits.claimsShownEpochs;
 
-/** `view` of `shownItems`. */
+/** `view` must be filtered by `shownItems`. */
 export function claimsReport(view: NodeView, node: string): ClaimsReport {
 	const nameOf = namesIn(view);
 	return {
@@ -60,7 +60,7 @@ function membership(view: NodeView): { inRoster: boolean; members: number; conne
 	};
 }
 
-/** The name of a member in the view; the id of anybody else. */
+/** Maps a peer id to the member's name, or to the id itself if it is not a member. */
 export function namesIn({ peers }: NodeView): (id: NodeId) => string {
 	const names = new Map(peers.map(({ node, name }) => [node, name]));
 	return (id) => names.get(id) ?? id;
@@ -91,10 +91,7 @@ export function claimRow(item: ItemView, epochMs: number, nameOf: (id: NodeId) =
 	};
 }
 
-/**
- * That it was missed, else the message's state once one is signed here, else what the chain shows of others', else the
- * proof's, else the best lease's.
- */
+/** In order of precedence: missed, the signed message's phase, posted, proven, then the winning lease's phase. */
 export function phaseOf(item: ItemView): string {
 	const sent = item.submission?.phase;
 	if (item.missed && sent !== 'included' && sent !== 'done') return 'missed';

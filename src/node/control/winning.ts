@@ -1,6 +1,5 @@
 /**
- * `POST /winning-post`: the winning PoSt of a block, made by the mesh and verified here. Whoever asks holds the miner's key
- * and signs the block; nothing here does.
+ * `POST /winning-post` returns a WinningPoSt that the mesh computed and this node verified. The caller signs the block.
  */
 import type { Hono } from 'hono';
 import { z } from 'zod';
@@ -9,7 +8,7 @@ import type { ControlSource } from './api.ts';
 import { badRequest, readJson } from './body.ts';
 
 const HEX_32 = /^[0-9a-f]{64}$/;
-/** Whole for the challenges: the two highest bits of the last byte are clear. */
+/** Randomness must be a field element, so the two highest bits of its last byte are zero. */
 const MASKED = /^[0-9a-f]{62}[0-3][0-9a-f]$/;
 
 const WinningBody = z.strictObject({
@@ -20,7 +19,7 @@ const WinningBody = z.strictObject({
 	commR: z.string().regex(HEX_32, 'is not 64 hex digits'),
 });
 
-/** Answers when the proof is there, within `limits.winningMs`. A caller that hangs up ends the request. */
+/** Responds within `limits.winningMs`. A client disconnect cancels the request. */
 export function winningRoute(app: Hono, source: ControlSource, ending: AbortSignal): void {
 	app.post('/winning-post', async (context) => {
 		const body = WinningBody.safeParse(await readJson(context));

@@ -1,4 +1,4 @@
-/** Lists of multiaddrs in the home, one a line. */
+/** Files in the home with one multiaddr per line. */
 import type { AddressFile } from '../../adapters/libp2p/connections/address-book.ts';
 import { limits } from '../../domain/limits.ts';
 import { readSmallFile, writeFileAtomic } from './files.ts';
@@ -10,7 +10,7 @@ export async function readAddresses(path: string, maxBytes: number): Promise<rea
 	return lines.filter((line) => line !== '');
 }
 
-/** Of members, as the mesh takes them down. */
+/** Persists the members' last known addresses. */
 export function addressFile(path: string): AddressFile {
 	return {
 		read: () => readAddresses(path, limits.rememberedBytes),

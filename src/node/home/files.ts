@@ -1,4 +1,4 @@
-/** Small files of the home folder: secrets that only their owner may read, and writes that a crash cannot tear. */
+/** File helpers: bounded reads, permission checks for secrets, and atomic writes. */
 import { randomBytes } from 'node:crypto';
 import type { Stats } from 'node:fs';
 import { access, constants, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
@@ -13,39 +13,43 @@ export async function readSmallFile(path: string, maxBytes: number): Promise<Buf
 	if (info === undefined) return undefined;
 	requireFile(path, info);
 	if (info.size > maxBytes) {
-		throw new PosterError('file-too-long', `${path} has ${info.size} bytes, at most ${maxBytes} make sense`, {
-			advice: 'It is another file than the one that belongs there: name the right one, or restore it from a backup.',
+		throw new PosterError('file-too-long', `${path} is too large: ${info.size} bytes, limit ${maxBytes}`, {
+			advice: 'This is probably the wrong file. Check the path, or restore the file from a backup.',
 			meta: { path, bytes: info.size },
 		});
 	}
 	return unlessMissing(readFile(path), path);
 }
 
-/** Reading a pipe or a device may never end. */
+/** Reading a pipe or a device could block forever. */
 function requireFile(path: string, info: Stats): void {
 	if (info.isFile()) return;
-	throw new PosterError('file-io', `${path} is ${info.isDirectory() ? 'a folder' : 'no regular file'}`, {
-		advice: 'Name the file itself.',
+	throw new PosterError('file-io', `${path} is ${info.isDirectory() ? 'a directory' : 'not a regular file'}`, {
+		advice: 'Give the path of a regular file.',
 		meta: { path },
 	});
 }
 
-/** As `readSmallFile`; rejects `key-mode` when anyone but the owner has a right to the file. */
+/** Like `readSmallFile`, but rejects `key-mode` if the file has group or other permissions. */
 export async function readSecretFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
 	const info = await unlessMissing(stat(path), path);
 	if (info !== undefined) requireFile(path, info);
 	if (info !== undefined && (info.mode & OTHERS) !== 0 && process.platform !== 'win32') {
-		throw new PosterError('key-mode', `${path} may be read by others (mode ${(info.mode & 0o777).toString(8)})`, {
-			advice: `Make sure that nobody has copied it, then run: chmod 600 ${path}`,
-			meta: { path },
-		});
+		throw new PosterError(
+			'key-mode',
+			`${path} is accessible to other users (mode ${(info.mode & 0o777).toString(8)})`,
+			{
+				advice: `Make sure that nobody has copied it, then run: chmod 600 ${path}`,
+				meta: { path },
+			},
+		);
 	}
 	return readSmallFile(path, maxBytes);
 }
 
-/** Replaces `path` as a whole: a reader, or a start after a crash, finds the old content or the new one. */
+/** Replaces a file atomically. Even after a crash, readers see the old content or the new content. */
 export async function writeFileAtomic(path: string, content: Uint8Array | string, mode: number): Promise<void> {
-	const temporary = await writeBeside(path, content, mode);
+	const temporary = await writeTempFile(path, content, mode);
 	try {
 		await rename(temporary, path);
 		await syncFolder(dirname(path));
@@ -55,8 +59,8 @@ export async function writeFileAtomic(path: string, content: Uint8Array | string
 	}
 }
 
-/** Writes and syncs a new file in the folder of `path`; its name is the answer. */
-export async function writeBeside(path: string, content: Uint8Array | string, mode: number): Promise<string> {
+/** Writes and syncs a temporary file next to `path` and returns its path. */
+export async function writeTempFile(path: string, content: Uint8Array | string, mode: number): Promise<string> {
 	const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
 	try {
 		await makeFolder(dirname(path));
@@ -77,8 +81,8 @@ export async function writeBeside(path: string, content: Uint8Array | string, mo
 }
 
 /**
- * The folder and those above it, unless told otherwise with no right for others. Node's own `recursive` never ends where the folder above is
- * there and yet nothing can be made in it, as under /proc (a busy loop in `MKDirpAsync`). Rejects `file-io`.
+ * Like `mkdir -p`. Node's `recursive` option loops forever in `MKDirpAsync` if the parent exists but allows no new
+ * entries, as under /proc. Rejects `file-io`.
  */
 export async function makeFolder(path: string, mode = 0o700): Promise<void> {
 	try {
@@ -88,7 +92,7 @@ export async function makeFolder(path: string, mode = 0o700): Promise<void> {
 	}
 }
 
-/** Also rejects `file-io` when nothing can be written there: asked before a run whose outcome goes into it. */
+/** Also rejects `file-io` if the directory is not writable, so that a long run fails early. */
 export async function makeWritableFolder(path: string): Promise<void> {
 	await makeFolder(path);
 	try {
@@ -121,24 +125,24 @@ export function fileError(path: string, error: unknown): unknown {
 	return new PosterError('file-io', `${path}: ${error.message}`, {
 		cause: error,
 		advice:
-			FILE_ADVICE[String(error.code)] ?? 'Check that the folder exists, that you own it, and that the disk works.',
+			FILE_ADVICE[String(error.code)] ??
+			'Check that the directory exists, that you own it, and that the disk is healthy.',
 		meta: { path, code: String(error.code) },
 	});
 }
 
-/** By what the system says. */
 const FILE_ADVICE: Readonly<Record<string, string>> = {
-	EACCES: 'This user may not do that: run it as the owner of the file, or name another place.',
-	EPERM: 'This user may not do that: run it as the owner of the file, or name another place.',
-	ENOENT: 'Nothing can be made there: name a folder on a disk of yours.',
-	ENOTDIR: 'A part of the path is a file, not a folder: name another place.',
-	EEXIST: 'A file lies where a folder is needed: name another place, or move the file away.',
-	EISDIR: 'A folder lies where a file is needed: name the file itself.',
+	EACCES: "Run the command as the file's owner, or use another path.",
+	EPERM: "Run the command as the file's owner, or use another path.",
+	ENOENT: 'This location cannot be created. Use a directory on a writable disk.',
+	ENOTDIR: 'A component of the path is a file. Use another path.',
+	EEXIST: 'A file exists where a directory is needed. Move it or use another path.',
+	EISDIR: 'The path is a directory. Give the path of a file.',
 	ENOSPC: 'The disk is full: free some space.',
-	EROFS: 'The disk is read-only: name another place.',
+	EROFS: 'The file system is read-only. Use another path.',
 };
 
-/** Undefined when the file (or a folder on the way to it) does not exist. */
+/** Resolves to undefined if the path does not exist. */
 export async function unlessMissing<T>(reading: Promise<T>, path: string): Promise<T | undefined> {
 	try {
 		return await reading;
@@ -149,7 +153,7 @@ export async function unlessMissing<T>(reading: Promise<T>, path: string): Promi
 }
 
 async function syncFolder(path: string): Promise<void> {
-	// Windows cannot open a folder; its rename is durable by itself.
+	// Windows cannot open a directory to sync it.
 	if (process.platform === 'win32') return;
 	const folder = await open(path, 'r');
 	try {

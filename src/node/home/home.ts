@@ -1,7 +1,4 @@
-/**
- * The folder of one node: its keys, its copy of the roster, its config and its store. One home is one node; whoever
- * copies it makes a second node with the same identity, so the store remembers whose it is.
- */
+/** A node's home directory holds its keys, roster, config and store. Copying a home clones the node's identity. */
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { Ed25519Identity, publicKeyOf } from '../../adapters/identity/ed25519.ts';
@@ -15,21 +12,21 @@ export interface HomePaths {
 	readonly root: string;
 	/** Base64 of the libp2p private key protobuf; only on the operator's machine. */
 	readonly operatorKey: string;
-	/** Peer id text of the operator's key: who may sign rosters. */
+	/** The peer id of the operator key, which signs rosters. */
 	readonly operatorId: string;
 	/** Base64 of the libp2p private key protobuf. */
 	readonly identityKey: string;
 	readonly meshKey: string;
 	/** Signed roster, the newest version that this node knows. */
 	readonly roster: string;
-	/** Multiaddrs of the invitation, one a line: where a node that joined dials first. */
+	/** Bootstrap multiaddrs from the invitation, one per line. */
 	readonly addresses: string;
-	/** Multiaddrs of members as they were last connected, one a line: dialled beside those of the invitation. */
+	/** The members' last known multiaddrs, one per line. */
 	readonly knownAddresses: string;
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
-	/** Decoded parameters of our own prover, and the records of its self-tests. */
+	/** Decoded parameters and self-test results of the own engine. */
 	readonly decoded: string;
 	/** Segments of the flight recorder. */
 	readonly recorder: string;
@@ -79,19 +76,19 @@ export function homePaths(folder: string): HomePaths {
 	};
 }
 
-/** True when the folder already is some node's home. */
+/** True if the directory is initialized. */
 export async function isHome(root: string): Promise<boolean> {
 	return (await readSmallFile(homePaths(root).identityKey, limits.keyFileBytes)) !== undefined;
 }
 
-/** Writes the keys of a new home. Rejects `home-exists`: a key is never overwritten, a restored one no more than an own. */
+/** Writes the keys of a new home. Rejects `home-exists` rather than overwrite any key. */
 export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 	const paths = homePaths(root);
 	for (const path of [paths.identityKey, paths.operatorKey, paths.meshKey, paths.roster]) {
 		if ((await readSmallFile(path, limits.rosterBytes)) === undefined) continue;
-		throw new PosterError('home-exists', `${paths.root} holds ${basename(path)} already`, {
+		throw new PosterError('home-exists', `${paths.root} already contains ${basename(path)}`, {
 			advice:
-				'Keys are never overwritten: give another folder with --home. If an init was interrupted here, move the files aside and keep them: without its operator.key the roster of a mesh can be changed no more.',
+				'Keys are never overwritten. Choose another --home. If an earlier init was interrupted, move the files aside and keep them: a roster cannot be changed without its operator.key.',
 			meta: { home: paths.root },
 		});
 	}
@@ -99,7 +96,7 @@ export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 	if ('key' in keys.operator) await writeFileAtomic(paths.operatorKey, keyText(keys.operator.key), SECRET);
 	await writeFileAtomic(paths.operatorId, `${operatorId}\n`, PUBLIC);
 	await writeFileAtomic(paths.meshKey, encodeMeshKey(keys.meshKey), SECRET);
-	// Last, since it is what makes the folder a home.
+	// Written last, because this file marks the home as initialized.
 	await writeFileAtomic(paths.identityKey, keyText(keys.identity), SECRET);
 	return { paths, identity: keys.identity, operatorId, meshKey: keys.meshKey };
 }
@@ -108,8 +105,8 @@ export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 export async function openHome(root: string): Promise<Home> {
 	const paths = homePaths(root);
 	if (!(await isHome(root))) {
-		throw new PosterError('home-missing', `${paths.root} is no home of a node: it holds no identity.key`, {
-			advice: 'Make one with `poster-node init`, or join a mesh with `poster-node init --join FILE`.',
+		throw new PosterError('home-missing', `${paths.root} is not initialized: identity.key is missing`, {
+			advice: 'Run `poster-node init`, or join a mesh with `poster-node init --join FILE`.',
 			meta: { home: paths.root },
 		});
 	}
@@ -122,15 +119,15 @@ export async function openHome(root: string): Promise<Home> {
 }
 
 /**
- * The operator's private key. Rejects `key-missing` on every machine but the operator's, and `key-bad` for the key of another
- * mesh: no member, this home included, takes what it signs.
+ * Reads the operator's private key. Rejects `key-missing` except on the operator's machine, and `key-bad` if the key
+ * belongs to another mesh.
  */
 export async function readOperatorKey({ paths, operatorId }: Home): Promise<Ed25519Identity> {
 	const key = await readKey(paths.operatorKey);
 	if (key.id === operatorId) return key;
 	throw badKey(
 		paths.operatorKey,
-		`it is that of ${key.id}, the operator of this mesh is ${operatorId}`,
+		`it belongs to ${key.id}, but the operator of this mesh is ${operatorId}`,
 		RIGHT_KEY_ADVICE,
 	);
 }
@@ -138,7 +135,8 @@ export async function readOperatorKey({ paths, operatorId }: Home): Promise<Ed25
 async function readOperatorId(paths: HomePaths): Promise<NodeId> {
 	const bytes = required(paths.operatorId, await readSmallFile(paths.operatorId, limits.keyFileBytes));
 	const id = bytes.toString('utf8').trim();
-	if (publicKeyOf(id) === undefined) throw badKey(paths.operatorId, 'it holds no Ed25519 peer id', OPERATOR_ADVICE);
+	if (publicKeyOf(id) === undefined)
+		throw badKey(paths.operatorId, 'it does not contain an Ed25519 peer id', OPERATOR_ADVICE);
 	return nodeId(id);
 }
 
@@ -160,23 +158,22 @@ function required(path: string, bytes: Buffer | undefined): Buffer {
 	if (bytes !== undefined) return bytes;
 	throw new PosterError('key-missing', `${path} does not exist`, {
 		advice: path.endsWith('operator.key')
-			? "Rosters are signed with the operator's key: run this on the machine where `poster-node init` was run."
-			: 'Restore it from a backup, or make a new home with `poster-node init --join FILE`.',
+			? 'Roster changes need the operator key. Run this on the machine where `poster-node init` created the mesh.'
+			: 'Restore it from a backup, or create a new home with `poster-node init --join FILE`.',
 		meta: { path },
 	});
 }
 
-const RIGHT_KEY_ADVICE = 'Nothing was changed: put the key of the operator of this mesh there, from its backup.';
+const RIGHT_KEY_ADVICE = "Nothing was changed. Restore this mesh's operator.key from a backup.";
 
-const OPERATOR_ADVICE =
-	'Restore the file from a backup, or copy it from another node of the mesh: it is the same on all.';
+const OPERATOR_ADVICE = 'Restore the file from a backup, or copy it from another node. It is the same on all nodes.';
 
 function adviceOf(path: string): string {
 	return path.endsWith('operator.key')
-		? 'Restore the file from a backup: without it the roster can be changed no more.'
+		? 'Restore the file from a backup. The roster cannot be changed without it.'
 		: 'Restore the file from a backup. A new identity needs a new entry in the roster.';
 }
 
 function badKey(path: string, why: string, advice: string, cause?: unknown): PosterError {
-	return new PosterError('key-bad', `${path} is no usable key: ${why}`, { cause, advice, meta: { path } });
+	return new PosterError('key-bad', `${path} is not a usable key: ${why}`, { cause, advice, meta: { path } });
 }

@@ -1,31 +1,31 @@
 /**
- * One process per home or folder. The lock file tells people which process holds it; for a home the kernel's lock on the
- * store, taken right after, is what stops two processes that take over the same stale file at the same moment.
+ * A pid lock file for a home or another directory. Two processes can race to replace a stale file. For a home,
+ * LevelDB's own lock then stops one of them.
  */
 import { link, readFile, rename, rm } from 'node:fs/promises';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { fileError, readSmallFile, unlessMissing, writeBeside } from './files.ts';
+import { fileError, readSmallFile, unlessMissing, writeTempFile } from './files.ts';
 
 const LockContent = z.object({ pid: z.int().positive(), started: z.string() });
 export type LockHolder = z.infer<typeof LockContent>;
 
 export interface HomeLock {
-	/** Idempotent. Leaves the file of anyone else alone. */
+	/** Idempotent. Never removes another process's lock. */
 	release(): Promise<void>;
 }
 
-/** Rejects `home-in-use` with the pid of the living holder. */
+/** Rejects `home-in-use` with the holder's pid. */
 export function lockHome(path: string): Promise<HomeLock> {
 	return takeLock(path, (holder) => inUse(path, holder));
 }
 
-/** Rejects with what `inUse` makes of the living holder, or `file-io`. */
+/** Rejects with `inUse(holder)` if a running process holds the lock, or `file-io`. */
 export async function takeLock(path: string, inUse: (holder: LockHolder) => PosterError): Promise<HomeLock> {
 	const own = JSON.stringify({ pid: process.pid, started: await processStart(process.pid) } satisfies LockHolder);
-	const temporary = await writeBeside(path, own, 0o644);
+	const temporary = await writeTempFile(path, own, 0o644);
 	try {
 		await place(temporary, path, inUse);
 	} catch (error) {
@@ -40,10 +40,10 @@ export async function takeLock(path: string, inUse: (holder: LockHolder) => Post
 	return { release };
 }
 
-/** The living process that holds the lock, if any. */
+/** The running process that holds the lock, if any. */
 export async function lockHolder(path: string): Promise<LockHolder | undefined> {
 	const content = await readSmallFile(path, limits.keyFileBytes);
-	// A torn file of a machine that lost power names nobody, so nobody holds it.
+	// A file truncated by a power loss counts as unlocked.
 	const holder = content && LockContent.safeParse(parseJson(content.toString('utf8'))).data;
 	return holder !== undefined && (await isAlive(holder)) ? holder : undefined;
 }
@@ -52,7 +52,7 @@ async function place(temporary: string, path: string, inUse: (holder: LockHolder
 	if (await linked(temporary, path)) return;
 	const holder = await lockHolder(path);
 	if (holder !== undefined) throw inUse(holder);
-	// Stale: its process is gone. A rename replaces it in one step.
+	// The lock is stale. Replace it atomically.
 	await rename(temporary, path);
 }
 
@@ -73,23 +73,23 @@ function inUse(path: string, holder: LockHolder): PosterError {
 	});
 }
 
-/** A pid alone may have been given to another process since: it must have started at the same moment, too. */
+/** Pids are reused, so the start time must match too. */
 async function isAlive(holder: LockHolder): Promise<boolean> {
 	try {
 		process.kill(holder.pid, 0);
 	} catch (error) {
 		if (hasCode(error, 'ESRCH')) return false;
-		// EPERM: it lives and belongs to somebody else.
+		// EPERM means that the process exists and belongs to another user.
 	}
 	return holder.started === (await processStart(holder.pid));
 }
 
-/** Linux: boot id and start tick of the process, unique over reboots. Elsewhere '' (the pid alone counts). */
+/** On Linux, the boot id and the process start tick, which are unique across reboots. Empty on other systems. */
 async function processStart(pid: number): Promise<string> {
 	if (process.platform !== 'linux') return '';
 	const stat = await unlessMissing(readFile(`/proc/${pid}/stat`, 'utf8'), '/proc');
 	const boot = await unlessMissing(readFile('/proc/sys/kernel/random/boot_id', 'utf8'), '/proc');
-	// Field 22 (proc_pid_stat(5)); counting starts after the command's name, which may hold spaces and parentheses.
+	// Field 22 of proc_pid_stat(5). Count from the end of the command name, which may contain spaces and parentheses.
 	const ticks = stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
 	return `${boot?.trim()} ${ticks}`;
 }

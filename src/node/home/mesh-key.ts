@@ -1,4 +1,4 @@
-/** The key that all nodes of one mesh share, in the three lines of a libp2p swarm key, as go-libp2p writes it. */
+/** The mesh's pre-shared key, stored in go-libp2p's three-line swarm key format. */
 import { PosterError } from '../../domain/errors.ts';
 
 const HEAD = '/key/swarm/psk/1.0.0/\n/base16/\n';
@@ -14,8 +14,8 @@ export function decodeMeshKey(content: Uint8Array, path: string): Uint8Array {
 	const text = Buffer.from(content).toString('utf8').replaceAll('\r\n', '\n');
 	const hex = text.startsWith(HEAD) ? text.slice(HEAD.length).trim() : '';
 	if (!HEX.test(hex)) {
-		throw new PosterError('key-bad', `${path} is no mesh key`, {
-			advice: `It has three lines: /key/swarm/psk/1.0.0/, /base16/ and ${2 * KEY_BYTES} hex digits. Take it from a node of the mesh.`,
+		throw new PosterError('key-bad', `${path} is not a valid mesh key`, {
+			advice: `Copy it from another node. It must have three lines: /key/swarm/psk/1.0.0/, /base16/ and ${2 * KEY_BYTES} hex digits.`,
 			meta: { path },
 		});
 	}

@@ -1,4 +1,4 @@
-/** The store of a node's home, a new one in the place of one that is damaged. */
+/** Opens the home's store and replaces it if it is corrupt. */
 import { appendFile, rename, rm, stat } from 'node:fs/promises';
 import { storeError } from '../../adapters/level/errors.ts';
 import { openStore } from '../../adapters/level/store.ts';
@@ -7,12 +7,12 @@ import type { NodeId } from '../../domain/ids.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Store } from '../../ports/store.ts';
 
-/** LevelDB maps its tables: a bad sector under one kills the process that reads it, and no error tells. */
-const DEATHS_MOST = 3;
+/** LevelDB memory-maps its tables, so a bad disk block kills the process instead of returning an error. */
+const MAX_CRASHES = 3;
 
 /**
- * Nobody has to come for a damaged store: the peers have what it held, and a node that remembers nothing begins a later
- * incarnation. The last damaged one is kept for whoever looks for the reason. Rejects as `openStore`.
+ * A corrupt store needs no operator: peers hold the same data, and a node with an empty store starts a newer
+ * incarnation. The last corrupt store is kept for diagnosis. Rejects like `openStore`.
  */
 export async function openNodeStore(folder: string, owner: NodeId, log: Log): Promise<Store> {
 	const opening = `${folder}.opening`;
@@ -24,23 +24,30 @@ export async function openNodeStore(folder: string, owner: NodeId, log: Log): Pr
 		const aside = `${folder}.damaged`;
 		await rm(aside, { recursive: true, force: true });
 		await rename(folder, aside);
-		log.error({ error, code: error.code, aside }, 'the store is damaged: it is moved aside, and the node begins anew');
+		log.error(
+			{ error, code: error.code, aside },
+			'the store is corrupt; moved it aside and starting with an empty one',
+		);
 		return openStore(folder, owner);
 	} finally {
 		await rm(opening, { force: true });
 	}
 }
 
-/** The file has a byte for each start in a row that did not live to remove it. */
+/** The marker file has one byte for each consecutive start that crashed while opening the store. */
 async function countStart(file: string, folder: string): Promise<void> {
 	try {
 		await appendFile(file, '.');
-		if ((await stat(file)).size <= DEATHS_MOST) return;
+		if ((await stat(file)).size <= MAX_CRASHES) return;
 	} catch (error) {
 		throw storeError(folder, error);
 	}
-	throw new PosterError('store-corrupt', `${DEATHS_MOST} starts in a row died while they read the store in ${folder}`, {
-		advice: 'Check the disk.',
-		meta: { folder },
-	});
+	throw new PosterError(
+		'store-corrupt',
+		`${MAX_CRASHES} consecutive starts crashed while opening the store in ${folder}`,
+		{
+			advice: 'Check the disk.',
+			meta: { folder },
+		},
+	);
 }

@@ -38,8 +38,8 @@ test('the table of claims shows every open partition: who, how far, how long, an
 		'f01000             7          0     2349  -               -  open              -  20m00s  no free slot',
 		'f01000             7          1     2349  prover-1        1  gather    1200/2349  20m00s  ours',
 		'f01000             7          2     2349  prover-2 +1     2  prove           62%  20m00s  leased',
-		'f01000             7          3        1  prover-2        -  proven         100%   1m00s  proof is known',
-		'f01000             7          4     2349  prover-2        -  included       100%  20m00s  on the chain already',
+		'f01000             7          3        1  prover-2        -  proven         100%   1m00s  already proven',
+		'f01000             7          4     2349  prover-2        -  included       100%  20m00s  already on chain',
 		'f01000             7          5     2349  -               -  missed            -  closed  deadline is closed',
 		'f01000 dry        31          0     2349  -               -  open              -   1h40m  no time left for a proof',
 	]);
@@ -62,11 +62,11 @@ test('a proof that is not on its way says why, and one that did not come in time
 	assert.deepEqual(
 		table.map((line) => line.split(/ {2,}/).slice(5)),
 		[
-			['-', 'proven', '100%', '20m00s', 'not sent: another submitter has its turn'],
+			['-', 'proven', '100%', '20m00s', 'not sent: another submitter goes first'],
 			['-', 'proven', '100%', 'closed', 'not sent: not a submitter'],
-			['-', 'missed', '100%', 'closed', 'not sent: the deadline is over'],
+			['-', 'missed', '100%', 'closed', 'not sent: the deadline is closed'],
 			['-', 'missed', '100%', 'closed', 'not sent: exit-16'],
-			['-', 'included', '100%', 'closed', 'proof is known'],
+			['-', 'included', '100%', 'closed', 'already proven'],
 		],
 	);
 });
@@ -121,7 +121,7 @@ test('status names the miners that the config has and the roster lacks', () => {
 		);
 	assert.deepEqual(minerLines([]), []);
 	assert.deepEqual(minerLines(['f01001', 'f09999']), [
-		'Miners     f01001, f09999 NOT IN THE ROSTER: [submitter] names them, and nothing is signed',
+		'Miners     f01001, f09999 NOT IN THE ROSTER: listed in submitter.miners but ignored',
 	]);
 });
 
@@ -176,7 +176,7 @@ test('that nothing is due is said only by a node that can know it', () => {
 	const cases: readonly (readonly [Partial<View>, string | null])[] = [
 		[{}, null],
 		[{ synced: false }, 'syncing'],
-		[{ epoch: epoch(-1) }, 'waiting to hear the epoch'],
+		[{ epoch: epoch(-1) }, 'waiting for the current epoch'],
 		[{ peers: whole.peers.filter(({ node }) => node !== self) }, 'not in the roster'],
 	];
 	for (const [change, why] of cases) {
@@ -235,7 +235,7 @@ test('a run shows the time of each step per partition, and that nothing was sent
 		'        0        2        0  prover-2  proven   3ms  12ms       9ms   20ms   1.2s    17ms',
 		'        1        2        1  -         missed   3ms     -         -      -      -       -',
 		'',
-		'A dry run: nothing was sent.',
+		'Dry run: nothing was sent.',
 	]);
 	assert.equal(renderCompute({ ...run, state: 'empty', partitions: [] }), 'Deadline 7 of f01000 has nothing to prove.');
 });

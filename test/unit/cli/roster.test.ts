@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { spreading } from '../../../src/cli/commands/roster.ts';
+import { propagationText } from '../../../src/cli/commands/roster.ts';
 import type { Roster } from '../../../src/domain/roster.ts';
 import { other, self } from '../../support/views.ts';
 
@@ -14,6 +14,10 @@ const rosterOf = (...ids: readonly (typeof self)[]): Roster => ({
 test('that nobody has heard of a new roster is said only where somebody could have', async () => {
 	const answer = { id: self, members: 1, connected: 0 };
 	const node = { get: async <T>() => answer as T };
-	assert.match(await spreading(node, rosterOf(self)), /^The running node spreads it/, 'the first machine was added');
-	assert.match(await spreading(node, rosterOf(self, other)), /nobody has heard of it/);
+	assert.match(
+		await propagationText(node, rosterOf(self)),
+		/^The running node is publishing it/,
+		'the first machine was added',
+	);
+	assert.match(await propagationText(node, rosterOf(self, other)), /No peer is connected/);
 });

@@ -303,7 +303,7 @@ test('where there is no WebSocket the head is asked for; one that does not follo
 });
 
 test('a full node that stands is left for one that has gone on; where the chain stands nothing changes', async (t) => {
-	const standMs = version.BlockDelay * 1000 * limits.headStandEpochs;
+	const standMs = version.BlockDelay * 1000 * limits.headStallEpochs;
 	for (const ahead of [0, limits.headBehindEpochs + 1]) {
 		let beSilent = (): void => undefined;
 		const clock: Clock = {
@@ -343,7 +343,7 @@ test('a full node without WebSocket whose head stands for four block delays is l
 	});
 	const opened = await follow(t, [standsAt(first), standsAt(second)], clock);
 	assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
-	const silenceMs = version.BlockDelay * 1000 * limits.headStandEpochs;
+	const silenceMs = version.BlockDelay * 1000 * limits.headStallEpochs;
 	assert.ok(nowMs >= silenceMs && nowMs < silenceMs + limits.headPollPhaseMs, `after ${nowMs} ms`);
 });
 
@@ -578,13 +578,13 @@ test('while heads are compared calls go where they went, not to a first full nod
 test('heads come from the first full node again after a while, though the fallback is well', async (t) => {
 	let laterMs = 0;
 	const clock: Clock = { ...promptClock, now: () => monoMs(promptClock.now() + laterMs) };
-	let isAway = true;
-	const away = subscribed((socket) => (isAway ? socket.terminate() : changes(socket, ['current', third])));
+	let isUnreachable = true;
+	const away = subscribed((socket) => (isUnreachable ? socket.terminate() : changes(socket, ['current', third])));
 	const fallback = subscribed((socket) => changes(socket, ['current', first], ['apply', second]));
 	const nodes = [away, fallback].map((socket) => ({ ...standingAt(() => 1), socket }));
 	const opened = await follow(t, nodes, clock);
 	assert.deepEqual(kinds(await take(opened, 1)), [`current ${first}, apply ${second}`]);
-	isAway = false;
+	isUnreachable = false;
 	laterMs = limits.headCompareMs;
 	assert.deepEqual(kinds(await take(opened, 1)), [`current ${third}`]);
 });

@@ -1,7 +1,7 @@
 /** Every recorded exchange with a Lotus node, replayed over real sockets: the client sends what was sent, and reads what was answered. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { AnswerReader } from '../../../../src/adapters/chain/answer-reader.ts';
+import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../src/adapters/chain/rpc-endpoint.ts';
 import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
@@ -26,7 +26,7 @@ const exchanges = recordings.filter(({ http_status }) => typeof http_status === 
 let current: Recording | undefined;
 const node = await scriptedNode({ call: (request) => replay(request, current) });
 const chain = new LotusChain(components, { endpoints: [{ url: node.url, token: 'token' }] });
-const reader = new AnswerReader();
+const reader = new BulkDecoder();
 const endpoint = new RpcEndpoint({ ...components, reader }, { url: node.url, token: 'token' }, 10_000);
 after(async () => {
 	await chain.close();

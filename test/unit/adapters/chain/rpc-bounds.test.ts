@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { AddressInfo } from 'node:net';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { AnswerReader } from '../../../../src/adapters/chain/answer-reader.ts';
+import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
 import { parseEndpoint } from '../../../../src/adapters/chain/endpoint-url.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { sealedCidOfCommR } from '../../../../src/codec/cid.ts';
@@ -289,7 +289,7 @@ test('of many sectors a partition at a time is asked for, and others than asked 
 });
 
 test('a large answer is read beside the event loop, a small one at once', async (t) => {
-	const reader = new AnswerReader();
+	const reader = new BulkDecoder();
 	t.after(() => reader.close());
 	const pooled = resultOf('162') as object[];
 	const senders = [(pooled[0] as { Message: { From: string } }).Message.From];

@@ -29,7 +29,7 @@ test('a deadline whose sectors are all faulty is not said to be empty', async ()
 	await assert.rejects(emptyRun([4, 5]), (error) => {
 		assert.ok(isPosterError(error, 'compute-faulty'));
 		assert.match(error.message, /all 2 sectors of deadline 3 are faulty/);
-		assert.match(error.advice ?? '', /declared recovered/);
+		assert.match(error.advice ?? '', /Declare them recovered/);
 		return true;
 	});
 });

@@ -46,7 +46,7 @@ function setup(states: Record<string, readonly PartitionState[]>, sectorsAsked: 
 		partitions.read({
 			miner: actorId(1001),
 			deadline: deadlineIndex(0),
-			turn,
+			openEpoch: turn,
 			posted: Bitfield.of(posted),
 			at: keyOf(HEAD),
 		});

@@ -63,7 +63,7 @@ test('an address that is none of the miner is a fault, looked at again at each h
 	const senders = check();
 	for (let head = 1; head <= 2; head++) {
 		const { fault } = await senders.read(ask(faucet));
-		assert.match(fault?.reason ?? '', /is neither owner, worker nor control address of f01001/);
+		assert.match(fault?.reason ?? '', /is not the owner, the worker or a control address of f01001/);
 		assert.match(fault?.advice ?? '', /roster miner sender/);
 		assert.equal(infos(), head);
 	}
@@ -75,14 +75,14 @@ test('an address that the chain does not know hides nothing of the miner', async
 	const { nonce, fault } = await check().read(ask(ABSENT));
 	assert.equal(nonce, 0);
 	assert.match(fault?.reason ?? '', /does not exist on the chain/);
-	assert.match(fault?.advice ?? '', /Send funds/);
+	assert.match(fault?.advice ?? '', /Fund the address/);
 });
 
 test('a node that signs wants the funds for one message; others do not care', async (t) => {
 	const { worker, balance, check, ask } = await setup(t);
 	assert.equal((await check(balance).read(ask(worker))).fault, null);
 	const { fault } = await check(attoFil(balance + 5n * 10n ** 17n)).read(ask(worker));
-	assert.match(fault?.reason ?? '', /has \d+ FIL, one message may cost \d+\.5$/);
+	assert.match(fault?.reason ?? '', /has \d+ FIL, but one message may cost \d+\.5$/);
 	assert.match(fault?.advice ?? '', /max_fee_fil/);
 });
 

@@ -243,11 +243,11 @@ test('a file that a role cannot do without must be there; a missing disk must no
 test('the program of a worker must be there, and is no path that begins in its own folder', async () => {
 	const file = join(root, 'config.toml');
 	const sections = {
-		'[prover] worker': '[prover]\nslots = [{}, { worker = WORKER }]',
-		'[storage] worker': '[storage]\npaths = ["/x"]\nworker = WORKER',
-		'[winning] worker': '[winning]\nworker = WORKER',
-		'[native] worker': '[native]\nworker = WORKER',
-		'[native] gpu_worker': '[native]\ngpu_worker = WORKER',
+		'prover.slots.worker': '[prover]\nslots = [{}, { worker = WORKER }]',
+		'storage.worker': '[storage]\npaths = ["/x"]\nworker = WORKER',
+		'winning.worker': '[winning]\nworker = WORKER',
+		'native.worker': '[native]\nworker = WORKER',
+		'native.gpu_worker': '[native]\ngpu_worker = WORKER',
 	};
 	for (const [option, text] of Object.entries(sections)) {
 		const withWorker = async (...words: string[]): Promise<unknown> => {

@@ -109,7 +109,7 @@ test('a run whose announcement never arrives here ends as failed, says so, and i
 	const id = await runs.start(asked);
 	await until('it ended', () => runs.state(id)?.state !== 'running');
 	assert.equal(runs.state(id)?.state, 'failed');
-	assert.equal(runs.state(id)?.error, 'the announced partitions never arrived here');
+	assert.equal(runs.state(id)?.error, 'this node never received the announced partitions');
 	await until('it was taken back', () => events.length > 0);
 	assert.equal(events[0]?.type, 'dry-run-cancel');
 });
@@ -145,7 +145,7 @@ test('a run that nobody in the mesh could take ends, says so, and is taken back'
 		const { runs, events } = announcing({ view: (shows) => (rounds++ < 10 ? shown(shows) : view([])) });
 		const id = await runs.start(asked);
 		await until('it was taken back', () => events.length > 0);
-		return /no prover of the mesh has a slot in service/.test(runs.state(id)?.error ?? '');
+		return /no prover in the mesh has a slot in service/.test(runs.state(id)?.error ?? '');
 	};
 	const idle = { slots: [], peers: [me, { ...prover, slots: 0 }] };
 	assert.equal(await isGivenUp(idle), true);

@@ -10,15 +10,15 @@ const whole = { p50Ms: 100, p95Ms: 2_500, p99Ms: 3_000, proofs: 9 };
 const proofTimes = [{ slot: 'cpu-0', proof: 'window 2KiB', device: 'cpu', engine: null, whole, phases: {} }];
 const facts = { chain: 'lost', storeStalledMs: 1_500, proofTimes, sectors: 12 } as const;
 
-async function told(...views: readonly View[]): Promise<readonly string[]> {
+async function scrape(...views: readonly View[]): Promise<readonly string[]> {
 	const metrics = createMetrics();
 	const seen = new ViewMetrics(metrics, (miner) => miner === item().miner);
-	for (const one of views) seen.tell(viewOf(one)(openPosts), facts, 4);
+	for (const one of views) seen.update(viewOf(one)(openPosts), facts, 4);
 	return (await metrics.text()).split('\n').filter((line) => line.startsWith('poster_'));
 }
 
 test('what is due is told by phase, and the time until the first close that lacks a proof', async () => {
-	const lines = await told(
+	const lines = await scrape(
 		view([
 			item({ epochsLeft: 40, holders: [holder()] }),
 			item({ epochsLeft: 20 }),
@@ -52,7 +52,7 @@ test('what is due is told by phase, and the time until the first close that lack
 
 test('what is over is told as 0, not as what it was', async () => {
 	const alarm = { code: 'infeasible', subject: 'capacity', facts: {} } as const;
-	const lines = await told(view([item()], { alarms: [alarm] }), view([]));
+	const lines = await scrape(view([item()], { alarms: [alarm] }), view([]));
 	assert.ok(lines.includes('poster_partitions{phase="open"} 0'), lines.join('\n'));
 	assert.ok(lines.includes('poster_alarms{code="infeasible"} 0'));
 	assert.ok(lines.includes('poster_unproven_left_seconds +Inf'));
@@ -60,7 +60,7 @@ test('what is over is told as 0, not as what it was', async () => {
 
 test('a proof counts down to its close until the chain shows it, on nodes that follow its miner', async () => {
 	const left = async (changes: Parameters<typeof item>[0]) =>
-		(await told(view([item({ epochsLeft: 5, result, ...changes })])))
+		(await scrape(view([item({ epochsLeft: 5, result, ...changes })])))
 			.find((line) => line.startsWith('poster_unposted_left_seconds'))
 			?.split(' ')[1];
 	assert.equal(await left({ result: null }), '150');

@@ -88,7 +88,7 @@ test('a missing or broken key file is named', async () => {
 	for (const [file, advice] of [
 		['identityKey', /new entry in the roster/],
 		['operatorId', /from another node/],
-		['operatorKey', /roster can be changed no more/],
+		['operatorKey', /roster cannot be changed/],
 	] as const) {
 		const home = await makeHome();
 		const { paths } = home;

@@ -1,9 +1,9 @@
-/** Worker thread of `answer-reader.ts`: reads one large answer for each message. Never run directly. */
+/** The worker thread of `bulk-decoder.ts`. It decodes one response per message. */
 import { parentPort } from 'node:worker_threads';
 import { assert, PosterError } from '../../domain/errors.ts';
-import { bulkReaders, readAnswer } from './answers.ts';
+import { bulkReaders, decodeResponse } from './responses.ts';
 
-/** What the thread is asked. `body` is transferred, not copied. */
+/** `body` is transferred, not copied. */
 export interface ReadJob {
 	readonly job: number;
 	readonly id: number;
@@ -13,22 +13,25 @@ export interface ReadJob {
 	readonly body: Uint8Array<ArrayBuffer>;
 }
 
-/** Errors lose their class on the way between threads, so they travel in parts. */
+/** Structured cloning drops an error's class, so errors are sent as plain fields. */
 export type ReadOutcome =
 	| { readonly job: number; readonly result: unknown }
 	| { readonly job: number; readonly error: Pick<PosterError, 'code' | 'message' | 'meta' | 'advice'> };
 
 const port = parentPort;
-assert(port !== null, 'the answer worker runs in a worker thread');
+assert(port !== null, 'the decoder runs in a worker thread');
 
 port.on('message', ({ job, id, method, reader, senders, body }: ReadJob) => {
 	port.postMessage(outcomeOf());
 
 	function outcomeOf(): ReadOutcome {
 		try {
-			return { job, result: readAnswer(body, { id, method, read: (result) => bulkReaders[reader](result, senders) }) };
+			return {
+				job,
+				result: decodeResponse(body, { id, method, read: (result) => bulkReaders[reader](result, senders) }),
+			};
 		} catch (error) {
-			// Anything else is a bug: it ends the thread, and the waiting calls with it.
+			// Any other error is a bug. It terminates the thread and fails the pending calls.
 			if (!(error instanceof PosterError)) throw error;
 			const { code, message, meta, advice } = error;
 			return { job, error: { code, message, meta, advice } };

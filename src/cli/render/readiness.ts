@@ -1,13 +1,13 @@
-/** Whether a node knows what goes on: until it does, that it shows nothing as due means nothing. */
+/** A node that is not ready shows no due partitions, and the output must say why. */
 import type { StatusReport } from '../../node/control/api.ts';
 
-/** Why it does not; null when it does. */
-export function ignorance({
+/** Returns null if the node is ready. */
+export function notReadyReason({
 	epoch,
 	inRoster,
 	synced,
 }: Pick<StatusReport, 'epoch' | 'inRoster' | 'synced'>): string | null {
 	if (!inRoster) return 'not in the roster';
 	if (!synced) return 'syncing';
-	return epoch < 0 ? 'waiting to hear the epoch' : null;
+	return epoch < 0 ? 'waiting for the current epoch' : null;
 }

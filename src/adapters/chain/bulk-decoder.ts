@@ -1,19 +1,19 @@
 /**
- * Reads answers, the large ones in a worker thread: parsing the pool of a busy network or the sectors of a large
- * partition would hold up the event loop. What comes back is plain data and far smaller than the text.
+ * Decodes large responses in a worker thread. Parsing a busy mpool or the sectors of a full partition would block the
+ * event loop. The decoded result is much smaller than the JSON.
  */
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ReadJob, ReadOutcome } from './answer-worker.ts';
-import { bulkReaders, readAnswer } from './answers.ts';
+import type { ReadJob, ReadOutcome } from './decoder-thread.ts';
+import { bulkReaders, decodeResponse } from './responses.ts';
 
-export interface BulkAnswer {
+export interface BulkResponse {
 	readonly id: number;
 	readonly method: string;
 	readonly reader: keyof typeof bulkReaders;
-	/** For `pool`: whose messages are wanted. */
+	/** For the `pool` reader: the senders whose messages to keep. */
 	readonly senders: readonly string[];
 }
 
@@ -22,16 +22,16 @@ interface Waiting {
 	readonly reject: (error: Error) => void;
 }
 
-export class AnswerReader {
+export class BulkDecoder {
 	readonly #waiting = new Map<number, Waiting>();
 	#worker: Worker | undefined;
 	#jobs = 0;
 
-	/** Same result and errors as `readAnswer` with the named reader. */
-	async readBulk(body: Uint8Array<ArrayBuffer>, answer: BulkAnswer): Promise<unknown> {
+	/** Same result and errors as `decodeResponse` with the named reader. */
+	async readBulk(body: Uint8Array<ArrayBuffer>, answer: BulkResponse): Promise<unknown> {
 		const { id, method, reader, senders } = answer;
 		if (body.length < limits.chainInlineBytes) {
-			return readAnswer(body, { id, method, read: (result) => bulkReaders[reader](result, senders) });
+			return decodeResponse(body, { id, method, read: (result) => bulkReaders[reader](result, senders) });
 		}
 		this.#worker ??= this.#start();
 		const job: ReadJob = { job: this.#jobs++, id, method, reader, senders, body };
@@ -47,13 +47,13 @@ export class AnswerReader {
 	}
 
 	#start(): Worker {
-		// The extension is .ts in a clone and .js in the published package.
-		const worker = new Worker(new URL(`./answer-worker${extname(import.meta.url)}`, import.meta.url));
+		// The extension is .ts in a checkout and .js in the published package.
+		const worker = new Worker(new URL(`./decoder-thread${extname(import.meta.url)}`, import.meta.url));
 		worker.on('message', (outcome: ReadOutcome) => this.#settle(outcome));
 		worker.on('error', (error) => this.#failAll(error));
 		worker.on('exit', () => {
 			this.#worker = undefined;
-			this.#failAll(new Error('the thread ended'));
+			this.#failAll(new Error('the decoder thread exited'));
 		});
 		return worker;
 	}
@@ -74,9 +74,9 @@ export class AnswerReader {
 	#failAll(cause: unknown): void {
 		for (const { reject } of this.#waiting.values()) {
 			reject(
-				new PosterError('chain-bad-answer', 'a large answer of the full node could not be read', {
+				new PosterError('chain-bad-answer', 'a large response from the full node could not be decoded', {
 					cause,
-					advice: 'The thread that reads it died, mostly for want of memory; it is asked again.',
+					advice: 'The decoder thread exited, usually because memory ran out. The call will be retried.',
 				}),
 			);
 		}

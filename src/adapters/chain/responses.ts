@@ -1,19 +1,18 @@
-/**
- * Reading of JSON-RPC answers: bytes to domain objects, or the error they carry. Pure, because answers that may be large
- * are read in a worker thread (`answer-reader.ts`): those readers are named here so that a name can be sent to it.
- */
+/** Decodes JSON-RPC responses. The functions are pure so that a worker thread can run them. */
 import { describeJson, readList, readObject } from '../../codec/json-read.ts';
 import { pooledMessageFromJson } from '../../codec/lotus-json.ts';
 import { sectorsFromJson } from '../../codec/lotus-json-state.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { SignedMessage } from '../../domain/message.ts';
-import { badAnswer, rpcError } from './errors.ts';
+import { badResponse, rpcError } from './errors.ts';
 
-/** Results whose size the state of the chain decides. They hold plain data only, which a thread can post. */
+/**
+ * Readers for results that grow with the chain state. A worker thread looks them up by name and posts back plain data.
+ */
 export const bulkReaders = {
 	sectors: (result: unknown): readonly SectorOnChain[] => sectorsFromJson(result),
-	/** Messages of the given senders only; a pool holds the messages of the whole network. */
+	/** The mpool holds messages of the whole network. This keeps only those from `senders`. */
 	pool: (result: unknown, senders: readonly string[]): readonly SignedMessage[] => {
 		const wanted = new Set(senders);
 		return readList(result, 'pool').flatMap((entry, i) => {
@@ -24,31 +23,33 @@ export const bulkReaders = {
 	},
 } as const;
 
-/** One answer to be read: to which request, and by which reader. */
-export interface AnswerOf<T> {
+/** The request that a response must match, and the reader for its result. */
+export interface ExpectedResponse<T> {
 	readonly id: number;
 	readonly method: string;
 	readonly read: (result: unknown) => T;
 }
 
-/** Throws the error in the answer (`chain-rpc`, `chain-permission`) or `chain-bad-answer`. */
-export function readAnswer<T>(body: Uint8Array, { id, method, read }: AnswerOf<T>): T {
+/** Throws the error in the response (`chain-rpc`, `chain-permission`) or `chain-bad-answer`. */
+export function decodeResponse<T>(body: Uint8Array, { id, method, read }: ExpectedResponse<T>): T {
 	const answer = parse(body, method);
-	if (typeof answer !== 'object' || answer === null) throw badAnswer(method, 'it is no JSON-RPC answer');
+	if (typeof answer !== 'object' || answer === null) throw badResponse(method, 'not a JSON-RPC response');
 	const { id: answered, error, result } = answer as Record<string, unknown>;
 	if (error !== undefined && error !== null) throw readError(error, method);
-	if (answered !== id) throw badAnswer(method, `it has the id ${describeJson(answered)}, not ${id}`);
-	if (!('result' in answer)) throw badAnswer(method, 'it has neither a result nor an error');
+	if (answered !== id) throw badResponse(method, `it has the id ${describeJson(answered)}, not ${id}`);
+	if (!('result' in answer)) throw badResponse(method, 'it has neither a result nor an error');
 	try {
 		return read(result);
 	} catch (cause) {
 		if (!isPosterError(cause)) throw cause;
-		throw badAnswer(method, cause.message, cause);
+		throw badResponse(method, cause.message, cause);
 	}
 }
 
-/** The error in an answer that came with a bad status: go-jsonrpc sends some with 400 and 500. Undefined if there is none. */
-export function errorAnswer(body: Uint8Array, method: string): Error | undefined {
+/**
+ * Extracts the JSON-RPC error, if any, from a non-200 response. go-jsonrpc sends some errors with status 400 or 500.
+ */
+export function errorInResponse(body: Uint8Array, method: string): Error | undefined {
 	let answer: unknown;
 	try {
 		answer = parse(body, method);
@@ -64,14 +65,14 @@ function parse(body: Uint8Array, method: string): unknown {
 	try {
 		return JSON.parse(new TextDecoder('utf-8', { fatal: true }).decode(body));
 	} catch (cause) {
-		throw badAnswer(method, body.length === 0 ? 'it is empty' : 'it is no JSON', cause);
+		throw badResponse(method, body.length === 0 ? 'the body is empty' : 'the body is not JSON', cause);
 	}
 }
 
-/** The `error` member of an answer as an error of the chain port. */
+/** Converts the `error` member of a response to a chain port error. */
 export function readError(error: unknown, method: string): Error {
 	const { code, message } = typeof error === 'object' && error !== null ? (error as Record<string, unknown>) : {};
 	if (typeof code !== 'number' || typeof message !== 'string')
-		return badAnswer(method, 'its error has no code and message');
+		return badResponse(method, 'its error has no code and message');
 	return rpcError(method, { code, message });
 }
