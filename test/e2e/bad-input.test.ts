@@ -1,4 +1,4 @@
-/** What an operator can get wrong on one machine, against a real full node's answers: a clear error, never a crash. */
+/** Operator mistakes on real node processes must give a clear error or alarm and never a crash. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { chmod, readFile, writeFile } from 'node:fs/promises';
@@ -17,7 +17,7 @@ const OTHER_MINER = 1201;
 const OLDER_WORKER = resolve(import.meta.dirname, '../fakes/older-worker.ts');
 const EXIT = { failed: 1, home: 3, refused: 5 };
 
-test('what an operator gets wrong is said with what to do', async (t) => {
+test('operator mistakes are reported with advice', async (t) => {
 	const bench = await MeshBench.start(t, [
 		{ id: MINER, deadlines: { 1: [0, 1] } },
 		{ id: OTHER_MINER, deadlines: { 1: [0, 1] } },
@@ -32,7 +32,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 	const wallet = (path: string) => ({ submitter: { miners: [{ miner: `f0${MINER}`, wallet: path }] } });
 
 	type Changes = Readonly<Record<string, object>>;
-	/** Runs the second node with these changes of its config. */
+	/** Runs the second node with a modified config. */
 	const withConfig = async <T>(changes: Changes, run: (root: string) => Promise<T>): Promise<T> => {
 		const { config, root } = cluster.node('broken').home.paths;
 		const good = await readFile(config, 'utf8');
@@ -45,7 +45,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 			await writeFile(config, good);
 		}
 	};
-	/** It must end by itself. */
+	/** For starts that are expected to fail. */
 	const start = (changes: Changes): Promise<CliResult> => withConfig(changes, (root) => cli('start', '--home', root));
 	const refuses = (what: string, run: () => Promise<CliResult>, code: number, text: RegExp): Promise<void> =>
 		bench.rule(t, what, async () => {
@@ -75,7 +75,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 		EXIT.home,
 		/refuses what it is started with: unknown option --own-dir\n {2}It is of another version.* build the native part again/,
 	);
-	await bench.rule(t, 'a full node that is away is told, and keeps no node from starting', async () => {
+	await bench.rule(t, 'an unreachable full node is logged and does not prevent startup', async () => {
 		const chain = { url: `ws://127.0.0.1:${await closedPort()}/rpc/v1` };
 		await withConfig({ chain }, async () => {
 			const node = cluster.node('broken');
@@ -120,7 +120,7 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 	);
 	await bench.rule(
 		t,
-		'the key of another miner, and a miner that the roster lacks, are told and stop no node',
+		'a wrong key and a miner missing from the roster are reported and do not stop the node',
 		async () => {
 			const otherKey = join(dir, `key-f0${OTHER_MINER}`);
 			const miners = [`f0${MINER}`, 'f09999'].map((miner) => ({ miner, wallet: otherKey }));
@@ -174,12 +174,12 @@ test('what an operator gets wrong is said with what to do', async (t) => {
 		/deadline 48 does not exist\n.*0 to 47/,
 	);
 	await refuses('an unknown miner', () => compute('--deadline', '1', '--miner', 'f09999'), EXIT.failed, /f09999/);
-	await bench.rule(t, 'an empty deadline ends at once and says so', async () => {
+	await bench.rule(t, 'compute reports an empty deadline immediately', async () => {
 		const result = await compute('--deadline', '7', ...miner, '--json');
 		assert.equal(result.code, 0, result.stderr);
 		assert.equal(JSON.parse(result.stdout).state, 'empty');
 	});
-	await bench.rule(t, 'none of it hurt the node that runs', async () => {
+	await bench.rule(t, 'the running node is unaffected', async () => {
 		assert.equal((await cluster.node('chain-1').status()).chain, 'following');
 	});
 	await bench.rule(t, 'a full node of another network', async () => {
@@ -211,7 +211,6 @@ async function busyPort(t: TestContext): Promise<number> {
 	return portOf(server);
 }
 
-/** One where nobody listens any more. */
 async function closedPort(): Promise<number> {
 	const server = await listening();
 	const port = portOf(server);

@@ -1,4 +1,4 @@
-/** The demo owns what it starts: told to end in the middle, or killed, it leaves no process behind. */
+/** An interrupted or killed demo leaves no process behind. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,7 +10,7 @@ import { alive, descendants } from '../support/descendants.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
 import { until } from '../support/until.ts';
 
-/** The chain and seven nodes, their workers not counted. */
+/** The chain and seven nodes, excluding their workers. */
 const PROCESSES = 8;
 
 for (const [signal, rule] of [

@@ -1,4 +1,4 @@
-/** The demo as a script runs it, from start to end, with the victim that it takes by itself. */
+/** Runs `demo --json` to completion with the default victim. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import { assertReleasedJson } from '../support/release.ts';
 const PARTITIONS = 4;
 const STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify', 'submit'];
 
-test('a prover is killed, all is proven and paid once, accepted proofs survive, the tampered one loses', async (t) => {
+test('the demo survives a killed prover, pays once per partition, and only the tampered proof loses its dispute', async (t) => {
 	const demo = spawn(process.execPath, [CLI_MAIN, 'demo', '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
 	t.after(() => demo.kill('SIGKILL'));
 	const { pid } = demo;
@@ -20,7 +20,7 @@ test('a prover is killed, all is proven and paid once, accepted proofs survive, 
 	const ended = Promise.all([text(demo.stdout), once(demo, 'close')]);
 	const started = new Set<number>();
 	let told = '';
-	// Without a terminal it tells every change on a line: often enough to meet all processes.
+	// Without a terminal the demo prints a line per change, which is often enough to see every child process.
 	for await (const lines of demo.stderr.setEncoding('utf8')) {
 		told += lines;
 		for (const child of await descendants(pid)) started.add(child);

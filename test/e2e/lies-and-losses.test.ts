@@ -1,6 +1,6 @@
 /**
- * One deadline of eight miners, each with a trouble of its own, proven by real processes with the DHT switched off:
- * damaged, forged and lost sectors, members that lie by gossip, and strangers at the door.
+ * Real processes prove one deadline with the DHT off. Each of eight miners has a different fault: a damaged, forged or
+ * lost sector, or a member that gossips false statements. Non-members also try to connect.
  */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
@@ -27,7 +27,7 @@ import { systemClock } from '../support/system-clock.ts';
 const DEADLINE = 1;
 const WINDOW_2KIB = 10 as PoStProofType;
 const LYING_WORKER = resolve(import.meta.dirname, '../fakes/lying-worker.ts');
-/** The miner of each trouble: two sectors, one partition. */
+/** One miner per fault, each with one partition of two sectors. */
 const MINER = {
 	...{ damaged: 1000, forged: 1001, down: 1002, gone: 1003, falseResult: 1004, needless: 1005, fake: 1006 },
 	mute: 1007,
@@ -37,7 +37,7 @@ const DOUBTFUL_EPOCHS = 12;
 /** Two proofs one after another, the second after an objection. */
 const EPOCH_MS = 1_500;
 
-test('a deadline with every kind of lie and loss is proven, and only what is gone for good is given up', async (t) => {
+test('a deadline with every kind of fault is proven, and only lost sectors are skipped', async (t) => {
 	const bench = await MeshBench.start(
 		t,
 		Object.values(MINER).map((id) => ({ id, deadlines: { [DEADLINE]: BOTH } })),
@@ -57,7 +57,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 		const reports = await Promise.all(running.map((name) => cluster.node(name).status()));
 		return reports.every(({ connected, synced }) => connected >= others && synced);
 	});
-	// Everybody has heard what it holds; from now on it is known, and gone.
+	// All nodes have its holdings by now, so they will ask a dead holder.
 	await cluster.node('mortal').kill();
 	await cluster.chain.call('Devnet.Resume');
 
@@ -66,12 +66,12 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 	const { close } = epochsOf(DEADLINE);
 	await cluster.chain.until(close + SETTLE_EPOCHS);
 
-	await bench.rule(t, 'a damaged copy of a sector costs nothing', async () => {
+	await bench.rule(t, 'a damaged replica causes no fault', async () => {
 		await bench.assertProven(MINER.damaged, DEADLINE, 1);
 		assert.deepEqual(await bench.faults(MINER.damaged), []);
 		assert.ok((await bench.metric('damaged', 'poster_vanilla_served_total', /failed/)) > 0, 'it was asked');
 	});
-	await bench.rule(t, 'a forged vanilla proof is found out by its receiver and asked from another holder', async () => {
+	await bench.rule(t, 'a forged vanilla proof is detected and fetched from another holder', async () => {
 		await bench.assertProven(MINER.forged, DEADLINE, 1);
 		assert.deepEqual(await bench.faults(MINER.forged), []);
 		const refused = await Promise.all(
@@ -98,7 +98,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 			assert.ok((await landedAt(bench, MINER.gone)) >= close - DOUBTFUL_EPOCHS, 'not before the doubtful time');
 		},
 	);
-	await bench.rule(t, 'a false result is refused, its author named, and the partition proven', async () => {
+	await bench.rule(t, 'an invalid result is refused, its author is reported, and the partition is proven', async () => {
 		await bench.assertProven(MINER.falseResult, DEADLINE, 1);
 		const author = cluster.node('evil-result').home.identity.id;
 		assert.ok(
@@ -107,7 +107,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 			),
 		);
 	});
-	await bench.rule(t, 'a needless skip meets an objection, and the full proof is what is submitted', async () => {
+	await bench.rule(t, 'an unnecessary skip gets an objection, and the full proof is submitted', async () => {
 		await bench.assertProven(MINER.needless, DEADLINE, 1);
 		assert.deepEqual(await bench.faults(MINER.needless), []);
 		const work = await bench.workOf('chain-1', MINER.needless, DEADLINE, 0);
@@ -117,7 +117,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 				({ type: seen, node, facts }) =>
 					seen === type && by.includes(node) && facts['work'] === work && facts['peer'] === holder,
 			);
-		// Whoever is first: the holder itself, or the submitter that asked it.
+		// Either the holder or the submitter that asked it may object first.
 		assert.ok(told('object', ['late', 'chain-1']), 'the holder’s sector is told of');
 		assert.ok(told('reopen', ['chain-1']), 'the item is open again');
 	});
@@ -136,7 +136,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 			assert.ok((await bench.metric('chain-1', 'poster_gather_sectors_total', /outcome="ok"/)) >= 1, 'it was checked');
 		},
 	);
-	await bench.rule(t, 'a forged submission silences nobody', async () => {
+	await bench.rule(t, 'a forged submission does not suppress the real one', async () => {
 		await bench.assertProven(MINER.fake, DEADLINE, 1);
 		const author = cluster.node('evil-submission').home.identity.id;
 		assert.ok(
@@ -145,7 +145,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 			),
 		);
 	});
-	await bench.rule(t, 'with the DHT dead all is proven, every sector that anybody holds', async () => {
+	await bench.rule(t, 'every stored sector is proven without the DHT', async () => {
 		const survivors = running.filter((name) => name !== 'mortal');
 		for (const name of survivors) assert.equal(await bench.metric(name, 'poster_directory_'), 0, `${name} has a DHT`);
 		for (const id of Object.values(MINER)) {
@@ -157,7 +157,7 @@ test('a deadline with every kind of lie and loss is proven, and only what is gon
 			assert.deepEqual(await bench.faults(id), id === MINER.gone ? [1] : [], `f0${id}`);
 		}
 	});
-	await bench.rule(t, 'nobody without the mesh key, or outside the roster, is let in', async () => {
+	await bench.rule(t, 'peers without the mesh key or outside the roster are refused', async () => {
 		for (const name of ['wrong-key', 'outsider']) {
 			const { connected } = await cluster.node(name).status();
 			assert.equal(connected, 0, name);
@@ -213,7 +213,7 @@ async function members(bench: MeshBench): Promise<readonly MemberPlan[]> {
 	];
 }
 
-/** Other bytes of the same length: a disk that rots tells no error. */
+/** Simulates bit rot: different bytes of the same length, with no I/O error. */
 async function damage(file: string): Promise<void> {
 	const { length } = await readFile(file);
 	await writeFile(file, randomBytes(length));
@@ -233,7 +233,7 @@ async function joinEvil(
 	return evil;
 }
 
-/** A storage member of another make: it serves what it holds, and neither refuses nor objects. */
+/** A storage member that serves its sectors but never sends refusals or objections. */
 async function serveMutely(t: TestContext, bench: MeshBench, evil: ReadonlyMap<string, EvilMember>): Promise<void> {
 	const storage = await bench.storage('mute', { [MINER.mute]: BOTH });
 	const source = new NativeVanillaSource(
@@ -292,7 +292,7 @@ async function gossipLies(t: TestContext, bench: MeshBench, evil: ReadonlyMap<st
 	await say('mute', { kind: 'hold', body: held }, challenge);
 }
 
-/** All about it is right but the proof and the signature. */
+/** A submission that is valid except for its proof and signature. */
 function forgedSubmission(bench: MeshBench, work: WorkId) {
 	const { challenge } = epochsOf(DEADLINE);
 	const sender = bench.cluster.chain.started.miners.find(({ miner }) => miner === `f0${MINER.fake}`)?.sender ?? '';
@@ -332,7 +332,7 @@ async function proofWithout(bench: MeshBench, miner: number, left: number): Prom
 			storage: dir,
 			testParameters: bench.testParameters,
 			log: memoryLog(),
-			// Before the provers are through with the others: the objection to it needs its time.
+			// This must finish before the provers finish the other partitions, because the objection takes time.
 			nice: 0,
 		},
 		{

@@ -1,6 +1,6 @@
 /**
- * A block's winning PoSt through a mesh of real processes, without a chain: the sector from the node that holds it, the
- * proof of two that are warm, verified. One of them may die over it; the budget holds; a Damocles miner plugs in by lines.
+ * WinningPoSt on a mesh of real processes without a chain: one storage node, two warm provers, a prover crash, the rate
+ * limit and the Damocles protocol.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -24,17 +24,17 @@ import { until } from '../support/until.ts';
 const MINER = 1300;
 const WINNING_2KIB = 0;
 const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
-/** Also on a machine that is busy with other things. */
+/** Long enough for a loaded machine. */
 const PATIENCE_MS = 180_000;
 const AGAIN_MS = 1_000;
 const PER_EPOCH = 5;
-/** What a machine without time for a block says. A holder whose budget is used up counts as none. */
+/** Errors that an overloaded machine causes. A rate-limited holder counts as no holder. */
 const BUSY = /^winning-(timeout|no-prover|failed|budget|no-holder)/;
 
 const root = await mkdtemp(join(tmpdir(), 'poster-winning-'));
 const randomnessOf = (byte: number): Hex32 => hex32(`${byte.toString(16).padStart(2, '0').repeat(31)}1b`);
 
-test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (t) => {
+test('the mesh computes the WinningPoSt of a block', { timeout: 600_000 }, async (t) => {
 	const native = await ensureNative();
 	const params = await ensureParams('both');
 	const sealed = await ensureSectors(MINER, 4);
@@ -105,7 +105,7 @@ test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (
 		const body = { miner: MINER, proofType: WINNING_2KIB, randomness, sector: sector.number, commR };
 		return control.post<{ proof: string; prover: string }>('/winning-post', body, PATIENCE_MS);
 	};
-	/** Asks again where the machine was too busy for a block, and when the budget of asker or holder is there again. */
+	/** Retries after overload or rate limit errors. */
 	const made = async (...asked: Parameters<typeof ask>): Promise<{ proof: string; prover: string }> => {
 		let answer: { proof: string; prover: string } | undefined;
 		const answers = async (): Promise<boolean> => {
@@ -126,7 +126,7 @@ test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (
 		assert.ok([first, second].some(({ home }) => home.identity.id === by));
 	});
 
-	await t.test('a sector that nobody has is told, and no prover is troubled with it', async () => {
+	await t.test('an unknown sector is reported without using a prover', async () => {
 		const code = async (): Promise<string> =>
 			ask(asker, randomnessOf(2), other.commR).then(
 				() => 'made',
@@ -141,15 +141,15 @@ test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (
 		assert.equal(told, 'winning-no-holder');
 	});
 
-	await t.test('a node without the section neither asks nor answers', async () => {
+	await t.test('a node without [winning] neither requests nor serves proofs', async () => {
 		const off = nodes.get('off');
 		assert.ok(off !== undefined);
 		await assert.rejects(ask(off, randomnessOf(3)), { code: 'winning-off' });
 	});
 
-	await t.test('for a Damocles miner, by lines', async (lined) => {
+	await t.test('through the Damocles line protocol', async (lined) => {
 		const child = spawn(process.execPath, [CLI_MAIN, 'winning-prover', '--home', asker.home.paths.root]);
-		// It ends with its stdin, which a rule that breaks leaves open.
+		// The process exits when stdin closes, but a failed assertion leaves stdin open.
 		lined.after(() => child.kill('SIGKILL'));
 		const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
 		assert.equal((await lines.next()).value, 'winning_post processor ready');
@@ -180,15 +180,15 @@ test('the mesh makes the winning PoSt of a block', { timeout: 600_000 }, async (
 		assert.deepEqual(await once(child, 'close'), [0, null]);
 	});
 
-	await t.test('while one of the provers dies over it', async () => {
+	await t.test('while a prover crashes during the proof', async () => {
 		const asked = made(asker, randomnessOf(5));
 		await first.kill();
 		await check(randomnessOf(5), (await asked).proof);
 	});
 
-	await t.test('within its budget', async () => {
+	await t.test('within its rate limit', async () => {
 		const bytes = Array.from({ length: PER_EPOCH + 1 }, (_, i) => 16 + i);
-		// Of a sector that nobody has: told at once, and counted all the same.
+		// Requests for an unknown sector fail immediately but still count.
 		const answers = await Promise.allSettled(bytes.map((byte) => ask(asker, randomnessOf(byte), other.commR)));
 		const refused = answers.flatMap((answer) => (answer.status === 'rejected' ? [answer.reason.code] : []));
 		assert.equal(refused.length, bytes.length);

@@ -1,4 +1,4 @@
-/** A node behind the control API without a mesh: shows the view it is given and remembers what it was asked. */
+/** A fake node for the control API. It serves a fixed view and records requests. */
 import type { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
 import type { ItemFilter, View } from '../../src/core/api.ts';
 import { PosterError } from '../../src/domain/errors.ts';
@@ -26,11 +26,11 @@ export class FakeControlSource implements ControlSource {
 	/** How many items each view had. */
 	readonly shown: number[] = [];
 	readonly runs = new Map<string, ComputeState>();
-	/** Winning PoSt that was asked for. */
+	/** The WinningPoSt requests received. */
 	readonly blocks: WinningChallenge[] = [];
 	stops = 0;
 	banned: readonly Ban[] = [];
-	/** Parameter files of every member, and where a transfer of them breaks. */
+	/** The parameter files that every member serves, and the offset at which a transfer fails. */
 	readonly files = new Map<string, Buffer>();
 	breaksAt = Number.POSITIVE_INFINITY;
 	readonly #listeners = new Set<(event: ControlEvent) => void>();

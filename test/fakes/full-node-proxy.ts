@@ -1,9 +1,9 @@
-/** A full node behind a wire: passes everything on, until a message is pushed; then the test decides what becomes of it. */
+/** A TCP proxy for a full node that lets a test intercept MpoolPush. */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** As it stands in a request; requests of our client are far smaller than what one read of a socket takes. */
+/** The method name as it appears in a request. */
 const PUSH = '"Filecoin.MpoolPush"';
 
 export class FullNodeProxy {
@@ -16,7 +16,7 @@ export class FullNodeProxy {
 		this.#url = url;
 	}
 
-	/** `onPush` is called before a push is passed on; true: it never is. */
+	/** `onPush` runs before a push is forwarded. Returning true drops it. */
 	static async open(url: string, onPush: () => boolean): Promise<FullNodeProxy> {
 		const server = createServer();
 		const proxy = new FullNodeProxy(server, new URL(url));
@@ -44,7 +44,7 @@ export class FullNodeProxy {
 			[node, client],
 		] as const) {
 			this.#sockets.add(socket);
-			// Whichever side goes, the other goes with it, as on one wire.
+			// Closing either side closes the other.
 			socket.on('error', () => other.destroy());
 			socket.once('close', () => {
 				this.#sockets.delete(socket);

@@ -39,7 +39,7 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 		await until(`a view at ${height}`, () => last('chain-view')?.view.epoch === height);
 		return last('chain-view')?.view as ChainView;
 	};
-	/** What a process that starts now sees. */
+	/** The view of a freshly started process. */
 	const freshView = async (): Promise<ChainView> =>
 		bench
 			.newReader(enqueue)
@@ -55,7 +55,7 @@ async function proofOf({ book }: Bench, work: WorkItem, skipped: Bitfield): Prom
 	return tagProof({ ...work, sectors });
 }
 
-/** Looks, signs and pushes one partition, and mines it in. */
+/** Prepares, signs, pushes and mines the message of one partition. */
 async function post(bench: Bench, work: WorkItem, skipped: Bitfield): Promise<EventOf<'searched'>> {
 	const { submitter, sender, last, devnet } = bench;
 	const proof = await proofOf(bench, work, skipped);
@@ -80,7 +80,7 @@ async function post(bench: Bench, work: WorkItem, skipped: Bitfield): Promise<Ev
 	return last('searched') as EventOf<'searched'>;
 }
 
-test('from the challenge on a view names what is due, and its manifests are held before', async (t) => {
+test('a view lists due partitions from the challenge epoch, after their manifests are stored', async (t) => {
 	const { follower, viewAt, events } = await setup(t);
 	follower.start(assert.ifError);
 	assert.deepEqual(
@@ -109,7 +109,7 @@ test('from the challenge on a view names what is due, and its manifests are held
 	assert.ok(Number.parseInt(challenge.challenge.randomness.slice(62), 16) < 0x40, 'byte 31 is masked');
 });
 
-test('a posted partition keeps its item although its skip made a sector faulty, over a restart too', async (t) => {
+test('a posted partition keeps its job after a skip faults a sector, even across a restart', async (t) => {
 	const bench = await setup(t);
 	bench.follower.start(assert.ifError);
 	const open = await bench.viewAt(FIRST_OPEN);
@@ -130,7 +130,7 @@ test('a posted partition keeps its item although its skip made a sector faulty, 
 	assert.deepEqual([...(restarted.challenges[0]?.posted ?? [])], [0]);
 });
 
-test('what the chain refuses is told with its own text, and a posted partition is seen before signing', async (t) => {
+test("prepare reports the actor's error text and detects a posted partition", async (t) => {
 	const bench = await setup(t);
 	bench.follower.start(assert.ifError);
 	const open = await bench.viewAt(FIRST_OPEN);
@@ -157,7 +157,7 @@ test('what the chain refuses is told with its own text, and a posted partition i
 	assert.equal(bench.last('prepared')?.posted, true);
 });
 
-test("a waiting message of the sender is in the view's pool with its call, and in what is read before signing", async (t) => {
+test('a pending message appears in the view and in the prepare result', async (t) => {
 	const bench = await setup(t);
 	bench.follower.start(assert.ifError);
 	const open = await bench.viewAt(FIRST_OPEN);
@@ -170,7 +170,7 @@ test("a waiting message of the sender is in the view's pool with its call, and i
 	const { commitEpoch, commitRandomness, gas } = last('prepared') as EventOf<'prepared'>;
 	const { deadline, partition, proofType } = work;
 	const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof, commitEpoch, commitRandomness };
-	// A gap: it waits in the pool whatever is mined.
+	// The nonce gap keeps the message in the mpool.
 	await submitter.sign({ type: 'sign', work: work.id, miner: MINER, sender, params, nonce: 1, gas });
 	const submission = last('signed')?.submission;
 	assert.ok(submission);
@@ -193,7 +193,7 @@ test("a waiting message of the sender is in the view's pool with its call, and i
 	assert.equal(last('message-checked')?.verdict, 'bad');
 });
 
-test('one miner that cannot be read hides no other', async (t) => {
+test('an unreadable miner does not affect the others', async (t) => {
 	const bench = await setup(t);
 	const sender = bench.miners[0]?.sender ?? '';
 	for (let i = 0; i <= limits.chainMinersAtOnce; i++) bench.miners.unshift({ miner: actorId(OTHER + i), sender });
@@ -206,7 +206,7 @@ test('one miner that cannot be read hides no other', async (t) => {
 	);
 });
 
-test('a full node that is gone is told: nothing may be signed on what it said before', async (t) => {
+test('the core is notified when the full node is lost', async (t) => {
 	const bench = await setup(t);
 	bench.follower.start(assert.ifError);
 	await bench.viewAt(FIRST_OPEN - 5);

@@ -1,4 +1,4 @@
-/** A node that is told to end while it still starts ends in order, and leaves nothing behind. */
+/** A node that is stopped during startup shuts down gracefully and leaves nothing behind. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -13,7 +13,7 @@ import { endlessProgram } from '../support/endless-program.ts';
 import { configured, found } from '../support/founder.ts';
 import { until } from '../support/until.ts';
 
-test('SIGTERM during the first build of the native worker ends node and build at once', async (t) => {
+test('SIGTERM during the first native build stops both the node and the build', async (t) => {
 	const root = await mkdtemp(join(tmpdir(), 'poster-interrupted-'));
 	t.after(() => rm(root, { recursive: true, force: true }));
 	const home = join(root, 'home');

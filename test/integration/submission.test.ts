@@ -1,4 +1,4 @@
-/** Messages of real cores on a chain with its own timing: see `submit-world.ts`. */
+/** Real cores submit messages to an embedded chain. See `submit-world.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { view } from '../../src/core/poster.ts';
@@ -6,10 +6,10 @@ import { attoFil } from '../../src/domain/ids.ts';
 import { Random } from '../sim/random.ts';
 import { CLOSE, OPEN, SubmitWorld } from '../support/submit-world.ts';
 
-/** The chain has told by then what was missed. */
+/** By this epoch the chain has recorded any missed partition. */
 const AFTER = CLOSE + 2;
 
-test('somebody else who sends from the address in each epoch costs no partition, and nothing is refused', async (t) => {
+test('an external message from the sender in every epoch causes no miss and no refusal', async (t) => {
 	const world = await SubmitWorld.start(t, { partitions: 2 });
 	await world.prove();
 	while (world.height < AFTER) {
@@ -22,7 +22,7 @@ test('somebody else who sends from the address in each epoch costs no partition,
 	assert.equal(world.count('submission-refused'), 0);
 });
 
-test('a message of somebody else right before a proof comes lands, and so does the proof', async (t) => {
+test('an external message just before a proof lands, and so does the proof', async (t) => {
 	const world = await SubmitWorld.start(t, { at: CLOSE - 7 });
 	await world.mine();
 	await world.pass(5);
@@ -43,7 +43,7 @@ for (const { what, stuck = 1, partitions = 2, provenAt = OPEN, readsPool = (): b
 	{ what: 'one for each partition', stuck: 4, partitions: 4 },
 	{ what: 'with proofs that come four epochs before the close', stuck: 2, provenAt: CLOSE - 4 },
 ]) {
-	test(`messages of somebody else that no block takes cost no partition: ${what}`, async (t) => {
+	test(`stuck external messages cause no miss: ${what}`, async (t) => {
 		const world = await SubmitWorld.start(t, { partitions, submitters: 2 });
 		await world.leaveStuck(stuck);
 		while (world.height < AFTER) {
@@ -55,7 +55,7 @@ for (const { what, stuck = 1, partitions = 2, provenAt = OPEN, readsPool = (): b
 	});
 }
 
-test('of what somebody else sent only the messages that pay too little give way to proofs', async (t) => {
+test('proofs replace only underpriced external messages', async (t) => {
 	const world = await SubmitWorld.start(t, { partitions: 3 });
 	await world.leaveStuck(1);
 	const others = [await world.sendAlongside(attoFil(900_000n)), await world.sendAlongside(attoFil(900_000n))];
@@ -68,7 +68,7 @@ test('of what somebody else sent only the messages that pay too little give way 
 	}
 });
 
-test('a message that lands is not pushed again, and nobody is told that it was refused', async (t) => {
+test('a landed message is not pushed again or reported as refused', async (t) => {
 	const world = await SubmitWorld.start(t, { submitters: 2 });
 	await world.prove();
 	while (world.count('push') === 0) await world.reach(world.height + 1);
@@ -96,7 +96,7 @@ for (const { every, outbids } of [
 	});
 }
 
-test('messages that dearer ones keep from the blocks land, also while the pool cannot be read', async (t) => {
+test('outbid messages land even when the mpool is unreadable', async (t) => {
 	const world = await SubmitWorld.start(t, { partitions: 2, at: CLOSE - 20 });
 	await world.prove();
 	while (world.height < AFTER) {
@@ -107,7 +107,7 @@ test('messages that dearer ones keep from the blocks land, also while the pool c
 	world.assertLanded();
 });
 
-test('a message that the pool loses three epochs before the close is pushed again in time', async (t) => {
+test('a message dropped from the mpool three epochs before the close is pushed again in time', async (t) => {
 	const world = await SubmitWorld.start(t, { at: CLOSE - 3 });
 	await world.prove();
 	await world.pass(30);
@@ -132,7 +132,7 @@ for (const before of [3, 4, 5]) {
 	});
 }
 
-test('a nonce that somebody else just used is not signed for, also while the pool cannot be read', async (t) => {
+test('a nonce just used by an external message is skipped even when the mpool is unreadable', async (t) => {
 	const world = await SubmitWorld.start(t, { at: CLOSE - 5 });
 	await world.sendAlongside();
 	await world.mine({ readsPool: false });
@@ -152,7 +152,7 @@ test('nothing is signed that cannot land before the close', async (t) => {
 	assert.equal(world.count('sign'), 0);
 });
 
-test('what lands in the last tipset before the close is shown as done', async (t) => {
+test('a message in the last tipset before the close is shown as done', async (t) => {
 	const world = await SubmitWorld.start(t, { at: CLOSE - 2 });
 	await world.prove();
 	await world.reach(CLOSE + 10);
@@ -164,20 +164,20 @@ test('what lands in the last tipset before the close is shown as done', async (t
 });
 
 for (const seed of [1, 2, 3, 4, 5, 6]) {
-	test(`reorgs, null rounds, lost messages, restarts and strangers cost no partition: seed ${seed}`, async (t) => {
+	test(`reorgs, null rounds, lost messages, restarts and external messages cause no miss: seed ${seed}`, async (t) => {
 		const random = new Random(seed);
 		const world = await SubmitWorld.start(t, { partitions: random.between(1, 5), submitters: random.between(1, 3) });
 		const { node } = world.chain.devnet;
 		const provenAt = Array.from({ length: world.partitions }, () => random.between(OPEN + 1, CLOSE - 12));
 		while (world.height < AFTER) {
 			const { height } = world;
-			// A later one may take what had landed in time.
+			// A later reorg could revert a message that landed in time.
 			if (height <= CLOSE - 6 && random.chance(40)) {
 				const depth = random.between(1, 4);
 				await node.reorg(depth, depth);
 			}
 			for (const { cid, signed } of node.pool.pending(world.chain.sender)) {
-				// Nobody but a stranger pushes a stranger's message again.
+				// The mesh never pushes an external message again.
 				if (signed.message.method !== 0 && random.chance(100)) node.pool.drop(cid);
 			}
 			if (random.chance(20)) world.restart(random.pick(world.nodes));
@@ -193,7 +193,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
 }
 
 for (const seed of [1, 2, 3, 4, 5, 6]) {
-	test(`late proofs land in crowded blocks, beside strangers, also while the pool cannot be read: seed ${seed}`, async (t) => {
+	test(`late proofs land in full blocks despite external messages and an unreadable mpool: seed ${seed}`, async (t) => {
 		const random = new Random(seed);
 		const world = await SubmitWorld.start(t, { partitions: 5, at: CLOSE - 12 });
 		const provenAt = Array.from({ length: world.partitions }, () => random.between(CLOSE - 8, CLOSE - 3));
@@ -208,7 +208,7 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
 			if (proven.length > 0) await world.prove(...proven);
 			await world.pass(20);
 		}
-		// A message of somebody else that does not land may cost one in vain.
+		// An external message that never lands may waste one of ours.
 		world.assertLanded(`seed ${seed}`, 1);
 	});
 }

@@ -1,4 +1,4 @@
-/** An embedded chain whose epochs are mined by hand, and a node's way to it over HTTP: client, wallet, reader, submitter. */
+/** A manually mined embedded chain, with a node's client, wallet, view reader and submitter connected over HTTP. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 		chain,
 		sender,
 		book,
-		/** Knows nothing, as at the start of a process. */
+		/** A reader with empty caches, as after a restart. */
 		newReader(enqueue: Enqueue): ViewReader {
 			const partitions = new DuePartitions(chain, book, (root, sectors) =>
 				enqueue({ type: 'manifest-held', root, sectors }),

@@ -1,10 +1,10 @@
-/** Homes and nodes as an operator makes them: by the command line. */
+/** Creates homes through the CLI, as an operator would. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { homePaths } from '../../src/node/home/home.ts';
 import { cli } from './cli.ts';
 
-/** Any key address: nothing is signed by it. */
+/** An arbitrary key address that never signs. */
 export const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 
 /** Runs a command that has to succeed; resolves to what it printed. */
@@ -20,7 +20,7 @@ export async function found(home: string, ...more: readonly string[]): Promise<v
 	await succeeds('init', '--home', home, ...mesh, ...more);
 }
 
-/** The home of a node without roles, which listens on a free port of this machine; `options` follow in its config. */
+/** Writes a config without roles that listens on a free local port, followed by `options`. */
 export async function configured(home: string, options = ''): Promise<void> {
 	await writeFile(homePaths(home).config, `[network]\nlisten = ["/ip4/127.0.0.1/tcp/0"]\n${options}`);
 }

@@ -1,6 +1,6 @@
 /**
- * A mesh of real processes on an embedded chain, as the demo runs it, with what a test needs around it: sectors spread
- * over storage folders, all events kept, facts of the chain, and the proof that no process is left.
+ * A mesh of real processes on an embedded chain. It distributes sectors, records events, queries the chain, and checks
+ * that no process outlives the test.
  */
 import assert from 'node:assert/strict';
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -26,7 +26,7 @@ import { readSecretFile } from '../../src/node/home/files.ts';
 import { proofMs } from './proof-pace.ts';
 import { until } from './until.ts';
 
-/** At least; longer where the machine needs it to prove what is due. */
+/** The minimum. A slow machine gets longer epochs. */
 const EPOCH_MS = 800;
 const NETWORK = 'poster-e2e';
 const WINDOW_2KIB = 10;
@@ -35,13 +35,13 @@ const PERIOD_EPOCHS = 48 * 60;
 const LEAD_EPOCHS = 8;
 /** From the challenge to the close of its deadline. */
 const WINDOW_EPOCHS = 80;
-/** Proofs that a window holds for each partition in it: some are made twice, and the nodes work beside the provers. */
+/** Time budget per partition, in proofs. Some proofs are repeated, and the nodes share the CPU with the provers. */
 const PROOFS_PER_PARTITION = 6;
-/** After a deadline's close: its faults are told. */
+/** Epochs after a close until its faults are visible. */
 export const SETTLE_EPOCHS = 2;
-/** Every wait has a bound that only a fault reaches, also on a machine that is busy with other things. */
+/** A timeout that only a real failure reaches, even on a loaded machine. */
 export const PATIENCE_MS = 180_000;
-/** Between two questions to a node: asking is work, too, on a machine that has little time for it. */
+/** Polling interval. Faster polling would load the nodes. */
 const ASK_MS = 50;
 
 export interface MinerLayout {
@@ -60,7 +60,7 @@ export interface DeadlineEpochs {
 	readonly close: number;
 }
 
-/** Of the first whole proving period. */
+/** A deadline's epochs in the first full proving period. */
 export function epochsOf(deadline: number): DeadlineEpochs {
 	const open = PERIOD_EPOCHS + deadline * 60;
 	return { challenge: open + 60 - WINDOW_EPOCHS, open, close: open + 60 };
@@ -74,7 +74,7 @@ export class MeshBench {
 	readonly sealed: ReadonlyMap<number, SealedSectors>;
 	readonly events: SeenEvent[] = [];
 	plan: MeshPlan | undefined;
-	/** True once the test came to its end: then its logs are of interest only if a rule failed. */
+	/** Logs are kept unless the test finished and every rule passed. */
 	#finished = false;
 	#failed = false;
 
@@ -91,7 +91,7 @@ export class MeshBench {
 		this.sealed = sealed;
 	}
 
-	/** The chain, paused before the first challenge of deadline 1; everything ends and vanishes with the test. */
+	/** Starts the chain, paused before the first challenge of deadline 1. Everything is cleaned up after the test. */
 	static async start(t: TestContext, miners: readonly MinerLayout[], epochMs = EPOCH_MS): Promise<MeshBench> {
 		const native = await prepareNative(() => undefined);
 		const testParameters = await prepareParameters(native, () => undefined);
@@ -137,7 +137,7 @@ export class MeshBench {
 		});
 	}
 
-	/** What happened, beside the logs. */
+	/** Saves the recorded events next to the logs. */
 	async #keep(t: TestContext): Promise<void> {
 		await writeFile(
 			join(this.folder, 'events.jsonl'),
@@ -165,7 +165,7 @@ export class MeshBench {
 		};
 	}
 
-	/** Makes the homes and listens to all of them. */
+	/** Creates the homes and subscribes to every node's events. */
 	async found(plan: MeshPlan): Promise<void> {
 		this.plan = plan;
 		await this.cluster.found(plan);
@@ -176,7 +176,7 @@ export class MeshBench {
 		node.onEvent((event, { name }) => void this.events.push({ ...event, node: name }));
 	}
 
-	/** `[chain]` and `[submitter]` for all miners, signing in the full node. `url`: of a proxy before it. */
+	/** `[chain]` and `[submitter]` for all miners, signing in the full node. Pass `url` to use a proxy. */
 	chainConfig(url: string = this.cluster.chain.started.url) {
 		const { miners, dir } = this.cluster.chain.started;
 		return {
@@ -207,13 +207,13 @@ export class MeshBench {
 		return found;
 	}
 
-	/** Resolves once the nodes say so; one that has no time for an answer is asked again. */
+	/** Polls until the condition holds, and retries when a busy node does not respond. */
 	async told(what: string, holds: () => Promise<boolean>): Promise<void> {
 		const asked = async (): Promise<boolean> => {
 			try {
 				return await holds();
 			} catch (error) {
-				// Whether all live is judged at the end.
+				// Tests check for dead nodes at the end.
 				if (isPosterError(error, 'node-not-running')) return false;
 				throw error;
 			}
@@ -221,7 +221,7 @@ export class MeshBench {
 		await until(what, asked, PATIENCE_MS, ASK_MS);
 	}
 
-	/** Resolves with the first event that fits, also one of before. */
+	/** Resolves with the first matching event, including past ones. */
 	async event(what: string, fits: (event: SeenEvent) => boolean): Promise<SeenEvent> {
 		await until(what, () => this.events.some(fits), PATIENCE_MS);
 		return this.events.find(fits) as SeenEvent;
@@ -240,7 +240,7 @@ export class MeshBench {
 		return work as string;
 	}
 
-	/** After the close, whose epochs are made at once when the node sees that all is final. */
+	/** Waits until `witness` has confirmed every partition, then mines past the close. */
 	async closed(witness: string, deadline: number, partitions: number): Promise<void> {
 		await this.told(`all of deadline ${deadline} is final`, async () => {
 			const { claims } = await this.cluster.node(witness).claims();
@@ -251,7 +251,7 @@ export class MeshBench {
 		await chain.call('Devnet.Mine', [Math.max(0, end - (await chain.height())), 0]);
 	}
 
-	/** What became of a deadline's partitions, by what stands on the chain after its close. */
+	/** The on-chain outcome of each partition of a closed deadline. */
 	async outcome(miner: number, deadline: number): Promise<readonly PartitionStatistics[]> {
 		const { partitions } = await this.cluster.chain.stats();
 		return partitions
@@ -279,7 +279,7 @@ export class MeshBench {
 		await this.told(`${name} of ${node}`, async () => (await this.metric(node, name)) >= least);
 	}
 
-	/** Sum of a metric's series of one node whose labels hold the text. */
+	/** Sums a node's series of one metric whose labels match. */
 	async metric(node: string, name: string, labels: RegExp = /.*/): Promise<number> {
 		const bytes = await readSecretFile(this.cluster.node(node).home.paths.control, 4096);
 		const { url } = JSON.parse(String(bytes)) as { url: string };
@@ -291,7 +291,7 @@ export class MeshBench {
 	}
 }
 
-/** Of the fullest deadline. */
+/** The partition count of the largest deadline. */
 function partitionsAtOnce(miners: readonly MinerLayout[]): number {
 	const partitions = new Map<string, number>();
 	for (const { deadlines } of miners) {

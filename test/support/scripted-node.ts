@@ -1,4 +1,4 @@
-/** A full node on real sockets whose every answer a test writes. Speaks HTTP and WebSocket on one port. */
+/** A scripted full node that serves HTTP and WebSocket on one real port. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type WebSocket, WebSocketServer } from 'ws';
@@ -14,16 +14,16 @@ export interface NodeRequest {
 export interface NodeAnswer {
 	readonly status?: number;
 	readonly location?: string;
-	/** JSON unless said. */
+	/** Defaults to JSON. */
 	readonly type?: string;
 	/** Sent as is; an object is sent as JSON. */
 	readonly body: unknown;
 }
 
 export interface NodeScript {
-	/** What is answered to a call; a promise that never settles is a hung node. */
+	/** Returns the response to a call. A promise that never settles simulates a hung node. */
 	readonly call?: (request: NodeRequest) => NodeAnswer | Promise<NodeAnswer>;
-	/** What a connection for heads does. Without it the server speaks HTTP only. */
+	/** Handles a WebSocket connection. Without it the server supports only HTTP. */
 	readonly socket?: (socket: WebSocket, request: IncomingMessage) => void;
 	/** Status that refuses a WebSocket handshake. */
 	readonly refuseSocket?: number;

@@ -1,4 +1,4 @@
-/** Views of a small mesh for tests of what is made from them. */
+/** Sample views for tests of reports and rendering. */
 import type { HolderView, ItemFilter, ItemView, PeerView, View } from '../../src/core/api.ts';
 import {
 	actorId,
@@ -84,7 +84,7 @@ export function view(items: readonly ItemView[], change: Partial<View> = {}): Vi
 	};
 }
 
-/** As the core makes it: with the items that are asked for. */
+/** Applies a job filter as the core does. */
 export function viewOf(whole: View): (shows: ItemFilter) => View {
 	const isShown = (shows: ItemFilter, one: ItemView): boolean => shows(one as unknown as WorkItem, one.epochsLeft);
 	return (shows) => ({ ...whole, items: whole.items.filter((one) => isShown(shows, one)) });

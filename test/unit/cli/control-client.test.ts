@@ -43,14 +43,14 @@ const others: Readonly<Record<string, RequestListener>> = {
 };
 
 for (const [what, listener] of Object.entries(others)) {
-	test(`${what} at the address of a node that was killed is no node`, async (t) => {
+	test(`${what} on a killed node's port is not mistaken for the node`, async (t) => {
 		const root = await home(t, listener);
 		assert.equal(await findControl(root), undefined);
 		await assert.rejects(connectControl(root), { code: 'node-not-running' });
 	});
 }
 
-test('the node that wrote the file is found, and its refusals are told as it tells them', async (t) => {
+test('the client finds the node that wrote control.json and passes its errors through', async (t) => {
 	const root = await home(t, (request, response) => {
 		if (request.url === '/status') response.end('{"pid":4711}');
 		else response.writeHead(409).end('{"error":{"code":"compute-no-chain","message":"no","advice":"a node"}}');
@@ -59,7 +59,7 @@ test('the node that wrote the file is found, and its refusals are told as it tel
 	await assert.rejects(node.get('/compute/1'), { code: 'compute-no-chain', message: 'no', advice: 'a node' });
 });
 
-test('a dry run may begin as slowly as the full node tells of the deadline', async (t) => {
+test('starting a dry run may take longer than the default request timeout', async (t) => {
 	const waits: { readonly ms: number; readonly end: AbortController }[] = [];
 	t.mock.method(AbortSignal, 'timeout', (ms: number) => {
 		const end = new AbortController();

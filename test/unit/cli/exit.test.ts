@@ -7,14 +7,14 @@ import { fileError } from '../../../src/node/home/files.ts';
 
 const CODES: Readonly<Record<keyof typeof EXIT, readonly string[]>> = {
 	ok: [],
-	// What another try may mend: a supervisor starts the node again.
+	// A restart by the supervisor may fix these.
 	failed: [
 		...['chain-unreachable', 'native-build', 'chain-rpc', 'demo-interrupted'],
-		// Whoever has the port may be gone in a moment.
+		// The port may be released soon.
 		...['port-in-use', 'control-address', 'mesh-listen', 'home-in-use', 'store-locked'],
-		// A disk may have room again, a driver may come after the node when a machine boots.
+		// Disk space may be freed, and at boot a driver may load after the node.
 		...['store-full', 'store-io', 'store-corrupt', 'prover-no-gpu'],
-		// So may the disk with the proof parameters or a key file: until then its folder is missing or empty.
+		// The disk with the parameters or a key file may be mounted late.
 		...['config-path', 'config-params', 'prover-no-params', 'prover-no-key', 'winning-no-key', 'winning-no-params'],
 	],
 	usage: ['usage'],
@@ -28,7 +28,7 @@ const CODES: Readonly<Record<keyof typeof EXIT, readonly string[]>> = {
 	refused: ['roster-signature', 'roster-older', 'not-in-roster', 'control-token', 'chain-permission', 'key-mode'],
 };
 
-test('a failure has the exit code of its kind; what is no error of the world has 1', () => {
+test('each error code maps to its exit code, and internal errors exit with 1', () => {
 	for (const [kind, codes] of Object.entries(CODES)) {
 		for (const code of codes) {
 			assert.equal(exitCodeOf(new PosterError(code, 'why')), EXIT[kind as keyof typeof EXIT], code);
@@ -38,7 +38,7 @@ test('a failure has the exit code of its kind; what is no error of the world has
 	assert.equal(exitCodeOf('thrown'), EXIT.failed);
 });
 
-test('a file that cannot be written for now is no reason for a supervisor to give the node up', () => {
+test('a temporary disk error exits with a code that allows a restart', () => {
 	const home = (code: string) => fileError('/home/lock', Object.assign(new Error(code), { code }));
 	for (const code of ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS']) assert.equal(exitCodeOf(home(code)), EXIT.failed, code);
 	assert.equal(exitCodeOf(home('EACCES')), EXIT.home);

@@ -13,7 +13,7 @@ import { holder, item, other, result, computeRun as run, self, submission, view 
 
 const lines = (text: string): string[] => text.split('\n');
 
-test('the table of claims shows every open partition: who, how far, how long, and why not us', () => {
+test('the claims table shows holder, progress, time left and wait reason', () => {
 	const partition = (index: number, change: Parameters<typeof item>[0] = {}) =>
 		item({ partition: partitionIndex(index), ...change });
 	const report = claimsReport(
@@ -48,7 +48,7 @@ test('the table of claims shows every open partition: who, how far, how long, an
 const waits = (reason: string): ItemView['submission'] =>
 	({ ...submission('waiting'), reason }) as ItemView['submission'];
 
-test('a proof that is not on its way says why, and one that did not come in time was missed', () => {
+test('an unsent proof shows its reason, and a late one shows as missed', () => {
 	const proven = { why: 'result-known', result } as const;
 	const dead = { ...submission('dead'), reason: 'exit-16' } as ItemView['submission'];
 	const rows = [
@@ -71,7 +71,7 @@ test('a proof that is not on its way says why, and one that did not come in time
 	);
 });
 
-/** What `render` gives where colours are shown. */
+/** Renders with colors enabled. */
 function coloured(render: () => string): string {
 	const { env } = process;
 	const before = { ...env };
@@ -84,7 +84,7 @@ function coloured(render: () => string): string {
 	}
 }
 
-test('the time left is red while it is short and no message is on its way', () => {
+test('the time left is red when it is short and no message has been sent', () => {
 	const isRed = (change: Partial<ItemView>): boolean => {
 		const report = claimsReport(view([item({ epochsLeft: 4, ...change })]), 'n');
 		return coloured(() => renderClaims(report))
@@ -125,7 +125,7 @@ test('status names the miners that the config has and the roster lacks', () => {
 	]);
 });
 
-test('status tells the sectors of a storage node, and that a folder without any may be the wrong one', () => {
+test('status shows the sector count and warns when it is zero', () => {
 	const told = (sectors: number | null): string | undefined =>
 		lines(renderStatus(statusReport(view([]), { ...facts, sectors }, 1), 0)).find((line) => /^Sectors/.test(line));
 	assert.equal(told(null), undefined);
@@ -154,7 +154,7 @@ test('status says which slots are out of service, why, and what to do', () => {
 	]);
 });
 
-test('status and claims name a partition by its place, with the facts of its alarm', () => {
+test('alarms show a partition as miner, deadline and index', () => {
 	const work = 'ab'.repeat(32);
 	const place = { miner: 'f01000', deadline: 1, partition: 0 };
 	const alarms = [
@@ -171,7 +171,7 @@ test('status and claims name a partition by its place, with the facts of its ala
 	assert.deepEqual(lines(renderStatus(statusReport(view([], { alarms }), facts, 1), 0)).slice(-3), shown);
 });
 
-test('that nothing is due is said only by a node that can know it', () => {
+test('only a ready node reports that nothing is due', () => {
 	const whole = view([]);
 	const cases: readonly (readonly [Partial<View>, string | null])[] = [
 		[{}, null],
@@ -188,7 +188,7 @@ test('that nothing is due is said only by a node that can know it', () => {
 	}
 });
 
-test('a terminal’s width cuts the last column only, and leaves it out where its title does not fit', () => {
+test('a narrow terminal truncates or drops only the last column', () => {
 	const table = claimsReport(view([item({ why: 'mass-loss' })]), 'n');
 	for (const line of lines(renderClaims(table, 90)).slice(2)) assert.ok(line.length <= 90, line);
 	assert.match(renderClaims(table, 90), /waiting…|wait.*…/);
@@ -210,7 +210,7 @@ test('columns are as wide as their widest cell, titles included', () => {
 	assert.equal(renderTable(columns, []), 'A  Long  Z');
 });
 
-test('spans are read in two units at most', () => {
+test('durations use at most two units', () => {
 	const spans: readonly (readonly [number, string])[] = [
 		[0, '0ms'],
 		[999, '999ms'],

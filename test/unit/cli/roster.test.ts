@@ -11,7 +11,7 @@ const rosterOf = (...ids: readonly (typeof self)[]): Roster => ({
 	peers: ids.map((id) => ({ id, name: id, site: 's', weight: 1, slots: 1, roles: ['prover'], miners: [] })),
 });
 
-test('that nobody has heard of a new roster is said only where somebody could have', async () => {
+test('a roster change warns about missing connections only if the mesh already had peers', async () => {
 	const answer = { id: self, members: 1, connected: 0 };
 	const node = { get: async <T>() => answer as T };
 	assert.match(

@@ -8,7 +8,7 @@ import { openScratch } from '../../../src/cli/scratch.ts';
 const base = await mkdtemp(join(tmpdir(), 'scratch-test-'));
 after(() => rm(base, { recursive: true, force: true }));
 
-/** A process of this number lives, but it began at another time than the owner did. */
+/** A live pid with a different start time, as after pid reuse. */
 const DEAD = JSON.stringify({ pid: process.pid, started: 'before the last boot' });
 
 async function left(name: string, owner?: string): Promise<void> {
@@ -17,7 +17,7 @@ async function left(name: string, owner?: string): Promise<void> {
 	if (owner !== undefined) await writeFile(join(base, name, 'owner'), owner);
 }
 
-test('a run removes what runs before it left when they were killed, and nothing else', async () => {
+test('a run removes only the directories of killed runs', async () => {
 	const living = await openScratch('run-', base);
 	const kept = await openScratch('run-', base);
 	await kept.keep();

@@ -1,4 +1,4 @@
-/** Several full nodes as one: who is asked, who may be, and what each is told. */
+/** Admission, failover and token handling across several full nodes. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { inspect } from 'node:util';
@@ -20,11 +20,11 @@ import { systemClock } from '../../../support/system-clock.ts';
 const NETWORK = 'testing';
 const version = { Version: 'test', APIVersion: 1, BlockDelay: 30 };
 
-/** Answers the version, the permissions and, as a test changes it, the network; a node without a network is away. */
+/** Serves Version, AuthVerify and StateNetworkName. Setting `network` to undefined takes it down. */
 class FullNode {
 	network: string | undefined;
 	readonly permissions: readonly string[];
-	/** Answers calls that it returns something for. */
+	/** Overrides the response to a call by returning a value. */
 	refuse: (request: NodeRequest) => NodeAnswer | undefined = () => undefined;
 	#node: ScriptedNode | undefined;
 	#told = 0;
@@ -43,7 +43,7 @@ class FullNode {
 		return node.url;
 	}
 
-	/** Since the last call of this. */
+	/** The requests received since the last call. */
 	asked(): string[] {
 		const requests = this.#node?.requests.slice(this.#told) ?? [];
 		this.#told += requests.length;
@@ -69,7 +69,7 @@ function chainAt(t: TestContext, urls: readonly string[], clock: Clock = systemC
 	return chain;
 }
 
-test('a fallback is asked for its network before anything else, once', async (t) => {
+test("a fallback's network is checked once, before its first use", async (t) => {
 	const [first, fallback] = [new FullNode(undefined), new FullNode(NETWORK)];
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
@@ -77,7 +77,7 @@ test('a fallback is asked for its network before anything else, once', async (t)
 	assert.deepEqual(fallback.asked(), ['StateNetworkName', 'Version', 'Version']);
 });
 
-test('a fallback of another network is asked for nothing else, however long no other answers', async (t) => {
+test('a fallback on the wrong network is never used, even when all others are down', async (t) => {
 	const [first, fallback] = [new FullNode(NETWORK), new FullNode('mainnet')];
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
@@ -93,7 +93,7 @@ test('a fallback of another network is asked for nothing else, however long no o
 	await chain.version();
 });
 
-test('a full node that was away is asked for its network again', async (t) => {
+test("a full node's network is checked again after an outage", async (t) => {
 	const [first, fallback] = [new FullNode(NETWORK), new FullNode(NETWORK)];
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
@@ -105,7 +105,7 @@ test('a full node that was away is asked for its network again', async (t) => {
 	assert.deepEqual(first.asked(), ['StateNetworkName']);
 });
 
-test('a start refuses any full node of another network that answers, and waits for none that is away', async (t) => {
+test('startup refuses a full node on the wrong network and tolerates one that is down', async (t) => {
 	await (await chainOf(t, new FullNode(NETWORK), new FullNode(undefined))).admit();
 	await (await chainOf(t, new FullNode(undefined), new FullNode(NETWORK))).admit();
 	for (const nodes of [
@@ -119,7 +119,7 @@ test('a start refuses any full node of another network that answers, and waits f
 	await assert.rejects(away.admit(), { code: 'chain-unreachable' });
 });
 
-test('a start goes on soon after one full node has answered, though another one hangs', async (t) => {
+test('a hung full node does not block startup once another has responded', async (t) => {
 	const hung = await scriptedNode({ call: () => new Promise(() => undefined) });
 	t.after(() => hung.close());
 	const well = await new FullNode(NETWORK, ['read', 'sign']).listen(t);
@@ -141,7 +141,7 @@ test('a start goes on soon after one full node has answered, though another one 
 	assert.deepEqual(new Set(waits), new Set([limits.chainOthersMs]));
 });
 
-test('every full node is told its own token alone, and what all of them permit counts', async (t) => {
+test('each full node receives only its own token, and permissions are intersected', async (t) => {
 	const [first, fallback] = [
 		new FullNode(NETWORK, ['read', 'write', 'sign']),
 		new FullNode(NETWORK, ['read', 'write']),
@@ -153,7 +153,7 @@ test('every full node is told its own token alone, and what all of them permit c
 	assert.deepEqual(await chain.permissions(), ['read', 'write', 'sign']);
 });
 
-test('Venus tells the length of an epoch apart from its version, and says nothing of tokens', async (t) => {
+test('Venus works without BlockDelay in Version and without AuthVerify', async (t) => {
 	const venus = new FullNode(NETWORK);
 	const chain = await chainOf(t, venus);
 	venus.refuse = (request) => {
@@ -169,7 +169,7 @@ const rpcError =
 	(code: number, message: string) =>
 	({ id }: NodeRequest): NodeAnswer => ({ body: { id, jsonrpc: '2.0', error: { code, message } } });
 
-/** What Lotus, proxies, and older and newer versions of Forest say of a token that is wrong or has expired. */
+/** How Lotus, proxies, and old and new versions of Forest refuse a token. */
 const refusals: Readonly<Record<string, (request: NodeRequest) => NodeAnswer>> = {
 	'HTTP 401': () => ({ status: 401, body: '' }),
 	'HTTP 403': () => ({ status: 403, body: '' }),
@@ -178,7 +178,7 @@ const refusals: Readonly<Record<string, (request: NodeRequest) => NodeAnswer>> =
 };
 
 for (const [what, refuse] of Object.entries(refusals)) {
-	test(`a full node that refuses the token with ${what} gives way to the next one, also at a start`, async (t) => {
+	test(`a token refused with ${what} causes a failover, including at startup`, async (t) => {
 		const [first, fallback] = [new FullNode(NETWORK), new FullNode(NETWORK)];
 		const chain = await chainOf(t, first, fallback);
 		await chain.version();
@@ -195,7 +195,7 @@ for (const [what, refuse] of Object.entries(refusals)) {
 	});
 }
 
-test('a call that one token lacks the permission for goes to the next full node; the caller hears of it when none may', async (t) => {
+test('a missing permission causes a failover, and an error if every token lacks it', async (t) => {
 	const nodes = [new FullNode(NETWORK), new FullNode(NETWORK)];
 	const [first, fallback] = nodes as [FullNode, FullNode];
 	const chain = await chainOf(t, first, fallback);
@@ -208,7 +208,7 @@ test('a call that one token lacks the permission for goes to the next full node;
 	await chain.version();
 });
 
-test('a token that is refused is read anew; while its file cannot be read the old one is kept, and the file blamed', async (t) => {
+test('a refused token is reloaded; an unreadable token file is reported and the old token kept', async (t) => {
 	const node = await scriptedNode({
 		call: (request) =>
 			request.authorization === 'Bearer new' ? result(request, version) : rpcError(-32600, 'Invalid request')(request),

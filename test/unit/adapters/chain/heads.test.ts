@@ -23,7 +23,7 @@ import { findObjects, recording } from '../../../vectors/lotus-rpc.ts';
 
 type Json = Record<string, unknown>;
 
-/** Real time, but pauses between attempts take none. */
+/** A real clock that skips retry delays. */
 const promptClock: Clock = { ...systemClock, sleep: (ms, signal) => systemClock.sleep(Math.min(ms, 5), signal) };
 const version = { Version: 'test', APIVersion: 1, BlockDelay: 30 };
 const answerVersion = (request: NodeRequest) => result(request, version);
@@ -109,7 +109,7 @@ const subscribed =
 let connections = 0;
 const [first = 0, second = 0, third = 0] = heights;
 
-test('recorded sessions are read as they were sent, whatever else is on the connection', async (t) => {
+test('recorded sessions decode correctly and unrelated frames are ignored', async (t) => {
 	for (const [number, ours, channel] of [
 		['140', 1, 1],
 		['141', 11, 1],
@@ -152,7 +152,7 @@ test('several reverts, then applies, come in one frame and stay together', async
 	]);
 });
 
-test('a subscription that ends in any way is made anew and begins with current', async (t) => {
+test('a lost subscription is renewed and starts with current', async (t) => {
 	const ends: Record<string, (socket: WebSocket) => void> = {
 		'TCP dropped': (socket) => socket.terminate(),
 		'closed in order': (socket) => socket.close(),
@@ -180,7 +180,7 @@ test('a subscription that ends in any way is made anew and begins with current',
 	}
 });
 
-test('an error instead of a subscription is asked about again', async (t) => {
+test('a failed subscribe call is retried', async (t) => {
 	let attempts = 0;
 	const opened = await follow(t, [
 		{
@@ -203,7 +203,7 @@ const quickOnly = (ms: number): Clock => ({
 	after: (wait, run) => systemClock.after(wait === ms ? 30 : wait, run),
 });
 
-test('a connection without a sign of life is given up, also when TCP holds it', async (t) => {
+test('a silent WebSocket is dropped even if TCP stays open', async (t) => {
 	let silent = true;
 	const opened = await follow(
 		t,
@@ -211,7 +211,7 @@ test('a connection without a sign of life is given up, also when TCP holds it', 
 			{
 				socket: subscribed((socket) => {
 					changes(socket, ['current', silent ? first : second]);
-					// What a stopped process or a cut line looks like: pings stay without an answer.
+					// Simulate a paused process or a cut cable: pings get no pong.
 					if (silent) socket.pause();
 					silent = false;
 				}),
@@ -223,7 +223,7 @@ test('a connection without a sign of life is given up, also when TCP holds it', 
 	assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total', { reason: 'chain-timeout' }), 1);
 });
 
-test('a live connection without head changes for ten block delays is made anew, not earlier', async (t) => {
+test('a live connection is renewed after exactly ten block delays without a head', async (t) => {
 	const waits: number[] = [];
 	const clock = quickOnly(version.BlockDelay * 1000 * limits.headSilenceEpochs);
 	const watched: Clock = {
@@ -250,7 +250,7 @@ test('a live connection without head changes for ten block delays is made anew, 
 	assert.ok(waits.includes(300_000), 'the limit comes from the block delay');
 });
 
-test('pings of the node keep a connection alive, head changes put off the limit of silence', async (t) => {
+test('server pings reset the liveness timer and head changes reset the stall timer', async (t) => {
 	for (const [ms, sign] of [
 		[limits.headConnectionSilenceMs / 2, (socket: WebSocket) => socket.ping()],
 		[version.BlockDelay * 1000 * limits.headSilenceEpochs, (socket: WebSocket) => changes(socket, ['apply', second])],
@@ -278,13 +278,13 @@ test('pings of the node keep a connection alive, head changes put off the limit 
 		);
 		let type = '';
 		while (type !== `apply ${third}`) [type = ''] = kinds(await take(opened, 1));
-		// At the start, for the frames around, and once for each of the three signs.
+		// The timer is set at the start, for the surrounding frames, and for each of the three signs of life.
 		assert.ok(armed.length >= 6, `${ms}: the wait began anew ${armed.length} times`);
 		opened.stop.abort();
 	}
 });
 
-test('where there is no WebSocket the head is asked for; one that does not follow is current again', async (t) => {
+test('without WebSocket the head is polled, and a gap is reported as current', async (t) => {
 	assert.deepEqual(tipSets.get(second)?.Blocks[0]?.Parents, tipSets.get(first)?.Cids, 'these two follow each other');
 	const other = { ...tipSets.get(third), Blocks: tipSets.get(first)?.Blocks };
 	const answers = [first, first, second].map((height) => tipSets.get(height));
@@ -302,7 +302,7 @@ test('where there is no WebSocket the head is asked for; one that does not follo
 	}
 });
 
-test('a full node that stands is left for one that has gone on; where the chain stands nothing changes', async (t) => {
+test('a stalled full node causes a failover, but a stalled chain does not', async (t) => {
 	const standMs = version.BlockDelay * 1000 * limits.headStallEpochs;
 	for (const ahead of [0, limits.headBehindEpochs + 1]) {
 		let beSilent = (): void => undefined;
@@ -328,7 +328,7 @@ test('a full node that stands is left for one that has gone on; where the chain 
 	}
 });
 
-test('a full node without WebSocket whose head stands for four block delays is left, not earlier', async (t) => {
+test('a polled full node is abandoned after exactly four block delays without a new head', async (t) => {
 	let nowMs = 0;
 	const clock: Clock = {
 		...promptClock,
@@ -347,9 +347,9 @@ test('a full node without WebSocket whose head stands for four block delays is l
 	assert.ok(nowMs >= silenceMs && nowMs < silenceMs + limits.headPollPhaseMs, `after ${nowMs} ms`);
 });
 
-test('heads follow the full node that answers, and calls go with them', async (t) => {
+test('calls follow the subscription when it fails over', async (t) => {
 	const opened = await follow(t, [
-		// Calls are answered, heads are not: only the subscription finds out.
+		// HTTP calls still work, so only the subscription sees the failure.
 		{ refuseSocket: 503 },
 		{ socket: subscribed((socket) => changes(socket, ['current', first])) },
 	]);
@@ -361,7 +361,7 @@ test('heads follow the full node that answers, and calls go with them', async (t
 	);
 });
 
-test('a full node that tells its head and hangs up, again and again, is asked ever more slowly', async (t) => {
+test('resubscription backs off when a server repeatedly sends one head and disconnects', async (t) => {
 	const pauses: number[] = [];
 	const watched: Clock = {
 		...promptClock,
@@ -381,7 +381,7 @@ test('a full node that tells its head and hangs up, again and again, is asked ev
 	);
 });
 
-test('no heads are taken from a fallback of another network', async (t) => {
+test('heads from a fallback on the wrong network are ignored', async (t) => {
 	const network = (name: string) => (request: NodeRequest) =>
 		request.method === 'StateNetworkName' ? result(request, name) : answerVersion(request);
 	let back = false;
@@ -410,7 +410,7 @@ test('no heads are taken from a fallback of another network', async (t) => {
 	);
 });
 
-test('a refused token is asked about again: it may be replaced while we run', async (t) => {
+test('a subscription with a refused token is retried, because the token may be replaced', async (t) => {
 	let refused = 0;
 	const opened = await follow(t, [
 		{
@@ -422,7 +422,7 @@ test('a refused token is asked about again: it may be replaced while we run', as
 	assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total', { reason: 'chain-permission' }), 2);
 });
 
-test('where the token is refused, heads come from the next full node', async (t) => {
+test('a refused token moves the subscription to the next full node', async (t) => {
 	const refusal = { error: { code: -32600, message: 'Invalid request' } };
 	const call: NodeScript['call'] = ({ id }) => ({ body: { id, ...refusal } });
 	const socket = (client: WebSocket) => client.on('message', () => client.send(JSON.stringify({ id: 1, ...refusal })));
@@ -435,7 +435,7 @@ test('where the token is refused, heads come from the next full node', async (t)
 	}
 });
 
-test('the token goes with the WebSocket handshake', async (t) => {
+test('the WebSocket handshake carries the token', async (t) => {
 	let authorization: string | undefined;
 	const opened = await follow(t, [
 		{
@@ -449,7 +449,7 @@ test('the token goes with the WebSocket handshake', async (t) => {
 	assert.equal(authorization, 'Bearer token');
 });
 
-test('a reader that falls behind is not buffered for without a bound: it starts anew', async (t) => {
+test('a slow consumer causes a resubscription instead of unbounded buffering', async (t) => {
 	const hungUp = Promise.withResolvers<void>();
 	let flooded = false;
 	const opened = await follow(t, [
@@ -502,7 +502,7 @@ test('aborting ends the iteration although the full node hangs', async (t) => {
 	assert.deepEqual(await pending, { value: undefined, done: true });
 });
 
-test('calls go back to the full node that heads come from, after one that it did not answer in time', async (t) => {
+test('after a timeout, calls return to the full node that delivers heads', async (t) => {
 	let isBusy = false;
 	let tell = (): void => undefined;
 	const opened = await follow(t, [
@@ -527,7 +527,7 @@ test('calls go back to the full node that heads come from, after one that it did
 	assert.equal(asked()[1], before, 'the fallback is not asked');
 });
 
-/** Its head, told to whoever asks or subscribes; calls that are no question for it are answered as a version. */
+/** Serves a head to ChainHead and ChainNotify. Other calls get a Version response. */
 const standingAt = (height: () => number): NodeScript => ({
 	call: (request) => (request.method === 'ChainHead' ? result(request, tipSetAt(height())) : answerVersion(request)),
 	socket: subscribed((socket) => {
@@ -537,7 +537,7 @@ const standingAt = (height: () => number): NodeScript => ({
 });
 const tipSetAt = (height: number) => ({ ...tipSets.get(first), Height: height });
 
-test('a full node that catches up tells no heads while another one is near the tip', async (t) => {
+test('a syncing full node is not followed while another one is near the tip', async (t) => {
 	let laterMs = 0;
 	const clock: Clock = { ...promptClock, now: () => monoMs(promptClock.now() + laterMs) };
 	const tip = 10_000;
@@ -547,14 +547,14 @@ test('a full node that catches up tells no heads while another one is near the t
 		const isNear = behind === limits.headBehindEpochs;
 		assert.deepEqual(kinds(await take(opened, 1)), [`current ${isNear ? own : tip}`]);
 		if (isNear) continue;
-		// It is asked again after a while, and taken once it is there.
+		// It is checked again later and used once it has caught up.
 		own = tip - 1;
 		laterMs += limits.headCompareMs;
 		assert.deepEqual(kinds(await take(opened, 1)), [`current ${own}`]);
 	}
 });
 
-test('while heads are compared calls go where they went, not to a first full node that catches up', async (t) => {
+test('calls do not move to a syncing full node during a head comparison', async (t) => {
 	let [laterMs, compared] = [0, 0];
 	const clock: Clock = {
 		...promptClock,
@@ -575,7 +575,7 @@ test('while heads are compared calls go where they went, not to a first full nod
 	await next;
 });
 
-test('heads come from the first full node again after a while, though the fallback is well', async (t) => {
+test('the subscription returns from a healthy fallback to the preferred full node', async (t) => {
 	let laterMs = 0;
 	const clock: Clock = { ...promptClock, now: () => monoMs(promptClock.now() + laterMs) };
 	let isUnreachable = true;

@@ -1,4 +1,4 @@
-/** Every recorded exchange with a Lotus node, replayed over real sockets: the client sends what was sent, and reads what was answered. */
+/** Replays recorded Lotus exchanges over real sockets and checks the client's requests and decoded results. */
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
@@ -34,7 +34,7 @@ after(async () => {
 	await node.close();
 });
 
-/** The recorded bytes, under the id that this client gave the request where the recorded one was a number too. */
+/** The recorded response, with a numeric id replaced by the id of this request. */
 function replay({ id }: NodeRequest, recorded: Recording | undefined): NodeAnswer {
 	assert.ok(recorded?.http_status !== undefined && recorded.response !== undefined);
 	const { response, http_status: status } = recorded;
@@ -49,11 +49,11 @@ interface Failure {
 	readonly text?: string;
 }
 
-/** How the chain port reports a recorded answer, from the recording alone; undefined when it is a result. */
+/** The chain port error expected for a recording, or undefined for a success. */
 function failureOf({ http_status, response }: Recording): Failure | undefined {
 	const error: RecordedError | undefined = response?.error;
 	if (http_status === 401) return { code: 'chain-permission' };
-	// To malformed requests here, which ours are not: then it means the token.
+	// Lotus returned this for malformed requests. This client sends none, so it reads the code as a refused token.
 	if (error?.code === -32600) return { code: 'chain-permission', rpcCode: error.code };
 	if (error !== undefined) {
 		const code = error.message.startsWith('missing permission') ? 'chain-permission' : 'chain-rpc';
@@ -71,7 +71,7 @@ function assertFailure(error: unknown, expected: Failure, file: string): true {
 	return true;
 }
 
-test('every recorded answer is its result or its error, code and text kept', async () => {
+test('every recorded response decodes to its result, or to its error code and text', async () => {
 	const seen = new Map<string, number>();
 	for (const recorded of exchanges) {
 		current = recorded;
@@ -89,7 +89,7 @@ test('every recorded answer is its result or its error, code and text kept', asy
 });
 
 const cids = (value: unknown): TipSetKey => (value as { '/': CidText }[]).map((cid) => cid['/']);
-/** Some recordings left the tipset to the node, which this client never does. */
+/** Some recordings omit the tipset key, which this client always sends. */
 const someTipSet = [cidText('bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic')];
 const explicit = (key: unknown): boolean => Array.isArray(key) && key.length > 0;
 const at = (key: unknown): TipSetKey => (explicit(key) ? cids(key) : someTipSet);
@@ -108,9 +108,9 @@ const tipSet = (value: unknown): Json => {
 };
 
 interface Replayed {
-	/** The call of the port with the recorded arguments; undefined where the port cannot make it. */
+	/** Calls the port with the recorded arguments. Undefined if the port cannot express them. */
 	readonly call: (params: unknown[]) => Promise<unknown> | undefined;
-	/** What the port answers, from the recorded result. */
+	/** Derives the expected value from the recorded result. */
 	readonly expect: (result: unknown) => unknown;
 }
 
@@ -258,7 +258,7 @@ const methods: Record<string, Replayed> = {
 		expect: (value) => signedMessageFromJson(value),
 	},
 };
-/** Those of the two recorded chains. */
+/** Values from the two recorded chains. */
 const senders = [
 	'f3swlfhxrwfb2tfbeee24ydnwblacvlfyqshu7cartvhkomsubvdlx5uppota26k5vunebmy43pf4nqlb6yodq',
 	'f3td4qxa22qrdud7c6yczfsghkynoklit3eseou5e3b3wk5tfdq64galeb2jatzv6yjde765svl43ggmtmmtja',
@@ -273,7 +273,7 @@ function base32Tail(text: string): string {
 	return ((bits >> spare) & ((1n << 256n) - 1n)).toString(16).padStart(64, '0');
 }
 
-test('every recorded call of a method of the port has its recorded parameters and result', async () => {
+test('each port method sends the recorded parameters and returns the recorded result', async () => {
 	let replayed = 0;
 	const used = new Set<string>();
 	for (const recorded of exchanges) {
@@ -290,9 +290,9 @@ test('every recorded call of a method of the port has its recorded parameters an
 		const failure = failureOf(recorded);
 		const isOutbid = recorded.file.startsWith('184-MpoolPush-replace-too-low');
 		const expected = failure && isOutbid ? { ...failure, code: 'chain-outbid' } : failure;
-		// The only recorded errors of a search are those of messages that the node never saw.
+		// All recorded search errors are for messages that the node never saw.
 		const unknownMessage = method === 'StateSearchMsg' && expected !== undefined;
-		// A push of the very message that the pool has: what was asked for is so already.
+		// Pushing a message that is already in the mpool counts as success.
 		const again = recorded.file.startsWith('181-MpoolPush-signed-again');
 		if (unknownMessage) assert.equal(await call, undefined, recorded.file);
 		else if (again) assert.equal(await call, signedMessageCid(signedMessageFromJson(params[0])), recorded.file);
@@ -321,7 +321,7 @@ function assertRequest(request: NodeRequest | undefined, method: string, params:
 
 const isComparable = (value: unknown): boolean => !Array.isArray(value) || value.length > 0;
 
-/** Lotus adds CIDs to what it prints and ignores them in what it reads. An address may have been written with t. */
+/** Lotus adds CIDs to its output and ignores them in input. Addresses may have the t prefix. */
 function withoutCids(value: unknown): unknown {
 	if (typeof value === 'string') return value.replace(/^t0/, 'f0');
 	if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;

@@ -1,4 +1,4 @@
-/** What the client does with a full node that is slow, away, wrong or endless. */
+/** The RPC client against slow, unreachable and misbehaving full nodes. */
 import assert from 'node:assert/strict';
 import type { AddressInfo } from 'node:net';
 import { createServer, type Socket } from 'node:net';
@@ -59,12 +59,12 @@ const urlsOf = (nodes: readonly ScriptedNode[]): string[] => nodes.map(({ url })
 
 const named = (name: string): NodeScript => ({ call: (request) => result(request, name) });
 
-test('a call that is never answered ends at its time limit', async (t) => {
+test('an unanswered call times out', async (t) => {
 	const { nodes } = await open(t, { call: () => hung });
 	await assert.rejects(chainOf(t, urlsOf(nodes), 50).networkName(), code('chain-timeout'));
 });
 
-test('an actor that is not there is told in the same way, whichever full node says so', async (t) => {
+test('a missing actor gives the same error for every full node implementation', async (t) => {
 	for (const answer of [{ result: null }, { error: { code: 1, message: 'actor not found' } }]) {
 		const { chain } = await open(t, { call: ({ id }) => ({ body: { id, jsonrpc: '2.0', ...answer } }) });
 		await assert.rejects(
@@ -74,7 +74,7 @@ test('an actor that is not there is told in the same way, whichever full node sa
 	}
 });
 
-test('a body that stops halfway ends at the time limit too', async (t) => {
+test('a stalled response body times out', async (t) => {
 	const sockets: Socket[] = [];
 	const server = createServer((socket) => {
 		sockets.push(socket);
@@ -89,7 +89,7 @@ test('a body that stops halfway ends at the time limit too', async (t) => {
 	await assert.rejects(chain.networkName(), code('chain-timeout'));
 });
 
-test('a full node that is not there is unreachable, and the error says why', async (t) => {
+test('a refused connection is reported as unreachable, with the reason', async (t) => {
 	const node = await scriptedNode({});
 	await node.close();
 	await assert.rejects(chainOf(t, [node.url]).networkName(), (error) => {
@@ -98,7 +98,7 @@ test('a full node that is not there is unreachable, and the error says why', asy
 	});
 });
 
-/** Answers requests of one connection with `name`, but ends it at the requests whose numbers it is given. */
+/** Responds with `name`, but closes the connection on the given request numbers. */
 async function forgetful(t: TestContext, lost: readonly number[], end: (socket: Socket) => void, name: string) {
 	let requests = 0;
 	const server = createServer((socket) => {
@@ -123,7 +123,7 @@ for (const [how, end] of [
 	['closes', (socket: Socket) => socket.end()],
 	['resets', (socket: Socket) => socket.resetAndDestroy()],
 ] as const) {
-	test(`a call is made once more when the server ${how} its connection instead of an answer, and only once`, async (t) => {
+	test(`a call is retried exactly once when the server ${how} the connection`, async (t) => {
 		const { chain, requests } = await forgetful(t, [2, 4, 5], (socket) => void end(socket), 'name');
 		assert.equal(await chain.networkName(), 'name');
 		assert.deepEqual([await chain.networkName(), requests()], ['name', 3]);
@@ -132,12 +132,12 @@ for (const [how, end] of [
 	});
 }
 
-test('an answer beyond its bound is dropped while it arrives', async (t) => {
+test('an oversized response is aborted while it streams', async (t) => {
 	const { chain } = await open(t, { call: () => ({ body: Buffer.alloc(limits.chainAnswerBytes + 1, 0x20) }) });
 	await assert.rejects(chain.networkName(), code('chain-bad-answer'));
 });
 
-test('answers that are no JSON-RPC, of another request or of another shape are told apart from errors of the node', async (t) => {
+test('malformed and mismatched responses are distinguished from RPC errors', async (t) => {
 	const bodies: unknown[] = ['', '<html>', '[]', 'null', '1', { id: 99, jsonrpc: '2.0', result: 'x' }];
 	const shapes = [{ result: null }, { result: 7 }, { error: 'text' }, { error: { code: 'x' } }, {}];
 	let body: unknown;
@@ -147,7 +147,7 @@ test('answers that are no JSON-RPC, of another request or of another shape are t
 	for (body of [...bodies, ...shapes]) await assert.rejects(chain.networkName(), code('chain-bad-answer'));
 });
 
-test('a redirect is not followed: it would carry the token elsewhere', async (t) => {
+test('redirects are not followed, because they could leak the token', async (t) => {
 	const { nodes } = await open(t, named('elsewhere'));
 	const location = urlsOf(nodes)[0] ?? '';
 	const { chain } = await open(t, { call: () => ({ status: 307, location, body: '' }) });
@@ -155,7 +155,7 @@ test('a redirect is not followed: it would carry the token elsewhere', async (t)
 	assert.equal(nodes[0]?.requests.length, 0);
 });
 
-test('a refused token is a matter of permission, whatever comes with the status', async (t) => {
+test('a refused token is a permission error regardless of the body', async (t) => {
 	for (const body of ['', { error: { code: -32000, message: 'no' } }, '<html>']) {
 		for (const status of [401, 403]) {
 			const { chain } = await open(t, { call: () => ({ status, body }) });
@@ -164,7 +164,7 @@ test('a refused token is a matter of permission, whatever comes with the status'
 	}
 });
 
-test('calls at a time are bounded, waiting ones follow, closing ends all', async (t) => {
+test('concurrent calls are limited, the rest queue, and close aborts all of them', async (t) => {
 	const answers: (() => void)[] = [];
 	const call = (request: NodeRequest) =>
 		new Promise<{ body: unknown }>((resolve) => answers.push(() => resolve(result(request, 'x'))));
@@ -183,9 +183,9 @@ test('calls at a time are bounded, waiting ones follow, closing ends all', async
 	await assert.rejects(chain.networkName(), code('chain-unreachable'));
 });
 
-test('a call moves on to the next full node when one is away or hangs, and stays there', async (t) => {
+test('calls fail over from an unreachable or hung full node and stay on the next one', async (t) => {
 	const { nodes } = await open(t, { call: () => hung }, { call: () => ({ status: 503, body: '' }) }, named('third'));
-	// The first call hangs and is given up soon; the others have their time, on a loaded machine too.
+	// Only the hung first call times out early. The others keep their full timeout.
 	let calls = 0;
 	const after: Clock['after'] = (ms, run) => systemClock.after(calls++ === 0 ? 20 : ms, run);
 	const chain = chainOf(t, urlsOf(nodes), limits.chainCallMs, { ...systemClock, after });
@@ -201,7 +201,7 @@ const failing =
 	(message: string) =>
 	({ id }: NodeRequest): NodeAnswer => ({ body: { id, jsonrpc: '2.0', error: { code: 1, message } } });
 
-test('what one full node answers with an error the next one is asked: it may have the state, or the key', async (t) => {
+test('an RPC error is retried on the next full node, which may have the state or the key', async (t) => {
 	const { chain, nodes } = await open(t, { call: failing('the first') }, named('other'));
 	for (const asked of [1, 2]) {
 		assert.equal(await chain.networkName(), 'other');
@@ -211,7 +211,7 @@ test('what one full node answers with an error the next one is asked: it may hav
 	await assert.rejects(both.chain.networkName(), { code: 'chain-rpc', message: 'the first' });
 });
 
-test('a full node that can neither price a message, read its pool nor take a message has the next one do it', async (t) => {
+test('gas estimates, mpool reads and pushes fail over on RPC errors', async (t) => {
 	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
 	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
 	const answers: Readonly<Record<string, unknown>> = {
@@ -228,7 +228,7 @@ test('a full node that can neither price a message, read its pool nor take a mes
 	assert.equal(await chain.push(signed), signedMessageCid(signed));
 });
 
-test('a message is taken when any full node has it, else the first one tells why not', async (t) => {
+test('a push succeeds if any full node has the message, and otherwise reports the first error', async (t) => {
 	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
 	const [tooLow, pooled] = ['message nonce too low', 'message already in mempool'];
 	for (const [first, second] of [
@@ -257,13 +257,13 @@ for (const [what, answer] of Object.entries({
 	'an error of its own': { status: 429, body: { id: null, error: { code: -32005, message: 'rate limit exceeded' } } },
 	nonsense: { body: 'Service Unavailable' },
 })) {
-	test(`a proxy that answers ${what} has no full node behind it: the next one is asked`, async (t) => {
+	test(`a proxy that returns ${what} causes a failover`, async (t) => {
 		const { chain } = await open(t, { call: () => answer }, { call: (request) => result(request, true) });
 		assert.equal(await chain.walletHas('f1'), true);
 	});
 }
 
-test('when all full nodes are away each is asked once', async (t) => {
+test('each full node is tried once when all are down', async (t) => {
 	const away: NodeScript = { call: () => ({ status: 502, body: '' }) };
 	const { chain, nodes } = await open(t, away, away);
 	await assert.rejects(chain.networkName(), code('chain-unreachable'));
@@ -273,7 +273,7 @@ test('when all full nodes are away each is asked once', async (t) => {
 	);
 });
 
-test('of many sectors a partition at a time is asked for, and others than asked for are refused', async (t) => {
+test('sectors are requested one partition at a time, and wrong sectors are rejected', async (t) => {
 	const field = Bitfield.ofRuns([{ start: 5, end: 5000 }]);
 	let extra: number[] = [];
 	const { chain, nodes } = await open(t, {
@@ -288,7 +288,7 @@ test('of many sectors a partition at a time is asked for, and others than asked 
 	for (extra of [[3], [5]]) await assert.rejects(chain.sectors(miner, field, at), code('chain-bad-answer'));
 });
 
-test('a large answer is read beside the event loop, a small one at once', async (t) => {
+test('large responses are decoded off the event loop and small ones inline', async (t) => {
 	const reader = new BulkDecoder();
 	t.after(() => reader.close());
 	const pooled = resultOf('162') as object[];
@@ -308,7 +308,7 @@ test('a large answer is read beside the event loop, a small one at once', async 
 	}
 });
 
-test('of a pool only the messages of the given senders are read, whatever the others are', async (t) => {
+test('only mpool messages from the given senders are decoded', async (t) => {
 	const [ours] = resultOf('162') as { Message: { From: string } }[];
 	const delegated = { Message: { From: 'f410fkkld55ioe7qg24wvt7fu6pbknb56ht7pt4zamxa' }, Signature: { Type: 3 } };
 	const { chain } = await open(t, { call: (request) => result(request, [delegated, ours, ours]) });
@@ -317,7 +317,7 @@ test('of a pool only the messages of the given senders are read, whatever the ot
 	assert.equal((await chain.pending([delegated.Message.From])).length, 0, 'a signature of a kind that is not ours');
 });
 
-test('a full node that answers about another message than asked is not believed', async (t) => {
+test('a response about a different message is rejected', async (t) => {
 	const message = messageFromJson((recording('146').request?.params as unknown[] | undefined)?.[0]);
 	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
 	let answer: unknown;
@@ -337,7 +337,7 @@ test('a full node that answers about another message than asked is not believed'
 	await assert.rejects(chain.push(signed), code('chain-bad-answer'));
 });
 
-test('a search that fails for another reason than a message that is not on the chain is an error', async (t) => {
+test('a search error other than "not on chain" is thrown', async (t) => {
 	const [cid] = at as [CidText];
 	const head = 'bafy2bzacedqaqvf7yyk3tpzn6mjmpvqpd7qc7tgdpkrwghxfnjcyr5pjvlhj4';
 	let message = '';
@@ -375,7 +375,7 @@ test('an error inside a large answer keeps its code and text', async (t) => {
 	);
 });
 
-test('URLs of full nodes are normalised, others and credentials in them are refused', () => {
+test('full node URLs are normalized, and other schemes and credentials are refused', () => {
 	assert.equal(parseEndpoint('http://127.0.0.1:1234')?.href, 'http://127.0.0.1:1234/rpc/v1');
 	assert.equal(parseEndpoint('ws://127.0.0.1:1234/rpc/v1')?.href, 'http://127.0.0.1:1234/rpc/v1');
 	assert.equal(parseEndpoint('WSS://node.example/rpc/v1')?.href, 'https://node.example/rpc/v1');

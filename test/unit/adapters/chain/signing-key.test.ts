@@ -9,7 +9,7 @@ function privateKeyOf(keyFile: string): Uint8Array {
 	return Buffer.from(PrivateKey, 'base64');
 }
 
-test("an exported key has Lotus's address and signs Lotus's bytes", () => {
+test('an exported key gives the same address and signatures as Lotus', () => {
 	for (const [type, vector] of Object.entries(lotusKeys)) {
 		const key = signingKey(type as keyof typeof lotusKeys, privateKeyOf(vector.keyFile));
 		assert.ok(key);
@@ -19,7 +19,7 @@ test("an exported key has Lotus's address and signs Lotus's bytes", () => {
 	}
 });
 
-test('bytes that are no key are refused', () => {
+test('invalid key bytes are refused', () => {
 	const order = hexToBytes('73eda753299d7d483339d80809a1d80553bda402fffe5bfeffffffff00000001').reverse();
 	for (const type of ['bls', 'secp256k1'] as const) {
 		assert.equal(signingKey(type, new Uint8Array(32)), undefined, 'zero');

@@ -24,7 +24,7 @@ const optionsFor = (sender: string) => ({ miners: new Map([[miner, { sender }]])
 const folder = await mkdtemp(join(tmpdir(), 'poster-keys-'));
 after(() => rm(folder, { recursive: true, force: true }));
 
-test('what a full node signed is refused unless it is the very message under a good signature', async (t) => {
+test('a remotely signed message must be unchanged and have a valid signature', async (t) => {
 	const { address: sender } = lotusKeys.secp256k1;
 	const changes: Record<string, (signed: SignedMessage) => SignedMessage> = {
 		'another nonce': (signed) => ({ ...signed, message: { ...signed.message, nonce: 8 } }),
@@ -48,7 +48,7 @@ test('what a full node signed is refused unless it is the very message under a g
 	}
 });
 
-test('a missing key is told before anything is due', async () => {
+test('checkKey reports a missing key', async () => {
 	const chain = {
 		walletHas: async (address: string) => address === 'nobody',
 		walletSignMessage: () => Promise.reject(),
@@ -57,7 +57,7 @@ test('a missing key is told before anything is due', async () => {
 	await assert.rejects(wallet.checkKey(miner), (error) => isPosterError(error, 'wallet-no-key'));
 });
 
-test('a key file that others may read is refused, with the command that mends it', async () => {
+test('a key file that others can read is refused with a chmod hint', async () => {
 	const { address, keyFile } = lotusKeys.bls;
 	const path = join(folder, 'open');
 	await writeFile(path, keyFile);
@@ -73,7 +73,7 @@ test('a key file that others may read is refused, with the command that mends it
 	await KeyFileWallet.open([path], optionsFor(address));
 });
 
-test('a malformed key file is refused without a word of its content', async () => {
+test('the error for a malformed key file does not quote its content', async () => {
 	const { address, keyFile } = lotusKeys.bls;
 	const json = JSON.parse(Buffer.from(keyFile, 'hex').toString());
 	const hex = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString('hex');
@@ -103,7 +103,7 @@ test('a malformed key file is refused without a word of its content', async () =
 	);
 });
 
-test('of several key files each signs for its own sender', async () => {
+test('each key file signs for its own sender', async () => {
 	const paths: string[] = [];
 	const miners = new Map<ReturnType<typeof actorId>, { sender: string }>();
 	for (const [i, [type, { address, keyFile }]] of Object.entries(lotusKeys).entries()) {

@@ -9,7 +9,7 @@ import type { Chain } from '../../../../src/ports/chain.ts';
 
 const miner = actorId(1000);
 
-/** A dry run of a deadline in which nothing is to be proven, and these sectors are faulty. */
+/** A dry run of a deadline that has only the given faulty sectors. */
 async function emptyRun(faulty: readonly number[]): Promise<number> {
 	const period = { periodStart: 0, periodDeadlines: 48, challengeWindow: 60, challengeLookback: 20 };
 	const chain = {
@@ -24,7 +24,7 @@ async function emptyRun(faulty: readonly number[]): Promise<number> {
 	return (await makeDryRun(chain, partitions as DuePartitions, [miner], request)).due.length;
 }
 
-test('a deadline whose sectors are all faulty is not said to be empty', async () => {
+test('a deadline whose sectors are all faulty is not reported as empty', async () => {
 	assert.equal(await emptyRun([]), 0);
 	await assert.rejects(emptyRun([4, 5]), (error) => {
 		assert.ok(isPosterError(error, 'compute-faulty'));

@@ -6,7 +6,7 @@ import { isPosterError } from '../../../../src/domain/errors.ts';
 import { deadlineIndex, epoch } from '../../../../src/domain/ids.ts';
 import { deadlineAfter, dueDeadlines } from '../../../../src/node/chain/due-deadlines.ts';
 
-/** As a Lotus node answers at `height` for a period that begins at `periodStart` (48 x 60 epochs, lookback 20). */
+/** Lotus's deadline info at `height`, for 48 deadlines of 60 epochs and a lookback of 20. */
 function infoAt(periodStart: number, height: number): DeadlineInfo {
 	const start = periodStart + Math.floor((height - periodStart) / 2880) * 2880;
 	const index = Math.floor((height - start) / 60);
@@ -27,7 +27,7 @@ function infoAt(periodStart: number, height: number): DeadlineInfo {
 	};
 }
 
-test('a deadline is in play from its challenge until its close', () => {
+test('a deadline is active from its challenge until its close', () => {
 	const at = (height: number): number[] => dueDeadlines(infoAt(154, height)).map(({ deadline }) => deadline);
 	assert.deepEqual(at(154), [0]);
 	assert.deepEqual(at(193), [0], 'one before the challenge of deadline 1');
@@ -47,7 +47,7 @@ test('the next deadline may belong to the next period', () => {
 	);
 });
 
-test('before the first period the answer is negative and the first deadline still comes in time', () => {
+test('a negative period start still yields the first deadline on time', () => {
 	const due = dueDeadlines(infoAt(154, 134));
 	assert.deepEqual(due.at(-1), {
 		periodStart: 154,
@@ -58,7 +58,7 @@ test('before the first period the answer is negative and the first deadline stil
 	});
 });
 
-test('every deadline in play contains the head, ascending by challenge', () => {
+test('active deadlines contain the head and are sorted by challenge', () => {
 	fc.assert(
 		fc.property(fc.integer({ min: -3000, max: 3000 }), fc.nat({ max: 20_000 }), (periodStart, height) => {
 			const info = infoAt(periodStart, height);
@@ -73,7 +73,7 @@ test('every deadline in play contains the head, ascending by challenge', () => {
 	);
 });
 
-test('a full node cannot make it endless', () => {
+test('implausible deadline info cannot cause an endless loop', () => {
 	const good = infoAt(154, 154);
 	const bad: readonly Partial<DeadlineInfo>[] = [
 		{ challengeLookback: 1_000_000_000 },

@@ -22,7 +22,7 @@ function partition(base: number, faulty: readonly number[] = [], recovering: rea
 	return { all, live: all, faulty: broken, recovering: Bitfield.of(recovering), active: all.subtract(broken) };
 }
 
-/** A full node whose partitions are told by tipset; `lookups` are the heights that were asked for. */
+/** A full node with partitions per tipset. `lookups` records the requested heights. */
 function setup(states: Record<string, readonly PartitionState[]>, sectorsAsked: () => void = () => undefined) {
 	const lookups: number[] = [];
 	const chain: Partial<Chain> = {
@@ -53,7 +53,7 @@ function setup(states: Record<string, readonly PartitionState[]>, sectorsAsked: 
 	return { states, lookups, held, newProcess, read };
 }
 
-test('a partition that was posted before the process started has the sectors of before its deadline opened', async () => {
+test('a partition posted before startup uses its sectors from before the deadline opened', async () => {
 	const { states, lookups, newProcess, read } = setup({ [HEAD]: [partition(0), partition(10)] });
 	const first = newProcess();
 	const due = await read(first, []);
@@ -69,7 +69,7 @@ test('a partition that was posted before the process started has the sectors of 
 	assert.deepEqual(lookups, [OPEN - 1], 'looked up once');
 });
 
-test('what is not posted is read at the head, whatever else is', async () => {
+test('unposted partitions are always read at the head', async () => {
 	const { newProcess, read } = setup({
 		[BEFORE]: [partition(0), partition(10)],
 		[HEAD]: [partition(0, [2]), partition(10, [11, 12, 13])],
@@ -87,7 +87,7 @@ test('what is not posted is read at the head, whatever else is', async () => {
 	);
 });
 
-test('a manifest that the core forgot is put and told again with the next head that finds it due', async () => {
+test('a deleted manifest is stored and reported again while it is due', async () => {
 	const { held, newProcess, read } = setup({ [HEAD]: [partition(0), partition(10)] });
 	const book = new ManifestBook(new MemoryStore());
 	const partitions = newProcess(book);
@@ -99,12 +99,12 @@ test('a manifest that the core forgot is put and told again with the next head t
 	assert.ok(await book.bytes(second), 'it is on the disk');
 });
 
-test('a dry run has all partitions of its deadline, though views are read meanwhile', async () => {
+test('concurrent view reads do not drop partitions from a dry run', async () => {
 	const count = limits.chainPartitionsPerCall + 1;
 	let calls = 0;
 	const states = { [HEAD]: Array.from({ length: count }, (_, index) => partition(10 * index)) };
 	const { newProcess, read } = setup(states, () => {
-		// As each view of the miner does at its end.
+		// Every view read ends with this eviction.
 		if (++calls === 2) partitions.forget(actorId(1001), OPEN);
 	});
 	const partitions = newProcess();

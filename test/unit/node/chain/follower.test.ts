@@ -21,7 +21,7 @@ function following(heads: Chain['heads'], head?: Chain['head'], events: Event[] 
 	);
 }
 
-/** Each look at the clock finds it a minute later, and waits take no time. */
+/** Advances one minute per reading and skips waits. */
 let minutes = 0;
 const rushed: Clock = { ...hurried(1), now: () => monoMs(minutes++ * 60_000) };
 const silent: Chain['heads'] = async function* (signal) {
@@ -33,7 +33,7 @@ function tipSetAt(height: number): TipSet {
 	return { key: [cidText(`${height}`)], height: epoch(height), parents: [], parentBaseFee: attoFil(0n), timestamp: 0 };
 }
 
-/** A follower of these miners, with heads that the test gives; `read` answers for the full node. */
+/** A follower whose heads the test supplies. `read` stands in for the full node. */
 function watching(t: TestContext, miners: readonly number[], read: (miner: number, height: number) => Promise<void>) {
 	const lost: number[] = [];
 	const heads: TipSet[] = [];
@@ -80,7 +80,7 @@ function watching(t: TestContext, miners: readonly number[], read: (miner: numbe
 	return { views, lost, tell };
 }
 
-test('a miner whose view takes long keeps no other waiting, and then has the newest head', async (t) => {
+test('a slow miner does not delay others and then skips to the newest head', async (t) => {
 	const large = Promise.withResolvers<void>();
 	const { views, tell } = watching(t, [1001, 1002], (miner) => (miner === 1001 ? large.promise : Promise.resolve()));
 	for (const height of [7, 8, 9]) {
@@ -92,7 +92,7 @@ test('a miner whose view takes long keeps no other waiting, and then has the new
 	assert.deepEqual(views, ['1002@7', '1002@8', '1002@9', '1001@7', '1001@9']);
 });
 
-test('miners that cannot be read, as many as are read side by side, keep no other from its turn', async (t) => {
+test('failing miners cannot starve a healthy one of read slots', async (t) => {
 	const broken = Array.from({ length: limits.chainMinersAtOnce }, (_, index) => 1001 + index);
 	const { views, tell } = watching(t, [...broken, 2000], (miner) =>
 		miner === 2000 ? Promise.resolve() : Promise.reject(new PosterError('chain-rpc', 'no')),
@@ -104,7 +104,7 @@ test('miners that cannot be read, as many as are read side by side, keep no othe
 	assert.deepEqual(views, ['2000@7', '2000@8', '2000@9'], 'once for each head');
 });
 
-test('what was read before the full node was lost is read again at the same head', async (t) => {
+test('views are read again at the same head after an outage', async (t) => {
 	const large = Promise.withResolvers<void>();
 	const { views, lost, tell } = watching(t, [1001, 1002], (miner) =>
 		miner === 1001 ? large.promise : Promise.resolve(),
@@ -116,7 +116,7 @@ test('what was read before the full node was lost is read again at the same head
 	assert.deepEqual([views.slice(0, 2), lost[0]], [['1002@7', '1002@7'], 1]);
 });
 
-test('a pool that cannot be read is told with the view; one that was read is not asked for again', async (t) => {
+test('a failed mpool read shows in the view, and a successful one is reused', async (t) => {
 	const pools: unknown[] = [];
 	const waiting = { messages: [], nextNonces: new Map([['t01001', 7]]) };
 	let asked = 0;
@@ -134,7 +134,7 @@ test('a pool that cannot be read is told with the view; one that was read is not
 	const reader: Partial<ViewReader> = {
 		read: async ({ pool }) => {
 			pools.push(await pool);
-			// The second time the miner is refused, not the pool.
+			// On the second attempt the miner read fails and the mpool read succeeds.
 			if (pools.length === 2) throw new PosterError('chain-rpc', 'no');
 			return {} as ChainView;
 		},
@@ -155,7 +155,7 @@ test('a pool that cannot be read is told with the view; one that was read is not
 	assert.deepEqual([pools, asked], [[null, waiting, waiting], 2]);
 });
 
-test('a bug while heads are followed ends the node', async () => {
+test('an unexpected error in the follower is fatal', async () => {
 	const bug = new TypeError('a bug');
 	const failed = Promise.withResolvers<unknown>();
 	const follower = following(() => {
@@ -166,7 +166,7 @@ test('a bug while heads are followed ends the node', async () => {
 	await follower.stop();
 });
 
-test('what the stop itself breaks off is no failure', async () => {
+test('errors caused by shutdown are not fatal', async () => {
 	const failures: unknown[] = [];
 	const asked = Promise.withResolvers<void>();
 	const follower = following(silent, () => {
@@ -184,7 +184,7 @@ for (const [code, lost] of [
 	['chain-network', true],
 	['chain-rpc', false],
 ] as const) {
-	test(`a full node that answers with ${code} is ${lost ? 'lost' : 'there'}`, async (t) => {
+	test(`a full node that fails with ${code} counts as ${lost ? 'lost' : 'reachable'}`, async (t) => {
 		const events: Event[] = [];
 		let asked = 0;
 		const head = (): Promise<never> => {

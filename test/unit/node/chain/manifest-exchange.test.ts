@@ -33,7 +33,7 @@ function setUp() {
 		peer(name).onCall(MANIFEST_PROTOCOL, 32, async () => answer);
 		return nodeId(name);
 	};
-	/** A peer with the real serving side that holds the manifest. */
+	/** A peer that serves the manifest with the real handler. */
 	const holding = async (name: string): Promise<NodeId> => {
 		const theirs = new ManifestBook(new MemoryStore());
 		await theirs.put(manifest);
@@ -44,7 +44,7 @@ function setUp() {
 	return { answering, holding, fetch, events, book, store, exchange };
 }
 
-test('a manifest comes from the first peer that has it, past those that lie, lack it or are gone', async () => {
+test('a fetch skips peers that serve wrong bytes, lack the manifest or are down', async () => {
 	const { answering, holding, fetch, events, book } = setUp();
 	const from = [
 		nodeId('gone'),
@@ -59,7 +59,7 @@ test('a manifest comes from the first peer that has it, past those that lie, lac
 	assert.deepEqual(await Array.fromAsync(book.roots()), [root], 'a lie is not kept');
 });
 
-test('bytes of the announced root that are no manifest are not kept', async () => {
+test('a malformed manifest is not stored even if it matches the root', async () => {
 	const { answering, fetch, events, book } = setUp();
 	const junk = Uint8Array.of(1, 2, 3);
 	const junkRoot = manifestRoot(junk);
@@ -68,20 +68,20 @@ test('bytes of the announced root that are no manifest are not kept', async () =
 	assert.equal(await book.bytes(junkRoot), undefined);
 });
 
-test('a manifest that cannot be written is not held', async () => {
+test('a failed write is not reported as held', async () => {
 	const { holding, fetch, events, store } = setUp();
 	store.failNext('store-full');
 	await fetch(root, await holding('a'));
 	assert.deepEqual(events, [{ type: 'manifest-failed', root }]);
 });
 
-test('with nobody to ask the answer is no', async () => {
+test('a fetch without peers fails', async () => {
 	const { fetch, events } = setUp();
 	await fetch(hex32('00'.repeat(32)));
 	assert.equal(events[0]?.type, 'manifest-failed');
 });
 
-test('what lies on the disk is told at the start, what is needed first before all else, and is asked of nobody', async () => {
+test('stored manifests are reported at startup, urgent ones first, and are not fetched', async () => {
 	const { answering, fetch, events, book, exchange } = setUp();
 	const others = [fakeManifest(1), fakeManifest(2), manifest, fakeManifest(7), fakeManifest(8)];
 	const roots: Hex32[] = [];
@@ -99,10 +99,10 @@ test('what lies on the disk is told at the start, what is needed first before al
 	assert.deepEqual(events, []);
 });
 
-test('a manifest that the disk has spoilt judges nothing: it is not told, and fetched anew', async () => {
+test('a corrupt manifest is not reported and is fetched again', async () => {
 	const { holding, fetch, events, store, exchange, book } = setUp();
 	const spoilt = Uint8Array.from(bytes);
-	// In a commitment: it would still be read, and every good proof be judged bad.
+	// Corrupt a commitment. The manifest would still decode, and valid proofs would fail against it.
 	spoilt[20] = (spoilt[20] ?? 0) ^ 1;
 	for (const value of [spoilt, Uint8Array.of(1, 2)]) {
 		await store.write([{ type: 'put', key: `m/${root}`, value }]);

@@ -15,7 +15,7 @@ import { systemClock as clock } from '../../../support/system-clock.ts';
 
 const ABSENT = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
 
-/** A chain that stands still; what the check asks of the miner's addresses is counted. */
+/** A paused chain that counts lookups of the miner's addresses. */
 async function setup(t: { after(run: () => Promise<void>): void }) {
 	const devnet = await startDevnet(
 		{ miners: [BENCH_MINER], policy: SHORT_POLICY, running: false, networkName: 'bench' },
@@ -49,7 +49,7 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 	};
 }
 
-test("the miner's own address may send, and is asked for once in a proving period", async (t) => {
+test('a valid sender is checked once per proving period', async (t) => {
 	const { worker, check, ask, infos } = await setup(t);
 	const senders = check();
 	for (const period of [0, 0, 60, 60]) {
@@ -58,7 +58,7 @@ test("the miner's own address may send, and is asked for once in a proving perio
 	assert.equal(infos(), 2);
 });
 
-test('an address that is none of the miner is a fault, looked at again at each head', async (t) => {
+test('a sender that the miner does not authorize is a fault, rechecked at each head', async (t) => {
 	const { faucet, worker, check, ask, infos } = await setup(t);
 	const senders = check();
 	for (let head = 1; head <= 2; head++) {
@@ -70,7 +70,7 @@ test('an address that is none of the miner is a fault, looked at again at each h
 	assert.equal((await senders.read(ask(worker))).fault, null, 'the roster names another one');
 });
 
-test('an address that the chain does not know hides nothing of the miner', async (t) => {
+test('a sender that is not on chain is a fault and does not fail the read', async (t) => {
 	const { check, ask } = await setup(t);
 	const { nonce, fault } = await check().read(ask(ABSENT));
 	assert.equal(nonce, 0);
@@ -78,7 +78,7 @@ test('an address that the chain does not know hides nothing of the miner', async
 	assert.match(fault?.advice ?? '', /Fund the address/);
 });
 
-test('a node that signs wants the funds for one message; others do not care', async (t) => {
+test('only a signing node requires funds for one message', async (t) => {
 	const { worker, balance, check, ask } = await setup(t);
 	assert.equal((await check(balance).read(ask(worker))).fault, null);
 	const { fault } = await check(attoFil(balance + 5n * 10n ** 17n)).read(ask(worker));
@@ -86,7 +86,7 @@ test('a node that signs wants the funds for one message; others do not care', as
 	assert.match(fault?.advice ?? '', /max_fee_fil/);
 });
 
-test('a node that signs wants the key; it hides nothing of the miner that it lacks it, or that the full node does not say', async (t) => {
+test('a missing key or a wallet error is a fault and does not fail the read', async (t) => {
 	const { worker, check, ask } = await setup(t);
 	let trouble: PosterError | undefined = new PosterError('wallet-no-key', 'no key of it', { advice: 'import it' });
 	const wallet = {

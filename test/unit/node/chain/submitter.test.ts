@@ -1,4 +1,4 @@
-/** What is read of the chain before a message is signed and after it landed. */
+/** The chain reads before a message is signed and after it lands. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PostPolicy } from '../../../../src/adapters/chain/post-policy.ts';
@@ -57,7 +57,7 @@ async function look(
 	return events.at(-1) as Event;
 }
 
-test('whether a message posted its partition is read right after it, since the chain empties the set at close', async () => {
+test("PostSubmissions is read at the message's tipset, because the actor clears it at the close", async () => {
 	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
 	const after = (await look([INCLUDED], search)) as EventOf<'searched'>;
 	assert.equal(after.posted, true);
@@ -65,7 +65,7 @@ test('whether a message posted its partition is read right after it, since the c
 	assert.equal(elsewhere.posted, false);
 });
 
-test('of what lands right before the close, where the set is emptied, the exit code tells', async () => {
+test('the exit code decides for a message that lands in the last epoch', async () => {
 	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
 	for (const exitCode of [0, 16]) {
 		const lookup = { message: cidText('m'), height: work.close, exitCode, tipSet: INCLUDED } as never;
@@ -82,7 +82,7 @@ const PREPARE = {
 	readsPool: true,
 } as const;
 
-test('before signing the partition is looked for at the head and at the one before it', async () => {
+test('prepare checks PostSubmissions at the head and its parent', async () => {
 	for (const [at, posted] of [
 		[[HEAD], true],
 		[[PARENT], true],
@@ -93,7 +93,7 @@ test('before signing the partition is looked for at the head and at the one befo
 	}
 });
 
-test('a message that comes while the queue is read is seen in it, and its nonce is taken', async () => {
+test('a message that arrives between the nonce and mpool reads keeps its nonce', async () => {
 	const message = { to: SENDER, from: SENDER, nonce: 7, value: 0n, method: 0, params: new Uint8Array() };
 	const gas = { version: 0, gasLimit: 1, gasFeeCap: 1n, gasPremium: 1n };
 	const signed = { message: { ...message, ...gas }, signatureType: 1, signature: new Uint8Array(65) } as SignedMessage;
@@ -105,13 +105,13 @@ test('a message that comes while the queue is read is seen in it, and its nonce 
 	assert.deepEqual([prepared.pool.map((waiting) => waiting.signed), prepared.nextNonce], [[signed], 8]);
 });
 
-test('a message is prepared also where the pool cannot be read', async () => {
+test('prepare succeeds when the mpool is unreadable', async () => {
 	const pending = (): Promise<never> => Promise.reject(new PosterError('chain-timeout', 'no answer', { advice: '' }));
 	const prepared = (await look([], (submitter) => submitter.prepare(PREPARE), { pending })) as EventOf<'prepared'>;
 	assert.deepEqual(prepared.pool, []);
 });
 
-test('a full node that comes to no estimate gets the message for what the last one needed, and more', async () => {
+test('a gas estimation timeout falls back to the previous estimate plus a margin', async () => {
 	const gas = { gasLimit: 1_000, gasFeeCap: attoFil(300n), gasPremium: attoFil(100n) };
 	const answers = async (count: number): Promise<Event> => {
 		let left = count;
@@ -132,7 +132,7 @@ test('a full node that comes to no estimate gets the message for what the last o
 	assert.equal((await answers(0)).type, 'prepare-failed', 'nobody knows what it needs');
 });
 
-test('what may cost more than the operator allows is signed for as much as that', async () => {
+test('fees above max_fee_fil are lowered to it', async () => {
 	const allowed = attoFil(1_000_000n);
 	const miners = new Map([[work.miner, { sender: secpAddress(new Uint8Array(65)) }]]);
 	const policy = new PostPolicy({ miners, maxFee: allowed });
@@ -165,7 +165,7 @@ test('what may cost more than the operator allows is signed for as much as that'
 		[1_000, 1_600n, 125n, 1_000n, 125n],
 		// More gas than was estimated, after a message that ran out of it.
 		[1_250, 1_000n, 100n, 800n, 100n],
-		// Near the close, for a premium that has no room.
+		// Near the close, with a premium above the affordable fee cap.
 		[1_000, 1_600n, 1_001n, 1_000n, 1_000n],
 	] as const) {
 		const gas = { limit, feeCap: attoFil(feeCap), premium: attoFil(premium) };

@@ -1,4 +1,4 @@
-/** From whom a submitter signs: the newest roster decides, and no message takes a nonce of another address. */
+/** The current roster chooses the sender, and a nonce is never used for another address. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -52,14 +52,14 @@ async function setup(roster = rosterOf(own)) {
 	return { wallet, sign, log };
 }
 
-test('the sender of the newest roster signs, the one before no longer', async () => {
+test('a roster change switches the sender', async () => {
 	const { wallet, sign } = await setup();
 	assert.equal((await sign(own))?.type, 'signed');
 	wallet.setRoster(rosterOf(foreign));
 	assert.equal(wallet.sender(miner), foreign);
 	const refused = { type: 'sign-failed', work: work.id, nonce: 7 };
 	assert.deepEqual(await sign(own), { ...refused, code: 'wallet-sender-changed' });
-	// The new one's key is not here.
+	// This node lacks the new sender's key.
 	assert.deepEqual(await sign(foreign), { ...refused, code: 'wallet-no-key' });
 	wallet.setRoster(rosterOf(own));
 	assert.equal((await sign(own))?.type, 'signed');
@@ -71,7 +71,7 @@ test('a miner that left the roster is not signed for', async () => {
 	assert.equal(((await sign(own)) as { code?: string }).code, 'wallet-not-allowed');
 });
 
-test('a node starts with a miner that its roster lacks, says so, and signs for it when a roster names it', async () => {
+test('a miner missing from the roster is logged at startup and signed for once it is added', async () => {
 	const { wallet, sign, log } = await setup(withoutMiner);
 	const told = log.entries.map(({ level, facts }) => [level, (facts as { error: PosterError }).error.message]);
 	assert.deepEqual(told, [['warn', `the roster has no miner ${minerAddress(miner)}`]]);
@@ -80,7 +80,7 @@ test('a node starts with a miner that its roster lacks, says so, and signs for i
 	assert.equal((await sign(own))?.type, 'signed');
 });
 
-test("a node starts without the key of the roster's sender: it may be the new one's, or the roster an older one", async () => {
+test("a node starts without the sender's key, because its roster may be outdated", async () => {
 	const { wallet, sign } = await setup(rosterOf(foreign));
 	await assert.rejects(wallet.checkKey(miner), (error) => isPosterError(error, 'wallet-no-key'));
 	wallet.setRoster(rosterOf(own));

@@ -22,7 +22,7 @@ after(() => rm(root, { recursive: true, force: true }));
 
 const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text, '/etc/poster/config.toml');
 
-/** Each bad config and what its complaint must name. */
+/** Invalid configs and their expected errors. */
 const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
 	['[network]\nlisten = "/ip4/0.0.0.0/tcp/1"', 'config-invalid', /network\.listen: expected an array/],
 	['[network]\nlisten = []', 'config-invalid', /network\.listen: length must be at least 1/],
@@ -79,7 +79,7 @@ for (const [text, code, names] of bad) {
 	});
 }
 
-test('a letter left out of any section or option names the right one', () => {
+test('a name with a missing letter gets the right suggestion', () => {
 	const names = configTable()
 		.split(/^## /m)
 		.flatMap((part) => {
@@ -97,7 +97,7 @@ test('a letter left out of any section or option names the right one', () => {
 	);
 });
 
-test('many complaints are listed up to a bound, then counted', () => {
+test('errors beyond the limit are only counted', () => {
 	const text = Array.from({ length: 30 }, (_, i) => `zzzz${i} = 1`).join('\n');
 	assert.throws(
 		() => parse(text),
@@ -113,7 +113,7 @@ test('an empty file is a node without roles, with every default', () => {
 	assert.equal(config.epochMs, undefined);
 });
 
-test('roles are what is configured; amounts, ids, slots and paths come out ready for use', () => {
+test('sections enable roles, and amounts, ids, slots and paths are parsed', () => {
 	const config = parse(`
 [chain]
 url = "ws://127.0.0.1:1234/rpc/v1"
@@ -153,7 +153,7 @@ test('a source of parameters is a gateway, a folder or the mesh', () => {
 	}
 });
 
-test('test parameters are refused where real storage is proven, and nowhere else', () => {
+test('test parameters are refused only on public networks', () => {
 	const config = parse('[proofs]\ntest_parameters = "x"');
 	for (const network of ['mainnet', 'testnetnet', 'calibrationnet']) {
 		assert.throws(
@@ -165,13 +165,13 @@ test('test parameters are refused where real storage is proven, and nowhere else
 	checkNetwork(parse(''), 'mainnet');
 });
 
-test('the epoch is configured, known of the network, or to be learned', () => {
+test('the epoch duration comes from the config, the network name or measurement', () => {
 	assert.equal(configuredEpochMs(parse('epoch_ms = 400'), 'mainnet'), 400);
 	assert.equal(configuredEpochMs(parse(''), 'calibrationnet'), 30_000);
 	assert.equal(configuredEpochMs(parse(''), 'testing'), undefined);
 });
 
-test('the commented config means what an empty one means, and what its values say', () => {
+test('the commented template parses to the defaults plus the given values', () => {
 	assert.deepEqual(parse(commentedConfig({})), parse(''));
 	const text = commentedConfig({ chain: { url: 'ws://h/rpc/v1' }, prover: { slots: [{ kind: 'gpu', device: 1 }] } });
 	const config = parse(text);
@@ -185,7 +185,7 @@ test('every commented option is valid when its comment sign is removed', () => {
 	assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover', 'submitter']);
 });
 
-test('docs/config.md holds the table of the options as they are', async () => {
+test('docs/config.md is up to date', async () => {
 	const page = await readFile(join(repository, 'docs/config.md'), 'utf8');
 	assert.ok(page.includes(configTable()), 'write it anew: npm run docs:config');
 });
@@ -212,7 +212,7 @@ test('every example config in bootstrap/ is valid', async () => {
 	]);
 });
 
-test('a file that a role cannot do without must be there; a missing disk must not stop the other disks', async () => {
+test('a missing required file is an error, but a missing storage path is not', async () => {
 	const file = join(root, 'config.toml');
 	await assert.rejects(loadConfig(file), (error) => {
 		assert.ok(isPosterError(error, 'config-missing'));
@@ -240,7 +240,7 @@ test('a file that a role cannot do without must be there; a missing disk must no
 	);
 });
 
-test('the program of a worker must be there, and is no path that begins in its own folder', async () => {
+test('a worker program must exist and must not be a relative path', async () => {
 	const file = join(root, 'config.toml');
 	const sections = {
 		'prover.slots.worker': '[prover]\nslots = [{}, { worker = WORKER }]',
@@ -264,7 +264,7 @@ test('the program of a worker must be there, and is no path that begins in its o
 	}
 });
 
-test('what is no text reaches no terminal as it is', () => {
+test('syntax errors contain no control characters', () => {
 	assert.throws(
 		() => parse('\u0007\u001b[31m = 1\n'),
 		(error) => isPosterError(error, 'config-syntax') && !/[\p{Cc}--\n]/v.test(error.message),

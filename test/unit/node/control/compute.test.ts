@@ -52,7 +52,7 @@ function runsWith(
 	);
 }
 
-test('a miner that the roster does not name is refused with those that it names, also without a chain', async () => {
+test("an unknown miner is refused with the roster's miners, even without a full node", async () => {
 	for (const submit of [false, true]) {
 		const asked = { miner: actorId(9999), deadline: deadlineIndex(1), submit };
 		await assert.rejects(runsOf(1000, 1001).start(asked), (error) => {
@@ -63,7 +63,7 @@ test('a miner that the roster does not name is refused with those that it names,
 	}
 });
 
-test('without a miner the only one is meant, and of several none', async () => {
+test('the miner may be omitted only if the roster has exactly one', async () => {
 	const asked = { deadline: deadlineIndex(1), submit: false };
 	await assert.rejects(runsOf(1000).start(asked), (error) => isPosterError(error, 'compute-no-chain'));
 	await assert.rejects(runsOf(1000, 1001).start(asked), (error) => isPosterError(error, 'compute-which-miner'));
@@ -86,7 +86,7 @@ const due = [{ partition: partitionIndex(0), sectorCount: 2, sectorRoot: hex32('
 
 const announce = async (): Promise<DryRun> => ({ challenge, due });
 
-/** On a chain node where nothing that is announced arrives. */
+/** A chain node that never receives its own announcements. */
 function announcing(options: Partial<ComputeOptions> = {}) {
 	const events: Event[] = [];
 	// A minute passes in each round.
@@ -104,7 +104,7 @@ function announcing(options: Partial<ComputeOptions> = {}) {
 	return { runs, events };
 }
 
-test('a run whose announcement never arrives here ends as failed, says so, and is taken back', async () => {
+test('a run whose announcement never arrives fails and is retracted', async () => {
 	const { runs, events } = announcing();
 	const id = await runs.start(asked);
 	await until('it ended', () => runs.state(id)?.state !== 'running');
@@ -114,7 +114,7 @@ test('a run whose announcement never arrives here ends as failed, says so, and i
 	assert.equal(events[0]?.type, 'dry-run-cancel');
 });
 
-test('a run that is cancelled is told as cancelled, and what ends it later does not change that', async () => {
+test('a cancelled run stays cancelled', async () => {
 	const { runs, events } = announcing();
 	const id = await runs.start(asked);
 	assert.equal(runs.cancel(id), true);
@@ -124,7 +124,7 @@ test('a run that is cancelled is told as cancelled, and what ends it later does 
 	assert.equal(runs.cancel('none'), false);
 });
 
-test('more runs than are remembered are possible, since none goes on for ever', async () => {
+test('finished runs are evicted to make room for new ones', async () => {
 	const { runs } = announcing({ nonce: nonces() });
 	for (let started = 0; started <= limits.computeRuns; started++) {
 		const id = await runs.start(asked);
@@ -132,13 +132,13 @@ test('more runs than are remembered are possible, since none goes on for ever', 
 	}
 });
 
-test('a run that nobody in the mesh could take ends, says so, and is taken back', async () => {
+test('a run fails and is retracted when no prover is available', async () => {
 	const [me, prover] = view([]).peers;
 	assert.ok(me !== undefined && prover !== undefined);
 	const key = challengeKey('testing', challenge);
 	const waiting = item({ key, kind: 'dry', epochsLeft: 40 });
 	const held = { ...waiting, holders: [holder()] };
-	/** Whether the mesh is found unable to prove. */
+	/** True if the run fails for lack of a prover. */
 	const isGivenUp = async (change: Partial<View>): Promise<boolean> => {
 		let rounds = 0;
 		const shown = viewOf(view([waiting], change));
@@ -165,7 +165,7 @@ test('a run that nobody in the mesh could take ends, says so, and is taken back'
 	assert.equal(await isGivenUp({ ...idle, items: [{ ...waiting, result }] }), false, 'it is proven');
 });
 
-test('a bug while a run is followed ends the node', async () => {
+test('an unexpected error in a run is fatal', async () => {
 	const failed = Promise.withResolvers<unknown>();
 	const bug = new TypeError('a bug');
 	const { runs } = announcing({
@@ -178,7 +178,7 @@ test('a bug while a run is followed ends the node', async () => {
 	assert.equal(await failed.promise, bug);
 });
 
-test('what is to be sent is the deadline that is due, not the same one of the day before, which is known still', async () => {
+test('submit follows the due deadline, not that of the previous proving period', async () => {
 	const yesterday = item({ epochsLeft: -2_840, result, submission: submission('done') });
 	const due = item({ key: challengeKeyOf('77'.repeat(16)), epochsLeft: 40 });
 	const runs = runsWith(
@@ -196,14 +196,14 @@ test('what is to be sent is the deadline that is due, not the same one of the da
 	);
 });
 
-test('a node without a chain would never see that a proof is on it: what is to be sent is followed elsewhere', async () => {
+test('submit is refused on a node without a full node', async () => {
 	const runs = runsWith([1000], {}, { view: viewOf(view([item({ epochsLeft: 40 })])) });
 	await assert.rejects(runs.start({ deadline: item({}).deadline, submit: true }), (error) =>
 		isPosterError(error, 'compute-no-chain'),
 	);
 });
 
-test('a run without a chain is taken back by the chain node that announced it', async () => {
+test('a remotely announced run is retracted through its announcer', async () => {
 	const network = new MemoryNetwork();
 	const [here, there] = [network.node(self), network.node(other)];
 	for (const node of [here, there]) {

@@ -70,7 +70,7 @@ async function codeOf(response: Response): Promise<string> {
 	return ((await response.json()) as { error: { code: string } }).error.code;
 }
 
-test('a client is told for how long an idle connection stays: no request goes out on one that ends', async (t) => {
+test('responses advertise the keep-alive timeout', async (t) => {
 	const { call } = await running(t);
 	const response = await call('/status');
 	await response.text();
@@ -80,7 +80,7 @@ test('a client is told for how long an idle connection stays: no request goes ou
 	);
 });
 
-test('without the token nothing but the metrics answers', async (t) => {
+test('only /metrics works without the token', async (t) => {
 	const { url, source } = await running(t);
 	for (const path of [
 		'/claims',
@@ -104,7 +104,7 @@ test('without the token nothing but the metrics answers', async (t) => {
 	assert.equal(await (await fetch(`${url}/metrics`)).text(), 'poster_x 1\n');
 });
 
-test('a request under another host name is refused, token or not: a web page may have resolved it to this machine', async (t) => {
+test('a foreign Host header is refused even with the token, which prevents DNS rebinding', async (t) => {
 	const { url } = await running(t);
 	for (const path of ['/metrics', '/claims']) {
 		const status = await new Promise((resolve, reject) => {
@@ -118,7 +118,7 @@ test('a request under another host name is refused, token or not: a web page may
 	}
 });
 
-test('address and token lie in a file that only the owner reads, and it goes with the server', async () => {
+test('control.json is private and is removed on close', async () => {
 	const file = join(root, 'own.json');
 	const server = await startControl(fresh(), { address: '127.0.0.1:0', file }, silent);
 	assert.equal((await stat(file)).mode & 0o777, 0o600);
@@ -132,7 +132,7 @@ test('address and token lie in a file that only the owner reads, and it goes wit
 	await assert.rejects(fetch(server.url));
 });
 
-test('a port in use is named', async (t) => {
+test('a port in use is reported', async (t) => {
 	const { url } = await running(t);
 	const address = url.slice('http://'.length);
 	const options = { address, file: join(root, 'never.json') };
@@ -171,7 +171,7 @@ test('bans are listed by name, and lifted by name or peer id, each once', async 
 	assert.deepEqual(source.banned, []);
 });
 
-test('claims and status are the view of the node', async (t) => {
+test("claims and status reflect the node's view", async (t) => {
 	const { call } = await running(t);
 	const claims = (await (await call('/claims')).json()) as ClaimsReport;
 	assert.deepEqual(
@@ -188,7 +188,7 @@ test('claims and status are the view of the node', async (t) => {
 	assert.equal((await call('/nothing')).status, 404);
 });
 
-test('claims leave out what is closed for long, and who asks for no items has none made', async (t) => {
+test('claims omits old deadlines, and other routes build no job views', async (t) => {
 	const closed = [1, limits.claimsShownEpochs, limits.claimsShownEpochs + 1].map((ago) => item({ epochsLeft: -ago }));
 	const { call, source } = await running(t, new FakeControlSource(view([item(), ...closed]), roster, operator));
 	const { claims } = (await (await call('/claims')).json()) as ClaimsReport;
@@ -201,7 +201,7 @@ test('claims leave out what is closed for long, and who asks for no items has no
 	assert.deepEqual(source.shown, [3, 0, 0]);
 });
 
-test('a newer roster of the operator is taken, an older, a forged and a broken one are refused', async (t) => {
+test('a newer roster is accepted; older, forged and malformed ones are refused', async (t) => {
 	const { call, source } = await running(t);
 	const post = (bytes: Uint8Array): Promise<Response> => call('/roster', { method: 'POST', body: Buffer.from(bytes) });
 	const next = signRoster(withoutPeer(roster.roster, 'a'), operator);
@@ -214,7 +214,7 @@ test('a newer roster of the operator is taken, an older, a forged and a broken o
 	assert.equal(await codeOf(await post(Buffer.from('garbage'))), 'roster-bad');
 });
 
-test('a run is started with what was asked for; nonsense is refused before the node sees it', async (t) => {
+test('POST /compute validates its body and passes it on', async (t) => {
 	const { call, source } = await running(t);
 	const post = (body: string): Promise<Response> => call('/compute', { method: 'POST', body });
 	const response = await post('{"deadline":5,"miner":1000,"submit":true}');
@@ -242,7 +242,7 @@ test('a run is started with what was asked for; nonsense is refused before the n
 	assert.equal(source.asked.length, 1);
 });
 
-test('a body above its bound is refused', async (t) => {
+test('an oversized body is refused', async (t) => {
 	const { call, source } = await running(t);
 	assert.equal((await call('/compute', { method: 'POST', body: 'x'.repeat(limits.controlBodyBytes + 1) })).status, 413);
 	assert.equal((await call('/roster', { method: 'POST', body: Buffer.alloc(limits.rosterBytes + 1) })).status, 413);
@@ -252,7 +252,7 @@ test('a body above its bound is refused', async (t) => {
 	assert.deepEqual(source.asked, []);
 });
 
-test('a bug of the node is told to its log, not to the client', async (t) => {
+test('an internal error goes to the log and not to the client', async (t) => {
 	const source = fresh();
 	source.debugMesh = () => {
 		throw new TypeError('inner secret');
@@ -264,7 +264,7 @@ test('a bug of the node is told to its log, not to the client', async (t) => {
 	assert.equal(errors.length, 1);
 });
 
-test('events reach every reader in order; who leaves is forgotten', async (t) => {
+test('events arrive in order, and a client that leaves is unsubscribed', async (t) => {
 	const { call, source } = await running(t);
 	const leaving = new AbortController();
 	const response = await call('/events', { signal: leaving.signal });
@@ -283,7 +283,7 @@ test('events reach every reader in order; who leaves is forgotten', async (t) =>
 	await until('the reader is gone', () => source.listeners === 0);
 });
 
-test('a reader of events that does not read is cut off, and costs no other its events', async (t) => {
+test('a stalled event client is disconnected without affecting others', async (t) => {
 	const { call, source } = await running(t);
 	const slow = await call('/events');
 	await until('the reader is there', () => source.listeners === 1);
@@ -297,10 +297,10 @@ test('a reader of events that does not read is cut off, and costs no other its e
 	assert.equal((await call('/events')).status, 200);
 });
 
-test('event streams beyond the bound are refused, and a place is free again when one ends', async (t) => {
+test('event streams are limited, and closing one frees its slot', async (t) => {
 	const { call, source } = await running(t);
 	const leaving = new AbortController();
-	// Kept to the end: fetch cancels the body of a response that nothing refers to any more.
+	// Keep references, because fetch cancels the body of a garbage-collected response.
 	const open: Response[] = [];
 	while (open.length < limits.controlStreams) open.push(await call('/events', { signal: leaving.signal }));
 	const refused = await call('/events');
@@ -312,7 +312,7 @@ test('event streams beyond the bound are refused, and a place is free again when
 	assert.equal((await call('/events')).status, 200);
 });
 
-test('the end of the server ends its streams', async (t) => {
+test('closing the server ends its event streams', async (t) => {
 	const source = fresh();
 	const file = join(root, 'ending.json');
 	const server = await startControl(source, { address: '127.0.0.1:0', file }, silent);
@@ -325,7 +325,7 @@ test('the end of the server ends its streams', async (t) => {
 	await response.text().catch(() => undefined);
 });
 
-test('a winning PoSt is asked for in whole, and answered with the proof; nonsense does not reach the node', async (t) => {
+test('POST /winning-post validates its body and returns the proof', async (t) => {
 	const { call, source } = await running(t);
 	const good = { miner: 1000, proofType: 3, randomness: `${'5b'.repeat(31)}1b`, sector: 7, commR: 'ab'.repeat(32) };
 	const post = (body: object): Promise<Response> =>
@@ -352,7 +352,7 @@ test('a winning PoSt is asked for in whole, and answered with the proof; nonsens
 	assert.deepEqual([off.status, await codeOf(off)], [409, 'winning-off']);
 });
 
-test('a stop is passed on', async (t) => {
+test('POST /stop reaches the node', async (t) => {
 	const { call, source } = await running(t);
 	assert.equal((await call('/stop', { method: 'POST' })).status, 202);
 	assert.equal(source.stops, 1);

@@ -17,7 +17,7 @@ async function scrape(...views: readonly View[]): Promise<readonly string[]> {
 	return (await metrics.text()).split('\n').filter((line) => line.startsWith('poster_'));
 }
 
-test('what is due is told by phase, and the time until the first close that lacks a proof', async () => {
+test('gauges count due partitions by phase and show the time left for unproven ones', async () => {
 	const lines = await scrape(
 		view([
 			item({ epochsLeft: 40, holders: [holder()] }),
@@ -50,7 +50,7 @@ test('what is due is told by phase, and the time until the first close that lack
 	assert.ok(!lines.some((line) => /missed/.test(line)), 'a closed deadline is not due any more');
 });
 
-test('what is over is told as 0, not as what it was', async () => {
+test('a label that disappears drops to 0', async () => {
 	const alarm = { code: 'infeasible', subject: 'capacity', facts: {} } as const;
 	const lines = await scrape(view([item()], { alarms: [alarm] }), view([]));
 	assert.ok(lines.includes('poster_partitions{phase="open"} 0'), lines.join('\n'));

@@ -22,21 +22,21 @@ async function failure(run: Promise<unknown>): Promise<PosterError> {
 	return error;
 }
 
-test('a folder is made with those above it, and once more without harm, also by many at a time', async () => {
+test('makeFolder creates parents, is idempotent and is safe to call concurrently', async () => {
 	const folder = join(root, 'a', 'b', 'c');
 	await Promise.all([makeFolder(folder), makeFolder(folder), makeFolder(join(folder, 'd'))]);
 	await makeFolder(folder);
 	assert.equal((await stat(join(folder, 'd'))).mode & 0o777, 0o700);
 });
 
-test('where nothing can be made, that is said at once', { skip: process.platform !== 'linux' }, async () => {
+test('makeFolder fails promptly where nothing can be created', { skip: process.platform !== 'linux' }, async () => {
 	for (const folder of ['/proc/poster', '/proc/poster/home']) {
 		assert.equal((await failure(makeFolder(folder))).code, 'file-io', folder);
 		assert.equal((await failure(writeFileAtomic(join(folder, 'file'), '', 0o600))).code, 'file-io', folder);
 	}
 });
 
-test('a file in the way is named, with what to do', async () => {
+test('a file that blocks the path is reported with advice', async () => {
 	const file = join(root, 'file');
 	await writeFile(file, 'x');
 	for (const folder of [file, join(file, 'below')]) {

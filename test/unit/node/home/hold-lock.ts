@@ -1,4 +1,4 @@
-/** Takes the lock given as the argument, says how that went, and holds it until it is killed or its stdin ends. */
+/** Takes the given lock, prints the outcome, and holds the lock until stdin closes. */
 import { lockHome } from '../../../../src/node/home/lock.ts';
 
 try {

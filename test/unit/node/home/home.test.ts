@@ -23,7 +23,7 @@ async function makeHome(): Promise<Home & { operatorKey: Ed25519Identity }> {
 const rejects = (promise: Promise<unknown>, code: string, pattern = /./): Promise<void> =>
 	assert.rejects(promise, (error) => isPosterError(error, code) && pattern.test(error.message));
 
-test('a home is read back as it was made; only the owner may read its secrets', async () => {
+test('a home round-trips, and only its owner can read the secrets', async () => {
 	const made = await makeHome();
 	const read = await openHome(made.paths.root);
 	assert.equal(read.identity.id, made.identity.id);
@@ -48,7 +48,7 @@ test('keys are never overwritten', async () => {
 	assert.deepEqual(await readFile(paths.identityKey), before);
 });
 
-test("an operator's key that lies there alone is not overwritten either", async () => {
+test('a lone operator key is not overwritten', async () => {
 	const home = await makeHome();
 	const { paths, operatorKey } = home;
 	await rm(paths.identityKey);
@@ -57,14 +57,14 @@ test("an operator's key that lies there alone is not overwritten either", async 
 	assert.equal((await readOperatorKey(home)).id, operatorKey.id);
 });
 
-test('a folder that is no home says how to make one', async () => {
+test('opening an uninitialized directory suggests init', async () => {
 	await assert.rejects(
 		openHome(join(root, 'nowhere')),
 		(error) => isPosterError(error, 'home-missing') && /init/.test(error.advice ?? ''),
 	);
 });
 
-test('a secret that others may read is refused, whichever it is', async () => {
+test('any secret that others can read is refused', async () => {
 	for (const file of ['identityKey', 'meshKey', 'operatorKey'] as const) {
 		const home = await makeHome();
 		const { paths } = home;
@@ -130,7 +130,7 @@ test('a mesh key has the three lines and the 95 bytes of a libp2p swarm key', ()
 	}
 });
 
-test('all paths lie in the home', () => {
+test('all paths are inside the home', () => {
 	const paths = homePaths('some/where');
 	for (const path of Object.values(paths)) assert.ok(path.startsWith(paths.root), path);
 });

@@ -21,7 +21,7 @@ async function holder(path: string): Promise<{ child: ChildProcess; said: string
 	return { child, said: String(said).trim() };
 }
 
-test('a home that a living process uses is refused with its pid, until it is killed', async () => {
+test("a locked home is refused with the holder's pid until the holder dies", async () => {
 	const path = newPath();
 	const { child, said } = await holder(path);
 	assert.equal(said, 'locked');
@@ -38,7 +38,7 @@ test('a home that a living process uses is refused with its pid, until it is kil
 	await lock.release();
 });
 
-test('a release leaves nothing behind, may be repeated, and spares the lock of the next holder', async () => {
+test("release removes the file, is idempotent and keeps the next holder's lock", async () => {
 	const path = newPath();
 	const lock = await lockHome(path);
 	await lock.release();
@@ -50,7 +50,7 @@ test('a release leaves nothing behind, may be repeated, and spares the lock of t
 	await once(child, 'exit');
 });
 
-test('the pid of a dead holder that was given to another process does not count', async () => {
+test('a reused pid does not hold the lock', async () => {
 	const path = newPath();
 	const lock = await lockHome(path);
 	const content = JSON.parse(await readFile(path, 'utf8'));
@@ -59,7 +59,7 @@ test('the pid of a dead holder that was given to another process does not count'
 	await (await lockHome(path)).release();
 });
 
-test('a torn lock file is taken over', async () => {
+test('a truncated lock file is taken over', async () => {
 	for (const content of ['', '{"pid":', '{"pid":-1,"started":""}', 'x'.repeat(100)]) {
 		const path = newPath();
 		await (await lockHome(path)).release();
@@ -68,7 +68,7 @@ test('a torn lock file is taken over', async () => {
 	}
 });
 
-test('of many that start at once exactly one gets the home', async () => {
+test('exactly one of many concurrent processes gets the lock', async () => {
 	const path = newPath();
 	const all = await Promise.all(Array.from({ length: 4 }, () => holder(path)));
 	assert.deepEqual(all.map(({ said }) => said).sort(), ['home-in-use', 'home-in-use', 'home-in-use', 'locked']);

@@ -15,7 +15,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const owner = nodeId('owner');
 const ENTRIES = 200;
 
-/** More than one table of LevelDB, and a log. */
+/** Enough data for several LevelDB tables and a log. */
 async function filled(): Promise<string> {
 	const folder = join(root, 'good');
 	const store = await openNodeStore(folder, owner, silentLog);
@@ -29,8 +29,8 @@ async function filled(): Promise<string> {
 const good = await filled();
 const filesLike = (pattern: RegExp): readonly string[] => readdirSync(good).filter((name) => pattern.test(name));
 
-test('a store of which a table or the list of tables is damaged is moved aside, and the node begins anew', async () => {
-	// The last ones may not be in the list yet.
+test('a store with a corrupt table or MANIFEST is moved aside and replaced', async () => {
+	// The newest tables may not be in the MANIFEST yet.
 	const [table = ''] = filesLike(/\.ldb$/);
 	const [list = ''] = filesLike(/^MANIFEST/);
 	const damages: readonly (readonly [name: string, damage: (path: string) => void])[] = [
@@ -59,7 +59,7 @@ test('a store of which a table or the list of tables is damaged is moved aside, 
 	}
 });
 
-test('a store over which three starts in a row died is moved aside by the fourth, and only then', async () => {
+test('a store is moved aside only after three consecutive crashes while opening it', async () => {
 	const folder = join(root, 'deadly');
 	await cp(good, folder, { recursive: true });
 	const opening = `${folder}.opening`;
@@ -75,7 +75,7 @@ test('a store over which three starts in a row died is moved aside by the fourth
 	}
 });
 
-test('a store of others, or one in use, stays where it is', async () => {
+test("another node's store, or a locked one, is not moved", async () => {
 	await assert.rejects(openNodeStore(good, nodeId('other'), silentLog), { code: 'store-foreign' });
 	const store = await openNodeStore(good, owner, silentLog);
 	await assert.rejects(openNodeStore(good, owner, silentLog), { code: 'store-locked' });
