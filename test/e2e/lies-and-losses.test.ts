@@ -261,7 +261,7 @@ async function startStrangers(bench: MeshBench, door: readonly string[]): Promis
 	await cluster.startNodes(['wrong-key', 'outsider'], door);
 }
 
-/** Returns once all of them have been said. */
+/** Resolves once all false statements are published. */
 async function gossipLies(t: TestContext, bench: MeshBench, evil: ReadonlyMap<string, EvilMember>): Promise<void> {
 	const { challenge } = epochsOf(DEADLINE);
 	const say = async (name: string, ...what: Parameters<EvilMember['say']>): Promise<void> => {

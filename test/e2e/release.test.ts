@@ -8,12 +8,14 @@ import { test } from 'node:test';
 import { Cluster } from '../../src/cli/demo/cluster.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { openHome } from '../../src/node/home/home.ts';
-import { cli } from '../support/cli.ts';
+import { CLI_MAIN, cli } from '../support/cli.ts';
 import { SENDER, succeeds } from '../support/founder.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
 import { assertReleasedJson, RELEASE_DIR, released } from '../support/release.ts';
 import { until } from '../support/until.ts';
 
+const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
+const TRUST_TEST_KEY = import.meta.resolve('../fakes/published-test-key.ts');
 /** These need a whole demo, a benchmark or a ban. Their own tests call `assertReleasedJson`. */
 const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift'];
 
@@ -110,18 +112,14 @@ test('release 0.1 compatibility', async (t) => {
 		await onHome('roster network', 'renamed');
 		await run('init', '--home', join(folder, 'new'), '--miner', 'f01000', '--sender', SENDER);
 		await run('version');
-		const keys = ['--dir', join(folder, 'keys')];
-		await onHome(
-			'params fetch',
-			...keys,
-			'--size',
-			'2KiB',
-			'--for',
-			'verify',
-			'--source',
-			join(RELEASE_DIR, '../native/params'),
-		);
-		await onHome('params verify', ...keys);
+		const params = (...args: string[]) => {
+			const command = [CLI_MAIN, 'params', ...args, '--home', root, '--dir', join(folder, 'keys'), '--json'];
+			return [
+				JSON.parse(execFileSync(process.execPath, ['--import', TRUST_TEST_KEY, ...command], { encoding: 'utf8' })),
+			];
+		};
+		outputs['params fetch'] = params('fetch', '--size', '2KiB', '--for', 'verify', '--source', TEST_KEYS);
+		outputs['params verify'] = params('verify');
 		await run('params generate-test', '--dir', join(folder, 'generated'));
 	});
 

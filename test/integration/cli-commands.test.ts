@@ -33,7 +33,7 @@ async function madeHome(): Promise<string> {
 	return home;
 }
 
-/** A node behind its control API, on the home. */
+/** Serves the control API of a fake node in the home. */
 async function fakeNode(
 	t: { after(run: () => Promise<void>): void },
 	home: string,
@@ -83,46 +83,50 @@ test('a mesh grows: init, invite, init --join, roster add, show, remove', async 
 const refused: readonly (readonly [args: (home: string) => readonly string[], code: number, names: RegExp])[] = [
 	[() => ['clams'], 2, /Did you mean claims\?/],
 	[() => ['compute'], 2, /--deadline/],
-	[(home) => ['compute', '--home', home, '--deadline', '-1'], 2, /whole number from 0/],
-	[(home) => ['compute', '--home', home, '--deadline', '1', '--miner', 'f1abc'], 2, /no miner id/],
-	[() => ['init', '--home', newHome()], 2, /each --miner needs its --sender/],
-	[() => ['init', '--home', newHome(), '--miner', 'f01000', '--sender', 'f01000'], 2, /no f1 or f3 address/],
+	[(home) => ['compute', '--home', home, '--deadline', '-1'], 2, /integer from 0/],
+	[(home) => ['compute', '--home', home, '--deadline', '1', '--miner', 'f1abc'], 2, /Expected a miner address/],
+	[() => ['init', '--home', newHome()], 2, /one --sender per miner/],
+	[() => ['init', '--home', newHome(), '--miner', 'f01000', '--sender', 'f01000'], 2, /Expected an f1 or f3 address/],
 	[() => ['init', '--home', newHome(), '--join', join(root, 'none')], 3, /does not exist/],
-	[(home) => ['init', '--home', home, '--miner', 'f01000', '--sender', SENDER], 3, /holds identity\.key already/],
-	[() => ['init', '--home', newHome(), '--join', root], 3, /is a folder\n.*file itself/],
-	[() => ['init', '--home', '', '--miner', 'f01000', '--sender', SENDER], 2, /It is empty/],
+	[(home) => ['init', '--home', home, '--miner', 'f01000', '--sender', SENDER], 3, /already contains identity\.key/],
+	[() => ['init', '--home', newHome(), '--join', root], 3, /is a directory\n.*regular file/],
+	[() => ['init', '--home', '', '--miner', 'f01000', '--sender', SENDER], 2, /The path is empty/],
 	[() => ['init', '--home', newHome(), ...twice('--miner', 'f01000'), ...twice('--sender', SENDER)], 2, /given twice/],
 	[
 		() => ['init', '--home', newHome(), '--miner', 'f01000', '--miner', 'f02000', ...twice('--sender', SENDER)],
 		2,
-		/given twice\n.*each miner needs its own/,
+		/given twice\n.*Each miner needs its own/,
 	],
 	[
 		(home) => ['roster', 'miner', 'add', 'f02000', '--sender', SENDER, '--home', home],
 		3,
 		/already the sender for f01000\n.*Each miner needs its own/,
 	],
-	[(home) => ['start', '--home', home, '--config', '/dev/zero'], 3, /no regular file\n/],
-	[(home) => ['roster', 'network', '', '--home', home], 2, /A name has 1 to 63/],
+	[(home) => ['start', '--home', home, '--config', '/dev/zero'], 3, /not a regular file\n/],
+	[(home) => ['roster', 'network', '', '--home', home], 2, /Expected 1 to 63/],
 	[
 		(home) => ['roster', 'miner', 'add', 'f01000', '--sender', SENDER, '--home', home],
 		3,
 		/f01000 is already in the roster\n.*miner sender/,
 	],
-	[(home) => ['roster', 'miner', 'sender', 'f01000', 'f0100', '--home', home], 2, /no f1 or f3 address/],
-	[(home) => ['roster', 'invite', '--home', home, '--out', root, '--address', address], 3, /is a folder\n/],
-	[() => ['devnet', '--dir', join(root, 'chain'), '--genesis', '/dev/zero'], 1, /no regular file\n.*docs\/devnet\.md/],
-	[() => ['start', '--home', newHome()], 3, /no home of a node.*\n.*poster-node init/],
+	[(home) => ['roster', 'miner', 'sender', 'f01000', 'f0100', '--home', home], 2, /Expected an f1 or f3 address/],
+	[(home) => ['roster', 'invite', '--home', home, '--out', root, '--address', address], 3, /is a directory\n/],
+	[
+		() => ['devnet', '--dir', join(root, 'chain'), '--genesis', '/dev/zero'],
+		1,
+		/not a regular file\n.*docs\/devnet\.md/,
+	],
+	[() => ['start', '--home', newHome()], 3, /is not initialized.*\n.*poster-node init/],
 	[(home) => ['start', '--home', home, '--config', '/none'], 3, /does not exist/],
-	[(home) => ['start', '--home', home, '--bootstrap', '/ip4/1.2.3.4/tcp/1'], 2, /no multiaddr with a whole peer id/],
-	[(home) => ['start', '--home', home, '--bootstrap', address.slice(0, -4)], 2, /no multiaddr with a whole peer id/],
+	[(home) => ['start', '--home', home, '--bootstrap', '/ip4/1.2.3.4/tcp/1'], 2, /not a multiaddr with a full peer id/],
+	[(home) => ['start', '--home', home, '--bootstrap', address.slice(0, -4)], 2, /not a multiaddr with a full peer id/],
 	[
 		(home) => ['roster', 'invite', '--home', home, '--out', homePaths(home).operatorKey, '--address', address],
 		3,
 		/already exists and is not an invitation/,
 	],
-	[(home) => ['claims', '--home', home], 4, /no node answers on the home.*\n.*poster-node start/],
-	[(home) => ['status', '--home', home], 4, /no node answers/],
+	[(home) => ['claims', '--home', home], 4, /no running node found in.*\n.*poster-node start/],
+	[(home) => ['status', '--home', home], 4, /no running node/],
 	[(home) => ['roster', 'remove', 'nobody', '--home', home], 3, /no peer nobody\n.*op/],
 	[
 		(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'prover'],
@@ -130,13 +134,13 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 		/not an Ed25519 peer id/,
 	],
 	[(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'provr'], 2, /Roles are chain,/],
-	[(home) => ['roster', 'set', 'op', '--home', home], 2, /nothing is named that is to change\n.*roster set op --slots/],
+	[(home) => ['roster', 'set', 'op', '--home', home], 2, /no option to change was given\n.*roster set op --slots/],
 	[(home) => ['roster', 'set', 'nobody', '--home', home, '--slots', '2'], 3, /no peer nobody\n.*op/],
-	[(home) => ['roster', 'set', 'op', '--home', home, '--slots', '65'], 2, /whole number from 0 to 64/],
-	[(home) => ['roster', 'invite', '--home', home, '--out', join(root, 'x')], 2, /needs an address/],
+	[(home) => ['roster', 'set', 'op', '--home', home, '--slots', '65'], 2, /integer from 0 to 64/],
+	[(home) => ['roster', 'invite', '--home', home, '--out', join(root, 'x')], 2, /needs a bootstrap address/],
 ];
 
-test('what cannot work is refused with its exit code, the reason and what to do, and no stack', async () => {
+test('bad input gives an exit code, a reason and advice, without a stack trace', async () => {
 	const home = await madeHome();
 	for (const [args, code, names] of refused) {
 		const line = args(home);
@@ -148,7 +152,7 @@ test('what cannot work is refused with its exit code, the reason and what to do,
 	}
 });
 
-test('a reader that has had enough ends a command without complaint', async () => {
+test('a closed stdout ends a command quietly', async () => {
 	const home = await madeHome();
 	const command = `set -o pipefail; "${process.execPath}" "${CLI_MAIN}" roster show --json --home "${home}" | true`;
 	const shell = spawn('bash', ['-c', command], { stdio: ['ignore', 'ignore', 'pipe'] });
@@ -180,10 +184,10 @@ test('with --json a failure is one JSON object on stdout; with --verbose it show
 test('with --json a wrong command line is one JSON object too, and nothing else', async () => {
 	const wrong: readonly (readonly [args: readonly string[], message: RegExp, advice: RegExp])[] = [
 		[['claims', '--wach', '--json'], /unknown option '--wach'/, /Did you mean --watch/],
-		[['compute', '--deadline', 'x', '--json'], /'x' is invalid.*whole number/, /--help/],
+		[['compute', '--deadline', 'x', '--json'], /'x' is invalid.*integer/, /--help/],
 		[['frobnicate', '--json'], /unknown command 'frobnicate'/, /--help/],
 		[['roster', 'add', '--json'], /'--id <peer id>' not specified/, /--help/],
-		[['init', '--home', newHome(), '--json'], /each --miner needs its --sender/, /Example/],
+		[['init', '--home', newHome(), '--json'], /one --sender per miner/, /Example/],
 	];
 	for (const [args, message, advice] of wrong) {
 		const { code, stdout, stderr } = await cli(...args);
@@ -205,14 +209,14 @@ test('a config with a misspelt key, test keys on mainnet and an open key file st
 	assert.equal(misspelt.code, 3);
 	assert.match(misspelt.stderr, /unknown option or section "provr"; did you mean "prover"\?/);
 	await writeFile(config, `[proofs]\ntest_parameters = "${root}"\n`);
-	assert.match((await cli('start', '--home', home)).stderr, /test_parameters is refused on testnetnet/);
+	assert.match((await cli('start', '--home', home)).stderr, /test_parameters is refused on mainnet/);
 	await chmod(join(home, 'identity.key'), 0o644);
 	const open = await cli('start', '--home', home);
 	assert.equal(open.code, 5);
 	assert.match(open.stderr, /chmod 600/);
 });
 
-test('a start is refused where the proofs of a GPU slot could not take its locks', async () => {
+test('start is refused if the lock directory of a GPU slot is not writable', async () => {
 	const [home, locks] = [await madeHome(), join(root, 'locks')];
 	await mkdir(join(locks, 'bellman.gpu.lock'), { recursive: true });
 	await writeFile(homePaths(home).config, `[prover]\nslots = [{ kind = "gpu", lock_dir = "${locks}" }]`);
@@ -238,12 +242,12 @@ test("a key that is not the operator's changes nothing", async () => {
 	assert.equal(result.code, 3, result.stderr);
 	assert.match(
 		result.stderr,
-		/operator\.key is no usable key: it is that of 12D3\w+, the operator of this mesh is 12D3/,
+		/operator\.key is not a usable key: it belongs to 12D3\w+, but the operator of this mesh is 12D3/,
 	);
 	assert.deepEqual(await readFile(roster), before);
 });
 
-test('claims and status ask the running node; where another token is wanted, or nobody answers, no node runs', async (t) => {
+test('claims and status ask the running node, and treat a refused token or a dead port as not running', async (t) => {
 	const home = await madeHome();
 	await fakeNode(t, home);
 	const table = await cli('claims', '--home', home);
@@ -262,7 +266,7 @@ test('claims and status ask the running node; where another token is wanted, or 
 	assert.equal((await cli('claims', '--home', home)).code, 4);
 });
 
-test('claims --watch goes on when the node was started again', async (t) => {
+test('claims --watch reconnects after the node restarts', async (t) => {
 	const home = await madeHome();
 	const first = await fakeNode(t, home);
 	const watch = spawn(process.execPath, [CLI_MAIN, 'claims', '--watch', '--json', '--home', home]);
@@ -276,7 +280,7 @@ test('claims --watch goes on when the node was started again', async (t) => {
 	});
 	await until('it shows the first node', () => told.reports > 0);
 	await first.close();
-	await until('it says that it waits', () => told.remarks.includes('waiting until it is back'));
+	await until('it says that it waits', () => told.remarks.includes('Waiting for it to return'));
 	const before = told.reports;
 	await fakeNode(t, home);
 	await until('it shows the second node', () => told.reports > before);
@@ -302,7 +306,7 @@ test('a roster change starts from what the running node knows and goes to it fir
 	const set = await cli('roster', 'set', 'x', '--home', home, ...given);
 	assert.match(
 		set.stdout,
-		/^Roster version 4: changed name, site, weight, slots, miners of x\.\nThe running node spreads it/,
+		/^Roster version 4: changed name, site, weight, slots, miners of x\.\nThe running node is publishing it/,
 	);
 	assert.equal(
 		(await cli('roster', 'set', id, '--home', home, '--roles', 'prover,storage', '--miners', 'all')).code,
@@ -339,7 +343,7 @@ test('compute follows its run, saves what was proven, and fails when a partition
 	const asked = source.asked.length;
 	const nowhere = await cli('compute', '--home', home, '--deadline', '7', '--out', join(home, 'identity.key'));
 	assert.equal(nowhere.code, 3);
-	assert.match(nowhere.stderr, /identity\.key.*\n.*a folder is needed/);
+	assert.match(nowhere.stderr, /identity\.key.*\n.*a directory is needed/);
 	assert.equal(source.asked.length, asked, 'nothing is proven that could not be saved');
 	source.runs.set('run-1', { ...run, state: 'failed' });
 	assert.equal((await cli('compute', '--home', home, '--deadline', '7')).code, 1);
@@ -357,7 +361,7 @@ test('compute follows its run, saves what was proven, and fails when a partition
 	});
 });
 
-test('a compute that is told to end takes its run back', async (t) => {
+test('an interrupted compute cancels its run', async (t) => {
 	for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 		const home = await madeHome();
 		const source = await fakeNode(t, home);
@@ -367,7 +371,7 @@ test('a compute that is told to end takes its run back', async (t) => {
 		});
 		t.after(() => child.kill('SIGKILL'));
 		const ended = once(child, 'close');
-		// It says so once it follows the run.
+		// The command prints this once the run has started.
 		await once(child.stderr, 'data');
 		child.kill(signal);
 		await until('the run is taken back', () => source.cancelled.includes('run-1'));
@@ -376,10 +380,10 @@ test('a compute that is told to end takes its run back', async (t) => {
 	}
 });
 
-test('bans are shown, and lifted by name; who is not banned cannot be', async (t) => {
+test('bans are shown, and lifted by name; lifting an unknown ban fails', async (t) => {
 	const home = await madeHome();
 	const source = await fakeNode(t, home);
-	assert.match((await cli('bans', '--home', home)).stdout, /refuses no member/);
+	assert.match((await cli('bans', '--home', home)).stdout, /No peers are banned/);
 	source.banned = [
 		{ peer: source.roster().roster.peers[0]?.id ?? nodeId(''), reason: 'garbage', leftMs: 59_000, times: 1 },
 	];
@@ -395,7 +399,7 @@ test('bans are shown, and lifted by name; who is not banned cannot be', async (t
 	assert.match(again.stderr, /op is not banned here/);
 });
 
-test('winning-prover answers what it cannot prove by its number, and goes on; a line without one ends it', async (t) => {
+test('winning-prover returns an error per failed request, and exits on a line without an id', async (t) => {
 	const home = await madeHome();
 	await fakeNode(t, home);
 	const zeros = Array.from({ length: 32 }, () => 0);
@@ -409,7 +413,7 @@ test('winning-prover answers what it cannot prove by its number, and goes on; a 
 	const requests = [
 		[{ id: 1 }, /expected object/],
 		[{ id: 2, task: task('StackedDrgWinning2KiBV1') }, /replicas/],
-		[{ id: 3, task: task('StackedDrgWindow2KiBV1_2', replica) }, /no winning type/],
+		[{ id: 3, task: task('StackedDrgWindow2KiBV1_2', replica) }, /expected a WinningPoSt proof type/],
 		[{ id: 4, task: task('StackedDrgWinning2KiBV1', replica, replica) }, /replicas/],
 		[{ id: 5, task: { ...task('StackedDrgWinning2KiBV1', replica), seed: [300] } }, /seed/],
 	] as const;
@@ -426,10 +430,10 @@ test('winning-prover answers what it cannot prove by its number, and goes on; a 
 	child.stdin.write('garbage\n');
 	const [[code], complaint] = await Promise.all([once(child, 'close'), text(child.stderr)]);
 	assert.equal(code, 1);
-	assert.match(complaint, /no request of a Damocles ext-prover/);
+	assert.match(complaint, /not a Damocles ext-prover request/);
 });
 
-test('stop asks the node to end', async (t) => {
+test('stop requests a shutdown', async (t) => {
 	const home = await madeHome();
 	const source = await fakeNode(t, home);
 	assert.equal((await cli('stop', '--home', home)).code, 0);

@@ -69,7 +69,7 @@ test('a machine joins by invitation while it waits, is named, is expelled, and b
 	const newcomer = await started(second);
 	assert.match(
 		newcomer.told(),
-		/is not in roster version.*\n.*roster add --id.*\n.*Waiting for a roster that names it/,
+		/is not in roster version.*\n.*roster add --id.*\n.*Waiting for a roster that lists this node/,
 	);
 	assert.equal((await status(second)).rosterVersion, 1);
 
