@@ -77,5 +77,5 @@ test('a file that cannot be read or written stops no node', async () => {
 	} finally {
 		await node.stop();
 	}
-	assert.ok(node.log.entries.some(({ message }) => /cannot be read/.test(message)));
+	assert.ok(node.log.entries.some(({ message }) => /cannot read the saved peer addresses/.test(message)));
 });
