@@ -8,6 +8,7 @@ import type { HeadChange } from '../../../../src/domain/chain.ts';
 import { monoMs } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { type MemoryMetrics, memoryMetrics } from '../../../support/memory-metrics.ts';
 import {
@@ -197,58 +198,29 @@ test('a failed subscribe call is retried', async (t) => {
 	assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total', { reason: 'chain-rpc' }), 2);
 });
 
-/** A clock on which only waits of exactly `ms` pass quickly. */
-const quickOnly = (ms: number): Clock => ({
-	...promptClock,
-	after: (wait, run) => systemClock.after(wait === ms ? 30 : wait, run),
-});
-
-test('a silent WebSocket is dropped even if TCP stays open', async (t) => {
-	let silent = true;
-	const opened = await follow(
-		t,
-		[
-			{
-				socket: subscribed((socket) => {
-					changes(socket, ['current', silent ? first : second]);
-					// Simulate a paused process or a cut cable: pings get no pong.
-					if (silent) socket.pause();
-					silent = false;
-				}),
-			},
-		],
-		quickOnly(limits.headConnectionSilenceMs / 2),
-	);
-	assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
-	assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total', { reason: 'chain-timeout' }), 1);
-});
-
-test('a live connection is renewed after exactly ten block delays without a head', async (t) => {
-	const waits: number[] = [];
-	const clock = quickOnly(version.BlockDelay * 1000 * limits.headSilenceEpochs);
-	const watched: Clock = {
-		...clock,
-		after(ms, run) {
-			waits.push(ms);
-			return clock.after(ms, run);
-		},
-	};
-	let silent = true;
-	const opened = await follow(
-		t,
-		[
-			{
-				socket: subscribed((socket) => {
-					changes(socket, ['current', silent ? first : second]);
-					silent = false;
-				}),
-			},
-		],
-		watched,
-	);
-	assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
-	assert.ok(waits.includes(300_000), 'the limit comes from the block delay');
-});
+for (const [rule, isPaused, waitMs, waits] of [
+	['a silent WebSocket is dropped even if TCP stays open', true, limits.headConnectionSilenceMs / 2, 2],
+	['a live connection is renewed after ten block delays without a head', false, 300_000, 1],
+] as const) {
+	test(rule, async (t) => {
+		const manual = new ManualClock();
+		const clock: Clock = { ...promptClock, after: (ms, run) => (ms === waitMs ? manual : systemClock).after(ms, run) };
+		let connections = 0;
+		const socket = subscribed((client) => {
+			changes(client, ['current', connections++ === 0 ? first : second]);
+			// Simulate a paused process or a cut cable: pings get no pong.
+			if (isPaused && connections === 1) client.pause();
+		});
+		const opened = await follow(t, [{ socket }], clock);
+		assert.deepEqual(kinds(await take(opened, 1)), [`current ${first}`]);
+		for (let i = 0; i < waits; i++) {
+			assert.equal(manual.timers, 1, `a timer of ${waitMs} ms is set`);
+			manual.advance(waitMs);
+		}
+		assert.deepEqual(kinds(await take(opened, 1)), [`current ${second}`]);
+		assert.equal(opened.metrics.total('poster_chain_head_subscriptions_lost_total', { reason: 'chain-timeout' }), 1);
+	});
+}
 
 test('server pings reset the liveness timer and head changes reset the stall timer', async (t) => {
 	for (const [ms, sign] of [
