@@ -14,7 +14,7 @@ groups:
           summary: "A deadline closes in {{ $value | humanizeDuration }} and a partition's proof is not on chain"
           action: "Run `poster-node claims` on a submitter, and on each prover if there is no proof yet"
       - alert: PosterAlarmCritical
-        expr: max by (code) (poster_alarms{code=~"deadline-missed|role-missing|chain-permission|infeasible|sender-refused|submission-refused|nothing-left-to-prove|key-cloned|verifier-unavailable"}) > 0
+        expr: max by (code) (poster_alarms{code=~"deadline-missed|role-missing|storage-unavailable|chain-permission|infeasible|sender-refused|submission-refused|nothing-left-to-prove|key-cloned|verifier-unavailable"}) > 0
         labels: { severity: critical }
         annotations:
           summary: "alarm {{ $labels.code }}"
