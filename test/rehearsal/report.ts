@@ -101,7 +101,7 @@ function targetsOf({ chain, index, baseline, peaks, stageMs, streamPercent }: Re
 		atMost('index time at 10x the sectors, factor', 10, growth('ms')),
 		atMost('memory at 10x the sectors, factor', 10, growth('peakRssMb')),
 		atMost('idle rescan at 10x the sectors, CPU ms', idleMs, baseline && index?.idleRescanCpuMs),
-		atLeast('checked streams, % of plain HTTP', 15, streamPercent),
+		atLeast('structure-checked streams, % of plain HTTP', 15, streamPercent),
 	];
 }
 
