@@ -157,6 +157,9 @@ export const networkLimits = {
 	directoryRenewMs: 22 * 3_600_000,
 	/** Interval between checks for records to renew. */
 	directoryLookMs: 60_000,
+	/** With more block keys than this waiting, they are provided at a longer interval: 1.3 million sectors take 2 hours. */
+	provideBacklog: 64,
+	provideBacklogIntervalMs: 5_000,
 	/** Interval between provides, and their timeout. One costs a mesh of 8 nodes about 100 ms of CPU. */
 	provideIntervalMs: 250,
 	provideMs: 30_000,

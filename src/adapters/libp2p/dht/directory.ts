@@ -149,8 +149,11 @@ export class DhtDirectory implements Directory {
 		} finally {
 			this.#busy = false;
 		}
+		// A large miner has over a thousand block keys per storage node. At full speed they keep every node busy for minutes.
+		const isBacklog = due.length > limits.provideBacklog && due.every(({ block }) => block !== ALL_BLOCKS);
+		const intervalMs = isBacklog ? limits.provideBacklogIntervalMs : limits.provideIntervalMs;
 		// Back off while no peer accepts records.
-		this.#schedule(Math.min(limits.provideIntervalMs * 2 ** this.#failures, limits.provideRetryMaxMs));
+		this.#schedule(Math.min(intervalMs * 2 ** this.#failures, limits.provideRetryMaxMs));
 	}
 
 	/** Moves the key to the back of the queue. */

@@ -17,7 +17,7 @@ const miner = actorId(1000);
 
 /** A DHT that accepts records only for these blocks. Timers fire at once. */
 function setup(taken: ReadonlySet<number>) {
-	const blocks = new Map([ALL_BLOCKS, 0, 1, 2].map((block) => [holdingsKey(miner, block).toString(), block]));
+	const blocks = new Map([ALL_BLOCKS, 0, 1, 2, ...taken].map((block) => [holdingsKey(miner, block).toString(), block]));
 	const provided: (number | undefined)[] = [];
 	const pauses: number[] = [];
 	const dht = {
@@ -63,4 +63,15 @@ test('provides back off while they fail and speed up after a success', async (t)
 	for (const block of [0, 1]) taken.add(block);
 	await until('it is quick again', () => pauses.slice(before).includes(limits.provideIntervalMs));
 	assert.ok(provided.length > 0);
+});
+
+test('the miner key is provided at once, and a backlog of block keys slowly', async (t) => {
+	const blocks = Array.from({ length: limits.provideBacklog + 2 }, (_, block) => block);
+	const { directory, provided, pauses } = setup(new Set([ALL_BLOCKS, ...blocks]));
+	t.after(() => directory.stop());
+	directory.provide(miner, blocks);
+	await until('all keys are provided', () => provided.length > blocks.length);
+	assert.deepEqual(provided, [ALL_BLOCKS, ...blocks]);
+	const { provideIntervalMs: fast, provideBacklogIntervalMs: slow } = limits;
+	assert.deepEqual(pauses.slice(0, 5), [fast, fast, slow, slow, fast]);
 });
