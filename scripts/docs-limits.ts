@@ -26,13 +26,13 @@ function subjectSection(subject: string): string {
 	const text = readFileSync(join(repository, `src/domain/limits/${subject}.ts`), 'utf8');
 	const [intro = '', ...blocks] = text.split(/^\t?(?=\/\/ )/m);
 	const title = `## ${/\/\*\* (.*)\.? \*\//.exec(intro)?.[1]?.replace(/\.$/, '') ?? subject}\n`;
-	const tables = [intro.slice(intro.indexOf('export const')), ...blocks].map((block) => {
+	const lists = [intro.slice(intro.indexOf('export const')), ...blocks].map((block) => {
 		const heading = /^\/\/ (.*)\.$/m.exec(block)?.[1];
-		const rows = groupsOf(block).map(row);
-		if (rows.length === 0) return '';
-		return `${heading === undefined ? '' : `### ${heading}\n\n`}| Limit | Value | Reason |\n|---|---|---|\n${rows.join('')}`;
+		const items = groupsOf(block).map(listItem);
+		if (items.length === 0) return '';
+		return `${heading === undefined ? '' : `### ${heading}\n\n`}${items.join('')}`;
 	});
-	return [title, ...tables.filter((table) => table !== '')].join('\n');
+	return [title, ...lists.filter((list) => list !== '')].join('\n');
 }
 
 /** A doc comment applies to every limit up to the next comment. */
@@ -54,9 +54,12 @@ function groupsOf(block: string): Group[] {
 	return groups;
 }
 
-function row({ names, reason }: Group): string {
-	const values = names.map((name) => display(name, valueAt(name)));
-	return `| ${names.map((name) => `\`${name}\``).join('<br>')} | ${values.join('<br>')} | ${reason.replaceAll('|', '\\|')} |\n`;
+function listItem({ names, reason }: Group): string {
+	const settings = names.map((name) => {
+		const value = display(name, valueAt(name));
+		return value === '' ? `**${name}**` : `**${name}** (${value})`;
+	});
+	return `- ${settings.join(', ')}: ${reason}\n`;
 }
 
 function valueAt(path: string): unknown {

@@ -7,7 +7,7 @@ import { limits } from '../../../src/domain/limits.ts';
 
 test('docs/limits.md is up to date and lists every limit', async () => {
 	const page = limitsPage();
-	const named = new Set([...page.matchAll(/`([\w.-]+)`(?=<br>| \|)/g)].map(([, name]) => name?.split('.')[0]));
+	const named = new Set([...page.matchAll(/\*\*([\w.-]+)\*\*/g)].map(([, name]) => name?.split('.')[0]));
 	assert.deepEqual(
 		Object.keys(limits).filter((name) => !named.has(name)),
 		[],
