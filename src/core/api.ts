@@ -1,18 +1,17 @@
 /**
- * The contract between the core and whatever runs it (the node's loop, the simulator): events in, effects out, all of
- * them plain data that nobody changes after it was handed over. The core reads no clock, draws no random number and
- * does no I/O, so the same events give the same decisions, bit for bit.
+ * The contract between the core and its runner, which is the node's loop or the simulator. Events go in and effects
+ * come out, all as immutable plain data. The core reads no clock, uses no randomness and does no I/O, so the same
+ * events always give the same output.
  *
- * Entry points (poster.ts): `createState(config, recovered): State`, `step(state, event, now): Step`,
- * `view(state, now, shows): View`, `storedResults(state): StoredResult[]`. The first step after `createState` is a `tick`: it
- * makes the new incarnation durable and tells the mesh what this node still holds.
+ * The entry points are in poster.ts. The first event after `createState` must be a `tick`, which persists the new
+ * incarnation and publishes this node's first record.
  *
- * For every event the runner calls `step`; it writes `persist` (of up to 64 events together) in one synced batch and
- * only then carries out `after`, in order. An effect that names an answer is answered by exactly one such event, also
- * when it fails; until then the core waits, with the time limit that stands beside the effect.
+ * The runner calls `step` for each event. It writes `persist` in one synced batch, which may combine several steps, and
+ * only then executes `after` in order. An effect that names an answer gets exactly one, even if it fails.
  *
- * The state is changed by steps alone. Whoever wants to know more than a view shows reads it within `inspect` (wake.ts).
+ * Only `step` may change the state. To read more than `view` shows, use `inspect` (runtime/timers.ts).
  */
+
 import type { Write } from '../domain/write.ts';
 import type { Effect } from './api/effects.ts';
 

@@ -1,366 +1,343 @@
 /**
- * The core's state machine. It only dispatches: events change what is known, then every rule looks at the whole of it
- * again (level-triggered), so that nothing depends on having seen one particular event.
+ * The core's state machine, and the only code that sees every module's state. An event first updates the modules that
+ * it concerns. The rules then run in a fixed order. They are level-triggered: they act on the current state and never
+ * depend on having seen one particular event.
+ *
+ * A module never calls a higher one. It returns what happened, and this file passes that on.
  */
 
-import type { Envelope, Statement } from '../domain/envelope.ts';
-import { PosterError } from '../domain/errors.ts';
-import { limits } from '../domain/limits.ts';
-import {
-	announceDryRun,
-	announceDue,
-	cancelDryRun,
-	forgetAnnouncers,
-	onAnnouncement,
-	onTombstone,
-} from './announce.ts';
 import type { CoreConfig, Event, EventOf, Recovered, Step } from './api.ts';
-import { onChainLost, onHead, onView } from './chain.ts';
-import { claimWork } from './claim.ts';
-import { createEpochClock } from './epoch-clock.ts';
-import { onExtension, pruneExtensions } from './extensions.ts';
-import { forgetExhausted, onGatherEnded, onGathered, onGatherLost, onHoldersFound, planGathers } from './gather.ts';
-import { hedgeWork } from './hedge.ts';
+import * as deadlines from './deadlines/index.ts';
+import * as extensions from './extensions/index.ts';
+import * as leases from './leases/index.ts';
+import * as membership from './membership/index.ts';
+import * as proofs from './proofs/index.ts';
 import {
-	forgetHoldings,
-	isHoldingsPage,
-	onHoldings,
-	onHoldingsPage,
-	onOwnHoldings,
-	onOwnHoldingsChanged,
-	renewHoldings,
-} from './holdings.ts';
-import { beginIncarnation, heedOwnStatement } from './identity.ts';
-import { onLookedBack, onSearched } from './inclusion.ts';
-import {
-	healthChange,
-	isReachable,
-	onConnected,
-	onDisconnected,
-	onProbed,
-	onTick,
-	probeSilent,
-	stoodStill,
-} from './liveness.ts';
-import { checkFeasible, currentLoad } from './load.ts';
-import { fetchManifests, forgetManifests, onManifest } from './manifests.ts';
-import { adoptRoster, createRosterSlice } from './members.ts';
-import { checkMessages, onMessageChecked, onMessageProof, onSubmission } from './messages.ts';
-import { clearOldAlarms } from './outbox.ts';
-import { onOwnProver } from './own-prover.ts';
-import { assignSlots, onProved, onProveFailed, onProveProgress, onSlots, releaseHung } from './proving.ts';
-import { askHolders, onHolderAnswered } from './questions.ts';
-import { createRecordsSlice, heedEpoch, onRecord, recordChanged, sendRecord } from './records.ts';
-import { dropOrphans, onSetAside, recover } from './recovery.ts';
-import { onStopping, yieldLeases } from './release.ts';
-import { offerResults, onResult, onVerified, retryOwnVerifications, verifyCandidates } from './results.ts';
-import { forgetSenders } from './sender.ts';
-import { objectToSkips, onOpened, onRefusal } from './skips.ts';
-import { onMeasureFailed, onSlotTime, warnOfCrashes } from './slots.ts';
-import { SortedMap } from './sorted-map.ts';
-import type { State } from './state.ts';
-import { openAhead } from './storage.ts';
-import { driveSubmissions, onPrepared, onPrepareFailed, onPushed, onSigned, onSignFailed } from './submission.ts';
-import {
-	createSyncSlice,
-	driveSync,
-	onPullAsked,
-	onPulled,
-	onSyncAnswered,
-	onSyncAsked,
-	onSyncPeer,
-	resync,
-} from './sync.ts';
-import { learnDuration } from './timing.ts';
-import { touch } from './wake.ts';
-import { retireWorks, unsettled } from './works.ts';
+	createRuntime,
+	dropOrphans,
+	expireAlarms,
+	onSetAside,
+	type Runtime,
+	restore,
+	wakeAtNextTick,
+	withOwnTimer,
+} from './runtime/index.ts';
+import * as sectors from './sectors/index.ts';
+import * as slots from './slots/index.ts';
+import * as submission from './submission/index.ts';
+import * as sync from './sync/index.ts';
 
-export type { State } from './state.ts';
-export { storedResults, view } from './view.ts';
+export { storedResults, view } from './views/index.ts';
 
-/** A node's state at start, from what its store held. Throws `store-damaged` when an entry cannot be read. */
-export function createState(config: CoreConfig, recovered: Recovered): State {
-	if (config.roster.network !== config.network) {
-		throw new PosterError(
-			'roster-network',
-			`the roster is for ${config.roster.network}, the chain is ${config.network}`,
-			{
-				advice: 'Point the node at a full node of the roster’s network.',
-			},
-		);
-	}
+export interface State
+	extends Runtime,
+		membership.MembershipState,
+		extensions.ExtensionsState,
+		deadlines.DeadlinesState,
+		sectors.SectorsState,
+		proofs.ProofsState,
+		submission.SubmissionState,
+		slots.SlotsState,
+		leases.LeasesState,
+		sync.SyncState {
+	/** When the rules last ran. */
+	decidedAt: number;
+	/** When the current housekeeping interval started. */
+	housekeepingAt: number;
+	/** The earliest timer that housekeeping has set. */
+	housekeepingWakeAt: number;
+}
+
+/** The rules scan every partition, so large tables batch their events: 3,000 partitions allow five runs a second. */
+const PARTITIONS_PER_MS = 16;
+const HOUSEKEEPING_MS = 1_000;
+
+/** Builds a node's state from its store. Throws `roster-network` or `store-damaged`. */
+export function createState(config: CoreConfig, stored: Recovered): State {
 	const state: State = {
-		config,
-		now: 0,
-		out: { persist: [], after: [] },
-		dirty: true,
-		wakeAt: Number.MIN_SAFE_INTEGER,
-		slowWakeAt: Number.MIN_SAFE_INTEGER,
-		talkAt: Number.MIN_SAFE_INTEGER,
-		digestRevision: 0,
+		...createRuntime(config),
+		...membership.createMembershipState(config),
+		...extensions.createExtensionsState(),
+		...deadlines.createDeadlinesState(),
+		...sectors.createSectorsState(),
+		...proofs.createProofsState(),
+		...submission.createSubmissionState(),
+		...slots.createSlotsState(config),
+		...leases.createLeasesState(),
+		...sync.createSyncState(),
 		decidedAt: Number.MIN_SAFE_INTEGER,
-		slowAt: Number.MIN_SAFE_INTEGER,
-		orphans: [],
-		identity: {
-			incarnation: config.firstIncarnation,
-			sequence: 0,
-			reserved: 0,
-			cloned: false,
-			stopping: false,
-			started: false,
-		},
-		roster: createRosterSlice(config.roster, config.rosterHash),
-		clock: createEpochClock(config.epochMs, config.epochMsGuess),
-		peers: new SortedMap(),
-		liveness: { lastTickAt: null, health: 0, healthAt: 0, suspicion: false, resets: new SortedMap(), sampledAt: 0 },
-		records: createRecordsSlice(),
-		works: new SortedMap(),
-		announce: { pending: new SortedMap(), statements: new SortedMap() },
-		jobs: new SortedMap(),
-		slots: {
-			names: config.slots.slice(0, limits.slots),
-			out: [],
-			busy: new SortedMap(),
-			failures: new SortedMap(),
-			times: new SortedMap(),
-		},
-		durations: new SortedMap(),
-		manifests: new SortedMap(),
-		extensions: new SortedMap(),
-		holdings: { statements: new SortedMap(), own: new SortedMap(), datedFrom: null, renewedAt: null },
-		storage: { ordered: [], opened: new SortedMap() },
-		senders: new SortedMap(),
-		messages: new SortedMap(),
-		chain: { views: new SortedMap(), unread: new SortedMap(), reachable: false },
-		sync: createSyncSlice(0),
-		alarms: new SortedMap(),
-		ignored: new SortedMap(),
-		counters: new SortedMap(),
+		housekeepingAt: Number.MIN_SAFE_INTEGER,
+		housekeepingWakeAt: Number.MIN_SAFE_INTEGER,
 	};
-	recover(state, recovered);
+	updateDeadlines(state, (usage) =>
+		restore(state, stored, [
+			...membership.membershipReaders(state),
+			...extensions.extensionReaders(state),
+			...deadlines.deadlineReaders(state, usage),
+			...sectors.sectorReaders(state),
+			...proofs.proofReaders(state),
+			...submission.submissionReaders(state),
+			...slots.slotReaders(state),
+			...leases.leaseReaders(state),
+		]),
+	);
+	// Restoring repeats writes that are already in the store.
+	state.out = { persist: [], after: [] };
 	return state;
 }
 
-/** Takes in one event at monotonic time `now` (ms, integer, never going back). */
+/** Handles one event. `now` is monotonic time in whole milliseconds. */
 export function step(state: State, event: Event, now: number): Step {
 	state.now = now;
 	state.out = { persist: [], after: [] };
-	if (!state.identity.started) {
-		state.sync.startedAt = now;
-		beginIncarnation(state);
-		for (const work of state.works.values()) warnOfCrashes(state, work);
-	}
-	if (stoodStill(state)) resync(state);
-	apply(state, event);
-	if (state.dirty) touch(state);
-	if (event.type === 'tick' ? now >= state.wakeAt : state.dirty && now - state.decidedAt >= roundPauseMs(state)) {
-		decideAll(state);
-		converse(state);
-	} else if (now >= state.talkAt) {
-		converse(state);
-	}
+	if (!state.identity.started) start(state);
+	if (membership.wasPaused(state)) sync.resync(state);
+	if (!PASSIVE_EVENTS.has(event.type)) wakeAtNextTick(state);
+	(HANDLERS[event.type] as (state: State, event: Event) => void)(state, event);
+	if (state.dirty) wakeAtNextTick(state);
+	const pauseMs = Math.floor(state.partitions.size / PARTITIONS_PER_MS);
+	const areRulesDue = event.type === 'tick' ? now >= state.wakeAt : state.dirty && now - state.decidedAt >= pauseMs;
+	if (areRulesDue) runRules(state);
+	if (areRulesDue || now >= state.syncAt) runSync(state);
 	return state.out;
 }
 
-/** Nothing will be decided with a tick at this time. */
+/** True if a tick at `now` would do nothing. */
 export function isIdle(state: State, now: number): boolean {
-	const isQuiet = !state.dirty && now < state.wakeAt && now < state.talkAt;
-	return isQuiet && healthChange(state.liveness, now) === 0 && !isSlowDue(state, now);
+	const isQuiet = !state.dirty && now < state.wakeAt && now < state.syncAt;
+	return isQuiet && membership.healthChange(state.liveness, now) === 0 && !isHousekeepingDue(state, now);
 }
 
-/** A round of decisions looks at every item: with thousands of them a burst of events is decided on together. */
-function roundPauseMs(state: State): number {
-	return Math.floor(state.works.size / ITEMS_PER_MS);
+function start(state: State): void {
+	membership.beginCatchUp(state);
+	membership.beginIncarnation(state);
+	for (const partition of state.partitions.values()) leases.reportCrashes(state, partition);
 }
 
-/** Items for which rounds of decisions are a millisecond further apart: 3,000 are looked at five times a second. */
-const ITEMS_PER_MS = 16;
-/** Rules that wait for epochs are looked at this often. */
-const SLOW_RULES_MS = 1_000;
-
-/** What no rule waits for: exchanges with others, and this node's record. */
-function converse(state: State): void {
-	const { wakeAt } = state;
-	state.wakeAt = Number.MAX_SAFE_INTEGER;
-	driveSync(state);
-	sendRecord(state);
-	state.talkAt = state.wakeAt;
-	state.wakeAt = wakeAt;
-}
-
-function decideAll(state: State): void {
-	const { persist, after } = state.out;
-	const said = persist.length + after.length;
+function runRules(state: State): void {
+	const outputBefore = outputSize(state);
 	state.dirty = false;
 	state.decidedAt = state.now;
 	state.wakeAt = Number.MAX_SAFE_INTEGER;
-	probeSilent(state);
-	announceDue(state);
-	fetchManifests(state);
-	checkMessages(state);
-	const works = unsettled(state);
-	verifyCandidates(state, works);
-	retryOwnVerifications(state);
-	offerResults(state, works);
-	openAhead(state, works);
-	objectToSkips(state);
-	askHolders(state, works);
-	const load = currentLoad(state, works);
-	yieldLeases(state);
-	releaseHung(state);
-	const unstarted = claimWork(state, works, load);
-	hedgeWork(state, works, load, unstarted);
-	planGathers(state, load);
-	assignSlots(state, load);
-	driveSubmissions(state);
-	// What a rule has changed for another one is looked at with the next tick: a loop of rules has no end.
-	if (state.dirty || persist.length + after.length > said) touch(state);
+
+	membership.probeSilent(state, state.peerLeases.size > 0);
+	updateDeadlines(state, (usage) => deadlines.announceDue(state, usage));
+	deadlines.fetchManifests(state);
+	submission.validateMessages(state);
+
+	const active = state.partitions.values().filter((partition) => isActive(state, partition));
+	proofs.verifyCandidates(state, active);
+	leases.retryOwnVerifications(state);
+	proofs.offerResults(state, active);
+	proofs.planPrefetch(state, active);
+	leases.retryObjectedHolders(state, proofs.objectToSkips(state));
+	submission.checkSkips(state, active);
+	if (leases.scheduleJobs(state, active)) sync.repeatRecord(state);
+	submission.driveSubmissions(state);
+
+	// One rule may have enabled another. Rerun at the next tick, because looping here might not terminate.
+	if (state.dirty || outputSize(state) > outputBefore) wakeAtNextTick(state);
 	state.dirty = false;
 }
 
-function apply(state: State, event: Event): void {
-	if (event.type === 'tick') {
-		onTick(state);
-		everySecond(state);
-	} else if (event.type === 'statement') {
-		onStatement(state, event);
-	} else {
-		if (!isExchange(event)) touch(state);
-		takeIn(state, event);
+/** Most partitions in the table are finished, and the rules can pass over them. */
+function isActive(state: State, partition: deadlines.Partition): boolean {
+	return (
+		!proofs.isSettled(state, partition) ||
+		leases.isAwaitingTurn(state, partition) ||
+		submission.isCheckingSkips(state, partition)
+	);
+}
+
+function runSync(state: State): void {
+	state.syncAt = withOwnTimer(state, () => {
+		sync.driveSync(state);
+		sync.publishRecord(state);
+	});
+}
+
+/** Rules that are not urgent. They run at most once a second. */
+function runHousekeeping(state: State): void {
+	const isDue = isHousekeepingDue(state, state.now);
+	if (state.now - state.housekeepingAt >= HOUSEKEEPING_MS) state.housekeepingAt = state.now;
+	if (!isDue) return;
+	state.housekeepingWakeAt = withOwnTimer(state, () => {
+		updateDeadlines(state, (usage) => deadlines.retireExpired(state, usage));
+		deadlines.pruneManifests(state);
+		dropOrphans(state);
+		expireAlarms(state);
+		extensions.pruneExtensions(state);
+		sectors.renewHoldings(state);
+		leases.checkFeasible(state, leases.currentLoad(state));
+	});
+	if (outputSize(state) > 0) wakeAtNextTick(state);
+}
+
+function isHousekeepingDue({ housekeepingAt, housekeepingWakeAt, decidedAt }: State, now: number): boolean {
+	return now - housekeepingAt >= HOUSEKEEPING_MS && (decidedAt >= housekeepingAt || now >= housekeepingWakeAt);
+}
+
+function outputSize({ out }: Runtime): number {
+	return out.persist.length + out.after.length;
+}
+
+/** Runs an update that may retire partitions, then has the higher modules delete their data about those. */
+export function updateDeadlines(state: State, update: (usage: deadlines.Usage) => void): void {
+	update({
+		hasJob: ({ item }) => state.jobs.has(item.id),
+		hasResult: (partition) => proofs.bestResult(state, partition) !== null,
+		hasLiveMessage: (partition) => submission.liveMessageOf(state, partition) !== undefined,
+	});
+	const retired = deadlines.takeRetired(state);
+	for (const id of retired) {
+		sectors.forgetRefusals(state, id);
+		proofs.forgetProofs(state, id);
+		leases.forgetClaim(state, id);
 	}
+	submission.forgetSubmissions(state, retired);
 }
 
-/** Of an exchange with a peer: what it brings for the rules comes as statements of their own. */
-function isExchange({ type }: Event): boolean {
-	return type === 'sync-asked' || type === 'sync-answered' || type === 'pull-asked' || type === 'pulled';
-}
+/** These frequent events wake the rules only if their handlers ask for it. */
+const PASSIVE_EVENTS: ReadonlySet<Event['type']> = new Set([
+	'tick',
+	'statement',
+	'sync-asked',
+	'sync-answered',
+	'pull-asked',
+	'pulled',
+]);
 
-type Taken = Exclude<Event, { readonly type: 'tick' | 'statement' }>;
-
-const TAKE_IN: { readonly [T in Taken['type']]: (state: State, event: EventOf<T>) => void } = {
-	connected: (state, { peer }) => {
-		// A connection that this node made to ask it says nothing new of what it can give.
-		const isBack = !isReachable(state, peer);
-		onConnected(state, peer);
-		if (isBack) forgetExhausted(state, peer);
-		onSyncPeer(state, peer);
+const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T>) => void } = {
+	tick: (state) => {
+		if (membership.wasPaused(state)) leases.discardTimings(state);
+		membership.updateHealth(state);
+		runHousekeeping(state);
 	},
-	disconnected: onDisconnected,
-	probed: onProbed,
-	roster: (state, { roster, hash }) => {
-		if (!adoptRoster(state, roster, hash)) return;
-		forgetAnnouncers(state);
-		forgetHoldings(state);
-		forgetSenders(state);
+	statement: onStatement,
+	stopping: (state) => {
+		membership.beginShutdown(state);
+		leases.releaseAll(state);
 	},
-	stopping: onStopping,
 	'set-aside': onSetAside,
-	slots: onSlots,
-	measured: (state, { proofType, ms }) => {
-		learnDuration(state, proofType, ms);
-		recordChanged(state);
+
+	connected: (state, { peer }) => {
+		// Dialing a peer that was already reachable is no reason to forget its failures.
+		if (!membership.isReachable(state, peer)) leases.retryHolder(state, peer);
+		membership.onConnected(state, peer);
+		sync.requestSync(state, peer);
 	},
-	'slot-time': onSlotTime,
-	'measure-failed': onMeasureFailed,
-	head: onHead,
-	'chain-lost': onChainLost,
-	'chain-view': onView,
-	'dry-run': (state, { challenge, due }) => announceDryRun(state, challenge, due),
-	'dry-run-cancel': (state, { key }) => cancelDryRun(state, key),
-	'manifest-held': onManifest,
-	'manifest-failed': onManifest,
-	holdings: (state, { miner, sectors }) => onOwnHoldings(state, miner, sectors),
-	'holdings-changed': onOwnHoldingsChanged,
-	opened: onOpened,
-	'holders-found': onHoldersFound,
-	gathered: onGathered,
-	'gather-ended': onGatherEnded,
-	'gather-lost': onGatherLost,
-	'holder-answered': onHolderAnswered,
-	'prove-progress': onProveProgress,
-	proved: onProved,
-	'prove-failed': onProveFailed,
-	'own-prover': onOwnProver,
-	verified: (state, event) => {
-		onVerified(state, event);
-		onMessageProof(state, event);
+	disconnected: membership.onDisconnected,
+	probed: membership.onProbed,
+	roster: (state, { roster, hash }) => {
+		if (!membership.adoptRoster(state, roster, hash)) return;
+		updateDeadlines(state, (usage) => deadlines.pruneAnnouncers(state, usage));
+		sectors.pruneHoldings(state);
+		submission.pruneSenders(state);
+		leases.pruneProvers(state);
 	},
-	'message-checked': onMessageChecked,
-	prepared: onPrepared,
-	'prepare-failed': onPrepareFailed,
-	signed: onSigned,
-	'sign-failed': onSignFailed,
-	pushed: onPushed,
-	searched: onSearched,
-	'looked-back': onLookedBack,
-	'sync-asked': onSyncAsked,
-	'sync-answered': onSyncAnswered,
-	'pull-asked': onPullAsked,
-	pulled: onPulled,
+
+	head: deadlines.onHead,
+	'chain-lost': deadlines.onChainLost,
+	'chain-view': (state, { view }) => {
+		updateDeadlines(state, (usage) => deadlines.applyChainView(state, usage, view));
+		submission.applyMpool(state, view);
+		submission.reportSenderFault(state, view);
+		submission.detectMissed(state, view);
+	},
+	'dry-run': (state, { challenge, due }) =>
+		updateDeadlines(state, (usage) => deadlines.announceDryRun(state, usage, challenge, due)),
+	'dry-run-cancel': (state, { key }) => updateDeadlines(state, (usage) => deadlines.cancelDryRun(state, usage, key)),
+	'manifest-held': deadlines.onManifest,
+	'manifest-failed': deadlines.onManifest,
+
+	holdings: (state, event) => {
+		if (sectors.onOwnHoldings(state, event)) leases.retryHolder(state, state.config.self);
+	},
+	'holdings-changed': (state, event) => {
+		if (sectors.onOwnHoldingsChanged(state, event)) leases.retryHolder(state, state.config.self);
+	},
+	opened: sectors.onSectorsRead,
+
+	slots: (state, event) => {
+		slots.onSlots(state, event);
+		leases.releaseSlotless(state);
+	},
+	measured: slots.onMeasured,
+	'slot-time': slots.onSlotTime,
+	'measure-failed': slots.onMeasureFailed,
+	'own-prover': slots.onOwnProver,
+
+	'holders-found': leases.onHoldersFound,
+	gathered: leases.onGathered,
+	'gather-ended': leases.onGatherEnded,
+	'gather-lost': leases.onGatherLost,
+	'prove-progress': leases.onProveProgress,
+	proved: leases.onProved,
+	'prove-failed': leases.onProveFailed,
+	verified: onVerified,
+
+	'holder-answered': (state, event) => leases.retryObjectedHolders(state, submission.onHolderAnswered(state, event)),
+	'message-checked': submission.onMessageChecked,
+	prepared: submission.onPrepared,
+	'prepare-failed': submission.onPrepareFailed,
+	signed: submission.onSigned,
+	'sign-failed': submission.onSignFailed,
+	pushed: submission.onPushed,
+	searched: submission.onSearched,
+	'looked-back': submission.onLookedBack,
+
+	'sync-asked': sync.onSyncAsked,
+	'sync-answered': sync.onSyncAnswered,
+	'pull-asked': sync.onPullAsked,
+	pulled: sync.onPulled,
 };
 
-function takeIn(state: State, event: Taken): void {
-	const take = TAKE_IN[event.type] as (state: State, event: Taken) => void;
-	take(state, event);
+/**
+ * One verdict applies to every copy of the proof: this node's own, a peer's result, and any message that carries it.
+ */
+function onVerified(state: State, event: EventOf<'verified'>): void {
+	const partition = state.partitions.get(event.work);
+	if (partition === undefined) return;
+	state.dirty = true;
+	proofs.reportVerifierHealth(state, event);
+	leases.onOwnProofVerified(state, partition, event);
+	const best = proofs.onCandidateVerified(state, partition, event);
+	if (best !== null) leases.onBestResult(state, partition, best);
+	submission.onMessageProof(state, event);
 }
 
-/** Statements of the own identity are judged too: one from the future means that the key is in use elsewhere. */
 function onStatement(state: State, event: EventOf<'statement'>): void {
 	const { envelope, raw, ageMs } = event;
-	if (envelope.from === state.config.self) heedOwnStatement(state, envelope);
-	else heedEpoch(state, event);
-	if (envelope.kind !== 'rec' || envelope.from === state.config.self) touch(state);
-	takeStatement(state, { envelope, raw }, ageMs);
-}
-
-export function takeStatement(state: State, { envelope, raw }: Statement<Envelope>, ageMs: number): void {
+	const isOwn = envelope.from === state.config.self;
+	if (isOwn) membership.detectClone(state, envelope);
+	else membership.observePeerEpoch(state, event);
+	if (envelope.kind !== 'rec' || isOwn) wakeAtNextTick(state);
 	switch (envelope.kind) {
 		case 'rec':
-			if (envelope.from !== state.config.self) onRecord(state, { envelope, raw }, ageMs);
+			if (!isOwn) sync.onRecord(state, { envelope, raw }, ageMs);
 			return;
 		case 'ann':
-			onAnnouncement(state, { envelope, raw });
+			updateDeadlines(state, (usage) => deadlines.onAnnouncement(state, usage, { envelope, raw }));
 			return;
 		case 'tomb':
-			onTombstone(state, { envelope, raw });
-			return;
-		case 'res':
-			onResult(state, { envelope, raw });
-			return;
-		case 'ref':
-			onRefusal(state, { envelope, raw });
+			updateDeadlines(state, (usage) => deadlines.onTombstone(state, usage, { envelope, raw }));
 			return;
 		case 'ext':
-			if (onExtension(state, { envelope, raw }) && isHoldingsPage(envelope.body)) onHoldingsPage(state, envelope.from);
+			if (extensions.onExtension(state, { envelope, raw }) && sectors.onHoldingsPage(state, envelope)) {
+				leases.retryHolder(state, envelope.from);
+			}
 			return;
 		case 'hold':
-			onHoldings(state, { envelope, raw });
+			if (sectors.onHoldings(state, { envelope, raw })) leases.retryHolder(state, envelope.from);
+			return;
+		case 'ref':
+			sectors.onRefusal(state, { envelope, raw });
+			return;
+		case 'res':
+			proofs.onResult(state, { envelope, raw });
 			return;
 		case 'sub':
-			onSubmission(state, { envelope, raw });
+			submission.onSubmission(state, { envelope, raw });
 			return;
 	}
-}
-
-/** Rules over all items that nobody waits for: once a second, if anything was decided since or their time has come. */
-function everySecond(state: State): void {
-	const isDue = isSlowDue(state, state.now);
-	if (state.now - state.slowAt >= SLOW_RULES_MS) state.slowAt = state.now;
-	if (!isDue) return;
-	const { wakeAt } = state;
-	state.wakeAt = Number.MAX_SAFE_INTEGER;
-	retireWorks(state);
-	forgetManifests(state);
-	dropOrphans(state);
-	clearOldAlarms(state);
-	pruneExtensions(state);
-	renewHoldings(state);
-	checkFeasible(state, currentLoad(state));
-	state.slowWakeAt = state.wakeAt;
-	state.wakeAt = wakeAt;
-	if (state.out.persist.length + state.out.after.length > 0) touch(state);
-}
-
-function isSlowDue({ slowAt, slowWakeAt, decidedAt }: State, now: number): boolean {
-	return now - slowAt >= SLOW_RULES_MS && (decidedAt >= slowAt || now >= slowWakeAt);
 }

@@ -81,7 +81,7 @@ function watchClones({ outside: { clock, cloned }, fatal }: Context): void {
 
 /** Beside everything else: those of what closes last are the ones that may be due still. */
 function tellManifests({ stack, state, fatal }: Context, manifests: ManifestExchange): void {
-	const latest = [...state.works.values()].sort((a, b) => b.item.close - a.item.close);
+	const latest = [...state.partitions.values()].sort((a, b) => b.item.close - a.item.close);
 	const shutdown = new AbortController();
 	const roots = latest.map(({ item }) => item.sectorRoot);
 	const told = manifests.tellHeld(roots, shutdown.signal).catch(fatal);

@@ -3,8 +3,8 @@
  * sectors are spread at random over NODES nodes. Times are CPU milliseconds, without signatures, sockets or disk.
  */
 import { decodeEnvelope } from '../../src/codec/envelope.ts';
-import { holdersOf } from '../../src/core/holdings.ts';
-import { encodeSnapshot } from '../../src/core/snapshot.ts';
+import { encodeSnapshot } from '../../src/core/recording/snapshot.ts';
+import { holdersOf } from '../../src/core/sectors/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { epoch, nodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';

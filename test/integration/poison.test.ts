@@ -9,8 +9,8 @@ import { type TestContext, test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import { sha256Hex } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Effect, Event, EventOf } from '../../src/core/api.ts';
-import { readStatement, writeStatement } from '../../src/core/keys.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
+import { readStatement, writeStatement } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import { epoch } from '../../src/domain/ids.ts';
@@ -132,10 +132,10 @@ test('a stored statement on which a rule fails at every tick is set aside, with 
 		return { type: 'statement', envelope, raw: raw as Uint8Array, relay: envelope.from, ageMs: 0 };
 	});
 
-	const core = coreWith((state) => state.works.has(poison.id));
+	const core = coreWith((state) => state.partitions.has(poison.id));
 	const { deaths, life } = await livesUntilOneStays(() => live(t, folder, config, core, again));
 	assert.equal(deaths, 1);
-	assert.deepEqual([life.state.works.has(good.id), life.state.works.has(poison.id)], [true, false]);
+	assert.deepEqual([life.state.partitions.has(good.id), life.state.partitions.has(poison.id)], [true, false]);
 	assert.deepEqual(
 		life.aside,
 		stored.map(([key]) => key),
@@ -167,7 +167,7 @@ test('a stored entry that cannot be read is set aside at once', async (t) => {
 	await store.close();
 	const { deaths, life } = await livesUntilOneStays(() => live(t, folder, config, { createState, step }));
 	assert.deepEqual([deaths, life.aside], [0, [damaged.key]]);
-	assert.ok(life.state.works.has(good.id));
+	assert.ok(life.state.partitions.has(good.id));
 	await life.end();
 });
 
@@ -219,7 +219,7 @@ test('a failure that nothing explains does not last: what others signed goes fir
 			return createState(given, entries);
 		},
 		step: (state, event, now) => {
-			if (event.type === 'tick' && ++ticks > 40 && state.works.size > 0) throw new TypeError('a bug in a rule');
+			if (event.type === 'tick' && ++ticks > 40 && state.partitions.size > 0) throw new TypeError('a bug in a rule');
 			return step(state, event, now);
 		},
 	};
@@ -245,7 +245,7 @@ test('failures that their inputs explain take nothing from the store, however ma
 	}
 	const { state, aside } = await startCore({ store, quarantine, log: memoryLog() }, config);
 	assert.deepEqual(aside, []);
-	assert.ok(state.works.has(good.id));
+	assert.ok(state.partitions.has(good.id));
 });
 
 test('own results that were set aside stay when more is set aside, what others signed goes', async (t) => {

@@ -6,7 +6,8 @@ import { minerAddress } from '../../src/codec/address.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
 import { submissionOf } from '../../src/codec/submission.ts';
 import type { EffectOf } from '../../src/core/api.ts';
-import { buildDigest } from '../../src/core/digest.ts';
+import { bestResult } from '../../src/core/proofs/index.ts';
+import { buildDigest } from '../../src/core/sync/digest.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope, EnvelopeBody } from '../../src/domain/envelope.ts';
 import { attoFil, epoch, type Hex32, hex32 } from '../../src/domain/ids.ts';
@@ -116,9 +117,9 @@ export class Byzantine {
 		if (heap.now < plan.endMs - LAST_WORDS_MS) heap.after(FLOOD_MS, () => this.flood());
 		const { state } = this.#node;
 		if (!this.#node.isAwake || state === null) return;
-		const items = state.works.values().map(({ item }) => item);
-		if (state.records.own !== null) {
-			this.#sayMore({ kind: 'rec', body: { ...state.records.own.envelope.body, idle: this.#made % 2 } });
+		const items = state.partitions.values().map(({ item }) => item);
+		if (state.heartbeat.own !== null) {
+			this.#sayMore({ kind: 'rec', body: { ...state.heartbeat.own.envelope.body, idle: this.#made % 2 } });
 		}
 		if (items.length === 0) return;
 		const item = random.pick(items);
@@ -131,11 +132,13 @@ export class Byzantine {
 	flap(): void {
 		this.#node.world.heap.after(FLAP_MS, () => this.flap());
 		const { state } = this.#node;
-		if (!this.#node.isAwake || state === null || state.records.own === null) return;
-		const open = state.works.values().filter(({ item, results }) => item.kind === 'post' && results.best === null);
+		if (!this.#node.isAwake || state === null || state.heartbeat.own === null) return;
+		const open = state.partitions
+			.values()
+			.filter((work) => work.item.kind === 'post' && bestResult(state, work) === null);
 		const taken = open.slice(0, limits.recordLeases).map(({ item }) => ({ ...begunLease(item), term: this.#made }));
 		const leases = this.#made % 2 === 0 ? [] : taken;
-		this.#sayMore({ kind: 'rec', body: { ...state.records.own.envelope.body, leases } });
+		this.#sayMore({ kind: 'rec', body: { ...state.heartbeat.own.envelope.body, leases } });
 	}
 
 	/** Shows everybody that it has something newer, over and over; what they then ask for it never tells. */
@@ -186,7 +189,7 @@ export class Byzantine {
 
 	/** Once for each item that the core knows. */
 	#eachItem(about: string, run: (item: WorkItem) => void): void {
-		for (const { item } of this.#node.state?.works.values() ?? []) {
+		for (const { item } of this.#node.state?.partitions.values() ?? []) {
 			const key = `${about}/${item.id}`;
 			if (item.kind !== 'post' || this.#told.has(key)) continue;
 			this.#told.add(key);
@@ -196,7 +199,7 @@ export class Byzantine {
 
 	/** Claims all that is due, as nearly done; a liar also has every result. */
 	#boast(body: NodeRecord): NodeRecord {
-		const works = [...(this.#node.state?.works.values() ?? [])].filter(({ item }) => item.kind === 'post');
+		const works = [...(this.#node.state?.partitions.values() ?? [])].filter(({ item }) => item.kind === 'post');
 		if (this.lie === 'hoarder') {
 			return { ...body, leases: works.slice(0, limits.recordLeases).map(({ item }) => begunLease(item)), idle: 0 };
 		}
@@ -211,7 +214,7 @@ export class Byzantine {
 
 	/** A good proof of fewer sectors than there are. */
 	#skimp<B extends Extract<EnvelopeBody, { kind: 'res' }>['body']>(body: B): B {
-		const manifest = this.#node.state?.works.get(body.work)?.item.sectorRoot as Hex32;
+		const manifest = this.#node.state?.partitions.get(body.work)?.item.sectorRoot as Hex32;
 		const sectors = [...(this.#node.world.chain.manifests.get(manifest) ?? [])];
 		// What nobody gave it, it cannot prove either.
 		const skipped = Bitfield.of(sectors.slice(0, NEEDLESS_SKIPS)).union(body.skipped);

@@ -63,7 +63,7 @@ function body(world: World, kind: string, name: string, items: readonly [WorkIte
 }
 
 function lastRecord(world: World, name: string): NodeRecord {
-	const own = world.named(name).state?.records.own;
+	const own = world.named(name).state?.heartbeat.own;
 	if (own == null) throw new Error(`${name} has said nothing yet`);
 	return own.envelope.body;
 }

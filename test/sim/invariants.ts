@@ -2,10 +2,10 @@
 
 import { resultHash } from '../../src/codec/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
-import { readStatement } from '../../src/core/keys.ts';
-import { isPresent } from '../../src/core/liveness.ts';
-import { compareResults } from '../../src/core/results.ts';
-import { epochNow } from '../../src/core/wake.ts';
+import { isPresent } from '../../src/core/membership/index.ts';
+import { bestResult } from '../../src/core/proofs/index.ts';
+import { compareResults } from '../../src/core/proofs/results.ts';
+import { epochNow, readStatement } from '../../src/core/runtime/index.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import type { Hex32, WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -158,8 +158,8 @@ export class Invariants {
 		for (const [node, results] of this.#results) {
 			if (!node.isAwake || node.state === null || !this.#world.isHonest(node)) continue;
 			for (const work of results.keys()) {
-				const known = node.state.works.get(work);
-				if (known !== undefined && known.results.best === null) {
+				const known = node.state.partitions.get(work);
+				if (known !== undefined && bestResult(node.state, known) === null) {
 					this.#violate(`S2 ${this.#name(node)} lost a result that its disk holds`);
 				}
 			}

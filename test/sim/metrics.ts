@@ -1,6 +1,6 @@
 /** Figures of a run: how soon work is claimed and taken over, and what was proven more than once. */
 import type { Effect } from '../../src/core/api.ts';
-import { manifestOf } from '../../src/core/manifests.ts';
+import { manifestOf } from '../../src/core/deadlines/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -75,7 +75,7 @@ export class Metrics {
 			this.#mayClaim.set(node, mine);
 		}
 		for (const id of this.#unclaimed.keys()) {
-			if (mine.has(id) || state.works.get(id)?.claim.availableAt == null) continue;
+			if (mine.has(id) || state.claims.get(id)?.availableAt == null) continue;
 			mine.set(id, this.#world.heap.now);
 		}
 	}
@@ -139,7 +139,7 @@ export class Metrics {
 		const recent = this.#deaths.filter((at) => heap.now - at < limits.leaseMs + limits.probeMs).length;
 		const hasSlot = free >= orphans.length + this.#unclaimed.size && recent < limits.massLossLeast;
 		for (const { work } of orphans) {
-			const item = state.works.get(work);
+			const item = state.partitions.get(work);
 			const sectors = (item === undefined ? null : manifestOf(state, item)) ?? Bitfield.empty;
 			const isHad = able.some((other) => this.#world.lacking(other, sectors, node).size === 0);
 			this.#orphans.set(work, { at: heap.now, silent, free: hasSlot && isHad });

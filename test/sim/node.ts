@@ -4,9 +4,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
-import { buildDigest } from '../../src/core/digest.ts';
 import { createState, isIdle, type State, step, view } from '../../src/core/poster.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../src/core/snapshot.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../src/core/recording/snapshot.ts';
+import { buildDigest } from '../../src/core/sync/digest.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import { epoch, type Hex32, type NodeId } from '../../src/domain/ids.ts';
@@ -238,17 +238,17 @@ export class SimNode implements Actor {
 	#restlessTick(state: State): ReturnType<typeof step> {
 		const { now } = this;
 		if (!isIdle(state, now)) return step(state, TICK, now);
-		const { decidedAt, wakeAt, slowWakeAt, talkAt } = state;
+		const { decidedAt, wakeAt, housekeepingWakeAt, syncAt } = state;
 		state.wakeAt = Number.MIN_SAFE_INTEGER;
-		state.slowWakeAt = Number.MIN_SAFE_INTEGER;
+		state.housekeepingWakeAt = Number.MIN_SAFE_INTEGER;
 		const out = step(state, TICK, now);
 		for (const said of [...out.persist, ...out.after]) {
 			this.world.watch.violations.push(`${this.id} sleeps although there is ${JSON.stringify(said)} to say`);
 		}
-		const fresh = buildDigest({ ...state, sync: { ...state.sync, digested: null } });
+		const fresh = buildDigest({ ...state, sync: { ...state.sync, cachedDigest: null } });
 		if (!isDeepStrictEqual(buildDigest(state), fresh))
 			this.world.watch.violations.push(`${this.id} tells an old digest`);
-		Object.assign(state, { decidedAt, wakeAt: Math.max(wakeAt, state.wakeAt), slowWakeAt, talkAt });
+		Object.assign(state, { decidedAt, wakeAt: Math.max(wakeAt, state.wakeAt), housekeepingWakeAt, syncAt });
 		return out;
 	}
 

@@ -4,12 +4,14 @@
  */
 
 import { createHash } from 'node:crypto';
-import { buildDigest } from '../../src/core/digest.ts';
-import { createEpochClock } from '../../src/core/epoch-clock.ts';
-import { hasRole } from '../../src/core/members.ts';
-import { fittingSlots } from '../../src/core/slots.ts';
-import type { State, Work } from '../../src/core/state.ts';
-import { isTooLate, pastNoReturn } from '../../src/core/timing.ts';
+import type { Partition } from '../../src/core/deadlines/index.ts';
+import { claimOf } from '../../src/core/leases/state.ts';
+import { hasRole } from '../../src/core/membership/index.ts';
+import type { State } from '../../src/core/poster.ts';
+import { bestResult } from '../../src/core/proofs/index.ts';
+import { createEpochClock } from '../../src/core/runtime/epoch-clock.ts';
+import { eligibleSlots, isTooLate, pastNoReturn } from '../../src/core/slots/index.ts';
+import { buildDigest } from '../../src/core/sync/digest.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
@@ -90,7 +92,7 @@ export class Progress {
 	#look(slot: Slot, item: WorkItem): void {
 		const { chain, plan } = this.#world;
 		const honest = this.#honest();
-		const holds = honest.filter(({ state }) => state?.works.get(item.id)?.results.best != null);
+		const holds = honest.filter(({ state }) => state?.results.get(item.id)?.best != null);
 		if (holds.length > 0) {
 			this.#unclaimed.delete(item.id);
 			this.#late.delete(item.id);
@@ -109,7 +111,7 @@ export class Progress {
 		const working = honest.filter(({ state }) => state?.jobs.has(item.id) === true);
 		const able = working.length > 0 ? [] : honest.filter((node) => this.#couldStart(node, item));
 		const isLate = able.some(({ state }) => {
-			const work = state?.works.get(item.id);
+			const work = state?.partitions.get(item.id);
 			return state !== null && work !== undefined && this.#isPastNoReturn(state, work);
 		});
 		const waited = this.#during(this.#unclaimed, item.id, able.length > 0);
@@ -130,7 +132,7 @@ export class Progress {
 	}
 
 	/** As the machine believes, and in truth: a liar may have told it a later epoch. */
-	#isPastNoReturn(state: State, work: Work): boolean {
+	#isPastNoReturn(state: State, work: Partition): boolean {
 		const { chain, plan } = this.#world;
 		const clock = createEpochClock(plan.epochMs, plan.epochMs);
 		clock.own = { epoch: chain.epoch, at: state.now };
@@ -141,19 +143,19 @@ export class Progress {
 	#couldStart(node: SimNode, item: WorkItem): boolean {
 		const { state, config } = node;
 		if (state === null || !config.roles.includes('prover')) return false;
-		if (state.jobs.size >= state.slots.names.length || state.sync.completed === 0) return false;
+		if (state.jobs.size >= state.slots.names.length || state.catchUp.completed === 0) return false;
 		const manifest = state.manifests.get(item.sectorRoot)?.sectors;
-		const work = state.works.get(item.id);
-		if (manifest == null || work === undefined || work.claim.retryAt > state.now) return false;
+		const work = state.partitions.get(item.id);
+		if (manifest == null || work === undefined || claimOf(state, work).retryAt > state.now) return false;
 		if (!hasRole(state, node.id, 'prover', item.miner) || isTooLate(state, work)) return false;
-		if (fittingSlots(state, work).every((name) => state.slots.busy.has(name))) return false;
+		if (eligibleSlots(state, work).every((name) => state.slots.busy.has(name))) return false;
 		return this.#world.lacking(node, manifest).size === 0;
 	}
 
 	/** Its claim is no backup, old enough to be known, and would be given up before the point of no return. */
 	#isRival({ state }: SimNode, id: WorkId): boolean {
 		const job = state?.jobs.get(id);
-		const work = state?.works.get(id);
+		const work = state?.partitions.get(id);
 		if (state == null || job === undefined || work === undefined || job.backup || job.phase === 'verify') return false;
 		return state.now - job.startedAt > CONFLICT_MS && !pastNoReturn(state, work, 0);
 	}
@@ -186,9 +188,9 @@ export class Progress {
 
 	/** Nobody need agree on the result of a liar, good as it is: whoever caught the liar hears it no more. */
 	#keptOf(state: State | null, item: WorkItem): readonly string[] {
-		const work = state?.works.get(item.id);
+		const work = state?.partitions.get(item.id);
 		if (state === null || work === undefined || !isExchanged(state, item)) return [];
-		const { best } = work.results;
+		const best = bestResult(state, work);
 		if (best === null) return ['none'];
 		const author = this.#world.nodes.find(({ id }) => id === best.statement.envelope.from);
 		return author === undefined || this.#world.isHonest(author) ? [best.hash] : [];
@@ -208,7 +210,7 @@ const NOTHING = createHash('sha256').digest('hex');
 function knownTo(state: State, epoch: number): string {
 	const isOver = ({ kind, close }: WorkItem): boolean =>
 		kind === 'dry' || epoch > close + limits.announcementGraceEpochs - DRIFT_EPOCHS;
-	const over = new Set(state.works.values().flatMap(({ item }) => (isOver(item) ? [item.key] : [])));
+	const over = new Set(state.partitions.values().flatMap(({ item }) => (isOver(item) ? [item.key] : [])));
 	const due = buildDigest(state).challenges.filter(({ key }) => !over.has(key));
 	const told = due.map(({ key, announcements, submissions, refusals }) => [key, announcements, submissions, refusals]);
 	return JSON.stringify(told.filter(([, ...hashes]) => hashes.some((hash) => hash !== NOTHING)));
@@ -216,5 +218,5 @@ function knownTo(state: State, epoch: number): string {
 
 /** Results with skips may have to wait for the end. */
 function hasSkips({ state }: SimNode, item: WorkItem): boolean {
-	return (state?.works.get(item.id)?.results.best?.result.skipped.size ?? 0) > 0;
+	return (state?.results.get(item.id)?.best?.result.skipped.size ?? 0) > 0;
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Step } from '../../src/core/api.ts';
 import { step } from '../../src/core/poster.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../src/core/snapshot.ts';
+import { decodeSnapshot, encodeSnapshot } from '../../src/core/recording/snapshot.ts';
 import type { MonoMs } from '../../src/domain/ids.ts';
 import { coreVersion } from '../../src/node/recorder/core-version.ts';
 import { Recorder } from '../../src/node/recorder/recorder.ts';

@@ -49,7 +49,7 @@ export class Trace {
 		if (!this.#kept) return;
 		if (effect.type === 'decision') {
 			const { name, reason, work, peer, facts } = effect.decision;
-			const miner = work === undefined ? undefined : node.state?.works.get(work)?.item.miner;
+			const miner = work === undefined ? undefined : node.state?.partitions.get(work)?.item.miner;
 			this.#happened(node, name, reason, peer ?? null, miner ?? null);
 			const other = peer === undefined ? '' : this.#world.nameOf(peer);
 			this.note(node, `${name} ${reason} ${work?.slice(0, ID_CHARS) ?? ''} ${other} ${JSON.stringify(facts ?? {})}`);

@@ -1,7 +1,7 @@
 /** One prover in sync among others that beacon, and items that are believed due: for the rules of claiming. */
 import { workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Decision, Effect, SlotFilter } from '../../src/core/api.ts';
-import { ranking } from '../../src/core/members.ts';
+import { ranking } from '../../src/core/membership/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, hex32, partitionIndex, type WorkId } from '../../src/domain/ids.ts';
 import type { Lease } from '../../src/domain/lease.ts';
@@ -76,7 +76,7 @@ export class ClaimBench extends CoreBench {
 	itemOfRank(rank: number, change: Partial<Challenge> = {}): WorkItem {
 		for (let partition = 0; partition < 1_000; partition++) {
 			const item = itemOf(partition, change);
-			if (this.rankOf(item) === rank && !this.state.works.has(item.id)) return item;
+			if (this.rankOf(item) === rank && !this.state.partitions.has(item.id)) return item;
 		}
 		throw new Error('no item has this rank');
 	}

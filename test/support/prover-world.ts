@@ -88,7 +88,7 @@ export class ProverWorld {
 
 	/** Sectors that the best proof of each partition leaves out. */
 	leftOut(): readonly (number | undefined)[] {
-		return this.#items.map(({ id }) => this.bench.state.works.get(id)?.results.best?.result.skipped.size);
+		return this.#items.map(({ id }) => this.bench.state.results.get(id)?.best?.result.skipped.size);
 	}
 
 	runTo(end: number): void {
@@ -178,7 +178,7 @@ export class ProverWorld {
 			const here = heldBy(name, near).subtract(name === 'near' ? this.#refused(miner) : Bitfield.empty);
 			return this.#items.flatMap(({ id: work, close, ...item }) => {
 				if (item.miner !== miner || this.#at >= close) return [];
-				const skipped = this.bench.state.works.get(work)?.results.best?.result.skipped ?? Bitfield.empty;
+				const skipped = this.bench.state.results.get(work)?.best?.result.skipped ?? Bitfield.empty;
 				const some = [...skipped.intersect(here)].slice(0, limits.objectionsPerWork);
 				return some.map((sector) => ({ work, sector: sectorNumber(sector), holder: this.bench.id(name) }));
 			});

@@ -5,7 +5,7 @@ import { encodeMinerCall } from '../../src/codec/miner-params.ts';
 import { submissionOf } from '../../src/codec/submission.ts';
 import { resultHash, shortHash, workItem } from '../../src/codec/work-id.ts';
 import type { Effect, EffectOf, EventOf, PoolMessage } from '../../src/core/api.ts';
-import type { Work } from '../../src/core/state.ts';
+import type { Partition } from '../../src/core/deadlines/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -149,8 +149,8 @@ export function heldOnce() {
 export const secondsOf = (bench: SubmitBench, count: number): readonly Effect[] =>
 	Array.from({ length: count }, () => bench.second()).flat();
 
-export const workIn = (bench: CoreBench, partition: number): Work => {
-	const work = bench.state.works.get(workOf(partition).id);
+export const workIn = (bench: CoreBench, partition: number): Partition => {
+	const work = bench.state.partitions.get(workOf(partition).id);
 	assert.ok(work !== undefined);
 	return work;
 };
@@ -173,7 +173,7 @@ export function preparedFor({ work }: EffectOf<'prepare'>): EventOf<'prepared'> 
 
 /** The node hears what another process has said with its key. */
 export function clone(bench: SubmitBench): void {
-	bench.state.sync.completed = 1;
+	bench.state.catchUp.completed = 1;
 	const { incarnation, sequence } = bench.state.identity;
 	const said = { network: 'corenet', from: bench.id('self'), incarnation, sequence: sequence + 5, epoch: epoch(NOW) };
 	const envelope = { ...said, kind: 'rec', body: idleRecord() } as const;

@@ -116,7 +116,7 @@ export class SubmitWorld {
 	/** The prover tells of proofs, of all partitions if none is named. */
 	async prove(...partitions: readonly number[]): Promise<void> {
 		for (const node of this.nodes) {
-			for (const { item } of node.core.state.works.values()) {
+			for (const { item } of node.core.state.partitions.values()) {
 				if (partitions.length > 0 && !partitions.includes(item.partition)) continue;
 				const proof = new Uint8Array(PROOF_BYTES).fill(item.partition + 1);
 				const body = { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };

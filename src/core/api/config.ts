@@ -1,42 +1,46 @@
-/** What the core begins with. */
+/** The inputs of `createState`. */
+
 import type { ActorId, Hex32, NodeId } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Role, Roster } from '../../domain/roster.ts';
 
-/** What one slot takes. */
+/** Restricts the partitions that a slot accepts. */
 export interface SlotFilter {
 	readonly slot: string;
-	/** Null: all that the node can prove. */
+	/** Null means every type that the node supports. */
 	readonly proofTypes: readonly PoStProofType[] | null;
-	/** Null: every miner. */
+	/** Null means every miner. */
 	readonly miners: readonly ActorId[] | null;
-	/** Its prover reads the sectors itself: every sector of the item must lie on this node. */
+	/** The slot's prover reads sectors itself, so all of a partition's sectors must be stored on this node. */
 	readonly readsOwnStorage: boolean;
 }
 
 export interface CoreConfig {
 	readonly self: NodeId;
-	/** StateNetworkName; equals the roster's. */
+	/** The network name. It must equal the roster's. */
 	readonly network: string;
-	/** Newest roster that this node accepted, and SHA-256 of its payload. */
+	/** The latest accepted roster. `rosterHash` is the SHA-256 of its payload. */
 	readonly roster: Roster;
 	readonly rosterHash: Hex32;
-	/** Roles this node has the means for; what the roster does not give it is not used. */
+	/** The configured roles. A role is effective only if the roster also grants it. */
 	readonly roles: readonly Role[];
-	/** Names of the proving slots in service at start, in order of preference. */
+	/** The slots in service at startup, in order of preference. */
 	readonly slots: readonly string[];
-	/** Slots that do not take every item; the others take all of `proofTypes`. */
+	/** A slot without a filter accepts all of `proofTypes`. */
 	readonly slotFilters: readonly SlotFilter[];
-	/** Window proof types that the slots can prove. */
+	/** The WindowPoSt proof types that the slots support. */
 	readonly proofTypes: readonly PoStProofType[];
-	/** SHA-256 over the sorted digests of the verifying keys in use; null when this node cannot verify. */
+	/** The SHA-256 of the sorted verifying key digests. Null if this node cannot verify. */
 	readonly keys: Hex32 | null;
-	/** Milliseconds of an epoch, known for sure; null = learn it from the heads, beginning with `epochMsGuess`. */
+	/** The epoch duration. If null, it is learned from heads, starting at `epochMsGuess`. */
 	readonly epochMs: number | null;
 	readonly epochMsGuess: number;
-	/** Incarnation of a store that remembers none, 1 to 2^32 - 1: seconds since 1970, so that who lost its disk says nothing a second time. */
+	/**
+	 * The incarnation for an empty store, 1 to 2^32 - 1. It is the Unix time, so that a node that lost its disk never
+	 * reuses one.
+	 */
 	readonly firstIncarnation: number;
 }
 
-/** What the store held at start, in key order. The core reads the keys it wrote and ignores others (`m/…`). */
+/** The store's entries at startup, in key order. The core ignores keys that it did not write. */
 export type Recovered = Iterable<readonly [key: string, value: Uint8Array]>;

@@ -1,48 +1,49 @@
-/** What the core says to people: alarms, and what was decided and why. */
+/** Alarms and decisions, which the core reports to the operator. docs/alarms.md explains each alarm. */
+
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 
 export type AlarmCode =
-	/** A result leaves out sectors without every holder's word, or more than 1 % or 10 sectors. */
+	/** A result skips sectors that a holder has not refused. */
 	| 'unbacked-skip'
 	| 'many-skips'
 	| 'nothing-left-to-prove'
-	/** More is due before a close than the slots that take it can prove in time. */
+	/** More is due before a close than the slots can prove in time. */
 	| 'infeasible'
 	| 'deadline-missed'
-	/** Two provers of this node died over an item: it is tried in others, or not before it is nearly too late. */
+	/** A partition crashed a local prover twice. */
 	| 'crashing-partition'
-	/** A prover of this node does not start, or dies again and again. */
+	/** A local prover does not start or keeps crashing. */
 	| 'slot-out-of-service'
-	/** Proofs fail or come out wrong in a slot, one after the other. */
+	/** Consecutive proofs in a slot failed or were invalid. */
 	| 'slot-fails'
-	/** Our own prover made a wrong proof or failed: the library proves that size there, and this node's times are learned anew. */
+	/** The built-in prover failed, and the slot fell back to rust-fil-proofs. */
 	| 'own-prover'
-	/** A member announces, proves or submits what does not hold. */
+	/** A member produced a proof that does not verify. */
 	| 'bad-result'
 	| 'bad-submission'
 	| 'announcement-differs'
-	/** This node failed on entries of its store, and goes on without them. */
+	/** The node started without store entries that crashed the core. */
 	| 'entries-set-aside'
-	/** Statements of this node's own identity that it did not make: its key is in use elsewhere. */
+	/** Another process signs with this node's key. */
 	| 'key-cloned'
 	| 'roster-conflict'
 	| 'keys-differ'
 	| 'holdings-too-large'
 	| 'verifier-unavailable'
-	/** The full node follows the chain and does not tell this miner's state. */
+	/** The full node delivers heads, but the miner's state cannot be read. */
 	| 'miner-unread'
-	/** The miner's sender by the roster: no address of the miner, unknown to the chain, without funds, or without its key here. */
+	/** The sender does not control the miner, is unknown on chain, has no funds, or has no key here. */
 	| 'sender-refused'
 	| 'submission-refused'
 	| 'submission-stuck'
-	/** Messages of the item land and fail. */
+	/** The partition's messages are included but fail. */
 	| 'submission-fails'
 	| 'foreign-message'
 	| 'double-submission';
 
 export interface Alarm {
 	readonly code: AlarmCode;
-	/** What it is about (work, miner, peer): one alarm per code and subject. */
+	/** For example a work id, miner or peer. There is one alarm for each code and subject. */
 	readonly subject: string;
 	readonly facts: Readonly<Record<string, string | number>>;
 }

@@ -1,4 +1,5 @@
-/** What the core wants done. */
+/** The actions that the core asks its runner to perform. */
+
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { Envelope, Statement } from '../../domain/envelope.ts';
 import type { ActorId, CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
@@ -7,33 +8,38 @@ import type { Digest, Pull } from '../../domain/sync.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Alarm, AlarmCode, Decision } from './decisions.ts';
 
-/** Which peer is asked for which sectors of the manifest; `peer` = self means the own disk. */
+/** The sectors to request from one holder. This node's own id means local storage. */
 export interface GatherShare {
 	readonly peer: NodeId;
 	readonly sectors: Bitfield;
 }
 
 export type Effect =
-	/** Sign and gossip. Incarnation and sequence are set and durable. */
+	/** Sign and gossip the envelope. Its incarnation and sequence are already durable. */
 	| { readonly type: 'publish'; readonly envelope: Envelope }
-	/** Ask these peers in order for the manifest. Answer: `manifest-held` or `manifest-failed`. */
+	/** Request the manifest from these peers in order. Answer: `manifest-held` or `manifest-failed`. */
 	| { readonly type: 'fetch-manifest'; readonly root: Hex32; readonly from: readonly NodeId[] }
-	/** Nothing needs the manifest any more: remove it from disk. */
+	/** Delete the manifest from the store. */
 	| { readonly type: 'forget-manifest'; readonly root: Hex32 }
 
-	/** Open (or resume) the spool of a work item and stream these shares. Answers: `gathered`, one `gather-ended` per share, `gather-lost`. */
+	/**
+	 * Create or resume the partition's spool and stream these shares. Answers: `gathered`, one `gather-ended` per share,
+	 * or `gather-lost`.
+	 */
 	| { readonly type: 'gather'; readonly work: WorkItem; readonly shares: readonly GatherShare[] }
 	/**
-	 * Stop streaming; `keep` keeps the spool for a later `gather` as long as its room is not needed, with `ready` for the
-	 * proof of this job, whoever needs room, until the next stop. No answer, and none of this gather after it.
+	 * Stop streaming; no further events of this gather follow. `keep` retains the spool until its space is needed.
+	 * `ready` pins it for proving until the next stop.
 	 */
 	| { readonly type: 'gather-stop'; readonly work: WorkId; readonly keep: boolean; readonly ready?: boolean }
-	/** Submitter: can this holder open sectors that a result leaves out? Checked in full, kept by nobody. Answer: `holder-answered` within `limits.questionMs`. */
+	/**
+	 * Fetch, verify and discard the vanilla proofs of skipped sectors. Answer: `holder-answered` within
+	 * `limits.questionMs`.
+	 */
 	| { readonly type: 'ask-holder'; readonly work: WorkItem; readonly peer: NodeId; readonly sectors: Bitfield }
 	/**
-	 * All sectors but `skipped` are in the spool: prove, with the library if `stock`. Answer: `proved` or `prove-failed`.
-	 * `attempts` failed before, here or elsewhere: for each the proof has twice the time until it counts as hanging.
-	 * `spareMs`: for so long another attempt would still come in time; a proof that hangs later is better left to run.
+	 * Prove from the spool, with rust-fil-proofs if `stock` is set. Each of the earlier `attempts` doubles the hang
+	 * timeout. After `spareMs` a retry would be too late, so leave the proof running. Answer: `proved` or `prove-failed`.
 	 */
 	| {
 			readonly type: 'prove';
@@ -44,9 +50,9 @@ export type Effect =
 			readonly attempts: number;
 			readonly spareMs: number;
 	  }
-	/** `hung`: it stands still, and may hold its process for ever. */
+	/** `hung` means that the proof has stalled and its process may never respond. */
 	| { readonly type: 'prove-cancel'; readonly work: WorkId; readonly slot: string; readonly hung?: true }
-	/** Verify against the held manifest without the skipped sectors. Answer: `verified`. */
+	/** Verify against the stored manifest minus the skipped sectors. Answer: `verified`. */
 	| {
 			readonly type: 'verify';
 			readonly work: WorkItem;
@@ -55,13 +61,16 @@ export type Effect =
 			readonly skipped: Bitfield;
 	  }
 
-	/** Ping directly and through `via`; silence of all = false. Answer: `probed`. */
+	/** Ping the peer directly and through `via`. Answer: `probed`. */
 	| { readonly type: 'probe'; readonly peer: NodeId; readonly via: readonly NodeId[]; readonly timeoutMs: number }
 	/** Exchange digests. Answer: `sync-answered`. */
 	| { readonly type: 'sync'; readonly peer: NodeId; readonly digest: Digest }
-	/** Ask for what the digest showed to be newer. Answer: statements, then `pulled`. */
+	/** Request missing statements. Answer: the statements, then `pulled`. */
 	| { readonly type: 'pull'; readonly peer: NodeId; readonly pull: Pull }
-	/** Answers to `sync-asked` and `pull-asked`; `raw` null = own statement, to be sealed anew. `roster`: append the file. */
+	/**
+	 * Replies to `sync-asked` and `pull-asked`. The runner signs statements whose `raw` is null, and appends the roster
+	 * if `roster` is set.
+	 */
 	| { readonly type: 'answer-sync'; readonly request: number; readonly digest: Digest }
 	| {
 			readonly type: 'answer-pull';
@@ -72,48 +81,51 @@ export type Effect =
 	  }
 	/** Ask the DHT which nodes store sectors of the miner. Answer: `holders-found`. */
 	| { readonly type: 'find-holders'; readonly miner: ActorId }
-	/** Own storage: the items whose sectors are to be opened ahead, most urgent first. Replaces the previous list. */
+	/** Prefetch these local vanilla proofs, most urgent first. Replaces the previous list. */
 	| { readonly type: 'open-ahead'; readonly works: readonly { readonly work: WorkItem; readonly sectors: Bitfield }[] }
 
-	/** Re-read randomness and PostSubmissions at head and head - 1, pick the commit epoch, estimate gas. Answer: `prepared` or `prepare-failed`. */
+	/**
+	 * Reread the randomness and PostSubmissions, pick the commit epoch and estimate gas. Answer: `prepared` or
+	 * `prepare-failed`.
+	 */
 	| {
 			readonly type: 'prepare';
 			readonly work: WorkItem;
 			readonly proof: Uint8Array;
 			readonly skipped: Bitfield;
-			/** Another submitter is out of hearing: the pool shows whether it signed since the last view. */
+			/** Also read the mpool, because another submitter may have signed since the last view. */
 			readonly readsPool: boolean;
 	  }
-	/** Build and sign. Answer: `signed` or `sign-failed`. */
+	/** Build and sign the message. Answer: `signed` or `sign-failed`. */
 	| {
 			readonly type: 'sign';
 			readonly work: WorkId;
 			readonly miner: ActorId;
-			/** Key address whose nonce it is. */
+			/** The key address that the nonce belongs to. */
 			readonly sender: string;
 			readonly params: PostParams;
 			readonly nonce: number;
 			readonly gas: Gas;
 	  }
-	/** Check the signature of a message that a peer or the pool showed. Answer: `message-checked`. */
+	/** Verify a message's signature. Answer: `message-checked`. */
 	| { readonly type: 'check-message'; readonly cid: CidText; readonly signed: SignedMessage }
-	/** Put the signed bytes into the full node's pool. Answer: `pushed`. */
+	/** Push the message to the mpool. Answer: `pushed`. */
 	| { readonly type: 'push'; readonly cid: CidText; readonly signed: SignedMessage }
-	/** Where is the message (or the one that replaced it)? Answer: `searched`. */
+	/** Search the chain for the message or its replacement. Answer: `searched`. */
 	| { readonly type: 'search'; readonly cid: CidText; readonly work: WorkItem }
-	/** Which partitions of the item's deadline were posted when it closed? Answer: `looked-back`. */
+	/** Read which partitions were posted when the deadline closed. Answer: `looked-back`. */
 	| { readonly type: 'look-back'; readonly work: WorkItem }
 
-	/** Shown to the operator and counted. Raised once for each (code, subject), cleared when it no longer holds. */
+	/** Emitted once for each code and subject, until `alarm-cleared`. */
 	| { readonly type: 'alarm'; readonly alarm: Alarm }
 	| { readonly type: 'alarm-cleared'; readonly code: AlarmCode; readonly subject: string }
-	/** Something was decided or observed that a person may ask about; for log, metrics and stories. */
+	/** For logs, metrics and tests. */
 	| { readonly type: 'decision'; readonly decision: Decision };
 
 export type EffectOf<T extends Effect['type']> = Extract<Effect, { readonly type: T }>;
 
 export interface AgedStatement {
 	readonly statement: Statement;
-	/** How long this node has had it. */
+	/** How long this node has held the statement. */
 	readonly ageMs: number;
 }

@@ -1,4 +1,5 @@
-/** What the core is told. */
+/** The events that the runner passes to the core. */
+
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
 import type { Envelope } from '../../domain/envelope.ts';
@@ -12,7 +13,7 @@ import type { Digest, Pull } from '../../domain/sync.ts';
 import type { Challenge, ChallengeKey, DuePartition } from '../../domain/work.ts';
 import type { ChainView, PoolMessage } from './chain.ts';
 
-/** A slot that takes no work. */
+/** A slot that is out of service. */
 export interface SlotOut {
 	readonly slot: string;
 	readonly reason: string;
@@ -20,11 +21,11 @@ export interface SlotOut {
 }
 
 export type Event =
-	/** Every `limits.tickMs`; all rules are level-triggered and evaluated again. */
+	/** Sent every `limits.tickMs`. */
 	| { readonly type: 'tick' }
 	/**
-	 * A statement whose signature, membership and quota were checked. `relay`: who sent it to this node; `ageMs`: how
-	 * long the relay had it (0 by gossip).
+	 * A statement that passed the signature, membership and quota checks. `relay` delivered it after holding it for
+	 * `ageMs`, which is 0 for gossip.
 	 */
 	| {
 			readonly type: 'statement';
@@ -35,43 +36,43 @@ export type Event =
 	  }
 	| { readonly type: 'connected'; readonly peer: NodeId }
 	| { readonly type: 'disconnected'; readonly peer: NodeId; readonly cause: 'reset' | 'closed' }
-	/** Answer to `probe`: false only if direct and indirect probes were all silent. */
+	/** Answer to `probe`. `alive` is false only if the direct and indirect probes all failed. */
 	| { readonly type: 'probed'; readonly peer: NodeId; readonly alive: boolean }
-	/** A newer roster with a valid operator signature. The runner has stored it and hangs up removed members. */
+	/** A newer roster with a valid operator signature. The runner has stored it and disconnects removed members. */
 	| { readonly type: 'roster'; readonly roster: Roster; readonly hash: Hex32 }
-	/** The node is about to end in order: leases are given back, nothing new is begun. */
+	/** The node is shutting down gracefully. */
 	| { readonly type: 'stopping' }
-	/** The core failed on these entries of the store, which it begins without; the runner has moved them away. */
+	/** The runner removed these store entries because they crashed the core. */
 	| { readonly type: 'set-aside'; readonly keys: readonly string[] }
-	/** Slots in service changed: a worker died for good or came back. `out`: the others, where it is known why. */
+	/** The set of slots in service changed. `out` lists the others, where the reason is known. */
 	| { readonly type: 'slots'; readonly slots: readonly string[]; readonly out?: readonly SlotOut[] }
-	/** One proof of this type was measured at start. */
+	/** A proof of this type was timed at startup. */
 	| { readonly type: 'measured'; readonly proofType: PoStProofType; readonly sectors: number; readonly ms: number }
-	/** What proofs of this type take in the slot, after each that verified and at start what earlier runs learned. */
+	/** The slot's proof times. Sent at startup and after each valid proof. */
 	| { readonly type: 'slot-time'; readonly slot: string; readonly estimate: ProofEstimate }
-	/** The slot failed at it, or its proof does not verify. */
+	/** The slot's startup proof failed or was invalid. */
 	| { readonly type: 'measure-failed'; readonly slot: string; readonly reason: string; readonly advice?: string }
 
-	/** Every head of the full node, also by null rounds and reorgs to a lower height. */
+	/** A new head of the full node. It may skip null rounds, or be lower after a reorg. */
 	| { readonly type: 'head'; readonly epoch: Epoch }
-	/** The full node does not answer; views stay as they were and are not trusted for signing. */
+	/** The full node is unreachable. Nothing is signed until the next view. */
 	| { readonly type: 'chain-lost' }
 	| { readonly type: 'chain-view'; readonly view: ChainView }
-	/** An operator asks this chain node to announce a dry run of these partitions. `challenge.kind` is `dry`. */
+	/** The operator requests a dry run of these partitions. `challenge.kind` is `dry`. */
 	| { readonly type: 'dry-run'; readonly challenge: Challenge; readonly due: readonly DuePartition[] }
-	/** The operator ends a dry run. */
+	/** The operator cancels a dry run. */
 	| { readonly type: 'dry-run-cancel'; readonly key: ChallengeKey }
 
-	/** The manifest of this root is on disk (fetched, computed from the chain, or found at start). */
+	/** The manifest is in the store: fetched, built from the chain, or found at startup. */
 	| { readonly type: 'manifest-held'; readonly root: Hex32; readonly sectors: Bitfield }
-	/** Answer to `fetch-manifest` when none of the peers served it. */
+	/** Answer to `fetch-manifest` if no peer served it. */
 	| { readonly type: 'manifest-failed'; readonly root: Hex32 }
 
-	/** Own storage: sectors of the miner present now. At start and on change. */
+	/** All of the miner's sectors in local storage. */
 	| { readonly type: 'holdings'; readonly miner: ActorId; readonly sectors: Bitfield }
-	/** Own storage: the difference from the holdings that earlier events reported. */
+	/** A change to the local holdings that earlier events reported. */
 	| { readonly type: 'holdings-changed'; readonly miner: ActorId; readonly added: Bitfield; readonly removed: Bitfield }
-	/** Own storage: outcome of opening sectors for a work item, ahead or on request, in batches. */
+	/** The outcome of generating a batch of local vanilla proofs, prefetched or requested. */
 	| {
 			readonly type: 'opened';
 			readonly work: WorkId;
@@ -85,7 +86,9 @@ export type Event =
 			readonly peers: readonly NodeId[];
 	  }
 
-	/** Checked sectors since the last such event: `ok` lie in the spool. `peer` = self for own disk and a kept spool. */
+	/**
+	 * A batch of verified sectors; `ok` are in the spool. `peer` is this node for local storage and for a resumed spool.
+	 */
 	| {
 			readonly type: 'gathered';
 			readonly work: WorkId;
@@ -93,7 +96,7 @@ export type Event =
 			readonly ok: Bitfield;
 			readonly failed: readonly SectorFault[];
 	  }
-	/** The stream from this peer ended, and what it still owed will not come; `code` of the error, null at a clean end. */
+	/** The peer's stream ended. `code` is the error, or null for a clean end. */
 	| {
 			readonly type: 'gather-ended';
 			readonly work: WorkId;
@@ -101,8 +104,7 @@ export type Event =
 			readonly code: string | null;
 	  }
 	/**
-	 * Answer to `ask-holder`: sectors that came and passed the whole check. `asked` false when this node could not ask (no
-	 * checker, no disk), which says nothing about the holder.
+	 * Answer to `ask-holder`, with the sectors that verified. `asked` is false if a local problem prevented the request.
 	 */
 	| {
 			readonly type: 'holder-answered';
@@ -111,34 +113,36 @@ export type Event =
 			readonly ok: Bitfield;
 			readonly asked: boolean;
 	  }
-	/** The spool could not be made, written or read (disk full, checker down): everything gathered is gone. */
+	/** The spool failed, for example on a full disk or a dead checker. */
 	| { readonly type: 'gather-lost'; readonly work: WorkId; readonly code: string }
 
-	/** From the code that does the work; permille = finished share in thousandths. */
+	/** Progress as reported by the prover, in thousandths. */
 	| {
 			readonly type: 'prove-progress';
 			readonly work: WorkId;
 			readonly slot: string;
 			readonly phase: string;
 			readonly permille: number;
-			/** Its prover may be another one than made the proofs before: how long it may stand still is not known here. */
+			/** The slot may have changed engines, so earlier timings do not apply. */
 			readonly anew?: true;
 	  }
-	/** Answer to `prove`. A work given up and taken again may run in two slots for a moment: each answers for itself. */
+	/**
+	 * Answer to `prove`. A partition that was released and claimed again can briefly run in two slots, and each answers.
+	 */
 	| {
 			readonly type: 'proved';
 			readonly work: WorkId;
 			readonly slot: string;
 			readonly proof: Uint8Array;
 			readonly proveMs: number;
-			/** The library made it, and our own prover the ones before: what those took says nothing of the next ones. */
+			/** The slot fell back to rust-fil-proofs, so earlier timings do not apply. */
 			readonly anew?: true;
-			/** With a failed attempt of our own prover before it, or with a pause for a block: its time says nothing of the next ones. */
+			/** The duration includes a failed attempt or a pause for WinningPoSt, so it is not a valid sample. */
 			readonly untimed?: true;
 	  }
 	/**
-	 * Answer to `prove`, and to `prove-cancel` with the code `prover-cancelled`, or `prover-hung` for one that hung.
-	 * `ownEngine`: our own prover may have been at it.
+	 * Answer to `prove`. After `prove-cancel` the code is `prover-cancelled` or `prover-hung`. `ownEngine` means that the
+	 * built-in prover may have been running.
 	 */
 	| {
 			readonly type: 'prove-failed';
@@ -147,14 +151,14 @@ export type Event =
 			readonly code: string;
 			readonly ownEngine?: boolean;
 	  }
-	/** Our own prover made a proof that verifies; or was given up, for a reason in words, and the library took its place. */
+	/** The built-in prover made a valid proof, or was replaced by rust-fil-proofs because of `failure`. */
 	| {
 			readonly type: 'own-prover';
 			readonly slot: string;
 			readonly proofType: PoStProofType;
 			readonly failure: string | null;
 	  }
-	/** Answer to `verify`. `unavailable`: the verifier could not tell; it is asked again later. */
+	/** Answer to `verify`. The core retries after `unavailable`. */
 	| {
 			readonly type: 'verified';
 			readonly work: WorkId;
@@ -164,25 +168,25 @@ export type Event =
 
 	/** Answer to `check-message`. */
 	| { readonly type: 'message-checked'; readonly cid: CidText; readonly verdict: 'good' | 'bad' | 'unavailable' }
-	/** Answer to `prepare`: read at one head right now. */
+	/** Answer to `prepare`. All values are read at the current head. */
 	| {
 			readonly type: 'prepared';
 			readonly work: WorkId;
 			readonly epoch: Epoch;
-			/** Challenge randomness of the deadline at that head. */
+			/** The deadline's challenge randomness. */
 			readonly randomness: Hex32;
-			/** True if the partition is in PostSubmissions of that head or of the one before. */
+			/** True if the partition is in PostSubmissions at the head or its parent. */
 			readonly posted: boolean;
 			readonly commitEpoch: Epoch;
 			readonly commitRandomness: Hex32;
-			/** The sender's messages that wait in the full node's pool; empty where it was not asked for, or cannot be read. */
+			/** The sender's mpool messages. Empty if not requested or unreadable. */
 			readonly pool: readonly PoolMessage[];
-			/** Nonce that the full node's pool would give the sender's next message; 0 where it could not tell. */
+			/** The sender's next nonce according to the mpool, or 0 if unknown. */
 			readonly nextNonce: number;
 			/** Estimated by executing the call at the head. */
 			readonly gas: Gas;
 	  }
-	/** Answer to `prepare` when the chain refused the call (`refused`, the chain's own text) or did not answer. */
+	/** Answer to `prepare` if the chain rejected the call (`refused`) or the full node did not answer. */
 	| {
 			readonly type: 'prepare-failed';
 			readonly work: WorkId;
@@ -193,12 +197,13 @@ export type Event =
 	/** Answer to `sign`. */
 	| { readonly type: 'signed'; readonly submission: Submission }
 	| { readonly type: 'sign-failed'; readonly work: WorkId; readonly nonce: number; readonly code: string }
-	/** Answer to `push`. `code` null when the pool took it or had it already; `detail`: why the full node refused it. */
+	/**
+	 * Answer to `push`. `code` is null if the mpool has the message. `detail` is the full node's reason for rejecting it.
+	 */
 	| { readonly type: 'pushed'; readonly cid: CidText; readonly code: string | null; readonly detail?: string }
 	/**
-	 * Answer to `search`. `lookup` null while neither the message nor another with the same call is on the chain of
-	 * `epoch`; `epoch` -1 when the full node could not tell. `posted`: the work's partition is in PostSubmissions of the
-	 * state right after the including tipset.
+	 * Answer to `search`. `lookup` is null if neither the message nor a replacement is on chain at `epoch`, which is -1
+	 * if the search failed. `posted` reflects the state right after the including tipset.
 	 */
 	| {
 			readonly type: 'searched';
@@ -207,18 +212,18 @@ export type Event =
 			readonly lookup: MessageLookup | null;
 			readonly posted: boolean;
 	  }
-	/** Answer to `look-back`; `posted` is null when the full node could not tell. */
+	/** Answer to `look-back`. `posted` is null if the query failed. */
 	| { readonly type: 'looked-back'; readonly key: ChallengeKey; readonly posted: Bitfield | null }
 
-	/** Answer to `sync`; null when the exchange failed. */
+	/** Answer to `sync`. `digest` is null if the exchange failed. */
 	| { readonly type: 'sync-answered'; readonly peer: NodeId; readonly digest: Digest | null }
-	/** Answer to `pull`, after every statement of the answer came as an event of its own. `more`: the answer was full. */
+	/** Answer to `pull`, after its `statement` events. `more` means that the answer was truncated. */
 	| { readonly type: 'pulled'; readonly peer: NodeId; readonly ok: boolean; readonly more: boolean }
-	/** A peer asks. `request` is the runner's name for the waiting stream. */
+	/** Requests from a peer. `request` identifies the waiting stream. */
 	| { readonly type: 'sync-asked'; readonly request: number; readonly peer: NodeId; readonly digest: Digest }
 	| { readonly type: 'pull-asked'; readonly request: number; readonly peer: NodeId; readonly pull: Pull };
 
-/** Reasons as the native worker and the streams name them (`missing`, `unreadable`, `merkle`, …). */
+/** `code` comes from the native worker or the stream, for example `missing`, `unreadable` or `merkle`. */
 export interface SectorFault {
 	readonly sector: SectorNumber;
 	readonly code: string;

@@ -1,4 +1,5 @@
-/** What the core shows when it is asked. */
+/** The types of the core's read-only reports. */
+
 import type {
 	ActorId,
 	CidText,
@@ -17,7 +18,7 @@ import type { ChallengeKey, WorkItem, WorkKind } from '../../domain/work.ts';
 import type { Alarm } from './decisions.ts';
 import type { SlotOut } from './events.ts';
 
-/** Why this node does not take (or take further) an item. `own`: it does. */
+/** Why this node is not working on a partition. `own` means that it is. */
 export type WaitReason =
 	| 'own'
 	| 'no-prover-role'
@@ -46,9 +47,8 @@ export type WaitReason =
 	| 'failed-recently'
 	| 'past-close';
 
-export type SubmissionPhase =
-	/** Not this node's business or nothing to send yet, with `reason`. */
-	'waiting' | 'preparing' | 'signing' | 'signed' | 'pending' | 'included' | 'done' | 'dead';
+/** `waiting` means that this node has nothing to send, and comes with a reason. */
+export type SubmissionPhase = 'waiting' | 'preparing' | 'signing' | 'signed' | 'pending' | 'included' | 'done' | 'dead';
 
 export interface HolderView {
 	readonly node: NodeId;
@@ -57,14 +57,14 @@ export interface HolderView {
 	readonly backup: boolean;
 	readonly phase: LeasePhase;
 	readonly permille: number;
-	/** Milliseconds since its last record arrived here. */
+	/** The age of the holder's last record. */
 	readonly silentMs: number;
 }
 
 export interface ItemView {
 	readonly work: WorkId;
 	readonly kind: WorkKind;
-	/** Names the dry run; 0 for `post`. */
+	/** Identifies a dry run; 0 for `post`. */
 	readonly nonce: number;
 	readonly key: ChallengeKey;
 	readonly miner: ActorId;
@@ -73,16 +73,16 @@ export interface ItemView {
 	readonly sectors: number;
 	readonly open: Epoch;
 	readonly close: Epoch;
-	/** Until close; negative after it. */
+	/** Epochs until the close, negative afterwards. */
 	readonly epochsLeft: number;
 	/** Live leases, the winner first. */
 	readonly holders: readonly HolderView[];
 	readonly why: WaitReason;
-	/** The own full node showed it as posted, whoever did that. */
+	/** The local full node shows the partition as posted. */
 	readonly posted: boolean;
-	/** It closed, and the own full node did not show it as posted. False where no own full node showed it. */
+	/** The local full node showed the partition as due, and it closed without being posted. */
 	readonly missed: boolean;
-	/** Sectors in this node's spool, when it gathers. */
+	/** The number of sectors in this node's spool. */
 	readonly gathered: number;
 	readonly result: ResultView | null;
 	readonly submission: SubmissionView | null;
@@ -93,7 +93,7 @@ export interface ResultView {
 	readonly skipped: number;
 	readonly prover: NodeId;
 	readonly proveMs: number;
-	/** Nodes known to have it on disk, this one included. */
+	/** The number of nodes known to store the result, including this one. */
 	readonly copies: number;
 }
 
@@ -110,19 +110,19 @@ export interface PeerView {
 	readonly name: string;
 	readonly roles: readonly Role[];
 	readonly connected: boolean;
-	/** Null when nothing was heard since start. */
+	/** Null if no record has arrived since startup. */
 	readonly silentMs: number | null;
 	readonly epoch: Epoch;
 	readonly slots: number;
 	readonly idle: number;
 	readonly health: number;
 	readonly leases: number;
-	/** What proofs take there. */
+	/** The peer's proof times. */
 	readonly estimates: readonly ProofEstimate[];
 	readonly lastRelease: ReleaseReason | null;
 }
 
-/** Which items a view is to show. `epochsLeft`: until close, negative after it. */
+/** Selects the partitions of a view. `epochsLeft` is negative after the close. */
 export type ItemFilter = (item: WorkItem, epochsLeft: number) => boolean;
 
 export interface View {
@@ -136,7 +136,7 @@ export interface View {
 	readonly items: readonly ItemView[];
 	readonly peers: readonly PeerView[];
 	readonly alarms: readonly Alarm[];
-	/** Those in service. */
+	/** The slots in service. */
 	readonly slots: readonly { readonly name: string; readonly work: WorkId | null }[];
 	readonly slotsOut: readonly SlotOut[];
 	/** Statements ignored since start, by code. */

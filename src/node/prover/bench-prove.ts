@@ -5,7 +5,7 @@
 import { rm } from 'node:fs/promises';
 import { openStore } from '../../adapters/level/store.ts';
 import type { SlotFilter } from '../../core/api.ts';
-import { keys, readNumbers, writeNumbers } from '../../core/keys.ts';
+import { keys, readNumbers, writeNumbers } from '../../core/runtime/index.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { circuitName } from '../../domain/parameters.ts';

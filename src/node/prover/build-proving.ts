@@ -1,5 +1,5 @@
 /** Puts the proving of a node together: its slots, what proofs take in them, and what stands still for a block. */
-import { ownEstimates } from '../../core/timing.ts';
+import { ownEstimates } from '../../core/slots/index.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';

@@ -1,8 +1,7 @@
 /** A hash chain over the core's output. Two runs have equal digests only if all their steps were equal. */
 import { hash } from 'node:crypto';
 import type { Step } from '../../core/api.ts';
-import { Packer } from '../../core/packer.ts';
-import { packStep } from '../../core/recording.ts';
+import { Packer, packStep } from '../../core/recording/index.ts';
 
 /** The bytes of the digest that are recorded per step. */
 const MARK_BYTES = 8;

@@ -4,8 +4,8 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import type { Event, Step } from '../../core/api.ts';
-import { nameOf } from '../../core/members.ts';
-import type { State } from '../../core/state.ts';
+import { nameOf } from '../../core/membership/index.ts';
+import type { State } from '../../core/poster.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';

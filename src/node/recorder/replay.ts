@@ -3,9 +3,9 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import type { Event } from '../../core/api.ts';
+import type { State } from '../../core/poster.ts';
 import { step } from '../../core/poster.ts';
-import { type RecordedStep, saidBy } from '../../core/recording.ts';
-import type { State } from '../../core/state.ts';
+import { noticesOf, type RecordedStep } from '../../core/recording/index.ts';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { fileError } from '../home/files.ts';
 import { coreVersion } from './core-version.ts';
@@ -120,7 +120,7 @@ interface MadeStep {
 function makeStep(state: State, { event, now }: RecordedStep, digest: RunningDigest): MadeStep {
 	try {
 		const made = step(state, event, now);
-		const said = saidBy(made);
+		const said = noticesOf(made);
 		return { outcome: { mark: digest.add(made), said }, told: said.map((one) => told(state, one)), failure: null };
 	} catch (error) {
 		return { outcome: null, told: [], failure: error instanceof Error ? error.message : String(error) };

@@ -1,9 +1,7 @@
 /** Reads a segment file frame by frame. Memory is bounded by one frame plus the snapshot, even for a corrupt file. */
 import { type FileHandle, open } from 'node:fs/promises';
-import { type RecordedStep, readSteps } from '../../core/recording.ts';
-import { readSnapshot } from '../../core/snapshot.ts';
-import type { State } from '../../core/state.ts';
-import { Unpacker } from '../../core/unpacker.ts';
+import type { State } from '../../core/poster.ts';
+import { type RecordedStep, readSnapshot, readSteps, Unpacker } from '../../core/recording/index.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { fileError } from '../home/files.ts';

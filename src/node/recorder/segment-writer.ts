@@ -1,9 +1,7 @@
 /** Encodes the core's state and steps as the frames of one segment. Does no I/O. */
 import type { Event, Step } from '../../core/api.ts';
-import { Packer } from '../../core/packer.ts';
-import { putEvent, putOutcome, saidBy } from '../../core/recording.ts';
-import { putSnapshot } from '../../core/snapshot.ts';
-import type { State } from '../../core/state.ts';
+import type { State } from '../../core/poster.ts';
+import { noticesOf, Packer, putEvent, putOutcome, putSnapshot } from '../../core/recording/index.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { RunningDigest } from './digest.ts';
@@ -49,7 +47,7 @@ export class SegmentWriter {
 	}
 
 	outcome(step: Step): void {
-		putOutcome(this.#packer, this.#digest.add(step), saidBy(step));
+		putOutcome(this.#packer, this.#digest.add(step), noticesOf(step));
 	}
 
 	/** Returns the bytes since the last call. Call only between steps or after a crash of the core. */

@@ -1,8 +1,8 @@
 /** Describes the core's decisions and alarms with node names, miners and partitions instead of ids. */
 import type { Decision } from '../../core/api.ts';
-import { nameOf } from '../../core/members.ts';
-import type { Notice } from '../../core/recording.ts';
-import type { State } from '../../core/state.ts';
+import { nameOf } from '../../core/membership/index.ts';
+import type { State } from '../../core/poster.ts';
+import type { Notice } from '../../core/recording/index.ts';
 import type { WorkId } from '../../domain/ids.ts';
 
 export interface Told {
@@ -38,7 +38,7 @@ function isDecision(said: Notice): said is Decision {
 }
 
 function itemText(state: State, work: WorkId): string | null {
-	const item = state.works.get(work)?.item;
+	const item = state.partitions.get(work)?.item;
 	if (item === undefined) return null;
 	return `f0${item.miner} ${item.deadline}/${item.partition}${item.kind === 'dry' ? ' dry' : ''}`;
 }

@@ -1,6 +1,6 @@
 /** What the parts of one running node share, handed to each by the composition. */
 import type { Event } from '../../core/api.ts';
-import type { State } from '../../core/state.ts';
+import type { State } from '../../core/poster.ts';
 import type { Challenge } from '../../domain/work.ts';
 import type { DryRun, DryRunRequest } from '../chain/dry-run.ts';
 import type { DuePartitions } from '../chain/due-partitions.ts';

@@ -1,7 +1,7 @@
 /** The core of a node in its loop, and what stands around it: roster, recorder, the gate for statements of others. */
 import type { CoreConfig, Effect } from '../../core/api.ts';
-import { currentEpoch } from '../../core/epoch-clock.ts';
 import { step } from '../../core/poster.ts';
+import { currentEpoch } from '../../core/runtime/index.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import { configuredEpochMs, configuredRoles } from '../config/config.ts';
@@ -61,7 +61,7 @@ export async function openContext(
 		{ network: roster.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
 		roster.roster,
 	);
-	const hub = new EventHub(clock, log, metrics, (work) => state.works.get(work)?.item);
+	const hub = new EventHub(clock, log, metrics, (work) => state.partitions.get(work)?.item);
 	const alarms = new NodeAlarms(hub);
 	const rosterListeners = new Set<() => void>();
 	const changed = (newest: Roster): void => {

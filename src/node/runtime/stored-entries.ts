@@ -5,8 +5,8 @@
 
 import { sha256Hex } from '../../codec/work-id.ts';
 import type { CoreConfig, Event, Step } from '../../core/api.ts';
-import { keys, readStatement } from '../../core/keys.ts';
 import { createState, type State, step } from '../../core/poster.ts';
+import { keys, readStatement } from '../../core/runtime/index.ts';
 import type { Statement } from '../../domain/envelope.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { epoch } from '../../domain/ids.ts';

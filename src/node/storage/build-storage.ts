@@ -1,5 +1,5 @@
 /** Puts the storage role of a node together: what serves vanilla proofs, and what has them opened ahead. */
-import { currentEpoch } from '../../core/epoch-clock.ts';
+import { currentEpoch } from '../../core/runtime/index.ts';
 import type { Epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';

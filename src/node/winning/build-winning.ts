@@ -1,11 +1,9 @@
 /** Puts winning PoSt together on a node whose config has a [winning] section: what it asks for, and what it answers. */
 import { join } from 'node:path';
-import { shortEpochMs } from '../../core/epoch-clock.ts';
-import { holdersOf } from '../../core/holdings.ts';
-import { connectedPeers } from '../../core/liveness.ts';
-import { membersWith } from '../../core/members.ts';
-import type { State } from '../../core/state.ts';
-import { inspect } from '../../core/wake.ts';
+import { connectedPeers, membersWith } from '../../core/membership/index.ts';
+import type { State } from '../../core/poster.ts';
+import { inspect, shortEpochMs } from '../../core/runtime/index.ts';
+import { holdersOf } from '../../core/sectors/index.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { servedMiners } from '../config/served-miners.ts';

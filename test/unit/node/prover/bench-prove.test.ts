@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Ed25519Identity } from '../../../../src/adapters/identity/ed25519.ts';
 import { openStore } from '../../../../src/adapters/level/store.ts';
-import { keys, readNumbers } from '../../../../src/core/keys.ts';
+import { keys, readNumbers } from '../../../../src/core/runtime/index.ts';
 import { actorId, hex32, type MonoMs } from '../../../../src/domain/ids.ts';
 import { createHome } from '../../../../src/node/home/home.ts';
 import { lockHome } from '../../../../src/node/home/lock.ts';

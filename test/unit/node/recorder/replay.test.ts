@@ -6,7 +6,7 @@ import { after, test } from 'node:test';
 import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import type { Event, Step } from '../../../../src/core/api.ts';
-import { Packer } from '../../../../src/core/packer.ts';
+import { Packer } from '../../../../src/core/recording/index.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { coreVersion } from '../../../../src/node/recorder/core-version.ts';

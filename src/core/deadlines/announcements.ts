@@ -1,0 +1,153 @@
+/** Applies announcements and tombstones, which retract announcements, to the partition table. */
+
+import { challengeKey } from '../../codec/work-id.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Challenge } from '../../domain/work.ts';
+import { hasRole, isNewer } from '../membership/index.ts';
+import { currentEpoch, del, ignore, keys, latestEpoch, type Runtime, type StatementOf } from '../runtime/index.ts';
+import { addPartition, itemsOf, raisePartitionAlarm } from './partitions.ts';
+import { announcerQuota, dropAnnouncer, evictFor } from './retention.ts';
+import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+import { isAdmissible, storeStatement } from './statement-log.ts';
+
+export function onAnnouncement(state: DeadlinesContext, usage: Usage, statement: StatementOf<'ann'>): void {
+	const { from, body } = statement.envelope;
+	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
+		ignore(state, 'announcement-without-role');
+		return;
+	}
+	if (!isTimely(state, body.challenge)) {
+		ignore(state, 'announcement-not-timely');
+		return;
+	}
+	applyAnnouncement(state, usage, statement);
+}
+
+export function onTombstone(
+	state: Uses<'roster' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+	statement: StatementOf<'tomb'>,
+): void {
+	const { from, body } = statement.envelope;
+	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
+		ignore(state, 'tombstone-without-role');
+		return;
+	}
+	if (!isTimely(state, body.challenge)) {
+		ignore(state, 'tombstone-not-timely');
+		return;
+	}
+	applyTombstone(state, usage, statement);
+}
+
+/** A dry run reuses a challenge up to a proving period old, so its window counts from `open`. */
+function isTimely(state: Runtime, { kind, challenge, open, close }: Challenge): boolean {
+	const begin = kind === 'dry' ? open : challenge;
+	if (close - begin > limits.announcementSpanEpochs) return false;
+	const epoch = currentEpoch(state.clock, state.now);
+	if (epoch < 0) return true;
+	const latest = latestEpoch(state.clock, state.now);
+	return epoch <= close + limits.announcementGraceEpochs && begin <= latest + limits.announcementAheadEpochs;
+}
+
+export function applyAnnouncement(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests' | 'chain'>,
+	usage: Usage,
+	statement: StatementOf<'ann'>,
+): void {
+	const { from, incarnation, sequence, body } = statement.envelope;
+	const items = itemsOf(state, body.challenge, body.items);
+	const ids = items.map(({ id }) => id);
+	if (!isAdmissible(state, statement, ids)) return;
+	const version = { incarnation, sequence };
+	let hasNew = false;
+	let quota = from === state.config.self ? limits.works : announcerQuota(state, from, body.challenge.miner);
+	const taken = items.filter(({ id }) => state.partitions.has(id) || quota-- > 0);
+	if (taken.length < items.length) ignore(state, 'announcer-quota');
+	evictFor(state, usage, taken, from);
+	for (const item of taken) {
+		const { id } = item;
+		let known = state.partitions.get(id);
+		if (known === undefined) {
+			known = addPartition(state, item, from);
+			hasNew = true;
+		}
+		if (known === undefined) continue;
+		const before = known.announcers.get(from);
+		if (before !== undefined && !isNewer(version, before)) continue;
+		known.announcers.set(from, version);
+		// An author's latest statement about a partition wins.
+		const tombstone = known.tombstones.get(from);
+		if (tombstone !== undefined && isNewer(version, tombstone)) known.tombstones.delete(from);
+		state.dirty = true;
+		if (known.localView === 'unknown' && contradictsView(state, known)) {
+			known.localView = 'differs';
+			raisePartitionAlarm(state, 'announcement-differs', from, { work: id });
+		}
+	}
+	storeStatement(state, usage, statement, ids);
+	if (hasNew) for (const tombstone of tombstonesOf(state, body.challenge)) markRetracted(state, tombstone);
+}
+
+export function applyTombstone(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+	statement: StatementOf<'tomb'>,
+): void {
+	const { works } = statement.envelope.body;
+	if (!isAdmissible(state, statement, works)) return;
+	markRetracted(state, statement);
+	storeStatement(state, usage, statement, works);
+}
+
+/** A challenge's stored tombstones. Some may have arrived before the partitions that they name. */
+function tombstonesOf(state: Uses<'announcements'>, challenge: Challenge): readonly StatementOf<'tomb'>[] {
+	const known = state.announcements.statements.get(challengeKey(state.config.network, challenge))?.values() ?? [];
+	return known.filter((other): other is StatementOf<'tomb'> => other.envelope.kind === 'tomb');
+}
+
+function markRetracted(state: Uses<'partitions'>, { envelope }: StatementOf<'tomb'>): void {
+	const { from, incarnation, sequence, body } = envelope;
+	const version = { incarnation, sequence, reason: body.reason };
+	const key = challengeKey(state.config.network, body.challenge);
+	for (const id of body.works) {
+		const partition = state.partitions.get(id);
+		const announced = partition?.announcers.get(from);
+		const before = partition?.tombstones.get(from);
+		// The author's role was checked only for this challenge's miner.
+		if (partition?.item.key !== key || (announced !== undefined && !isNewer(version, announced))) continue;
+		if (before === undefined || isNewer(version, before)) partition.tombstones.set(from, version);
+		state.dirty = true;
+	}
+}
+
+/** For a partition missing from the local view: true if that view covers its deadline. */
+function contradictsView(state: Uses<'chain'>, { item }: Partition): boolean {
+	if (item.kind === 'dry') return false;
+	const seen = state.chain.views.get(item.miner)?.challenges ?? [];
+	return seen.some(
+		({ challenge }) => challenge.periodStart === item.periodStart && challenge.deadline === item.deadline,
+	);
+}
+
+/** After a roster change, discards the statements of members that lost the chain role. */
+export function pruneAnnouncers(
+	state: Uses<'roster' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+): void {
+	for (const [key, statements] of state.announcements.statements) {
+		for (const [identity, { envelope }] of statements) {
+			if (hasRole(state, envelope.from, 'chain', envelope.body.challenge.miner)) continue;
+			statements.delete(identity);
+			del(state, keys.announcement(key, identity));
+		}
+	}
+	for (const partition of state.partitions.values()) {
+		const { item, announcers, tombstones } = partition;
+		const lost = [...announcers.keys(), ...tombstones.keys()].filter(
+			(from) => !hasRole(state, from, 'chain', item.miner),
+		);
+		for (const from of lost) dropAnnouncer(state, usage, partition, from, 'announcer-removed');
+	}
+	state.dirty = true;
+}

@@ -1,0 +1,103 @@
+/** Applies what the local full node reports: heads, and each miner's state at a head. */
+
+import { minerAddress } from '../../codec/address.ts';
+import type { ActorId, WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ChallengeKey } from '../../domain/work.ts';
+import type { ChainView, ChallengeView, EventOf } from '../api.ts';
+import { selfHasRole } from '../membership/index.ts';
+import { clearAlarm, observeHead, raiseAlarm, SortedMap } from '../runtime/index.ts';
+import { publishTombstones, scheduleAnnouncement } from './announcer.ts';
+import { addPartition, itemsOf, raisePartitionAlarm } from './partitions.ts';
+import { evictFor } from './retention.ts';
+import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+
+export function onHead(state: Uses<'roster' | 'chain'>, { epoch }: EventOf<'head'>): void {
+	observeHead(state.clock, { epoch, at: state.now });
+	checkUnreadMiners(state);
+	state.dirty = true;
+}
+
+export function onChainLost(state: Uses<'chain'>): void {
+	state.chain.reachable = false;
+	state.dirty = true;
+}
+
+export function applyChainView(state: DeadlinesContext, usage: Usage, view: ChainView): void {
+	state.chain.reachable = true;
+	state.chain.views.set(view.miner, view);
+	state.dirty = true;
+	if (view.sender.pool !== null) noteMinerRead(state, view.miner);
+	for (const seen of view.challenges) {
+		const items = itemsOf(state, seen.challenge, seen.due);
+		const current = new Set(items.map(({ id }) => id));
+		evictFor(state, usage, items, null);
+		for (const item of items) {
+			const partition = addPartition(state, item, null);
+			if (partition === undefined) continue;
+			partition.localView = 'agrees';
+			if (seen.posted !== null) partition.posted = seen.posted.has(item.partition);
+		}
+		rejectAbsent(state, usage, view, seen, current);
+		if (selfHasRole(state, 'chain', view.miner)) scheduleAnnouncement(state, items);
+	}
+}
+
+/** Rejects the deadline's partitions that the local view lacks, and retracts this node's announcements of them. */
+function rejectAbsent(
+	state: Uses<'identity' | 'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+	view: ChainView,
+	{ challenge }: ChallengeView,
+	current: ReadonlySet<WorkId>,
+): void {
+	const gone = new SortedMap<ChallengeKey, Partition[]>();
+	for (const [id, partition] of state.partitions) {
+		const { item } = partition;
+		const same =
+			item.kind === 'post' &&
+			item.miner === view.miner &&
+			item.periodStart === challenge.periodStart &&
+			item.deadline === challenge.deadline;
+		if (!same || current.has(id)) continue;
+		if (partition.localView !== 'differs') {
+			const [announcer] = partition.announcers.keys();
+			if (announcer !== undefined && announcer !== state.config.self) {
+				raisePartitionAlarm(state, 'announcement-differs', announcer, { work: id });
+			}
+			if (partition.announcers.has(state.config.self)) gone.obtain(item.key, () => []).push(partition);
+		}
+		partition.localView = 'differs';
+	}
+	for (const partitions of gone.values()) {
+		const [first] = partitions;
+		if (first === undefined) continue;
+		const reason = first.item.randomness === challenge.randomness ? 'superseded' : 'reorg';
+		publishTombstones(
+			state,
+			usage,
+			first.item,
+			reason,
+			partitions.map(({ item }) => item.id),
+		);
+	}
+}
+
+/**
+ * Raises an alarm if heads keep arriving while a miner's state or the mpool cannot be read. Until that is fixed, this
+ * node signs nothing for the miner before the last epochs.
+ */
+function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
+	const { unread } = state.chain;
+	for (const { miner } of state.roster.roster.miners) {
+		if (!selfHasRole(state, 'chain', miner)) continue;
+		const heads = (unread.get(miner) ?? 0) + 1;
+		unread.set(miner, heads);
+		if (heads > limits.unreadHeads) raiseAlarm(state, 'miner-unread', minerAddress(miner));
+	}
+}
+
+function noteMinerRead(state: Uses<'chain'>, miner: ActorId): void {
+	state.chain.unread.delete(miner);
+	clearAlarm(state, 'miner-unread', minerAddress(miner));
+}

@@ -1,0 +1,92 @@
+/** Fetches manifests from peers. A manifest lists the sectors of a partition. */
+
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { EventOf } from '../api.ts';
+import { connectedPeers, hasRole } from '../membership/index.ts';
+import { derived, emit, isReached } from '../runtime/index.ts';
+import { isClosed } from './partitions.ts';
+import { isConfirmed, isRejected } from './quorum.ts';
+import type { Partition, Uses } from './state.ts';
+
+export function onManifest(
+	state: Uses<'manifests'>,
+	event: EventOf<'manifest-held'> | EventOf<'manifest-failed'>,
+): void {
+	const retryAt = state.now + limits.namelessManifestMs;
+	const entry = state.manifests.obtain(event.root, () => ({ sectors: null, fetching: false, retryAt, tries: 0 }));
+	entry.fetching = false;
+	entry.tries++;
+	if (event.type === 'manifest-held') entry.sectors = event.sectors;
+	else entry.retryAt = state.now + limits.manifestRetryMs * 2 ** Math.min(entry.tries - 1, limits.manifestDoublings);
+	state.dirty = true;
+}
+
+export function manifestOf(state: Uses<'manifests'>, partition: Partition): Bitfield | null {
+	return state.manifests.get(partition.item.sectorRoot)?.sectors ?? null;
+}
+
+/**
+ * Requests missing manifests of open partitions, a few at a time: confirmed partitions first, then those with the
+ * fewest attempts.
+ */
+export function fetchManifests(state: Uses<'roster' | 'peers' | 'partitions' | 'manifests'>): void {
+	if (state.manifests.values().every(({ sectors }) => sectors !== null)) return;
+	const lacking = state.partitions.values().filter((partition) => {
+		const entry = state.manifests.get(partition.item.sectorRoot);
+		return entry !== undefined && entry.sectors === null && !entry.fetching && isReached(state, entry.retryAt);
+	});
+	if (lacking.length === 0) return;
+	const connected = connectedPeers(state);
+	if (connected.length === 0) return;
+	const unconfirmed = (partition: Partition): number => (isConfirmed(state, partition) ? 0 : 1);
+	const triesOf = ({ item }: Partition): number => state.manifests.get(item.sectorRoot)?.tries ?? 0;
+	const wanted = lacking
+		.filter((partition) => !isClosed(state, partition) && !isRejected(state, partition))
+		.sort(
+			(a, b) =>
+				unconfirmed(a) - unconfirmed(b) ||
+				triesOf(a) - triesOf(b) ||
+				a.item.close - b.item.close ||
+				(a.item.id < b.item.id ? -1 : 1),
+		);
+	let fetching = state.manifests.values().filter((entry) => entry.fetching).length;
+	for (const partition of wanted) {
+		if (fetching >= limits.manifestFetches) return;
+		const entry = state.manifests.get(partition.item.sectorRoot);
+		if (entry === undefined || entry.fetching) continue;
+		// Rotate through the peers, so that retries reach all of them.
+		const ordered = connected
+			.map((id) => ({ id, rank: manifestRank(state, partition, id) }))
+			.sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
+			.map(({ id }) => id);
+		const start = (entry.tries * limits.gatherPeers) % ordered.length;
+		const from = [...ordered.slice(start), ...ordered.slice(0, start)].slice(0, limits.gatherPeers);
+		entry.fetching = true;
+		fetching++;
+		emit(state, { type: 'fetch-manifest', root: partition.item.sectorRoot, from });
+	}
+}
+
+/** Ranks peers by how early they have the manifest: announcers, then chain and storage nodes, then the rest. */
+function manifestRank(state: Uses<'roster'>, partition: Partition, id: NodeId): number {
+	const { miner } = partition.item;
+	if (partition.announcers.has(id)) return 0;
+	return hasRole(state, id, 'chain', miner) || hasRole(state, id, 'storage', miner) ? 1 : 2;
+}
+
+/**
+ * Deletes manifests that no partition uses. There is a grace period, because a manifest can arrive before its
+ * partition.
+ */
+export function pruneManifests(state: Uses<'partitions' | 'manifests'>): void {
+	const named = rootsOf(state.partitions);
+	for (const [root, { fetching, retryAt }] of state.manifests) {
+		if (fetching || named.has(root) || !isReached(state, retryAt)) continue;
+		state.manifests.delete(root);
+		emit(state, { type: 'forget-manifest', root });
+	}
+}
+
+const rootsOf = derived((partitions: readonly Partition[]) => new Set(partitions.map(({ item }) => item.sectorRoot)));

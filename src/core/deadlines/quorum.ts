@@ -1,0 +1,73 @@
+/**
+ * Decides whether a partition is really due. The local full node has the last word. Without one, two chain nodes must
+ * agree, or one if the roster has no second.
+ */
+
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { WaitReason } from '../api.ts';
+import { membersWith } from '../membership/index.ts';
+import { isReached, shortEpochMs } from '../runtime/index.ts';
+import type { Partition, Uses } from './state.ts';
+
+export const ANNOUNCER_QUORUM = 2;
+/** Larger than any real epoch. */
+const AFTER_ALL_EPOCHS = 2 ** 48;
+
+/** True if the local full node or a quorum of announcers shows the partition as due. */
+export function isConfirmed(state: Uses<'roster'>, partition: Partition): boolean {
+	if (partition.localView === 'agrees') return true;
+	if (partition.announcers.size >= ANNOUNCER_QUORUM) return true;
+	return partition.announcers.size >= quorumFor(state, partition);
+}
+
+/** True if a quorum retracted the partition and fewer than two announcers still support it. */
+export function isCancelled(state: Uses<'roster'>, partition: Partition): boolean {
+	if (partition.localView === 'agrees' || partition.tombstones.size === 0) return false;
+	if (partition.item.kind === 'dry') return true;
+	if (countSupporters(partition) >= ANNOUNCER_QUORUM) return false;
+	return partition.tombstones.size >= quorumFor(state, partition);
+}
+
+function quorumFor(state: Uses<'roster'>, { item }: Partition): number {
+	return Math.min(ANNOUNCER_QUORUM, Math.max(1, membersWith(state, 'chain', item.miner).length));
+}
+
+/**
+ * True if the local full node or the announcers say that the partition is not due. Nothing is fetched or read for it.
+ */
+export function isRejected(state: Uses<'roster'>, partition: Partition): boolean {
+	return partition.localView === 'differs' || isCancelled(state, partition);
+}
+
+/**
+ * Why the partition is not treated as due, or null if it is. A single announcer is accepted after a short wait, because
+ * a false announcement costs only compute time.
+ */
+export function whyNotDue(state: Uses<'roster'>, partition: Partition): WaitReason | null {
+	if (isCancelled(state, partition)) return 'cancelled';
+	if (partition.localView === 'agrees' || partition.item.kind === 'dry') return null;
+	if (partition.localView === 'differs') return 'announcement-differs';
+	if (isConfirmed(state, partition)) return null;
+	if (partition.announcers.size === 0) return 'one-announcer';
+	// Wait by local time. The silent chain node could hold the mesh epoch back indefinitely.
+	const waitMs = Math.max(limits.loneAnnouncerMs, limits.loneAnnouncerEpochs * shortEpochMs(state.clock));
+	return isReached(state, partition.firstSeenAt + waitMs) ? null : 'one-announcer';
+}
+
+/** Sort key, lowest first: confirmed partitions by close, then unconfirmed ones by close, then dry runs. */
+export function urgency(state: Uses<'roster'>, partition: Partition): number {
+	const { kind, close } = partition.item;
+	if (kind === 'dry') return Number.MAX_SAFE_INTEGER;
+	return isConfirmed(state, partition) ? close : close + AFTER_ALL_EPOCHS;
+}
+
+/** The announcer of an unconfirmed partition. */
+export function soleAnnouncer({ announcers }: Partition): NodeId | undefined {
+	return announcers.keys()[0];
+}
+
+/** The number of announcers that have not retracted the partition. */
+export function countSupporters({ announcers, tombstones }: Partition): number {
+	return announcers.keys().filter((from) => !tombstones.has(from)).length;
+}

@@ -1,0 +1,162 @@
+/** Bounds the partition table with announcer quotas, eviction and expiry. */
+
+import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import {
+	clearAlarmsOf,
+	currentEpoch,
+	del,
+	emit,
+	epochNow,
+	isReached,
+	keys,
+	latestEpoch,
+	logDecision,
+	longEpochMs,
+} from '../runtime/index.ts';
+import { byEarliestClose } from './partitions.ts';
+import type { Partition, Usage, Uses } from './state.ts';
+
+/**
+ * How many more partitions the announcer may add for the miner. Its open partitions count unless the local full node
+ * confirms them. One announcer can never fill the table, which would make every further announcement scan it for room.
+ */
+export function announcerQuota(state: Uses<'partitions'>, from: NodeId, miner: ActorId): number {
+	const epoch = currentEpoch(state.clock, state.now);
+	let ofMiner: number = limits.announcerWorks;
+	let overall = limits.works / 2;
+	for (const { item, addedBy, localView } of state.partitions.values()) {
+		if (addedBy !== from || localView === 'agrees' || epoch > item.close) continue;
+		overall--;
+		if (item.miner === miner) ofMiner--;
+	}
+	return Math.min(ofMiner, overall);
+}
+
+/**
+ * Makes room for a batch of items with one scan of the table. Evicts in this order, each group by earliest close:
+ * partitions that the local full node contradicts, closed ones, the surplus of the largest sole announcer and, if
+ * `from` is null, any known only from peers.
+ */
+export function evictFor(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+	items: readonly WorkItem[],
+	from: NodeId | null,
+): void {
+	const coming = new Set(items.map(({ id }) => id));
+	const lacking = state.partitions.size + items.filter(({ id }) => !state.partitions.has(id)).length - limits.works;
+	if (lacking <= 0) return;
+	const epoch = currentEpoch(state.clock, state.now);
+	const idle = byEarliestClose(state.partitions).filter(
+		(partition) => !usage.hasJob(partition) && !coming.has(partition.item.id),
+	);
+	const evictable = new Set([
+		...idle.filter(({ localView }) => localView === 'differs'),
+		...idle.filter(({ item }) => epoch > item.close + limits.announcementGraceEpochs),
+		...announcerSurplus(usage, idle, from),
+		...idle.filter(({ localView }) => from === null && localView === 'unknown'),
+	]);
+	retire(state, [...evictable].slice(0, lacking), 'no-room');
+}
+
+/**
+ * Unproven partitions to take from the largest sole announcer so that `from` can have as many. A flooding announcer
+ * thus loses its own entries, and never displaces one that two announcers support.
+ */
+function announcerSurplus(usage: Usage, partitions: readonly Partition[], from: NodeId | null): readonly Partition[] {
+	const lone = partitions.filter(
+		(partition) => partition.localView === 'unknown' && partition.announcers.size < 2 && !usage.hasResult(partition),
+	);
+	const byAnnouncer = Map.groupBy(lone, ({ announcers }) => announcers.keys()[0] ?? null);
+	const most = [...byAnnouncer.values()].reduce((a, b) => (b.length > a.length ? b : a), []);
+	const own = byAnnouncer.get(from)?.length ?? 0;
+	return most.slice(0, Math.floor((most.length - own) / 2));
+}
+
+/** Retires partitions one proving period after their close, and dry runs soon after theirs. */
+export function retireExpired(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+): void {
+	const epoch = epochNow(state);
+	if (epoch < 0) return;
+	const latest = latestEpoch(state.clock, state.now);
+	// Also wait by local time, so that one false epoch report cannot retire a partition that is still open.
+	const isOver = ({ item, firstSeenAt }: Partition): boolean =>
+		item.kind === 'post'
+			? epoch > item.close + limits.retentionEpochs &&
+				isReached(state, firstSeenAt + (item.close - item.challenge) * longEpochMs(state.clock))
+			: epoch > item.close + limits.announcementGraceEpochs;
+	const ended = state.partitions
+		.values()
+		.filter((partition) => (isOver(partition) || isTooFarAhead(usage, partition, latest)) && !usage.hasJob(partition))
+		// Retiring a whole deadline in one step would delay the other rules.
+		.slice(0, limits.retiredPerSecond);
+	const early = new Set(ended.filter((partition) => isTooFarAhead(usage, partition, latest)));
+	retire(state, [...early], 'not-timely');
+	retire(
+		state,
+		ended.filter((partition) => !early.has(partition)),
+		'past-retention',
+	);
+}
+
+/**
+ * True for a far-future partition that was accepted before any epoch was known. If it has a result or a message, the
+ * epoch is wrong instead.
+ */
+function isTooFarAhead(usage: Usage, partition: Partition, latest: number): boolean {
+	if (partition.localView === 'agrees' || partition.item.challenge <= latest + limits.announcementAheadEpochs)
+		return false;
+	return !usage.hasResult(partition) && !usage.hasLiveMessage(partition);
+}
+
+/** Discards one announcer's statements about the partition. Retires it if no announcer is left and it is not in use. */
+export function dropAnnouncer(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	usage: Usage,
+	partition: Partition,
+	from: NodeId,
+	why: string,
+): void {
+	const { item, announcers, tombstones, localView } = partition;
+	announcers.delete(from);
+	tombstones.delete(from);
+	const needed =
+		localView === 'agrees' || usage.hasResult(partition) || usage.hasLiveMessage(partition) || usage.hasJob(partition);
+	if (announcers.size === 0 && !needed && state.partitions.has(item.id)) retire(state, [partition], why);
+}
+
+/** Removes partitions, along with the announcements and manifests that no other partition needs. */
+export function retire(
+	state: Uses<'partitions' | 'retired' | 'announcements' | 'manifests'>,
+	partitions: readonly Partition[],
+	why: string,
+): void {
+	if (partitions.length === 0) return;
+	for (const { item } of partitions) {
+		logDecision(state, 'retire', why, { work: item.id });
+		state.partitions.delete(item.id);
+		state.retired.push(item.id);
+		clearAlarmsOf(state, item.id);
+	}
+	const left = state.partitions.values();
+	const keysLeft = new Set(left.map(({ item }) => item.key));
+	for (const key of new Set(partitions.map(({ item }) => item.key)).difference(keysLeft)) {
+		for (const identity of state.announcements.statements.get(key)?.keys() ?? [])
+			del(state, keys.announcement(key, identity));
+		state.announcements.statements.delete(key);
+	}
+	const rootsLeft = new Set(left.map(({ item }) => item.sectorRoot));
+	for (const root of new Set(partitions.map(({ item }) => item.sectorRoot)).difference(rootsLeft)) {
+		state.manifests.delete(root);
+		emit(state, { type: 'forget-manifest', root });
+	}
+}
+
+/** Returns the partitions retired since the last call. Call it after every function that takes a `Usage`. */
+export function takeRetired(state: Uses<'retired'>): readonly WorkId[] {
+	return state.retired.splice(0);
+}

@@ -1,0 +1,81 @@
+import type { TombstoneReason } from '../../domain/announcement.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
+import type { ChallengeKey, WorkItem } from '../../domain/work.ts';
+import type { ChainView } from '../api.ts';
+import type { MembershipState, Version } from '../membership/index.ts';
+import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
+
+/**
+ * One partition under one challenge. Higher modules keep their data about it in their own tables, keyed by `item.id`.
+ */
+export interface Partition {
+	readonly item: WorkItem;
+	readonly firstSeenAt: number;
+	/** The announcer whose quota it counts against. Null if it came from the local chain view or an operator. */
+	readonly addedBy: NodeId | null;
+	/** The latest announcement from each chain node. */
+	readonly announcers: SortedMap<NodeId, Version>;
+	/** Retractions that are newer than their author's announcement. */
+	readonly tombstones: SortedMap<NodeId, Version & { readonly reason: TombstoneReason }>;
+	/** Whether the local full node shows the partition as due. */
+	localView: 'agrees' | 'differs' | 'unknown';
+	/** The local full node shows the partition in the deadline's PostSubmissions. */
+	posted: boolean;
+}
+
+/** Read-only queries that keep partitions in use from being evicted. The caller supplies them. */
+export interface Usage {
+	/** This node is working on the partition. */
+	hasJob(partition: Partition): boolean;
+	hasResult(partition: Partition): boolean;
+	hasLiveMessage(partition: Partition): boolean;
+}
+
+export interface Announcements {
+	/** This node's announcements that are waiting for their turn. */
+	pending: SortedMap<ChallengeKey, { readonly dueAt: number; readonly works: readonly WorkId[] }>;
+	/** Announcements and tombstones, by challenge and then by identity. */
+	statements: SortedMap<ChallengeKey, SortedMap<string, StatementOf<'ann'> | StatementOf<'tomb'>>>;
+}
+
+export interface ManifestEntry {
+	/** Null until the manifest is stored here. */
+	sectors: Bitfield | null;
+	fetching: boolean;
+	retryAt: number;
+	tries: number;
+}
+
+export interface ChainViews {
+	readonly views: SortedMap<ActorId, ChainView>;
+	/** Heads received since each miner's last complete view. */
+	readonly unread: SortedMap<ActorId, number>;
+	/** False from `chain-lost` until the next view. */
+	reachable: boolean;
+}
+
+export interface DeadlinesState {
+	readonly partitions: SortedMap<WorkId, Partition>;
+	/** Partitions removed in the current step, until `takeRetired` collects them. */
+	readonly retired: WorkId[];
+	readonly announcements: Announcements;
+	readonly manifests: SortedMap<Hex32, ManifestEntry>;
+	readonly chain: ChainViews;
+}
+
+/** Everything that this module can see. It changes a lower module's state only through that module's functions. */
+export type DeadlinesContext = Runtime & Pick<MembershipState, 'identity' | 'roster' | 'peers'> & DeadlinesState;
+
+/** The part of the context that one function needs. */
+export type Uses<K extends keyof DeadlinesContext> = Runtime & Pick<DeadlinesContext, K>;
+
+export function createDeadlinesState(): DeadlinesState {
+	return {
+		partitions: new SortedMap(),
+		retired: [],
+		announcements: { pending: new SortedMap(), statements: new SortedMap() },
+		manifests: new SortedMap(),
+		chain: { views: new SortedMap(), unread: new SortedMap(), reachable: false },
+	};
+}

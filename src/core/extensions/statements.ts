@@ -1,0 +1,112 @@
+/** Stores, publishes, expires and syncs extension statements. */
+
+import { textHash } from '../../codec/work-id.ts';
+import type { Extension } from '../../domain/envelope.ts';
+import { epoch, type NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ExtensionsDigest, ExtensionsPull } from '../../domain/sync.ts';
+import { isNewer, publish } from '../membership/index.ts';
+import {
+	del,
+	derived,
+	ignore,
+	isEpochReached,
+	keys,
+	put,
+	SortedMap,
+	type StatementOf,
+	writeStatement,
+} from '../runtime/index.ts';
+import type { Extensions, Uses } from './state.ts';
+
+export function extensionsOf(state: Uses<'extensions'>, author: NodeId): Extensions {
+	return state.extensions.get(author) ?? new SortedMap();
+}
+
+/** Stores the statement unless it is expired, superseded or over its author's quota. Returns true if it was stored. */
+export function onExtension(state: Uses<'roster' | 'extensions'>, statement: StatementOf<'ext'>): boolean {
+	const reason = reasonToIgnore(state, statement);
+	if (reason !== null) {
+		ignore(state, reason);
+		return false;
+	}
+	const { from, body } = statement.envelope;
+	state.extensions.obtain(from, () => new SortedMap()).set(body.key, statement);
+	put(state, keys.extension(from, body.key), writeStatement(statement));
+	state.dirty = true;
+	return true;
+}
+
+function reasonToIgnore(state: Uses<'roster' | 'extensions'>, { envelope }: StatementOf<'ext'>): string | null {
+	const { from, body } = envelope;
+	if (!state.roster.byId.has(from)) return 'extension-of-non-member';
+	if (isEpochReached(state, body.expires)) return 'expired-extension';
+	const stored = extensionsOf(state, from);
+	const previous = stored.get(body.key)?.envelope;
+	if (previous !== undefined && !isNewer(envelope, previous)) return 'stale-extension';
+	const count = stored.size + (previous === undefined ? 1 : 0);
+	const bytes = dataBytes(stored) - (previous?.body.data.length ?? 0) + body.data.length;
+	return count > limits.authorExtensions || bytes > limits.authorExtensionBytes ? 'too-many-extensions' : null;
+}
+
+const dataBytes = derived((statements: readonly StatementOf<'ext'>[]) =>
+	statements.reduce((sum, { envelope }) => sum + envelope.body.data.length, 0),
+);
+
+/** Sets this node's value for a key. The caller keeps its type within a share of the author quota. */
+export function publishExtension(state: Uses<'identity' | 'roster' | 'extensions'>, extension: Extension): void {
+	const previous = extensionsOf(state, state.config.self).get(extension.key)?.envelope.body;
+	// If the new value expired first, a peer that missed it would spread the previous value again.
+	const expires = epoch(Math.max(extension.expires, previous?.expires ?? 0));
+	onExtension(state, { envelope: publish(state, { kind: 'ext', body: { ...extension, expires } }), raw: null });
+}
+
+/** Deletes expired statements and those of removed members. */
+export function pruneExtensions(state: Uses<'roster' | 'extensions'>): void {
+	for (const [author, stored] of state.extensions) {
+		const isMember = state.roster.byId.has(author);
+		for (const [key, { envelope }] of stored) {
+			if (isMember && !isEpochReached(state, envelope.body.expires)) continue;
+			stored.delete(key);
+			del(state, keys.extension(author, key));
+		}
+		if (stored.size === 0) state.extensions.delete(author);
+	}
+}
+
+const versionsHash = derived((statements: readonly StatementOf<'ext'>[]) =>
+	textHash(statements.map(({ envelope }) => `${envelope.incarnation}/${envelope.sequence}`).join('\n')),
+);
+
+export function digestExtensions(state: Uses<'extensions'>): readonly ExtensionsDigest[] {
+	return state.extensions.entries().map(([author, stored]) => ({ author, hash: versionsHash(stored) }));
+}
+
+/** Lists the stored versions of each author whose hash differs from the peer's. */
+export function pullExtensions(
+	state: Uses<'roster' | 'extensions'>,
+	theirs: readonly ExtensionsDigest[],
+): readonly ExtensionsPull[] {
+	return theirs.flatMap(({ author, hash }) => {
+		const stored = extensionsOf(state, author);
+		if (!state.roster.byId.has(author) || versionsHash(stored) === hash) return [];
+		const known = stored
+			.entries()
+			.map(([key, { envelope }]) => ({ key, incarnation: envelope.incarnation, sequence: envelope.sequence }));
+		return [{ author, known }];
+	});
+}
+
+/** Returns the author's statements that the requester lacks. */
+export function newerExtensions(
+	state: Uses<'extensions'>,
+	{ author, known }: ExtensionsPull,
+): readonly StatementOf<'ext'>[] {
+	const versions = new Map(known.map((version) => [version.key, version]));
+	return extensionsOf(state, author)
+		.values()
+		.filter(({ envelope }) => {
+			const version = versions.get(envelope.body.key);
+			return version === undefined || isNewer(envelope, version);
+		});
+}

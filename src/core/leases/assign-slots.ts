@@ -1,0 +1,94 @@
+/** Assigns slots to jobs whose vanilla proofs are gathered. */
+
+import type { Partition } from '../deadlines/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { emit, logDecision } from '../runtime/index.ts';
+import {
+	eligibleSlots,
+	generality,
+	halfProofMs,
+	isFailing,
+	occupySlot,
+	pastNoReturn,
+	spareMs,
+	speedRank,
+	timelySlots,
+} from '../slots/index.ts';
+import { hasPriority, jobsByUrgency } from './capacity.ts';
+import { isLatestStart, type Load } from './load.ts';
+import { preempt } from './preemption.ts';
+import { awaitsStockAttempt, needsStockProver } from './quarantine.ts';
+import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+/** Starts proofs in free slots, most urgent job first. */
+export function assignSlots(state: LeasesContext, load: Load): void {
+	for (const { job, partition } of jobsByUrgency(state)) {
+		if (job.phase !== 'ready' || !state.jobs.has(job.work) || areSlotsReserved(state, partition, load)) continue;
+		const slot = pickSlot(state, partition);
+		if (slot === undefined) {
+			preempt(state, partition, load);
+			continue;
+		}
+		job.slot = slot;
+		job.phase = 'prove';
+		job.progressAt = state.now;
+		occupySlot(state, job.work, slot);
+		const stock = needsStockProver(state, partition);
+		emit(state, {
+			type: 'prove',
+			work: partition.item,
+			slot,
+			skipped: job.skipped,
+			stock,
+			attempts: attemptsBefore(state, partition),
+			spareMs: spareMs(state, partition),
+		});
+		job.engineChanged = false;
+		logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
+	}
+}
+
+/** True if the free slots must be kept for more urgent jobs that are still gathering and cannot wait for this proof. */
+function areSlotsReserved(state: LeasesContext, partition: Partition, load: Load): boolean {
+	const free = timelySlots(state, partition).filter((name) => !state.slots.busy.has(name));
+	const [slot] = free;
+	if (slot === undefined) return false;
+	const proofMs = 2 * halfProofMs(state, partition, slot);
+	const waiting = jobsByUrgency(state).filter(
+		({ job, partition: other }) =>
+			job.phase === 'gather' &&
+			!job.backup &&
+			bestResult(state, other) === null &&
+			hasPriority(state, other, partition) &&
+			eligibleSlots(state, other).some((name) => free.includes(name)) &&
+			isLatestStart(state, other, load, undefined, proofMs),
+	);
+	return waiting.length >= free.length;
+}
+
+/**
+ * Picks the free slot in which the partition failed least, then a healthy, restricted and fast one. After a failure it
+ * waits for an untried slot, unless the stock prover is next or the point of no return has passed.
+ */
+export function pickSlot(state: LeasesContext, partition: Partition): string | undefined {
+	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
+	const times = (name: string): number => failed.filter((slot) => slot === name).length;
+	const broken = (name: string): number => Number(isFailing(state, name));
+	const eligible = [...timelySlots(state, partition)].sort(
+		(a, b) =>
+			times(a) - times(b) ||
+			broken(a) - broken(b) ||
+			generality(state, a) - generality(state, b) ||
+			speedRank(state, partition, a) - speedRank(state, partition, b),
+	);
+	const best = eligible.find((name) => !state.slots.busy.has(name));
+	const [least] = eligible;
+	if (best === undefined || least === undefined || times(best) === 0 || times(least) > 0) return best;
+	return awaitsStockAttempt(state, partition) || pastNoReturn(state, partition, 0) ? best : undefined;
+}
+
+/** Local failures plus long attempts by peers. Each one doubles the time before a proof counts as hung. */
+export function attemptsBefore(state: Uses<'claims'>, partition: Partition): number {
+	const { failures, slowProvers } = claimOf(state, partition);
+	return failures + slowProvers.length;
+}

@@ -1,0 +1,218 @@
+/**
+ * Claims partitions and takes over expired leases. A node with rank r among the free provers waits r steps, so normally
+ * one node claims and the others see its lease in time.
+ */
+
+import type { ActorId, NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { isClosed, isConfirmed, type Partition, soleAnnouncer } from '../deadlines/index.ts';
+import { isPresent, ranking, scaleByHealth, selfHasRole } from '../membership/index.ts';
+import { isReopened, resultsOf } from '../proofs/index.ts';
+import { isReached, jitter, keys, logDecision, markRecordChanged, put, writeNumbers } from '../runtime/index.ts';
+import { ownCapacity, pastNoReturn } from '../slots/index.ts';
+import { canProve, roomFor } from './capacity.ts';
+import { MAX_TERM_JUMP } from './conflicts.ts';
+import { allLeasesStalled } from './copies.ts';
+import { whyNotClaim } from './eligibility.ts';
+import { type LiveLease, liveLeases } from './expiry.ts';
+import { createJob, releaseJob } from './jobs.ts';
+import type { Load } from './load.ts';
+import { freeSlots, hasReleased } from './peer-leases.ts';
+import { jobToDisplace, releaseExpendable, releaseImprovements } from './preemption.ts';
+import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+/** Ranks beyond `limits.rankSteps` are spread over this many extra steps. */
+const STEP_JITTER = 5;
+
+export interface ClaimOutcome {
+	/** This node took at least one lease. */
+	readonly claimed: boolean;
+	/** A partition other than a dry run was available. It takes precedence over any backup. */
+	readonly hadUnclaimed: boolean;
+}
+
+/** Claims every available partition for which it is this node's turn. */
+export function claimPartitions(state: LeasesContext, partitions: readonly Partition[], load: Load): ClaimOutcome {
+	if (!selfHasRole(state, 'prover')) return { claimed: false, hadUnclaimed: false };
+	releaseImprovements(state, load);
+	const served = new Set<ActorId>();
+	const free = partitions.filter((partition) => {
+		const leases = liveLeases(state, partition);
+		const leased = observeLeases(state, partition, leases) && !allLeasesStalled(state, partition, load, leases);
+		if (leased || state.jobs.has(partition.item.id)) served.add(partition.item.miner);
+		if (!leased && whyNotClaim(state, partition, load) === null) return true;
+		claimOf(state, partition).availableAt = null;
+		return false;
+	});
+	const hadUnclaimed = free.some(({ item }) => item.kind === 'post');
+	let claimed = false;
+	for (const partition of inClaimOrder(state, free, served)) {
+		const claim = claimOf(state, partition);
+		claim.availableAt ??= state.now;
+		// A dry run would only be displaced by the real partition that is waiting for its turn.
+		if (hadUnclaimed && partition.item.kind === 'dry') continue;
+		releaseExpendable(state, partition);
+		const wait = claimDelayMs(state, partition);
+		if (wait === null || !isReached(state, claim.availableAt + wait)) continue;
+		const other = jobToDisplace(state, partition);
+		if (other !== undefined) releaseJob(state, other.work, 'withdrawn', other.why);
+		const isBackup = liveLeases(state, partition).length > 0;
+		acquireLease(state, partition, isBackup, isBackup ? null : claim.lastHolder);
+		claimed = true;
+	}
+	return { claimed, hadUnclaimed };
+}
+
+/** True while this node is waiting for its turn to claim or hedge the partition. */
+export function isAwaitingTurn(state: Uses<'claims'>, { item }: Partition): boolean {
+	const claim = state.claims.get(item.id);
+	return claim !== undefined && (claim.availableAt !== null || claim.hedgeAt !== null);
+}
+
+/**
+ * Sorts real partitions before dry runs and confirmed before unconfirmed, then by close, by miners that nobody serves
+ * yet, and by this node's rank.
+ */
+function inClaimOrder(
+	state: LeasesContext,
+	partitions: readonly Partition[],
+	served: ReadonlySet<ActorId>,
+): readonly Partition[] {
+	if (partitions.length <= 1) return partitions;
+	const order = (partition: Partition): number =>
+		ranking(state, partition.item.id, 'prover', partition.item.miner).indexOf(state.config.self);
+	const unconfirmed = partitions.some((partition) => !isConfirmed(state, partition)) ? unconfirmedServed(state) : null;
+	const key = (partition: Partition): readonly number[] => [
+		partition.item.kind === 'post' ? 0 : 1,
+		isConfirmed(state, partition) ? 0 : 1 + (unconfirmed?.get(soleAnnouncer(partition)) ?? 0),
+		partition.item.close,
+		served.has(partition.item.miner) ? 1 : 0,
+		order(partition),
+	];
+	return partitions
+		.map((partition) => ({ partition, key: key(partition) }))
+		.sort((a, b) => compareKeys(a.key, b.key) || (a.partition.item.id < b.partition.item.id ? -1 : 1))
+		.map(({ partition }) => partition);
+}
+
+/** Counts proven or leased unconfirmed partitions by announcer, so that one announcer cannot starve another. */
+function unconfirmedServed(state: LeasesContext): ReadonlyMap<NodeId | undefined, number> {
+	const counts = new Map<NodeId | undefined, number>();
+	for (const partition of state.partitions.values()) {
+		const { item } = partition;
+		const results = resultsOf(state, partition);
+		const isServed = results.best !== null || state.jobs.has(item.id) || liveLeases(state, partition).length > 0;
+		if (!isServed || isConfirmed(state, partition) || isClosed(state, partition)) continue;
+		const from = soleAnnouncer(partition);
+		counts.set(from, (counts.get(from) ?? 0) + 1);
+	}
+	return counts;
+}
+
+function compareKeys(a: readonly number[], b: readonly number[]): number {
+	for (const [i, value] of a.entries()) if (value !== b[i]) return value - (b[i] ?? 0);
+	return 0;
+}
+
+/** Returns true if a peer holds a live lease, and remembers its holder and term for a takeover. */
+function observeLeases(state: Uses<'claims'>, partition: Partition, leased: readonly LiveLease[]): boolean {
+	const [first] = leased;
+	if (first === undefined) return false;
+	const claim = claimOf(state, partition);
+	claim.lastHolder = first.node;
+	// Cap a bogus term, or a takeover would spread it.
+	const lowest = Math.min(...leased.map(({ lease }) => lease.term));
+	for (const { lease } of leased) {
+		claim.term = Math.max(claim.term, Math.min(lease.term, lowest + MAX_TERM_JUMP));
+	}
+	return true;
+}
+
+/** How long after the partition became available this node may claim it. Null if it has no room. */
+export function claimDelayMs(state: LeasesContext, partition: Partition): number | null {
+	const other = jobToDisplace(state, partition);
+	const displaces = other !== undefined;
+	const better = countCompetitors(state, partition, displaces);
+	const room = roomFor(state, partition) + (displaces ? 1 : 0);
+	// Other busy provers may also have a backup to drop, and only one of them needs to.
+	const copies = other?.why === 'due-work-first' ? better.asBusy : 0;
+	if (room > 0) return stepsMs(state, partition, better.ahead + copies);
+	// Queue one extra partition if no free prover wants it. If no prover is free, queue abandoned partitions up to the
+	// roster's lease quota.
+	const spare = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
+	const orphan = claimOf(state, partition).lastHolder !== null && better.free === 0 && spare >= 0;
+	if (ownCapacity(state) === 0 || (room < 0 && !orphan)) return null;
+	// Stagger equally busy provers by rank, or they would all gather the same partition.
+	return stepsMs(state, partition, better.free + better.asBusy + 1);
+}
+
+/**
+ * Counts the peers that could claim the partition. `free` have a free slot, and `ahead` are those of them that rank
+ * before this node. `asBusy` rank before it and could queue the partition, by displacing a job if this node would.
+ */
+function countCompetitors(
+	state: LeasesContext,
+	partition: Partition,
+	displaces: boolean,
+): { readonly ahead: number; readonly free: number; readonly asBusy: number } {
+	const { self } = state.config;
+	let ahead = 0;
+	let free = 0;
+	let asBusy = 0;
+	let passed = false;
+	for (const id of ranking(state, partition.item.id, 'prover', partition.item.miner)) {
+		if (id === self) passed = true;
+		else if (isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition)) {
+			const slots = freeSlots(state, id);
+			if (slots > 0) free++;
+			if (slots > 0 && !passed) ahead++;
+			if ((slots === 0 || (displaces && slots < 0)) && !passed) asBusy++;
+		}
+	}
+	return { ahead, free, asBusy };
+}
+
+function stepsMs(state: Uses<'liveness' | 'claims'>, partition: Partition, rank: number): number {
+	const step = scaleByHealth(state, limits.rankStepMs);
+	const more =
+		rank > limits.rankSteps
+			? jitter(state.config.self, partition.item.id, claimOf(state, partition).term, STEP_JITTER * step)
+			: 0;
+	return Math.min(rank, limits.rankSteps) * step + more;
+}
+
+/** Persists the next term and starts a job. The next record publishes the lease. */
+export function acquireLease(
+	state: LeasesContext,
+	partition: Partition,
+	backup: boolean,
+	replaces: NodeId | null,
+): void {
+	const { item } = partition;
+	const claim = claimOf(state, partition);
+	claim.term = Math.min(claim.term + 1, limits.leaseTerm);
+	claim.availableAt = null;
+	claim.hedgeAt = null;
+	put(state, keys.claim(item.id), writeNumbers([claim.term]));
+	createJob(state, partition, claim.term, backup, replaces);
+	markRecordChanged(state);
+	const name = backup ? 'hedge' : replaces === null ? 'claim' : 'takeover';
+	const facts = { term: claim.term, partition: item.partition, deadline: item.deadline };
+	logDecision(state, name, reasonOf(state, partition, backup, replaces), {
+		work: item.id,
+		...(replaces === null ? {} : { peer: replaces }),
+		facts,
+	});
+}
+
+function reasonOf(
+	state: Uses<'peers' | 'results' | 'objections' | 'durations'>,
+	partition: Partition,
+	backup: boolean,
+	replaces: NodeId | null,
+): string {
+	if (backup) return pastNoReturn(state, partition, 0) ? 'past-no-return' : 'slow';
+	if (replaces === null) return isReopened(state, partition) ? 'reopened' : 'first-in-rank';
+	const peer = state.peers.get(replaces);
+	return peer?.dead ? 'holder-dead' : 'holder-released';
+}

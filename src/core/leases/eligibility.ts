@@ -1,0 +1,84 @@
+/** The conditions under which this node may take a partition. */
+
+import type { NodeId } from '../../domain/ids.ts';
+import type { WaitReason } from '../api.ts';
+import { isClosed, manifestOf, type Partition, whyNotDue } from '../deadlines/index.ts';
+import { hasRole, isPresent, isReachable, isSynced, type Peer, selfHasRole } from '../membership/index.ts';
+import { backedSkips, bestResult, isReopened, isResultExpected, isVerifying } from '../proofs/index.ts';
+import { isReached } from '../runtime/index.ts';
+import { holdersOf } from '../sectors/index.ts';
+import { eligibleSlots, endsInTime, isInTime, isTooLate, pastNoReturn } from '../slots/index.ts';
+import { liveMessageOf } from '../submission/index.ts';
+import { canProve, whyNoSlot } from './capacity.ts';
+import { isLatestStart, isTight, type Load } from './load.ts';
+import { hasReleased, servesMiner } from './peer-leases.ts';
+import { isQuarantined } from './quarantine.ts';
+import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+/** Why this node cannot take the partition, regardless of other leases. Null if it can. */
+export function whyNotClaim(state: LeasesContext, partition: Partition, load: Load): WaitReason | null {
+	const { item } = partition;
+	if (state.jobs.has(item.id)) return 'own';
+	if (!selfHasRole(state, 'prover')) return 'no-prover-role';
+	if (!hasRole(state, state.config.self, 'prover', item.miner)) return 'not-my-miner';
+	if (!state.config.proofTypes.includes(item.proofType)) return 'proof-type';
+	if (isClosed(state, partition)) return 'past-close';
+	if (partition.posted) return 'already-posted';
+	// While a message is live, a better proof could not be submitted.
+	const isImproved =
+		isReopened(state, partition) && liveMessageOf(state, partition) === undefined && !isTight(state, load);
+	if (bestResult(state, partition) !== null && !isImproved) return 'result-known';
+	if ((isVerifying(state, partition) || isResultExpected(state, partition)) && !pastNoReturn(state, partition, 0))
+		return 'result-unverified';
+	const blocker = whyNotDue(state, partition) ?? whyNodeNotReady(state);
+	if (blocker !== null) return blocker;
+	if (manifestOf(state, partition) === null) return 'no-manifest';
+	const noSlot = whyNoSlot(state, partition);
+	if (noSlot !== null) return noSlot;
+	if (isQuarantined(state, partition)) return 'quarantined';
+	if (isTooLate(state, partition) || isLeftToFasterPeer(state, partition)) return 'too-late';
+	if (!isReached(state, claimOf(state, partition).retryAt)) return 'failed-recently';
+	return whyNotGather(state, partition, load);
+}
+
+function whyNodeNotReady(state: Uses<'identity' | 'roster' | 'catchUp'>): WaitReason | null {
+	if (state.identity.stopping) return 'stopping';
+	if (state.identity.cloned) return 'key-cloned';
+	if (!isSynced(state)) return 'not-synced';
+	return null;
+}
+
+/**
+ * True if no local slot would finish in time and a peer reports that it would. If nobody would, a slow attempt is
+ * better than none.
+ */
+function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean {
+	if (
+		state.slots.times.size === 0 ||
+		eligibleSlots(state, partition).some((name) => endsInTime(state, partition, name))
+	)
+		return false;
+	const isFaster = (peer: Peer): boolean =>
+		peer.record?.envelope.body.estimates.some(
+			({ proofType, p95Ms }) => proofType === partition.item.proofType && isInTime(state, partition, p95Ms),
+		) === true;
+	const willTake = (id: NodeId, peer: Peer): boolean =>
+		isPresent(state, id) &&
+		canProve(state, id, partition) &&
+		servesMiner(state, id, peer, partition) &&
+		!hasReleased(state, id, partition);
+	return state.peers.entries().some(([id, peer]) => willTake(id, peer) && isFaster(peer));
+}
+
+/** After an incomplete gather, retry only when a holder is available again or the missing sectors may be skipped. */
+function whyNotGather(state: LeasesContext, partition: Partition, load: Load): WaitReason | null {
+	const { missing, exhausted, nothingGathered } = claimOf(state, partition);
+	if (missing === null) return null;
+	const offered = holdersOf(state, partition.item.miner, missing).some(
+		(id) => isReached(state, exhausted.get(id) ?? 0) && isReachable(state, id),
+	);
+	if (offered) return null;
+	if (nothingGathered) return 'nothing-left-to-prove';
+	const late = isLatestStart(state, partition, load) || backedSkips(state, partition, missing).size === missing.size;
+	return late && bestResult(state, partition) === null ? null : 'incomplete';
+}

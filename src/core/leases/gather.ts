@@ -1,0 +1,124 @@
+/**
+ * Plans the gathering of each job's vanilla proofs: what to request next, and how long to wait. The core never sees the
+ * proofs themselves, only batches of verified sector numbers.
+ */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { isConfirmed, manifestOf, type Partition } from '../deadlines/index.ts';
+import { objectedSectors } from '../proofs/index.ts';
+import { isReached, isWithin, longEpochMs, type Runtime } from '../runtime/index.ts';
+import { eligibleSlots, proofEstimate } from '../slots/index.ts';
+import { jobsByUrgency } from './capacity.ts';
+import { askAllStorage, assignSectors, lookUpProviders } from './gather-sources.ts';
+import { finishGather, isStalled, startStreams } from './gather-streams.ts';
+import { isQueued } from './jobs.ts';
+import { isLatestStart, type Load, neededMs } from './load.ts';
+import { skipOrRelease } from './skip-sectors.ts';
+import type { Job, LeasesContext, Share, Uses } from './state.ts';
+
+interface Lateness {
+	/** Stop waiting for sectors that are not arriving. */
+	readonly late: boolean;
+	/** Also stop waiting for sectors that arrive slowly. */
+	readonly tooLate: boolean;
+}
+
+export function planGathers(state: LeasesContext, load: Load): void {
+	const queued = jobsByUrgency(state).filter(({ job }) => isQueued(job));
+	const lateness = queued.map(({ job, partition }) => latenessOf(state, job, partition, load));
+	for (const [i, { job, partition }] of queued.entries()) {
+		if (job.phase !== 'gather' || !state.jobs.has(job.work)) continue;
+		// A job is also late if a late job is queued behind it for the same slots.
+		const behind = lateness.slice(i).filter((_, k) => k === 0 || delays(state, partition, queued[i + k]?.partition));
+		const late = behind.some((other) => other.late);
+		planGather(state, job, partition, load, { late, tooLate: behind.some((other) => other.tooLate) });
+	}
+}
+
+/** True if the partition's job delays that of `other`. An unconfirmed partition never rushes a confirmed one. */
+function delays(
+	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
+	partition: Partition,
+	other = partition,
+): boolean {
+	const eligible = eligibleSlots(state, other);
+	if (isConfirmed(state, partition) && !isConfirmed(state, other)) return false;
+	return eligibleSlots(state, partition).some((name) => eligible.includes(name));
+}
+
+function latenessOf(state: LeasesContext, job: Job, partition: Partition, load: Load): Lateness {
+	const late = isLatestStart(state, partition, load);
+	// Once this gather has had its normal time, also count the other partitions that need the slots.
+	const isOvertime = isReached(state, job.startedAt + limits.gatherShareMs);
+	const neededFor = isOvertime
+		? neededMs(state, partition, load)
+		: proofEstimate(state, partition.item.proofType).p99Ms;
+	return { late, tooLate: late && isOverdue(state, partition, neededFor, limits.marginEpochs / 2) };
+}
+
+function planGather(
+	state: LeasesContext,
+	job: Job,
+	partition: Partition,
+	load: Load,
+	{ late, tooLate }: Lateness,
+): void {
+	const needed = manifestOf(state, partition);
+	if (needed === null) return;
+	const isOvertime = isReached(state, job.startedAt + limits.gatherShareMs);
+	const isLast =
+		tooLate && isOverdue(state, partition, proofEstimate(state, partition.item.proofType).p99Ms, limits.lastEpochs);
+	let inFlight = Bitfield.empty;
+	let expected = Bitfield.empty;
+	const abandoned = new Set<NodeId>();
+	for (const [peer, share] of job.shares) {
+		// A slow stream may still deliver. Request its sectors from other holders too, but keep waiting for them.
+		const slowAt = Math.min(share.progressAt + limits.gatherStallMs, share.askedAt + limits.gatherShareMs);
+		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + limits.gatherBroadcastMs);
+		const isGivenUp = tooLate && (isLast || !(isJustAsked || isNearlyDone(state, partition, share)));
+		// Use the job's age as well, because a stream that keeps breaking and restarting always looks new.
+		const isSlow = isReached(state, slowAt) || (isGivenUp && isOvertime);
+		if (!isSlow) inFlight = inFlight.union(share.pending);
+		if (!late || !(isGivenUp || isStalled(state, share))) expected = expected.union(share.pending);
+		else abandoned.add(peer);
+	}
+	const missing = needed.subtract(job.gathered);
+	if (missing.size === 0) {
+		finishGather(state, job, Bitfield.empty);
+		return;
+	}
+	// Fetch objected sectors first. Without them a second proof is pointless.
+	const objected = objectedSectors(state, partition).intersect(missing);
+	const open = (objected.size > 0 ? objected : missing).subtract(inFlight);
+	if (open.size === 0) return;
+	const { shares, later } = assignSectors(state, job, partition, open, late);
+	startStreams(state, job, partition, shares, false);
+	const given = shares.reduce((sum, { sectors }) => sum.union(sectors), Bitfield.empty);
+	const unassigned = open.subtract(given).subtract(later);
+	const unobtainable = unassigned.subtract(expected);
+	// After the latest start, a stalled stream may be abandoned with no time left, so the other members are asked now.
+	const isWaiting = askAllStorage(state, job, partition, late ? unassigned : unobtainable, abandoned, tooLate);
+	if (unobtainable.size === 0 || lookUpProviders(state, job, partition) || isWaiting) return;
+	skipOrRelease(state, job, partition, { unobtainable, later, missing }, late, load);
+}
+
+/**
+ * True if the stream will finish within half a proof time at its current rate. Waiting costs less than skipping healthy
+ * sectors.
+ */
+function isNearlyDone(
+	state: Uses<'peers' | 'durations'>,
+	{ item }: Partition,
+	{ pending, askedAt, received }: Share,
+): boolean {
+	const most = Math.floor(proofEstimate(state, item.proofType).p99Ms / 2);
+	const paceMs = Math.floor((received * most) / Math.max(1, pending.size));
+	return !isReached(state, askedAt + Math.min(most, paceMs) + 1);
+}
+
+/** True if work that takes `needed` ms would end at most `epochs` before the close. */
+function isOverdue(state: Runtime, { item }: Partition, needed: number, epochs: number): boolean {
+	return isWithin(state, item.close - epochs, needed, longEpochMs(state.clock)) ?? false;
+}

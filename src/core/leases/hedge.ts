@@ -1,0 +1,84 @@
+/**
+ * Starts backup proofs in idle slots. Before the point of no return, a backup starts only if the existing leases are
+ * slow. After it the mesh runs two copies, and later three. Provers start in rank order, so that they do not all pick
+ * the same partition.
+ */
+
+import type { WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { type Partition, whyNotDue } from '../deadlines/index.ts';
+import { isPresent, ranking, scaleByHealth } from '../membership/index.ts';
+import { isReached } from '../runtime/index.ts';
+import { eligibleSlots, ownCapacity, pastNoReturn, slotEstimate } from '../slots/index.ts';
+import { pickSlot } from './assign-slots.ts';
+import { canProve, competingJobs, countDueJobs } from './capacity.ts';
+import { acquireLease } from './claim.ts';
+import { countCopies } from './copies.ts';
+import { whyNotClaim } from './eligibility.ts';
+import { liveLeases } from './expiry.ts';
+import type { Load } from './load.ts';
+import { freeSlots } from './peer-leases.ts';
+import { releaseExpendable } from './preemption.ts';
+import { claimOf, type LeasesContext } from './state.ts';
+
+/** The third copy starts this many tenths of T95 after the point of no return. */
+const THIRD_COPY_TENTHS = 4;
+
+/** Returns true if this node took a lease. */
+export function hedgePartitions(state: LeasesContext, partitions: readonly Partition[], load: Load): boolean {
+	const isUnfiltered = state.config.slotFilters.length === 0;
+	if (isUnfiltered && countDueJobs(state) >= ownCapacity(state)) return false;
+	let hedged = false;
+	for (const partition of partitions) {
+		if (partition.item.kind === 'dry' || whyNotDue(state, partition) !== null) continue;
+		const leases = liveLeases(state, partition);
+		const missing =
+			leases.length === 0 ? 0 : copiesWanted(state, partition) - countCopies(state, partition, load, leases);
+		const claim = claimOf(state, partition);
+		if (missing <= 0 || whyNotClaim(state, partition, load) !== null) {
+			claim.hedgeAt = null;
+			continue;
+		}
+		if (isFull(state, partition)) continue;
+		claim.hedgeAt ??= state.now;
+		const holders = new Set(leases.map(({ node }) => node));
+		const order = ranking(state, partition.item.id, 'prover', partition.item.miner);
+		const idle = order.filter(
+			(id) =>
+				!holders.has(id) &&
+				isPresent(state, id) &&
+				(id === state.config.self || freeSlots(state, id) > 0) &&
+				canProve(state, id, partition),
+		);
+		const rank = idle.indexOf(state.config.self);
+		// As many provers as there are missing copies start at once. Each further rank waits one more step.
+		const steps = Math.max(0, rank - missing + 1);
+		if (rank < 0 || !isReached(state, claim.hedgeAt + steps * scaleByHealth(state, limits.rankStepMs))) continue;
+		releaseExpendable(state, partition);
+		acquireLease(state, partition, true, null);
+		hedged = true;
+	}
+	return hedged;
+}
+
+/** True if real jobs need every eligible slot, or another lease would exceed this node's quota. */
+function isFull(state: LeasesContext, partition: Partition): boolean {
+	const free = ownCapacity(state) - countDueJobs(state);
+	if (state.config.slotFilters.length === 0 || free < 0) return free <= 0;
+	const isDue = (id: WorkId): boolean => state.partitions.get(id)?.item.kind === 'post';
+	const rivals = competingJobs(state, partition).map((job) => job.work);
+	const eligible = eligibleSlots(state, partition);
+	const busy = eligible.flatMap((name) => state.slots.busy.get(name) ?? []);
+	return [...new Set([...rivals, ...busy])].filter(isDue).length >= eligible.length;
+}
+
+/**
+ * Uses the estimate of the slot that would run the backup, so that a slower slot next to it does not cause an early
+ * start.
+ */
+function copiesWanted(state: LeasesContext, partition: Partition): number {
+	const slot = pickSlot(state, partition);
+	const reported = slot === undefined ? undefined : slotEstimate(state, partition.item.proofType, slot);
+	if (pastNoReturn(state, partition, THIRD_COPY_TENTHS, reported)) return 3;
+	return pastNoReturn(state, partition, 0, reported) ? 2 : 1;
+}

@@ -1,0 +1,26 @@
+/**
+ * Who proves which partition, and this node's jobs from claim to result. Leases are advisory: they delay other provers
+ * and never forbid a proof.
+ */
+
+export { claimDelayMs, isAwaitingTurn } from './claim.ts';
+export { contenders, ownLease } from './conflicts.ts';
+export { whyNotClaim } from './eligibility.ts';
+export { liveLeases } from './expiry.ts';
+export { onHoldersFound, retryHolder, retryObjectedHolders } from './gather-sources.ts';
+export { onGatherEnded, onGathered, onGatherLost } from './gather-streams.ts';
+export { discardTimings, releaseAll, releaseSlotless } from './jobs.ts';
+export { checkFeasible, currentLoad, type Load } from './load.ts';
+export { indexLeases, pruneProvers } from './peer-leases.ts';
+export {
+	onBestResult,
+	onOwnProofVerified,
+	onProved,
+	onProveFailed,
+	onProveProgress,
+	retryOwnVerifications,
+} from './prove.ts';
+export { reportCrashes } from './quarantine.ts';
+export { leaseReaders } from './restore.ts';
+export { scheduleJobs } from './scheduler.ts';
+export { createLeasesState, forgetClaim, type LeasesState } from './state.ts';

@@ -1,0 +1,137 @@
+/** Starts, stops and releases this node's jobs. */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId, WorkId } from '../../domain/ids.ts';
+import type { ReleaseReason } from '../../domain/lease.ts';
+import { limits } from '../../domain/limits.ts';
+import { type Partition, timeLeftMs } from '../deadlines/index.ts';
+import { wasPaused } from '../membership/index.ts';
+import { emit, logDecision, markRecordChanged, SortedMap } from '../runtime/index.ts';
+import { eligibleSlots, noteSlotFailure, raiseSlotEstimate } from '../slots/index.ts';
+import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
+
+/** Failure codes of a proof attempt. See also ports/prover.ts. */
+export const CRASHED = 'prover-crashed';
+const REFUSED = 'prover-failed';
+export const HUNG = 'prover-hung';
+export const INVALID_PROOF = 'own-proof-does-not-verify';
+/** Failures that suggest a broken device. Crashes are counted separately (quarantine.ts). */
+const SLOT_FAULTS: readonly string[] = [REFUSED, HUNG, INVALID_PROOF];
+/** The backoff is at most an eighth of the time left, because the cause may be fixed at any moment. */
+const BACKOFF_DIVISOR = 8;
+/** After these releases the gathered vanilla proofs are still good, and a later job resumes from them. */
+const SPOOL_KEPT: readonly ReleaseReason[] = ['incomplete', 'withdrawn', 'shutdown'];
+/** The checker process died. The spool is intact. */
+const CHECKER_DIED = 'check-unavailable';
+
+/** True if the job does not occupy a slot yet. */
+export function isQueued({ phase }: Job): boolean {
+	return phase === 'gather' || phase === 'ready';
+}
+
+export function createJob(
+	state: Uses<'jobs'>,
+	partition: Partition,
+	term: number,
+	backup: boolean,
+	replaces: NodeId | null,
+): void {
+	state.jobs.set(partition.item.id, {
+		work: partition.item.id,
+		term,
+		backup,
+		replaces,
+		startedAt: state.now,
+		phase: 'gather',
+		permille: 0,
+		gathered: Bitfield.empty,
+		shares: new SortedMap(),
+		attempts: new SortedMap(),
+		providers: null,
+		skipped: Bitfield.empty,
+		gatheredAt: null,
+		slot: null,
+		proveAt: null,
+		engineChanged: false,
+		timed: true,
+		progressAt: state.now,
+		result: null,
+		hash: null,
+		verifyAt: null,
+	});
+	state.dirty = true;
+}
+
+/** Cancels the job's proof and streams, and drops its lease. */
+export function stopJob(state: Uses<'jobs'>, id: WorkId, keepSpool: boolean, isHung = false): void {
+	const job = state.jobs.get(id);
+	if (job === undefined) return;
+	if (job.phase === 'prove' && job.slot !== null) {
+		emit(state, { type: 'prove-cancel', work: id, slot: job.slot, ...(isHung && { hung: true }) });
+	}
+	emit(state, { type: 'gather-stop', work: id, keep: keepSpool });
+	state.jobs.delete(id);
+	markRecordChanged(state);
+	state.dirty = true;
+}
+
+/** Ends a job without a result. After a failure, this node backs off from the partition. */
+export function releaseJob(
+	state: Uses<'partitions' | 'slots' | 'jobs' | 'claims' | 'released'>,
+	id: WorkId,
+	reason: ReleaseReason,
+	why: string,
+): void {
+	const partition = state.partitions.get(id);
+	const slot = state.jobs.get(id)?.slot ?? null;
+	const keepSpool = SPOOL_KEPT.includes(reason) || why === CHECKER_DIED;
+	stopJob(state, id, keepSpool, why === HUNG);
+	const others = state.released.filter((entry) => entry.work !== id);
+	state.released = [{ work: id, reason }, ...others].slice(0, limits.recordEnded);
+	markRecordChanged(state);
+	logDecision(state, 'release', why, { work: id, facts: { reason } });
+	if (partition === undefined) return;
+	if (reason === 'failed' || reason === 'unverified') {
+		const claim = claimOf(state, partition);
+		const doublings = Math.min(claim.failures++, limits.failedDoublings);
+		const maxMs = Math.max(limits.gatherPauseMs, Math.floor(timeLeftMs(state, partition) / BACKOFF_DIVISOR));
+		claim.retryAt = state.now + Math.min(limits.failedMs * 2 ** doublings, maxMs);
+		if (slot !== null && SLOT_FAULTS.includes(why)) {
+			claim.failedIn = [...claim.failedIn, slot].slice(-limits.crashesKept);
+			noteSlotFailure(state, slot, why);
+		}
+	}
+	state.dirty = true;
+}
+
+/** Releases every lease at shutdown, so that peers need not wait for them to expire. */
+export function releaseAll(state: Uses<'partitions' | 'slots' | 'jobs' | 'claims' | 'released'>): void {
+	for (const id of state.jobs.keys()) releaseJob(state, id, 'shutdown', 'node-stops');
+}
+
+/** Releases queued jobs that no slot in service accepts. A running proof fails by itself when its slot dies. */
+export function releaseSlotless(state: LeasesContext): void {
+	for (const [id, job] of state.jobs) {
+		const partition = state.partitions.get(id);
+		if (isQueued(job) && partition !== undefined && eligibleSlots(state, partition).length === 0) {
+			releaseJob(state, id, 'withdrawn', 'no-slot');
+		}
+	}
+}
+
+/** After a pause of this node, the durations of its current jobs are not valid samples. */
+export function discardTimings(state: Uses<'jobs'>): void {
+	for (const job of state.jobs.values()) job.timed = false;
+}
+
+/** The time that an abandoned proof has run is a lower bound for its slot. */
+export function noteUnfinishedProof(
+	state: Uses<'liveness' | 'slots'>,
+	{ item }: Partition,
+	{ phase, slot, proveAt, timed }: Job,
+): void {
+	if (phase !== 'prove' || slot === null || proveAt === null) return;
+	// After a pause, the close may be noticed before the tick that calls `discardTimings`.
+	if (!timed || wasPaused(state)) return;
+	raiseSlotEstimate(state, item.proofType, slot, state.now - proveAt);
+}

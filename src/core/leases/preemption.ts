@@ -1,0 +1,129 @@
+/** Gives up less important jobs for more urgent partitions. */
+
+import type { WorkId } from '../../domain/ids.ts';
+import { isConfirmed, isRejected, type Partition } from '../deadlines/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { isReached } from '../runtime/index.ts';
+import { halfProofMs, isInTime, isTooLate, ownCapacity, pastNoReturn, timelySlots } from '../slots/index.ts';
+import { activeJobs, competingJobs, hasPriority, roomFor } from './capacity.ts';
+import { allLeasesStalled } from './copies.ts';
+import { isSlow, liveLeases } from './expiry.ts';
+import { isQueued, releaseJob } from './jobs.ts';
+import { isLatestStart, isTight, type Load } from './load.ts';
+import type { Job, LeasesContext, Uses } from './state.ts';
+
+/** One T95, in the unit of `pastNoReturn`. */
+const ONE_PROOF_TENTHS = 10;
+
+interface Displacement {
+	readonly work: WorkId;
+	readonly why: string;
+}
+
+/**
+ * The job to release in order to claim the partition. In order of preference: the least urgent queued job of lower
+ * priority, a job queued for a busy slot while the partition's slot is idle, or a redundant backup.
+ */
+export function jobToDisplace(state: LeasesContext, partition: Partition): Displacement | undefined {
+	const placed = activeJobs(state, partition);
+	if (partition.item.kind === 'dry' || placed.length < ownCapacity(state)) return undefined;
+	const partitions = (jobs: readonly Job[]): readonly Partition[] =>
+		jobs.flatMap((job) => state.partitions.get(job.work) ?? []);
+	if (placed.length > ownCapacity(state)) {
+		const ahead = partitions(placed.filter(isQueued).toSorted((a, b) => b.startedAt - a.startedAt));
+		const isIdle = roomFor(state, partition) > 0;
+		const last = (group: readonly Partition[]): Partition | undefined =>
+			group.reduce<Partition | undefined>((a, b) => (a === undefined || hasPriority(state, a, b) ? b : a), undefined);
+		const later = last(ahead.filter((other) => hasPriority(state, partition, other)));
+		if (later !== undefined) return { work: later.item.id, why: 'earlier-close-first' };
+		const waiting = isIdle ? last(ahead.filter((other) => roomFor(state, other) < 0)) : undefined;
+		if (waiting !== undefined) return { work: waiting.item.id, why: 'idle-slot-first' };
+	}
+	// Keep a backup as long as possible, because it saves its partition if the primary fails.
+	if (!pastNoReturn(state, partition, -ONE_PROOF_TENTHS)) return undefined;
+	const spare = partitions(competingJobs(state, partition)).find((other) => isRedundantBackup(state, other));
+	return spare === undefined ? undefined : { work: spare.item.id, why: 'due-work-first' };
+}
+
+/** True if this node's job backs up an earlier lease that is making progress. */
+function isRedundantBackup(state: LeasesContext, partition: Partition): boolean {
+	const job = state.jobs.get(partition.item.id);
+	if (job?.backup !== true || job.phase === 'verify') return false;
+	return liveLeases(state, partition).some(
+		(held) => (!held.lease.backup || held.lease.term < job.term) && !isSlow(state, partition, held),
+	);
+}
+
+/** Frees a slot for a real partition by releasing a dry run, or a job whose partition is no longer due. */
+export function releaseExpendable(state: LeasesContext, partition: Partition): void {
+	if (partition.item.kind === 'dry' || state.jobs.size < ownCapacity(state)) return;
+	const expendable = state.jobs.keys().find((id) => {
+		const other = state.partitions.get(id);
+		return other !== undefined && (other.item.kind === 'dry' || isRejected(state, other));
+	});
+	if (expendable !== undefined) releaseJob(state, expendable, 'withdrawn', 'due-work-first');
+}
+
+/** Releases queued jobs that would only improve a result, if they are too late or unproven partitions need the time. */
+export function releaseImprovements(state: LeasesContext, load: Load): void {
+	for (const job of [...state.jobs.values()].filter(isQueued)) {
+		const partition = state.partitions.get(job.work);
+		if (partition === undefined || bestResult(state, partition) === null) continue;
+		if (isTooLate(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
+		else if (isTight(state, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
+	}
+}
+
+/**
+ * Cancels a running proof of lower priority for a partition that is past the point of no return with no other copy.
+ * Picks the proof that started last.
+ */
+export function preempt(state: LeasesContext, partition: Partition, load: Load): void {
+	if (partition.item.kind === 'dry' || !allLeasesStalled(state, partition, load, liveLeases(state, partition))) return;
+	const later: Job[] = [];
+	for (const slot of timelySlots(state, partition)) {
+		const job = state.jobs.get(state.slots.busy.get(slot) ?? partition.item.id);
+		// This slot is free or about to be.
+		if (job?.slot !== slot) return;
+		const other = state.partitions.get(job.work);
+		if (other === undefined) continue;
+		if (!hasPriority(state, partition, other) && !mayImproveFirst(state, partition, other, load, slot)) continue;
+		// A proof past its own point of no return is cancelled only if it is unconfirmed and this partition is confirmed.
+		if (isConfirmed(state, other) === isConfirmed(state, partition) && pastNoReturn(state, other, 0)) continue;
+		if (!shouldFinishFirst(state, partition, other, job.proveAt, slot)) later.push(job);
+	}
+	const [youngest] = later.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
+	if (youngest !== undefined) releaseJob(state, youngest.work, 'withdrawn', 'earlier-close-first');
+}
+
+/**
+ * True if a result with an earlier close can be improved first, leaving `other` time to restart with half a proof to
+ * spare.
+ */
+function mayImproveFirst(
+	state: LeasesContext,
+	partition: Partition,
+	other: Partition,
+	load: Load,
+	slot: string,
+): boolean {
+	if (bestResult(state, partition) === null || partition.item.close >= other.item.close || isTight(state, load))
+		return false;
+	return !isLatestStart(state, other, load, undefined, 3 * halfProofMs(state, partition, slot));
+}
+
+/** True if the proof of `other` is at least half done and waiting for it does not make the partition late. */
+function shouldFinishFirst(
+	state: Uses<'peers' | 'slots' | 'durations'>,
+	partition: Partition,
+	other: Partition,
+	proveAt: number | null,
+	slot: string,
+): boolean {
+	const halfMs = halfProofMs(state, other, slot);
+	if (proveAt === null || !isReached(state, proveAt + halfMs)) return false;
+	const leftMs = Math.max(0, proveAt + 2 * halfMs - state.now);
+	const ownMs = 2 * halfProofMs(state, partition, slot);
+	// Cancel nothing for a partition that is late either way.
+	return isInTime(state, partition, leftMs + ownMs) || !isInTime(state, partition, ownMs);
+}

@@ -1,0 +1,76 @@
+/** Handles partitions that crash provers. */
+
+import { cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
+import { cborText } from '../../codec/mesh-cbor.ts';
+import { limits } from '../../domain/limits.ts';
+import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { resultsOf } from '../proofs/index.ts';
+import { keys, put } from '../runtime/index.ts';
+import { eligibleSlots, pastNoReturn } from '../slots/index.ts';
+import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+/** One crash may be caused by the machine. Two point to the partition. */
+const CRASHES_TO_QUARANTINE = 2;
+
+/** After two crashes, use only rust-fil-proofs, in case the built-in prover is at fault. */
+export function needsStockProver(state: Uses<'claims'>, partition: Partition): boolean {
+	const claim = claimOf(state, partition);
+	return claim.crashes.length >= CRASHES_TO_QUARANTINE;
+}
+
+export function awaitsStockAttempt(state: Uses<'claims'>, partition: Partition): boolean {
+	return needsStockProver(state, partition) && !claimOf(state, partition).stockCrashed;
+}
+
+/** Crashes are persisted, because the partition may bring down the whole node. */
+export function noteCrash(
+	state: Uses<'partitions' | 'results' | 'claims'>,
+	partition: Partition,
+	{ slot, ownEngine }: { slot: string; ownEngine: boolean },
+): void {
+	const { item } = partition;
+	const claim = claimOf(state, partition);
+	claim.crashes = [...claim.crashes, slot].slice(-limits.crashesKept);
+	claim.stockCrashed ||= !ownEngine;
+	put(state, keys.crashes(item.id), writeCrashes(claim));
+	reportCrashes(state, partition);
+}
+
+export function reportCrashes(state: Uses<'partitions' | 'results' | 'claims'>, partition: Partition): void {
+	const { item } = partition;
+	const claim = claimOf(state, partition);
+	const results = resultsOf(state, partition);
+	if (claim.crashes.length < CRASHES_TO_QUARANTINE || results.best !== null || results.candidates.size > 0) return;
+	raisePartitionAlarm(state, 'crashing-partition', item.id, {
+		crashes: claim.crashes.length,
+		slots: new Set(claim.crashes).size,
+	});
+}
+
+/**
+ * True if the partition crashed the stock prover and every eligible slot. It is left to peers until the point of no
+ * return.
+ */
+export function isQuarantined(state: LeasesContext, partition: Partition): boolean {
+	const { crashes } = claimOf(state, partition);
+	if (crashes.length < CRASHES_TO_QUARANTINE || awaitsStockAttempt(state, partition)) return false;
+	return eligibleSlots(state, partition).every((name) => crashes.includes(name)) && !pastNoReturn(state, partition, 0);
+}
+
+export interface Crashes {
+	readonly crashes: readonly string[];
+	readonly stockCrashed: boolean;
+}
+
+function writeCrashes({ crashes, stockCrashed }: Crashes): Uint8Array {
+	return encodeCbor([stockCrashed, crashes]);
+}
+
+/** Throws `bad-cbor` if the value is damaged. */
+export function readCrashes(value: Uint8Array): Crashes {
+	const [stock, slots] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored crashes'), 2, 'stored crashes');
+	const crashes = cborList(slots, limits.crashesKept, 'stored crashes').map((slot) =>
+		cborText(slot, limits.slotNameChars, 'stored slot'),
+	);
+	return { crashes, stockCrashed: stock === true };
+}

@@ -1,0 +1,21 @@
+import type { Partition } from '../deadlines/index.ts';
+import { assignSlots } from './assign-slots.ts';
+import { claimPartitions } from './claim.ts';
+import { yieldLeases } from './conflicts.ts';
+import { planGathers } from './gather.ts';
+import { hedgePartitions } from './hedge.ts';
+import { currentLoad } from './load.ts';
+import { releaseHung } from './prove.ts';
+import type { LeasesContext } from './state.ts';
+
+/** Runs the lease rules in order. Returns true if this node took a new lease. */
+export function scheduleJobs(state: LeasesContext, partitions: readonly Partition[]): boolean {
+	const load = currentLoad(state, partitions);
+	yieldLeases(state);
+	releaseHung(state);
+	const { claimed, hadUnclaimed } = claimPartitions(state, partitions, load);
+	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
+	planGathers(state, load);
+	assignSlots(state, load);
+	return claimed || hedged;
+}

@@ -1,0 +1,175 @@
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
+import type { Lease, ReleaseReason } from '../../domain/lease.ts';
+import type { Result } from '../../domain/result.ts';
+import type { DeadlinesState, Partition } from '../deadlines/index.ts';
+import type { ExtensionsState } from '../extensions/index.ts';
+import type { MembershipState } from '../membership/index.ts';
+import type { ProofsState } from '../proofs/index.ts';
+import { del, keys, type Runtime, SortedMap } from '../runtime/index.ts';
+import type { FailedAttempts, SectorsState } from '../sectors/index.ts';
+import type { SlotsState } from '../slots/index.ts';
+import type { SubmissionState } from '../submission/index.ts';
+
+export interface PeerLease {
+	readonly lease: Lease;
+	/** Since when the peer has held a lease on the partition, in any term or phase. */
+	readonly heldAt: number;
+	/** When this node first saw the current term and phase. */
+	readonly phaseAt: number;
+}
+
+/** This node's claim timers and attempt history for one partition. It outlives individual jobs. */
+export interface Claim {
+	/** Since when this node could claim the partition if it ranked first. */
+	availableAt: number | null;
+	/** Since when the partition has needed a backup. */
+	hedgeAt: number | null;
+	term: number;
+	/** The last peer that held a live lease. */
+	lastHolder: NodeId | null;
+	/** How long each peer held leases that it released. Claiming again does not reset that time. */
+	readonly heldMs: SortedMap<NodeId, number>;
+	/** Peers that gave up after proving for longer than T95. The partition may be slow everywhere. */
+	slowProvers: readonly NodeId[];
+	/** Failed local attempts. The partition is left to peers until `retryAt`. */
+	failures: number;
+	retryAt: number;
+	/** The slot of each failed or invalid proof since startup. */
+	failedIn: readonly string[];
+	/** The slot of each prover crash. */
+	crashes: readonly string[];
+	/** One of the crashes was in the stock prover, rust-fil-proofs. */
+	stockCrashed: boolean;
+	/** The sectors that the last incomplete gather lacked. */
+	missing: Bitfield | null;
+	/** Holders that failed to deliver them, and when each may be asked again. */
+	readonly exhausted: SortedMap<NodeId, number>;
+	/** The number of incomplete gathers. */
+	incomplete: number;
+	/** No sector arrived at all, so do not retry even at the latest start time. */
+	nothingGathered: boolean;
+}
+
+/** This node's work on a partition that it has leased: gather, ready, prove, verify. */
+export interface Job {
+	readonly work: WorkId;
+	readonly term: number;
+	readonly backup: boolean;
+	readonly replaces: NodeId | null;
+	readonly startedAt: number;
+	phase: Lease['phase'];
+	permille: number;
+	/** Sectors whose vanilla proofs are in the spool. */
+	gathered: Bitfield;
+	readonly shares: SortedMap<NodeId, Share>;
+	readonly attempts: SortedMap<NodeId, FailedAttempts>;
+	/** The miner's storage nodes according to the DHT. Null until a lookup is needed. */
+	providers: readonly NodeId[] | 'pending' | null;
+	skipped: Bitfield;
+	gatheredAt: number | null;
+	slot: string | null;
+	proveAt: number | null;
+	progressAt: number;
+	/** The slot may have fallen back to the stock prover, so earlier timings do not apply. */
+	engineChanged: boolean;
+	/** The proof's duration is a valid sample. */
+	timed: boolean;
+	result: Result | null;
+	hash: Hex32 | null;
+	/** When to retry an unavailable verifier. Null while a verification is running. */
+	verifyAt: number | null;
+}
+
+/** The sectors requested from one holder. */
+export interface Share {
+	/** Sectors not delivered yet. */
+	pending: Bitfield;
+	askedAt: number;
+	/** When the last batch arrived. */
+	progressAt: number;
+	started: boolean;
+	/** The number of sectors delivered since `askedAt`. */
+	received: number;
+	/** The peer was asked only to avoid a skip. Its holdings do not list the sectors. */
+	readonly broadcast: boolean;
+}
+
+/** How a peer has handled leases so far. */
+export interface ProverHistory {
+	/** Counts the leases that this node yielded to the peer since the peer's last valid result. */
+	yields: number;
+	/** Miners for which the peer has held and released a lease. */
+	readonly miners: SortedMap<ActorId, true>;
+}
+
+export interface LeasesState {
+	/** This node's leases. */
+	readonly jobs: SortedMap<WorkId, Job>;
+	/** The leases in the peers' latest records, including expired ones. */
+	readonly peerLeases: SortedMap<WorkId, SortedMap<NodeId, PeerLease>>;
+	readonly claims: SortedMap<WorkId, Claim>;
+	readonly provers: SortedMap<NodeId, ProverHistory>;
+	/** This node's leases that ended without a result, newest first. */
+	released: readonly { readonly work: WorkId; readonly reason: ReleaseReason }[];
+}
+
+/** Everything that this module can see. It changes a lower module's state only through that module's functions. */
+export type LeasesContext = Runtime &
+	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
+	Pick<ExtensionsState, 'extensions'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests'> &
+	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
+	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
+	Pick<SubmissionState, 'messages'> &
+	Pick<SlotsState, 'slots' | 'durations'> &
+	LeasesState;
+
+/** The part of the context that one function needs. */
+export type Uses<K extends keyof LeasesContext> = Runtime & Pick<LeasesContext, K>;
+
+export function createLeasesState(): LeasesState {
+	return {
+		jobs: new SortedMap(),
+		peerLeases: new SortedMap(),
+		claims: new SortedMap(),
+		provers: new SortedMap(),
+		released: [],
+	};
+}
+
+export function claimOf(state: Uses<'claims'>, { item }: Partition): Claim {
+	return state.claims.obtain(item.id, createClaim);
+}
+
+function createClaim(): Claim {
+	return {
+		availableAt: null,
+		hedgeAt: null,
+		term: 0,
+		lastHolder: null,
+		failures: 0,
+		heldMs: new SortedMap(),
+		slowProvers: [],
+		failedIn: [],
+		crashes: [],
+		stockCrashed: false,
+		retryAt: Number.MIN_SAFE_INTEGER,
+		missing: null,
+		exhausted: new SortedMap(),
+		incomplete: 0,
+		nothingGathered: false,
+	};
+}
+
+export function historyOf(state: Uses<'provers'>, id: NodeId): ProverHistory {
+	return state.provers.obtain(id, () => ({ yields: 0, miners: new SortedMap() }));
+}
+
+/** Deletes this module's data about a retired partition. */
+export function forgetClaim(state: Uses<'claims' | 'released'>, id: WorkId): void {
+	del(state, keys.claim(id));
+	if ((state.claims.get(id)?.crashes.length ?? 0) > 0) del(state, keys.crashes(id));
+	state.claims.delete(id);
+	state.released = state.released.filter(({ work }) => work !== id);
+}

@@ -1,0 +1,69 @@
+/** Feeds the epoch clock from the statements of chain nodes, for nodes without a working full node. */
+
+import { limits } from '../../domain/limits.ts';
+import type { EventOf } from '../api.ts';
+import {
+	type EpochMark,
+	intervalMs,
+	learnFromPeers,
+	longEpochMs,
+	reference,
+	wakeAtNextTick,
+} from '../runtime/index.ts';
+import { isPeerPresent } from './failure-detector.ts';
+import { isNewer } from './identity.ts';
+import { hasRole } from './roster.ts';
+import { type Peer, peerOf, type Uses } from './state.ts';
+
+/** Statements arrive at any point within an epoch, so a duration sample must span several epochs. */
+const SAMPLE_EPOCHS = 8;
+
+/** Every statement carries its author's epoch. The mesh epoch is the median of recent reports from chain nodes. */
+export function observePeerEpoch(state: Uses<'roster' | 'peers'>, event: EventOf<'statement'>): void {
+	const { envelope, relay, ageMs } = event;
+	const { from, epoch } = envelope;
+	// A relay could move the epoch by overstating a record's age. A live chain node always has a recent record, so ignore
+	// old ones.
+	if (epoch < 0 || ageMs > limits.rankMs || !hasRole(state, from, 'chain')) return;
+	const peer = peerOf(state, from);
+	if (!carriesCurrentEpoch(peer, event)) return;
+	const mark = { epoch, at: state.now - ageMs };
+	if (envelope.kind === 'rec' && relay === from) sampleEpochDuration(state, peer, mark);
+	// The latest record wins even if its epoch is lower, because the previous report may have been wrong.
+	const before = peer.mark?.epoch ?? -1;
+	if (mark.epoch === before || (mark.epoch < before && envelope.kind !== 'rec')) return;
+	peer.mark = mark;
+	const epochMs = longEpochMs(state.clock);
+	const beginning = (of: EpochMark): number => of.at - of.epoch * epochMs;
+	const reports = state.peers.values().flatMap((other) => other.mark ?? []);
+	// Sort by the epoch extrapolated to now, lowest first.
+	const fresh = reports.filter(({ at }) => state.now - at <= limits.rankMs).sort((a, b) => beginning(b) - beginning(a));
+	state.clock.others = fresh[(fresh.length - 1) >>> 1] ?? mark;
+	state.clock.latest = fresh[fresh.length >>> 1] ?? mark;
+	if (reference(state.clock, state.now) !== state.clock.own) wakeAtNextTick(state);
+}
+
+/**
+ * Only records are relayed with their age. Any other statement may be days old unless it comes directly from its
+ * author's current run. A chain node whose full node has stalled only repeats the mesh epoch, so it does not count.
+ */
+function carriesCurrentEpoch({ record }: Peer, { envelope, relay }: EventOf<'statement'>): boolean {
+	const last = record?.envelope;
+	if (envelope.kind === 'rec') return envelope.body.chain && (last === undefined || isNewer(envelope, last));
+	return relay === envelope.from && last?.body.chain !== false && envelope.incarnation >= (last?.incarnation ?? 0);
+}
+
+/** Pass only records received directly from their author, because a relay can misreport their age. */
+function sampleEpochDuration(state: Uses<'roster' | 'peers'>, peer: Peer, mark: EpochMark): void {
+	peer.intervalStart ??= mark;
+	if (mark.epoch - peer.intervalStart.epoch < SAMPLE_EPOCHS) return;
+	peer.epochMs = intervalMs(peer.intervalStart, mark);
+	peer.intervalStart = mark;
+	if (state.clock.own !== null) return;
+	const reported = [...state.peers].filter(
+		([id, other]) => other.intervalStart !== null && isPeerPresent(state, other) && hasRole(state, id, 'chain'),
+	);
+	// Take one sample per chain node and wait for a majority: a node whose epochs run too fast has a sample first.
+	const durations = reported.flatMap(([, { epochMs }]) => epochMs ?? []);
+	if (durations.length * 2 > reported.length) learnFromPeers(state.clock, durations);
+}

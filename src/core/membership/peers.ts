@@ -1,0 +1,81 @@
+/** What this node knows about each peer: its latest heartbeat record and its reputation. */
+
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { NodeRecord } from '../../domain/record.ts';
+import {
+	clearAlarm,
+	currentEpoch,
+	keys,
+	put,
+	type Runtime,
+	raiseAlarm,
+	type StatementOf,
+	writeNumbers,
+} from '../runtime/index.ts';
+import { onSuspicion } from './failure-detector.ts';
+import { type Peer, peerOf, type Uses } from './state.ts';
+
+/** Stores a newer record, which also shows that the peer was alive `ageMs` ago. */
+export function updatePeer(
+	state: Uses<'roster' | 'peers' | 'liveness'>,
+	peer: Peer,
+	record: StatementOf<'rec'>,
+	ageMs: number,
+): void {
+	const { from, body } = record.envelope;
+	const known = peer.record?.envelope.body.ended ?? [];
+	const released = body.ended.find(
+		({ work, reason }) => !known.some((old) => old.work === work && old.reason === reason),
+	);
+	if (peer.record === null || peer.dead) state.dirty = true;
+	peer.record = record;
+	peer.recordAt = Math.max(peer.recordAt, state.now - ageMs);
+	peer.idleSince = body.idle === 0 ? null : (peer.idleSince ?? state.now);
+	peer.lastRelease = released?.reason ?? peer.lastRelease;
+	peer.suspect = false;
+	peer.dead = false;
+	peer.splitOff = false;
+	onSuspicion(state, body.suspects);
+	checkVerifyingKeys(state, from, body);
+	checkRosterConflict(state, body);
+}
+
+/** Raises an alarm if the operator signed two different rosters with the same version. */
+function checkRosterConflict(state: Uses<'roster'>, { rosterVersion, rosterHash }: NodeRecord): void {
+	const { roster, hash } = state.roster;
+	if (rosterVersion !== roster.version || rosterHash === hash) return;
+	raiseAlarm(state, 'roster-conflict', String(rosterVersion), { ours: hash, theirs: rosterHash });
+}
+
+/** Raises an alarm if the peer uses other verifying keys, because it would disagree about which proofs are valid. */
+function checkVerifyingKeys(state: Runtime, from: NodeId, { keys }: NodeRecord): void {
+	const { keys: own } = state.config;
+	if (keys === null || own === null || keys === own) clearAlarm(state, 'keys-differ', from);
+	else raiseAlarm(state, 'keys-differ', from, { ours: own, theirs: keys });
+}
+
+/** The peer delivered a valid result, so its expired leases no longer count against it. */
+export function creditPeer(state: Uses<'peers'>, id: NodeId): void {
+	const peer = state.peers.get(id);
+	if (peer !== undefined) peer.expiries = 0;
+}
+
+/** The peer delivered an invalid result. Its results are ignored for `limits.distrustEpochs`. */
+export function distrustPeer(state: Uses<'peers'>, id: NodeId): void {
+	const until = currentEpoch(state.clock, state.now) + limits.distrustEpochs;
+	peerOf(state, id).distrustedUntil = until;
+	put(state, keys.distrust(id), writeNumbers([until, keysFingerprint(state)]));
+}
+
+export function isDistrusted(state: Uses<'peers'>, from: NodeId): boolean {
+	return (state.peers.get(from)?.distrustedUntil ?? -1) > currentEpoch(state.clock, state.now);
+}
+
+/** This many hex digits fit in a safe integer. */
+const FINGERPRINT_DIGITS = 12;
+
+/** Identifies the verifying keys in use. Distrust recorded under other keys is discarded at startup. */
+export function keysFingerprint({ config }: Runtime): number {
+	return config.keys === null ? 0 : Number.parseInt(config.keys.slice(0, FINGERPRINT_DIGITS), 16);
+}

@@ -1,0 +1,26 @@
+/** The verified result of each partition, its replication, and the rules about skipped sectors. */
+
+export {
+	applyObjections,
+	isReopened,
+	objectedSectors,
+	objectedSectorsAt,
+	objectToSkips,
+	ownObjections,
+	raiseObjections,
+	spendObjections,
+} from './objections.ts';
+export { planPrefetch } from './prefetch.ts';
+export { isResultExpected, offerResults, onAdvertisedResults, replicasOf } from './replication.ts';
+export { proofReaders } from './restore.ts';
+export {
+	acceptResult,
+	isSettled,
+	isVerifying,
+	onCandidateVerified,
+	onResult,
+	reportVerifierHealth,
+	verifyCandidates,
+} from './results.ts';
+export { backedSkips, hasManySkips, hasUnbackedSkip } from './skips.ts';
+export { type BestResult, bestResult, createProofsState, forgetProofs, type ProofsState, resultsOf } from './state.ts';

@@ -1,0 +1,92 @@
+/**
+ * Replicates results. Each node advertises its stored results in the `have` list of its record, and a prover
+ * republishes its result until enough nodes have it.
+ */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { NodeRecord } from '../../domain/record.ts';
+import type { ChallengeKey } from '../../domain/work.ts';
+import { isClosed, type Partition, partitionsAt } from '../deadlines/index.ts';
+import { hasRole, isPeerPresent, publish } from '../membership/index.ts';
+import { isReached, logDecision, wakeAtNextTick } from '../runtime/index.ts';
+import { bestResult, resultsOf, type Uses } from './state.ts';
+
+/** Compares a peer's `have` list with its previous one. Returns true if it adds a result that this node lacks. */
+export function onAdvertisedResults(
+	state: Uses<'partitions' | 'results'>,
+	before: NodeRecord['have'],
+	have: NodeRecord['have'],
+): boolean {
+	if (state.config.keys === null || have.length === 0 || have === before) return false;
+	// Most records repeat the previous list.
+	const isKnown = ({ key, partitions }: NodeRecord['have'][number], i: number): boolean =>
+		before[i]?.key === key && before[i].partitions.equals(partitions);
+	if (have.every(isKnown)) return false;
+	const added = new Map<ChallengeKey, Bitfield>();
+	for (const { key, partitions } of have) {
+		const old = before.find((entry) => entry.key === key)?.partitions ?? Bitfield.empty;
+		if (!partitions.isSubsetOf(old)) added.set(key, partitions.subtract(old));
+	}
+	const lacking = [...added]
+		.flatMap(([key, partitions]) => partitionsAt(state, key, partitions))
+		.filter((partition) => bestResult(state, partition) === null);
+	if (lacking.length === 0) return false;
+	for (const partition of lacking) resultsOf(state, partition).advertisedAt ??= state.now;
+	// Wait for the next tick, because the result may still arrive by gossip.
+	wakeAtNextTick(state);
+	return true;
+}
+
+/** True if a peer advertised a result so recently that waiting for it is better than proving again. */
+export function isResultExpected(state: Uses<'results'>, partition: Partition): boolean {
+	const results = resultsOf(state, partition);
+	return (
+		results.best === null && results.advertisedAt !== null && !isReached(state, results.advertisedAt + limits.toldMs)
+	);
+}
+
+/** The present members that have stored a result for the partition, including this node. */
+export function replicasOf(state: Uses<'peers' | 'results'>, partition: Partition): readonly NodeId[] {
+	const { key, partition: index } = partition.item;
+	const holders: NodeId[] = [];
+	for (const [id, peer] of state.peers) {
+		const have = peer.record?.envelope.body.have;
+		const holds = have?.some((entry) => entry.key === key && entry.partitions.has(index));
+		if (holds === true && isPeerPresent(state, peer)) holders.push(id);
+	}
+	return bestResult(state, partition) === null ? holders : [...holders, state.config.self];
+}
+
+/** Republishes this node's results until they are acknowledged. */
+export function offerResults(
+	state: Uses<'identity' | 'roster' | 'peers' | 'results'>,
+	partitions: readonly Partition[],
+): void {
+	for (const partition of partitions) {
+		const results = resultsOf(state, partition);
+		const { best, offeredAt, offers, acknowledged } = results;
+		if (best === null || acknowledged || best.statement.envelope.from !== state.config.self) continue;
+		if (isAcknowledged(state, partition)) {
+			results.acknowledged = true;
+			logDecision(state, 'result-acknowledged', 'enough-copies', { work: partition.item.id });
+		} else if (offers < limits.offers && isReached(state, offeredAt + limits.offerMs) && !isClosed(state, partition)) {
+			results.offers++;
+			results.offeredAt = state.now;
+			publish(state, { kind: 'res', body: best.result });
+		}
+	}
+}
+
+/** True once `limits.copies` nodes including a submitter have the result, or all nodes that can verify it do. */
+function isAcknowledged(state: Uses<'roster' | 'peers' | 'results'>, partition: Partition): boolean {
+	const holders = replicasOf(state, partition);
+	const able: NodeId[] = [];
+	for (const [id, peer] of state.peers) {
+		if (peer.record?.envelope.body.keys != null && isPeerPresent(state, peer)) able.push(id);
+	}
+	if (holders.length >= able.length + 1) return true;
+	const submitter = (id: NodeId): boolean => hasRole(state, id, 'submitter', partition.item.miner);
+	return holders.length >= limits.copies && (holders.some(submitter) || !able.some(submitter));
+}

@@ -1,0 +1,32 @@
+/** Services for every module: the epoch clock, timers, the step's output, alarms and the store. */
+
+export { clearAlarm, clearAlarmsOf, expireAlarms, raiseAlarm } from './alarms.ts';
+export {
+	currentEpoch,
+	type EpochMark,
+	intervalMs,
+	latestEpoch,
+	learnFromPeers,
+	longEpochMs,
+	msUntil,
+	observeHead,
+	reference,
+	shortEpochMs,
+} from './epoch-clock.ts';
+export { jitter, pseudorandom } from './jitter.ts';
+export { del, emit, type Facts, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
+export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
+export { derived, SortedMap } from './sorted-map.ts';
+export { createRuntime, type Runtime, type StatementOf } from './state.ts';
+export { keys, readNumbers, readStatement, writeNumbers, writeStatement } from './store.ts';
+export {
+	epochNow,
+	hasExpiredTimer,
+	inspect,
+	isEpochReached,
+	isReached,
+	isWithin,
+	wakeAtNextTick,
+	wakeSync,
+	withOwnTimer,
+} from './timers.ts';

@@ -1,0 +1,32 @@
+/** Counts failed requests to a sector holder, and when to retry. */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { longEpochMs, type Runtime, type SortedMap } from '../runtime/index.ts';
+
+export interface FailedAttempts {
+	/** Sectors that the holder failed to deliver at least once, and at least twice. */
+	once: Bitfield;
+	twice: Bitfield;
+	retryAt: number;
+	/** The last failure was a broken stream, which says nothing about the sectors. */
+	broken: boolean;
+}
+
+export function noteFailedAttempt(
+	state: Runtime,
+	attempts: SortedMap<NodeId, FailedAttempts>,
+	peer: NodeId,
+	sectors: Bitfield,
+	broken: boolean,
+): void {
+	const before = attempts.get(peer);
+	const once = before?.once ?? Bitfield.empty;
+	attempts.set(peer, {
+		once: once.union(sectors),
+		twice: (before?.twice ?? Bitfield.empty).union(once.intersect(sectors)),
+		retryAt: state.now + (broken ? limits.gatherRetryMs : longEpochMs(state.clock)),
+		broken,
+	});
+}

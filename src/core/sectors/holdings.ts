@@ -1,0 +1,157 @@
+/**
+ * Tracks which member stores which sectors. A member publishes its holdings for a miner either as one HOLD statement or
+ * as pages in extension statements. Whichever form it published last applies.
+ */
+
+import { intersectPages } from '../../codec/holdings-page.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { hasRole, isNewer, membersWith } from '../membership/index.ts';
+import { del, derived, ignore, isEpochReached, keys, put, type StatementOf, writeStatement } from '../runtime/index.ts';
+import type { Uses } from './state.ts';
+
+/** Holdings may list millions of sectors, so callers only intersect them with the sectors of a partition. */
+export type SectorSet = Pick<Bitfield, 'intersect'>;
+
+/** One member's pages for one miner, by page index. */
+type Pages = ReadonlyMap<number, StatementOf<'ext'>['envelope']>;
+
+/** `holdings/miner/page index`. */
+const PAGE_KEY = /^holdings\/(\d+)\/(\d+)$/;
+
+interface PagedHoldings extends SectorSet {
+	readonly pages: Pages;
+	/** The HOLD that all of the pages are newer than. */
+	readonly hold: StatementOf<'hold'> | undefined;
+}
+
+/** The member's sectors of the miner, or null if it has published none within `limits.holdingsEpochs`. */
+export function holdingsOf(
+	state: Uses<'roster' | 'extensions' | 'holdings'>,
+	id: NodeId,
+	miner: ActorId,
+): SectorSet | null {
+	if (!hasRole(state, id, 'storage', miner)) return null;
+	if (id === state.config.self) return state.holdings.own.get(miner) ?? null;
+	const paged = pagedHoldings(state, id, miner);
+	if (paged !== null) return paged;
+	const envelope = state.holdings.statements.get(`${id}/${miner}`)?.envelope;
+	if (envelope === undefined) return null;
+	// A statement made before its author knew the epoch ages from the first epoch known here.
+	const publishedAt = envelope.epoch >= 0 ? envelope.epoch : state.holdings.datedFrom;
+	const isOld = publishedAt !== null && isEpochReached(state, publishedAt + limits.holdingsEpochs + 1);
+	return isOld ? null : envelope.body.sectors;
+}
+
+/** The storage members whose holdings list any of the sectors, by node id. */
+export function holdersOf(
+	state: Uses<'roster' | 'extensions' | 'holdings'>,
+	miner: ActorId,
+	sectors: Bitfield,
+): readonly NodeId[] {
+	return membersWith(state, 'storage', miner).filter((id) => {
+		const held = holdingsOf(state, id, miner);
+		return held !== null && held.intersect(sectors).size > 0;
+	});
+}
+
+/** A cache outside the state, keyed by all of a member's pages for one miner. */
+const pagedCache = new WeakMap<Pages, PagedHoldings>();
+
+export const pagesByMiner = derived((statements: readonly StatementOf<'ext'>[]): ReadonlyMap<number, Pages> => {
+	const miners = new Map<number, Map<number, StatementOf<'ext'>['envelope']>>();
+	for (const { envelope } of statements) {
+		const match = PAGE_KEY.exec(envelope.body.key);
+		if (match === null) continue;
+		const miner = Number(match[1]);
+		miners.set(miner, (miners.get(miner) ?? new Map()).set(Number(match[2]), envelope));
+	}
+	return miners;
+});
+
+/** Returns the pages that the member published after its last HOLD, or null if there are none. */
+export function pagedHoldings(
+	state: Uses<'extensions' | 'holdings'>,
+	id: NodeId,
+	miner: ActorId,
+): PagedHoldings | null {
+	const extensions = state.extensions.get(id);
+	const all = extensions && pagesByMiner(extensions).get(miner);
+	if (all === undefined) return null;
+	const hold = state.holdings.statements.get(`${id}/${miner}`);
+	let paged = pagedCache.get(all);
+	if (paged === undefined || paged.hold !== hold) {
+		const pages = new Map([...all].filter(([, page]) => hold === undefined || isNewer(page, hold.envelope)));
+		paged = { pages, hold, intersect: cachedLookup(pages) };
+		pagedCache.set(all, paged);
+	}
+	return paged.pages.size > 0 ? paged : null;
+}
+
+/** The rules look up the same manifest in every run, which would take tens of milliseconds with 100 members. */
+function cachedLookup(pages: Pages): SectorSet['intersect'] {
+	const results = new WeakMap<Bitfield, Bitfield>();
+	return (sectors) => {
+		const listed = results.get(sectors) ?? intersectPages((index) => pages.get(index)?.body.data, sectors);
+		results.set(sectors, listed);
+		return listed;
+	};
+}
+
+/** Applies a HOLD statement. Returns true if its author gained sectors. */
+export function onHoldings(state: Uses<'roster' | 'holdings'>, statement: StatementOf<'hold'>): boolean {
+	const { envelope } = statement;
+	const { miner } = envelope.body;
+	if (!hasRole(state, envelope.from, 'storage', miner)) {
+		ignore(state, 'holdings-without-role');
+		return false;
+	}
+	const key = `${envelope.from}/${miner}`;
+	const known = state.holdings.statements.get(key);
+	if (known !== undefined && !isNewer(envelope, known.envelope)) {
+		ignore(state, 'stale-holdings');
+		return false;
+	}
+	const isFull = known === undefined && state.holdings.statements.size >= limits.holdingsKnown;
+	if (isFull || totalRunsWith(state, envelope.from, envelope.body) > limits.holdingsRuns) {
+		ignore(state, 'too-many-holdings');
+		return false;
+	}
+	state.holdings.statements.set(key, statement);
+	put(state, keys.holdings(envelope.from, miner), writeStatement(statement));
+	// A node that lost its store receives the statements of its previous run, which may be outdated.
+	if (envelope.from === state.config.self) state.holdings.renewedAt = null;
+	state.dirty = true;
+	return known === undefined || !envelope.body.sectors.isSubsetOf(known.envelope.body.sectors);
+}
+
+/** Call after an extension was stored. Returns true if it is a holdings page, so its author may have gained sectors. */
+export function onHoldingsPage(state: Uses<'holdings'>, { from, body }: StatementOf<'ext'>['envelope']): boolean {
+	if (!PAGE_KEY.test(body.key)) return false;
+	if (from === state.config.self) state.holdings.renewedAt = null;
+	return true;
+}
+
+/** The number of bitfield runs in all of the member's HOLD statements if this one is stored. */
+export function totalRunsWith(
+	state: Uses<'holdings'>,
+	from: NodeId,
+	{ miner, sectors }: StatementOf<'hold'>['envelope']['body'],
+): number {
+	return state.holdings.statements.values().reduce((runs, { envelope }) => {
+		const isKept = envelope.from === from && envelope.body.miner !== miner;
+		return isKept ? runs + envelope.body.sectors.runCount : runs;
+	}, sectors.runCount);
+}
+
+/** After a roster change, discards the holdings of members that lost the storage role for a miner. */
+export function pruneHoldings(state: Uses<'roster' | 'holdings'>): void {
+	state.holdings.renewedAt = null;
+	for (const [key, { envelope }] of state.holdings.statements) {
+		const { from, body } = envelope;
+		if (hasRole(state, from, 'storage', body.miner)) continue;
+		state.holdings.statements.delete(key);
+		del(state, keys.holdings(from, body.miner));
+	}
+}

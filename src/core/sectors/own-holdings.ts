@@ -1,0 +1,124 @@
+/**
+ * Publishes this node's holdings. They go out as one HOLD statement if they fit, because release 0.1 reads only that
+ * form. Larger holdings go out as pages, and only changed pages are sent again.
+ */
+
+import { equalBytes } from '../../codec/cbor.ts';
+import { encodePages } from '../../codec/holdings-page.ts';
+import { encodeBitfield } from '../../codec/rle-plus.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import { type ActorId, epoch as toEpoch } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { EventOf } from '../api.ts';
+import { extensionsOf, publishExtension } from '../extensions/index.ts';
+import { publish, selfHasRole } from '../membership/index.ts';
+import { clearAlarm, epochNow, ignore, keys, put, raiseAlarm, writeStatement } from '../runtime/index.ts';
+import { pagedHoldings, pagesByMiner, totalRunsWith } from './holdings.ts';
+import type { Uses } from './state.ts';
+
+/** Returns true if this node gained sectors. */
+export function onOwnHoldings(
+	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	{ miner, sectors }: EventOf<'holdings'>,
+): boolean {
+	const before = state.holdings.own.get(miner);
+	setOwnHoldings(state, miner, sectors);
+	return before === undefined || !sectors.isSubsetOf(before);
+}
+
+/** Returns true if this node gained sectors. */
+export function onOwnHoldingsChanged(
+	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	{ miner, added, removed }: EventOf<'holdings-changed'>,
+): boolean {
+	const before = state.holdings.own.get(miner) ?? Bitfield.empty;
+	setOwnHoldings(state, miner, before.subtract(removed).union(added));
+	return added.size > 0;
+}
+
+function setOwnHoldings(
+	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	miner: ActorId,
+	sectors: Bitfield,
+): void {
+	state.holdings.own.set(miner, sectors);
+	state.dirty = true;
+	if (selfHasRole(state, 'storage', miner)) publishHoldings(state, miner, sectors);
+	else ignore(state, 'holdings-without-role');
+}
+
+/** Holdings may stay unchanged for months, so they are published again halfway to their expiry. */
+export function renewHoldings(state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>): void {
+	const epoch = epochNow(state);
+	if (epoch >= 0) state.holdings.datedFrom ??= epoch;
+	if (state.holdings.renewedAt === epoch) return;
+	state.holdings.renewedAt = epoch;
+	for (const [miner, sectors] of state.holdings.own) {
+		if (selfHasRole(state, 'storage', miner)) publishHoldings(state, miner, sectors);
+	}
+}
+
+function publishHoldings(
+	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	miner: ActorId,
+	sectors: Bitfield,
+): void {
+	if (publishHold(state, miner, sectors) || publishPages(state, miner, sectors)) {
+		clearAlarm(state, 'holdings-too-large', String(miner));
+	} else {
+		raiseAlarm(state, 'holdings-too-large', String(miner), { sectors: sectors.size, maxPages: limits.holdingsPages });
+	}
+}
+
+function isFresh(publishedAt: number, epoch: number): boolean {
+	return publishedAt < 0 ? epoch < 0 : (epoch - publishedAt) * 2 < limits.holdingsEpochs;
+}
+
+/** Publishes a HOLD unless the last one is up to date. Returns false if the sectors do not fit in one. */
+function publishHold(state: Uses<'identity' | 'extensions' | 'holdings'>, miner: ActorId, sectors: Bitfield): boolean {
+	const { self } = state.config;
+	const key = `${self}/${miner}`;
+	const known = pagedHoldings(state, self, miner) === null ? state.holdings.statements.get(key)?.envelope : undefined;
+	if (known !== undefined && isFresh(known.epoch, epochNow(state)) && known.body.sectors.equals(sectors)) return true;
+	const fits =
+		sectors.size <= limits.bitfieldMembers &&
+		sectors.runCount <= limits.bitfieldRuns &&
+		totalRunsWith(state, self, { miner, sectors }) <= limits.holdingsRuns &&
+		encodeBitfield(sectors).length <= limits.bitfieldBytes;
+	if (!fits) return false;
+	const statement = { envelope: publish(state, { kind: 'hold', body: { miner, sectors } }), raw: null };
+	state.holdings.statements.set(key, statement);
+	put(state, keys.holdings(self, miner), writeStatement(statement));
+	return true;
+}
+
+/** Publishes the pages that changed or are due for renewal. Returns false if this node would have too many. */
+function publishPages(
+	state: Uses<'identity' | 'roster' | 'extensions' | 'holdings'>,
+	miner: ActorId,
+	sectors: Bitfield,
+): boolean {
+	const { self } = state.config;
+	let room: number = limits.holdingsPages;
+	for (const [other, { size }] of pagesByMiner(extensionsOf(state, self))) if (other !== miner) room -= size;
+	const pages = encodePages(sectors, room);
+	if (pages === null) return false;
+	const epoch = epochNow(state);
+	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known.
+	if (epoch < 0) return true;
+	const published = pagedHoldings(state, self, miner)?.pages;
+	// A page that lost its last sector is published empty once and then expires.
+	for (const [index, { body }] of published ?? []) {
+		if (!pages.has(index) && body.data.length > 0) pages.set(index, new Uint8Array());
+	}
+	for (const [index, data] of pages) {
+		const known = published?.get(index);
+		if (known !== undefined && isFresh(known.epoch, epoch) && equalBytes(known.body.data, data)) continue;
+		publishExtension(state, {
+			key: `holdings/${miner}/${index}`,
+			expires: toEpoch(epoch + limits.holdingsEpochs + 1),
+			data,
+		});
+	}
+	return true;
+}

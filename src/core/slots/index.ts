@@ -1,0 +1,34 @@
+/** This node's proving slots, and how long proofs take. */
+
+export {
+	halfProofMs,
+	isTimed,
+	learnDuration,
+	onMeasured,
+	onSlotTime,
+	ownEstimates,
+	percentile,
+	proofEstimate,
+	raiseSlotEstimate,
+	resetDurations,
+	slotEstimate,
+	speedRank,
+	supportsProofType,
+	watchdogEstimate,
+} from './estimates.ts';
+export { eligibleSlots, filterOf, generality, whyFiltered } from './filters.ts';
+export { makespanMs } from './makespan.ts';
+export { slotReaders } from './restore.ts';
+export { createSlotsState, type Estimate, type SlotsState } from './state.ts';
+export {
+	freeSlot,
+	isFailing,
+	noteSlotFailure,
+	noteSlotSuccess,
+	occupySlot,
+	onMeasureFailed,
+	onOwnProver,
+	onSlots,
+	ownCapacity,
+} from './status.ts';
+export { endsInTime, isInTime, isTooLate, pastNoReturn, spareMs, timelySlots } from './time-budget.ts';

@@ -1,0 +1,59 @@
+import type { WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import type { ProofEstimate } from '../../domain/record.ts';
+import type { CoreConfig, SlotOut } from '../api.ts';
+import type { DeadlinesState } from '../deadlines/index.ts';
+import type { ExtensionsState } from '../extensions/index.ts';
+import type { MembershipState } from '../membership/index.ts';
+import { type Runtime, SortedMap } from '../runtime/index.ts';
+import type { SectorsState } from '../sectors/index.ts';
+
+export type Estimate = Pick<ProofEstimate, 'p95Ms' | 'p99Ms'>;
+
+/** Durations of local proofs in milliseconds, oldest first, and their percentiles. */
+export interface Durations {
+	readonly known: readonly number[];
+	readonly estimate: Estimate;
+}
+
+export interface Slots {
+	/** The slots in service, in order of preference. */
+	names: readonly string[];
+	/** The slots out of service, where the reason is known. */
+	out: readonly SlotOut[];
+	readonly busy: SortedMap<string, WorkId>;
+	/** Consecutive failed or invalid proofs in each slot. */
+	readonly failures: SortedMap<string, number>;
+	/** Proof times by `slot/proof type`. */
+	readonly times: SortedMap<string, ProofEstimate>;
+}
+
+export interface SlotsState {
+	readonly slots: Slots;
+	readonly durations: SortedMap<PoStProofType, Durations>;
+}
+
+/** Everything that this module can see. It changes a lower module's state only through that module's functions. */
+type SlotsContext = Runtime &
+	Pick<MembershipState, 'roster' | 'peers'> &
+	Pick<ExtensionsState, 'extensions'> &
+	Pick<DeadlinesState, 'manifests'> &
+	Pick<SectorsState, 'holdings'> &
+	SlotsState;
+
+/** The part of the context that one function needs. */
+export type Uses<K extends keyof SlotsContext> = Runtime & Pick<SlotsContext, K>;
+
+export function createSlotsState(config: CoreConfig): SlotsState {
+	return {
+		slots: {
+			names: config.slots.slice(0, limits.slots),
+			out: [],
+			busy: new SortedMap(),
+			failures: new SortedMap(),
+			times: new SortedMap(),
+		},
+		durations: new SortedMap(),
+	};
+}

@@ -1,0 +1,78 @@
+/** Tracks which slots are in service, busy or failing. */
+
+import type { WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { circuitName } from '../../domain/parameters.ts';
+import type { EventOf } from '../api.ts';
+import { clearAlarm, del, keys, markRecordChanged, raiseAlarm } from '../runtime/index.ts';
+import type { Uses } from './state.ts';
+
+/** One failure may be caused by the partition. Two in a row point to the slot. */
+const FAILURES_TO_ALARM = 2;
+
+const FALLBACK_ADVICE =
+	'This slot now proves this sector size with rust-fil-proofs, which is slower. Check the machine for faulty memory or disks, run `poster-node bench prove --self-test`, and restart the node. To always use rust-fil-proofs, set engine = "stock" in [proofs].';
+
+/** The number of slots in service that the roster lets this node use. */
+export function ownCapacity(state: Uses<'roster' | 'slots'>): number {
+	return Math.min(state.slots.names.length, state.roster.byId.get(state.config.self)?.slots ?? 0);
+}
+
+export function onSlots(state: Uses<'slots'>, { slots, out = [] }: EventOf<'slots'>): void {
+	for (const { slot } of state.slots.out) {
+		if (!out.some((still) => still.slot === slot)) clearAlarm(state, 'slot-out-of-service', slot);
+	}
+	state.slots.names = slots.slice(0, limits.slots);
+	state.slots.out = out.slice(0, limits.slots);
+	for (const { slot, ...why } of state.slots.out) raiseAlarm(state, 'slot-out-of-service', slot, why);
+	markRecordChanged(state);
+	state.dirty = true;
+}
+
+export function occupySlot(state: Uses<'slots'>, work: WorkId, slot: string): void {
+	state.slots.busy.set(slot, work);
+	markRecordChanged(state);
+}
+
+/** Call this when the prover has answered, not when it is told to cancel. */
+export function freeSlot(state: Uses<'slots'>, work: WorkId, slot: string): void {
+	if (state.slots.busy.get(slot) === work) state.slots.busy.delete(slot);
+	markRecordChanged(state);
+	state.dirty = true;
+}
+
+export function isFailing(state: Uses<'slots'>, slot: string): boolean {
+	return (state.slots.failures.get(slot) ?? 0) >= FAILURES_TO_ALARM;
+}
+
+export function noteSlotFailure(state: Uses<'slots'>, slot: string, why: string): void {
+	const failures = (state.slots.failures.get(slot) ?? 0) + 1;
+	state.slots.failures.set(slot, failures);
+	if (failures >= FAILURES_TO_ALARM) raiseAlarm(state, 'slot-fails', slot, { failures, code: why });
+}
+
+export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {
+	state.slots.failures.delete(slot);
+	clearAlarm(state, 'slot-fails', slot);
+}
+
+export function onMeasureFailed(state: Uses<'slots'>, { slot, reason, advice }: EventOf<'measure-failed'>): void {
+	state.slots.failures.set(slot, FAILURES_TO_ALARM);
+	raiseAlarm(state, 'slot-fails', slot, { reason, ...(advice !== undefined && { advice }) });
+}
+
+/**
+ * Raises an alarm while a slot has fallen back from the built-in prover to rust-fil-proofs. The learned durations are
+ * dropped, because the slower fallback would look hung.
+ */
+export function onOwnProver(state: Uses<'durations'>, { slot, proofType, failure }: EventOf<'own-prover'>): void {
+	const subject = `${slot}, ${circuitName(proofType)}`;
+	if (failure === null) {
+		clearAlarm(state, 'own-prover', subject);
+		return;
+	}
+	raiseAlarm(state, 'own-prover', subject, { reason: failure, advice: FALLBACK_ADVICE });
+	state.durations.delete(proofType);
+	del(state, keys.durations(proofType));
+	markRecordChanged(state);
+}

@@ -1,0 +1,66 @@
+/**
+ * Compares proof time estimates with the time left. The point of no return is the last safe moment to start a proof:
+ * close - margin - 1.6 x T95.
+ */
+
+import { limits } from '../../domain/limits.ts';
+import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
+import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
+import { measuredIn, proofEstimate } from './estimates.ts';
+import { eligibleSlots } from './filters.ts';
+import type { Estimate, Uses } from './state.ts';
+
+/** A single proof may have been slow for a passing reason. */
+const MIN_SAMPLES = 3;
+
+/** True if less time is left than the fastest local proof took. */
+export function isTooLate(state: Uses<'durations'>, partition: Partition): boolean {
+	const known = state.durations.get(partition.item.proofType)?.known ?? [];
+	if (known.length < MIN_SAMPLES) return false;
+	return closesWithin(state, partition, Math.min(...known));
+}
+
+/** True from `tenths` / 10 x T95 after the point of no return. */
+export function pastNoReturn(
+	state: Uses<'peers' | 'durations'>,
+	partition: Partition,
+	tenths: number,
+	{ p95Ms }: Pick<Estimate, 'p95Ms'> = proofEstimate(state, partition.item.proofType),
+): boolean {
+	const ms = noReturnMs(p95Ms, tenths);
+	return isWithin(state, partition.item.close - limits.marginEpochs, ms, shortEpochMs(state.clock)) ?? false;
+}
+
+/** Milliseconds until the point of no return. Zero after it, or while no epoch is known. */
+export function spareMs(state: Uses<'peers' | 'durations'>, partition: Partition): number {
+	return Math.max(
+		0,
+		timeLeftMs(state, partition) - noReturnMs(proofEstimate(state, partition.item.proofType).p95Ms, 0),
+	);
+}
+
+function noReturnMs(p95Ms: number, tenths: number): number {
+	return Math.floor((p95Ms * (16 - tenths)) / 10);
+}
+
+/**
+ * The eligible slots that would finish in time, or all of them if none would. A slow CPU must not take a partition from
+ * the GPU next to it.
+ */
+export function timelySlots(
+	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
+	partition: Partition,
+): readonly string[] {
+	const eligible = eligibleSlots(state, partition);
+	const timely = eligible.filter((name) => endsInTime(state, partition, name));
+	return timely.length > 0 ? timely : eligible;
+}
+
+export function endsInTime(state: Uses<'slots'>, partition: Partition, slot: string): boolean {
+	return isInTime(state, partition, measuredIn(state, partition.item.proofType, slot)?.p95Ms ?? 0);
+}
+
+/** True if a proof that takes `ms` leaves enough epochs for its message to land. */
+export function isInTime(state: Runtime, partition: Partition, ms: number): boolean {
+	return !closesWithin(state, partition, ms + limits.lastEpochs * longEpochMs(state.clock));
+}

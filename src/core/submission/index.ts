@@ -1,0 +1,22 @@
+/** Gets results on chain: signing, nonces, fees and inclusion. */
+
+export { onSearched } from './inclusion.ts';
+export {
+	awaitsValidation,
+	compareMessages,
+	forgetSubmissions,
+	hasSigned,
+	isAccepted,
+	liveMessageOf,
+	messagesFor,
+	messagesToAcknowledge,
+	viewEpoch,
+} from './messages.ts';
+export { detectMissed, isMissed, onLookedBack } from './missed.ts';
+export { applyMpool, onPushed } from './mpool.ts';
+export { submissionReaders } from './restore.ts';
+export { onPrepared, onPrepareFailed, onSigned, onSignFailed } from './sign.ts';
+export { checkSkips, isCheckingSkips, onHolderAnswered } from './skip-checks.ts';
+export { createSubmissionState, type Message, progressOf, type Sender, type SubmissionState } from './state.ts';
+export { driveSubmissions, pruneSenders, reportSenderFault } from './submitter.ts';
+export { onMessageChecked, onMessageProof, onSubmission, validateMessages } from './validate.ts';

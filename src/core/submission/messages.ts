@@ -1,0 +1,188 @@
+/** The table of signed messages, with its indexes and status predicates. */
+
+import { resultHash, shortHash } from '../../codec/work-id.ts';
+import { assert } from '../../domain/errors.ts';
+import type { WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Submission } from '../../domain/submission.ts';
+import type { ChainView } from '../api.ts';
+import { isReplicated, type Partition } from '../deadlines/index.ts';
+import { senderOf } from '../membership/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { clearAlarm, clearAlarmsOf, del, derived, keys, type Runtime, SortedMap } from '../runtime/index.ts';
+import { type Message, senderAt, type Uses } from './state.ts';
+
+/** Adds an unvalidated message, or returns the identical known one. The caller enforces quotas. */
+export function addMessage(
+	state: Uses<'chain' | 'results' | 'senders' | 'messages'>,
+	partition: Partition,
+	submission: Submission,
+	seenEpoch: number = viewEpoch(state, partition),
+): Message {
+	const { call, signed, cid } = submission;
+	assert(call.kind === 'submit-post', 'only SubmitWindowedPoSt messages are tracked');
+	const short = shortHash(submission.bytes);
+	const known = state.messages.get(cid);
+	if (known?.shortHash === short && known.submission.work === submission.work) return known;
+	const message: Message = {
+		submission,
+		params: call.params,
+		sender: signed.message.from,
+		nonce: signed.message.nonce,
+		statement: null,
+		shortHash: short,
+		hash: resultHash(call.params.proof, call.params.skipped),
+		withheld: false,
+		proofValid: false,
+		signatureValid: false,
+		checkingProof: false,
+		checkingSignature: false,
+		retryAt: state.now,
+		seenEpoch,
+		inMpool: false,
+		seenInMpool: false,
+		outbid: false,
+		pushing: false,
+		pushAgainEpoch: null,
+		passedEpoch: null,
+		includedAt: null,
+		searching: false,
+		searchedEpoch: -1,
+		lookedUpEpoch: -1,
+		cappedEpoch: null,
+		dead: null,
+		done: false,
+		alternatives: new SortedMap(),
+		refuted: new SortedMap(),
+	};
+	state.messages.set(cid, message);
+	senderAt(state, message.sender);
+	if (bestResult(state, partition)?.hash === message.hash) message.proofValid = true;
+	state.dirty = true;
+	return message;
+}
+
+export function markDead(state: Runtime, message: Message, why: string): void {
+	message.dead = why;
+	message.includedAt = null;
+	clearAlarm(state, 'submission-stuck', stuckSubject(message));
+}
+
+/** The alarm is per nonce, so that a replacement does not raise a new one. */
+export function stuckSubject({ sender, nonce }: Message): string {
+	return `${sender}/${nonce}`;
+}
+
+/** True if this node has validated the message and is not withholding it. */
+export function isAccepted(message: Message): boolean {
+	return message.proofValid && message.signatureValid && !message.withheld;
+}
+
+/** Dead messages are validated and replicated too. Otherwise digests would not converge. */
+export function awaitsValidation(message: Message): boolean {
+	return !isAccepted(message) && !isInvalid(message);
+}
+
+export function isInvalid({ dead }: Message): boolean {
+	return dead?.startsWith('bad-') === true;
+}
+
+export function isLive(message: Message): boolean {
+	return isAccepted(message) && message.dead === null;
+}
+
+/** If the mpool cannot be read, assumes that a message once seen there still is. */
+export function isInMpool({ sender: { pool } }: ChainView, { inMpool, seenInMpool }: Message): boolean {
+	return pool === null ? seenInMpool : inMpool;
+}
+
+/**
+ * The epoch of the miner's local view, or -1. Message timers use only this epoch, because a false epoch from peers
+ * could delay a message past the close.
+ */
+export function viewEpoch({ chain }: Uses<'chain'>, { item }: Partition): number {
+	return chain.views.get(item.miner)?.epoch ?? -1;
+}
+
+/** A message for the partition that has landed or still can. */
+export function liveMessageOf(state: Uses<'roster' | 'messages'>, partition: Partition): Message | undefined {
+	return trackedMessagesOf(state, partition).find(isLive);
+}
+
+/** The partition's messages from the current sender. Those of a previous sender are no longer tracked. */
+export function trackedMessagesOf(state: Uses<'roster' | 'messages'>, partition: Partition): readonly Message[] {
+	const address = senderOf(state, partition.item.miner);
+	return messagesFor(state, partition).filter(({ sender }) => sender === address);
+}
+
+/** All known messages for the partition, by CID. */
+export function messagesFor(state: Uses<'messages'>, partition: Partition): readonly Message[] {
+	return byWorkId(state.messages).get(partition.item.id) ?? [];
+}
+
+/** All known messages of the sender, in `compareMessages` order. */
+export function messagesFrom(state: Uses<'messages'>, address: string): readonly Message[] {
+	return bySender(state.messages).get(address) ?? [];
+}
+
+/** The winning live message for each nonce. */
+export function currentMessages(state: Uses<'messages'>, address: string): readonly Message[] {
+	const live = messagesFrom(state, address).filter(isLive);
+	return live.filter((message, i) => live[i - 1]?.nonce !== message.nonce);
+}
+
+/** Sorts by nonce, then highest premium, then lowest CID. */
+export function compareMessages(
+	a: Pick<Message, 'nonce' | 'submission'>,
+	b: Pick<Message, 'nonce' | 'submission'>,
+): number {
+	if (a.nonce !== b.nonce) return a.nonce - b.nonce;
+	const premiums = b.submission.signed.message.gasPremium - a.submission.signed.message.gasPremium;
+	if (premiums !== 0n) return premiums > 0n ? 1 : -1;
+	return a.submission.cid < b.submission.cid ? -1 : 1;
+}
+
+const bySender = derived((messages: readonly Message[]) =>
+	Map.groupBy([...messages].sort(compareMessages), ({ sender }) => sender),
+);
+
+const byWorkId = derived((messages: readonly Message[]) => Map.groupBy(messages, ({ submission }) => submission.work));
+
+export const byShortHash = derived(
+	(messages: readonly Message[]) => new Map(messages.map((message) => [message.shortHash, message])),
+);
+
+/**
+ * Recent messages for the heartbeat record. Omits those that peers can no longer pull, because a submitter would wait
+ * for them.
+ */
+export function messagesToAcknowledge(state: Uses<'partitions' | 'messages' | 'recentMessages'>): readonly string[] {
+	const known = byShortHash(state.messages);
+	return state.recentMessages.filter((short) => {
+		const partition = state.partitions.get(known.get(short)?.submission.work as WorkId);
+		return partition !== undefined && isReplicated(state, partition);
+	});
+}
+
+export function hasSigned(state: Uses<'senders'>): boolean {
+	return state.senders.size > 0 && state.senders.values().some(({ lastSigned }) => lastSigned !== null);
+}
+
+export function noteStored(state: Uses<'recentMessages'>, message: Message): void {
+	state.recentMessages = [message.shortHash, ...state.recentMessages].slice(0, limits.recordSubmissions);
+}
+
+/** Deletes this module's data about retired partitions. */
+export function forgetSubmissions(state: Uses<'submissions' | 'messages'>, ids: readonly WorkId[]): void {
+	for (const id of ids) {
+		if (state.submissions.get(id)?.watched) del(state, keys.watched(id));
+		state.submissions.delete(id);
+	}
+	for (const message of ids.flatMap((id) => byWorkId(state.messages).get(id) ?? [])) {
+		const { cid } = message.submission;
+		state.messages.delete(cid);
+		clearAlarmsOf(state, cid);
+		// Only validated messages were stored.
+		if (isAccepted(message) || message.withheld) del(state, keys.submission(message.sender, message.nonce, cid));
+	}
+}

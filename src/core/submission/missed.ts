@@ -1,0 +1,96 @@
+/** Detects partitions whose deadline closed without a proof on chain. */
+
+import { limits } from '../../domain/limits.ts';
+import type { ChainView, EventOf } from '../api.ts';
+import { byChallenge, markPosted, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { clearAlarm, currentEpoch, del, emit, keys, put, type Runtime, writeNumbers } from '../runtime/index.ts';
+import { searchMessage } from './inclusion.ts';
+import { isInvalid, liveMessageOf, messagesFor } from './messages.ts';
+import { type Message, progressOf, type Uses } from './state.ts';
+
+/** Alarms about a partition that end when the chain shows its proof, whoever submitted it. */
+const CLEARED_WHEN_POSTED = ['submission-refused', 'nothing-left-to-prove', 'crashing-partition'] as const;
+
+/** Raises `deadline-missed` at the first view that is late enough to be sure, even after a restart. */
+export function detectMissed(state: Uses<'partitions' | 'submissions' | 'messages'>, view: ChainView): void {
+	for (const [id, partition] of state.partitions) {
+		const { item, localView, posted } = partition;
+		if (item.kind !== 'post' || item.miner !== view.miner) continue;
+		if (posted) for (const code of CLEARED_WHEN_POSTED) clearAlarm(state, code, id);
+		if (view.epoch < item.close && localView !== 'unknown')
+			setWatched(state, partition, localView === 'agrees' && !posted);
+		if (!progressOf(state, partition).watched || view.epoch < item.close + limits.confirmationEpochs) continue;
+		const known = messagesFor(state, partition);
+		const isLanded = known.some(({ includedAt }) => includedAt !== null);
+		// Start both queries together.
+		const awaited = isLanded
+			? []
+			: [awaitsLookup(state, view, partition, known), awaitsLookBack(state, view, partition)];
+		if (isLanded) {
+			setWatched(state, partition, false);
+			clearAlarm(state, 'deadline-missed', id);
+		} else if (!awaited.includes(true)) {
+			raisePartitionAlarm(state, 'deadline-missed', id, { deadline: item.deadline, partition: item.partition });
+		}
+	}
+}
+
+function setWatched(state: Uses<'submissions'>, partition: Partition, watched: boolean): void {
+	if (progressOf(state, partition).watched === watched) return;
+	progressOf(state, partition).watched = watched;
+	if (watched) put(state, keys.watched(partition.item.id), writeNumbers([]));
+	else del(state, keys.watched(partition.item.id));
+}
+
+/**
+ * Searches once more for each message, because no view shows a partition posted in the last tipset before the close.
+ * Returns true while waiting. Failing searches delay the alarm by at most `limits.searchEpochs`.
+ */
+function awaitsLookup(state: Runtime, view: ChainView, partition: Partition, known: readonly Message[]): boolean {
+	const finalEpoch = partition.item.close + limits.confirmationEpochs;
+	const unsure = known.filter((message) => !isInvalid(message) && message.lookedUpEpoch < finalEpoch);
+	const isLate = view.epoch >= partition.item.close + limits.searchEpochs;
+	const awaited = unsure.some(({ searching, searchedEpoch }) => !isLate || searching || searchedEpoch < finalEpoch);
+	for (const message of unsure) if (!message.searching) searchMessage(state, message, partition, view.epoch);
+	return awaited;
+}
+
+/**
+ * Queries the deadline's final PostSubmissions, because peers may have posted while this node was down. One query
+ * covers all partitions, and it is retried for `limits.searchEpochs`. Returns true while waiting.
+ */
+function awaitsLookBack(state: Uses<'partitions' | 'submissions'>, view: ChainView, partition: Partition): boolean {
+	const { item } = partition;
+	const { lookBack } = progressOf(state, partition);
+	const isLate = view.epoch >= item.close + limits.searchEpochs;
+	if (lookBack === 'answered' || (lookBack === 'failed' && isLate)) return false;
+	if (lookBack === 'asked') return true;
+	for (const other of byChallenge(state.partitions).get(item.key) ?? []) progressOf(state, other).lookBack = 'asked';
+	emit(state, { type: 'look-back', work: item });
+	return true;
+}
+
+export function onLookedBack(
+	state: Uses<'partitions' | 'chain' | 'submissions' | 'messages'>,
+	{ key, posted }: EventOf<'looked-back'>,
+): void {
+	for (const partition of byChallenge(state.partitions).get(key) ?? []) {
+		progressOf(state, partition).lookBack = posted === null ? 'failed' : 'answered';
+		if (posted?.has(partition.item.partition) !== true) continue;
+		markPosted(partition);
+		setWatched(state, partition, false);
+		clearAlarm(state, 'deadline-missed', partition.item.id);
+	}
+	// After a failure, the next view retries.
+	if (posted !== null) for (const view of state.chain.views.values()) detectMissed(state, view);
+}
+
+/** A live message may have landed in the last tipset before the close, which takes a few epochs to confirm. */
+export function isMissed(state: Uses<'roster' | 'submissions' | 'messages'>, partition: Partition): boolean {
+	const timeout = liveMessageOf(state, partition) === undefined ? 0 : limits.confirmationEpochs;
+	return (
+		progressOf(state, partition).watched &&
+		!partition.posted &&
+		currentEpoch(state.clock, state.now) >= partition.item.close + timeout
+	);
+}

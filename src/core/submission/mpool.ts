@@ -1,0 +1,135 @@
+/** Pushes messages to the mpool, and adopts the sender's messages found there. */
+
+import { limits } from '../../domain/limits.ts';
+import type { Submission } from '../../domain/submission.ts';
+import type { ChainView, EventOf, PoolMessage } from '../api.ts';
+import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { senderOf } from '../membership/index.ts';
+import { clearAlarm, emit, logDecision, type Runtime, raiseAlarm } from '../runtime/index.ts';
+import { addMessage, currentMessages } from './messages.ts';
+import { type Message, progressOf, type Sender, type SubmissionContext, type Uses } from './state.ts';
+import { landingEpochs, rankForMessage, rankStep } from './turns.ts';
+import { acceptIfValid, findMismatch, isRefuted } from './validate.ts';
+
+export function pushMessage(state: Runtime, message: Message, why: string): void {
+	const { cid, signed, work } = message.submission;
+	message.pushing = true;
+	logDecision(state, 'push', why, { work, facts: { nonce: message.nonce, cid } });
+	emit(state, { type: 'push', cid, signed });
+}
+
+export function onPushed(
+	state: Uses<'partitions' | 'chain' | 'submissions' | 'messages'>,
+	{ cid, code, detail }: EventOf<'pushed'>,
+): void {
+	const message = state.messages.get(cid);
+	if (message === undefined) return;
+	message.pushing = false;
+	if (code === null) message.seenInMpool = true;
+	message.outbid = code === 'chain-outbid';
+	state.dirty = true;
+	const partition = state.partitions.get(message.submission.work);
+	const view = partition && state.chain.views.get(partition.item.miner);
+	if (partition === undefined || view === undefined) return;
+	// Retry a failed push in the next epoch. Repeat a successful one only if the mpool loses the message.
+	message.pushAgainEpoch = view.epoch + (code === null ? landingEpochs(view, partition.item.close) : 1);
+	if (code === null) clearAlarm(state, 'submission-refused', partition.item.id);
+	else if (detail !== undefined) noteRejection(state, partition, code, detail);
+}
+
+export function noteRejection(
+	state: Uses<'partitions' | 'submissions'>,
+	partition: Partition,
+	code: string,
+	detail: string,
+): void {
+	const {
+		item: { id },
+	} = partition;
+	const submission = progressOf(state, partition);
+	submission.rejections++;
+	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
+	if (submission.rejections >= limits.refusalsAlarming)
+		raisePartitionAlarm(state, 'submission-refused', id, { code, detail });
+}
+
+/**
+ * Pushes messages that the mpool lacks: the signer at once, other submitters by rank. Pushing the same bytes is free.
+ */
+export function repushMissing(
+	state: Uses<'roster' | 'peers' | 'partitions' | 'messages'>,
+	view: ChainView,
+	sender: Sender,
+): void {
+	for (const message of currentMessages(state, sender.address)) {
+		if (message.inMpool || message.pushing || message.nonce < view.sender.nonce) continue;
+		const partition = state.partitions.get(message.submission.work);
+		if (partition === undefined || message.includedAt !== null) continue;
+		const isOwn = message.statement?.envelope.from === state.config.self;
+		const step = isOwn ? 0 : rankStep(view.epoch, partition.item.close);
+		// Every other submitter waits at least one step. Check that before computing the rank.
+		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + step)) continue;
+		const rank = rankForMessage(state, message, partition);
+		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + rank * step)) continue;
+		pushMessage(state, message, rank === 0 ? 'not-in-pool' : 'fallback');
+	}
+}
+
+export function applyMpool(state: SubmissionContext, view: ChainView): void {
+	const address = senderOf(state, view.miner);
+	const { pool } = view.sender;
+	if (address === undefined || address !== view.sender.address) return;
+	// An unreadable mpool may have lost every message, so treat it as empty and push them again.
+	const inMpool = new Set(pool?.map(({ cid }) => cid));
+	for (const [cid, message] of state.messages) {
+		if (message.sender !== address) continue;
+		message.inMpool = inMpool.has(cid);
+		message.seenInMpool ||= message.inMpool;
+	}
+	for (const waiting of pool ?? []) {
+		const known = state.messages.get(waiting.cid);
+		if (known === undefined || isRefuted(known)) adoptFromMpool(state, view, waiting, known);
+	}
+}
+
+/**
+ * Handles an unknown message from the miner's sender. Either its gossip was lost, or something outside the mesh uses
+ * the address.
+ */
+function adoptFromMpool(
+	state: SubmissionContext,
+	view: ChainView,
+	{ cid, bytes, signed, call }: PoolMessage,
+	known: Message | undefined,
+): void {
+	const partition =
+		call?.kind === 'submit-post' ? findOpenPartition(state, view, call.params.deadline, call.params.partition) : null;
+	if (call !== null && partition != null) {
+		const submission: Submission = { work: partition.item.id, bytes, cid, signed, call };
+		if (known?.refuted.has(partition.item.id) !== true && findMismatch(state, partition, submission) === null) {
+			const message = addMessage(state, partition, submission);
+			// The full node checked the signature. The proof still has to be verified.
+			message.signatureValid = true;
+			message.inMpool = true;
+			message.seenInMpool = true;
+			acceptIfValid(state, cid, message);
+			return;
+		}
+	}
+	if (known !== undefined) return;
+	raiseAlarm(state, 'foreign-message', cid, { nonce: signed.message.nonce, method: signed.message.method });
+}
+
+function findOpenPartition(
+	state: Uses<'partitions'>,
+	view: ChainView,
+	deadline: number,
+	index: number,
+): Partition | null {
+	for (const partition of state.partitions.values()) {
+		const { item, localView } = partition;
+		const fits = item.miner === view.miner && item.deadline === deadline && item.partition === index;
+		if (fits && item.kind === 'post' && localView === 'agrees' && view.epoch < item.close) return partition;
+	}
+	return null;
+}

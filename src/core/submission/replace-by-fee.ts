@@ -1,0 +1,115 @@
+/** Raises the fee cap or premium of messages that are stuck in the mpool. */
+
+import { attoFil } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Gas } from '../../domain/message.ts';
+import type { ChainView } from '../api.ts';
+import type { Partition } from '../deadlines/index.ts';
+import { emit, logDecision, raiseAlarm } from '../runtime/index.ts';
+import { priceAtNonce, projectedBaseFee } from './fees.ts';
+import { currentMessages, isInMpool, isLive, messagesFrom, stuckSubject } from './messages.ts';
+import type { Message, Sender, Uses } from './state.ts';
+import { landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
+
+/**
+ * If the sender's next message has waited too long, replaces one pending message, lowest nonce first. A fee cap below
+ * the projected base fee is raised to twice the base fee. A message that is outbid gets twice its premium. Each version
+ * has a few epochs to land, fewer near the close.
+ */
+export function replaceStuck(
+	state: Uses<'roster' | 'peers' | 'partitions' | 'chain' | 'messages'>,
+	view: ChainView,
+	sender: Sender,
+): void {
+	const pending = currentMessages(state, sender.address).filter(({ nonce }) => nonce >= view.sender.nonce);
+	const [first] = pending;
+	if (first === undefined) return;
+	const waited = view.epoch - firstSeen(state, first);
+	if (waited >= limits.stuckAlarmEpochs) {
+		raiseAlarm(state, 'submission-stuck', stuckSubject(first), {
+			nonce: first.nonce,
+			next: view.sender.nonce,
+			epochs: waited,
+		});
+	}
+	if (first.nonce !== view.sender.nonce) return;
+	if (sender.busy !== null || view.epoch - sender.replaceFailedEpoch < limits.fallbackEpochs) return;
+	const isOutbid = isQueueTooSlow(state, view, pending);
+	for (const message of pending) {
+		const partition = state.partitions.get(message.submission.work);
+		if (partition === undefined || !mayLand(view.epoch, partition.item.close)) continue;
+		const isUrgent = view.epoch >= partition.item.close - limits.hurryEpochs;
+		const turn = rankForMessage(state, message, partition) * rankStep(view.epoch, partition.item.close);
+		const least = landingEpochs(view, partition.item.close) + turn;
+		const timeout = isUrgent ? least : limits.stuckEpochs + turn;
+		const age = view.epoch - message.seenEpoch;
+		if (waited < timeout || age < least) continue;
+		const { gasFeeCap, gasPremium } = message.submission.signed.message;
+		if (message.cappedEpoch === view.epoch) continue;
+		// At the operator's limit the fee cap cannot rise, but the premium can once the base fee has fallen.
+		if (message.cappedEpoch !== null && gasFeeCap - view.baseFee <= gasPremium) continue;
+		if (gasFeeCap < projectedBaseFee(view)) {
+			const pay = { feeCap: attoFil(view.baseFee * 2n), premium: gasPremium };
+			signReplacement(state, sender, message, { partition, nonce: message.nonce, ...pay }, 'fee-too-low');
+		} else if (
+			isOutbid &&
+			age >= timeout &&
+			(isInMpool(view, message) || message.outbid) &&
+			mayRaisePremium(state, message)
+		) {
+			const pay = { feeCap: attoFil(gasFeeCap + gasPremium), premium: attoFil(gasPremium * 2n) };
+			signReplacement(state, sender, message, { partition, nonce: message.nonce, ...pay }, 'outbid');
+		} else continue;
+		return;
+	}
+}
+
+/**
+ * True if the pending messages will not land in time at the recent inclusion rate. A long queue alone does not raise
+ * premiums.
+ */
+function isQueueTooSlow(state: Uses<'partitions' | 'messages'>, view: ChainView, pending: readonly Message[]): boolean {
+	const since = view.epoch - limits.stuckEpochs;
+	const passed = currentMessages(state, view.sender.address).filter(
+		({ passedEpoch }) => (passedEpoch ?? -1) > since,
+	).length;
+	return pending.some(({ submission }, place) => {
+		const close = state.partitions.get(submission.work)?.item.close ?? Number.MAX_SAFE_INTEGER;
+		return (place + 1) * limits.stuckEpochs > passed * (close - limits.lastEpochs - view.epoch);
+	});
+}
+
+/**
+ * Bounds the doublings. A full node that does not propagate messages would otherwise drive the premium to the
+ * operator's limit.
+ */
+function mayRaisePremium(state: Uses<'messages'>, { sender, nonce }: Message): boolean {
+	return messagesFrom(state, sender).filter((message) => message.nonce === nonce).length <= limits.premiumRises;
+}
+
+/** When the first live message with this nonce was seen. A replacement inherits its waiting time. */
+function firstSeen(state: Uses<'messages'>, { sender, nonce }: Message): number {
+	const same = messagesFrom(state, sender).filter((message) => message.nonce === nonce && isLive(message));
+	return Math.min(...same.map(({ seenEpoch }) => seenEpoch));
+}
+
+interface Replacement extends Omit<Gas, 'limit'> {
+	readonly partition: Partition;
+	readonly nonce: number;
+}
+
+export function signReplacement(
+	state: Uses<'chain' | 'messages'>,
+	sender: Sender,
+	message: Message,
+	{ partition, nonce, feeCap, premium }: Replacement,
+	why: string,
+): void {
+	const { gasLimit, gasFeeCap } = message.submission.signed.message;
+	const gas = priceAtNonce(state, sender.address, nonce, { limit: gasLimit, feeCap: gasFeeCap, premium }, feeCap);
+	sender.busy = { work: partition.item.id, nonce, replaces: message.submission.cid };
+	logDecision(state, 'replace', why, { work: partition.item.id, facts: { nonce } });
+	// A replacement carries the same proof, even if a better one is known by now.
+	const { id, miner } = partition.item;
+	emit(state, { type: 'sign', work: id, miner, sender: sender.address, params: message.params, nonce, gas });
+}

@@ -1,0 +1,32 @@
+import type { CidText } from '../../domain/ids.ts';
+import { partitionReader } from '../deadlines/index.ts';
+import { type StatementOf, type StoreReader, storedStatements } from '../runtime/index.ts';
+import { addMessage, noteStored } from './messages.ts';
+import { progressOf, type SubmissionContext } from './state.ts';
+
+export function submissionReaders(state: SubmissionContext): readonly StoreReader[] {
+	return [
+		{
+			prefix: 's',
+			restore: storedStatements(state, 'sub', (statement) => restoreMessage(state, statement)),
+			isOrphan: ([, , cid]) => !state.messages.has(cid as CidText),
+		},
+		partitionReader(state, 'w', (partition) => {
+			progressOf(state, partition).watched = true;
+		}),
+	];
+}
+
+function restoreMessage(state: SubmissionContext, statement: StatementOf<'sub'>): void {
+	const { envelope, raw } = statement;
+	const partition = state.partitions.get(envelope.body.work);
+	if (partition === undefined) return;
+	// No head is known yet, so date the message by its envelope.
+	const message = addMessage(state, partition, envelope.body, envelope.epoch);
+	message.statement = statement;
+	// Only validated messages are stored.
+	message.proofValid = true;
+	message.signatureValid = true;
+	message.withheld = raw === null;
+	if (!message.withheld) noteStored(state, message);
+}

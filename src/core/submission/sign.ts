@@ -1,0 +1,230 @@
+/**
+ * Creates a message in two steps: `prepare` rereads the chain and estimates gas, then `sign` signs at the chosen nonce.
+ * The conditions are checked again after each step.
+ */
+
+import { minerAddress } from '../../codec/address.ts';
+import { attoFil, type CidText, type WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { PostParams } from '../../domain/message.ts';
+import type { Submission } from '../../domain/submission.ts';
+import type { ChainView, EventOf, PoolMessage } from '../api.ts';
+import { byEarliestClose, markPosted, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { clearAlarm, emit, logDecision } from '../runtime/index.ts';
+import { applyGasReserve, applyUrgencyPremium, isUselessReplacement, priceAtNonce } from './fees.ts';
+import { addMessage, compareMessages, currentMessages, isLive, trackedMessagesOf, viewEpoch } from './messages.ts';
+import { noteRejection, pushMessage } from './mpool.ts';
+import { nextNonce } from './nonces.ts';
+import { isLastChance, whyNotSign, whyViewUnusable } from './readiness.ts';
+import { progressOf, type Sender, type SubmissionContext, type Uses } from './state.ts';
+import { isAnySubmitterUnavailable, mayLand } from './turns.ts';
+import { acceptIfValid } from './validate.ts';
+
+/** Starts a message for the most urgent partition that is ready. */
+export function prepareNext(state: SubmissionContext, view: ChainView, sender: Sender): void {
+	for (const partition of byEarliestClose(state.partitions)) {
+		if (partition.item.miner !== view.miner || partition.item.kind !== 'post') continue;
+		const progress = progressOf(state, partition);
+		progress.reason = whyNotSign(state, partition, view, sender) ?? 'ready';
+		if (progress.reason !== 'ready') continue;
+		prepare(
+			state,
+			partition,
+			view,
+			sender,
+			isAnySubmitterUnavailable(state, partition) && !isLastChance(partition, view.epoch),
+		);
+		return;
+	}
+}
+
+function prepare(
+	state: Uses<'results'>,
+	partition: Partition,
+	view: ChainView,
+	sender: Sender,
+	wantsPool: boolean,
+): void {
+	const best = bestResult(state, partition);
+	if (best === null) return;
+	const { proof, skipped } = best.result;
+	// If the view could not read the mpool, do not try again here: every message would wait for the timeout.
+	const readsPool = wantsPool && view.sender.pool !== null;
+	sender.busy = { work: partition.item.id, nonce: null, skips: skipped.size, readsPool };
+	emit(state, { type: 'prepare', work: partition.item, proof, skipped, readsPool });
+}
+
+export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>): void {
+	const partition = state.partitions.get(event.work);
+	const sender = senderBusyWith(state, event.work);
+	if (sender === undefined) return;
+	if (partition === undefined) {
+		// The partition was retired meanwhile.
+		sender.busy = null;
+		return;
+	}
+	const view = state.chain.views.get(partition.item.miner);
+	const best = bestResult(state, partition);
+	const changed =
+		event.randomness !== partition.item.randomness ||
+		partition.localView !== 'agrees' ||
+		!mayLand(event.epoch, partition.item.close) ||
+		hasNewMpoolMessage(state, partition, event.pool);
+	// The gas estimate depends on the number of skips. Another proof with as many skips needs no new estimate.
+	const skipsChanged = best?.result.skipped.size !== sender.busy?.skips;
+	if (
+		changed ||
+		event.posted ||
+		best === null ||
+		skipsChanged ||
+		view === undefined ||
+		whyViewUnusable(state, view) !== null ||
+		whyNotSign(state, partition, view, sender) !== null
+	) {
+		sender.busy = null;
+		if (event.posted) markPosted(partition);
+		// The full node is ahead of the view, so a retry before the next view would end the same way.
+		else if (changed) progressOf(state, partition).retryEpoch = viewEpoch(state, partition) + 1;
+		return;
+	}
+	const isNonceTaken = event.nextNonce > nextNonce(state, view, 0);
+	if (isNonceTaken && sender.busy?.readsPool === false && view.sender.pool !== null) {
+		// A nonce was taken since the view. Read the mpool to see whether it was for this partition.
+		prepare(state, partition, view, sender, true);
+		return;
+	}
+	clearAlarm(state, 'submission-refused', event.work);
+	const params: PostParams = {
+		deadline: partition.item.deadline,
+		partition: partition.item.partition,
+		skipped: best.result.skipped,
+		proofType: partition.item.proofType,
+		proof: best.result.proof,
+		commitEpoch: event.commitEpoch,
+		commitRandomness: event.commitRandomness,
+	};
+	const nonce = nextNonce(state, view, event.nextNonce);
+	const wanted = applyUrgencyPremium(applyGasReserve(state, partition, event.gas), event.epoch, partition.item.close);
+	const gas = priceAtNonce(state, sender.address, nonce, wanted, attoFil(0n));
+	sender.busy = { work: event.work, nonce };
+	logDecision(state, 'sign', 'turn-has-come', { work: event.work, facts: { nonce } });
+	const { miner } = partition.item;
+	emit(state, { type: 'sign', work: event.work, miner, sender: sender.address, params, nonce, gas });
+}
+
+/**
+ * True if an unknown message for the partition entered the mpool since the view, probably from a submitter across a
+ * network split. The next view validates it.
+ */
+function hasNewMpoolMessage(
+	state: Uses<'chain' | 'messages'>,
+	{ item }: Partition,
+	pool: readonly PoolMessage[],
+): boolean {
+	const seen = new Set(state.chain.views.get(item.miner)?.sender.pool?.map(({ cid }) => cid));
+	return pool.some(
+		({ cid, signed, call }) =>
+			!seen.has(cid) &&
+			!state.messages.has(cid) &&
+			signed.message.to === minerAddress(item.miner) &&
+			call?.kind === 'submit-post' &&
+			call.params.deadline === item.deadline &&
+			call.params.partition === item.partition,
+	);
+}
+
+export function onPrepareFailed(
+	state: Uses<'partitions' | 'chain' | 'submissions' | 'senders'>,
+	{ work: id, code, refused, detail }: EventOf<'prepare-failed'>,
+): void {
+	const sender = senderBusyWith(state, id);
+	if (sender !== undefined) sender.busy = null;
+	const partition = state.partitions.get(id);
+	if (partition === undefined) return;
+	// A rejection is likely to repeat for a while. A full node that did not answer may be back at the next head.
+	progressOf(state, partition).retryEpoch = viewEpoch(state, partition) + (refused ? limits.refusedRetryEpochs : 1);
+	noteRejection(state, partition, code, detail);
+}
+
+/** Stores, publishes and pushes the message, in that order, so that any node that has it can take over. */
+export function onSigned(state: SubmissionContext, { submission }: EventOf<'signed'>): void {
+	const partition = state.partitions.get(submission.work);
+	const sender = senderBusyWith(state, submission.work);
+	if (sender === undefined) return;
+	const replaced = sender.busy?.replaces;
+	sender.busy = null;
+	state.dirty = true;
+	if (partition === undefined) return;
+	// Another submitter or a clone of this node may have signed meanwhile. This message has not left the node, so discard
+	// it.
+	if (state.identity.cloned || isRedundant(state, partition, submission, replaced)) {
+		if (replaced !== undefined) sender.replaceFailedEpoch = viewEpoch(state, partition);
+		return;
+	}
+	const before = replaced === undefined ? undefined : state.messages.get(replaced);
+	const baseFee = state.chain.views.get(partition.item.miner)?.baseFee ?? 0n;
+	if (before !== undefined && isUselessReplacement(submission, before, baseFee)) {
+		before.cappedEpoch = viewEpoch(state, partition);
+		return;
+	}
+	const message = addMessage(state, partition, submission);
+	message.proofValid = true;
+	message.signatureValid = true;
+	acceptIfValid(state, submission.cid, message);
+	sender.lastSigned = { cid: submission.cid, epoch: viewEpoch(state, partition) };
+	pushMessage(state, message, 'signed');
+}
+
+/**
+ * True if a freshly signed message must be discarded, because:
+ * - the roster no longer allows this sender or submitter,
+ * - another partition's message took its nonce,
+ * - the partition has a better live message at the same nonce, or
+ * - the partition has a live message at another nonce that this one does not replace.
+ */
+function isRedundant(
+	state: Uses<'roster' | 'messages'>,
+	partition: Partition,
+	submission: Submission,
+	replaced: CidText | undefined,
+): boolean {
+	const { nonce, from } = submission.signed.message;
+	if (from !== senderOf(state, partition.item.miner) || !selfHasRole(state, 'submitter', partition.item.miner))
+		return true;
+	const replacedNonce = replaced === undefined ? undefined : state.messages.get(replaced)?.nonce;
+	const holder = currentMessages(state, from).find((other) => other.nonce === nonce);
+	if (replacedNonce !== nonce && holder !== undefined && holder.submission.work !== submission.work) return true;
+	for (const other of trackedMessagesOf(state, partition).filter(isLive)) {
+		if (other.nonce === nonce && compareMessages(other, { nonce, submission }) < 0) return true;
+		// A message that fills a gap lands before those with higher nonces.
+		if (replaced !== undefined && other.nonce > nonce) continue;
+		if (other.nonce !== nonce && replacedNonce !== nonce && other.nonce !== replacedNonce) return true;
+	}
+	return false;
+}
+
+export function onSignFailed(
+	state: Uses<'roster' | 'partitions' | 'chain' | 'submissions' | 'senders'>,
+	{ work: id, code }: EventOf<'sign-failed'>,
+): void {
+	const sender = senderBusyWith(state, id);
+	const replaced = sender?.busy?.replaces;
+	if (sender !== undefined) sender.busy = null;
+	const partition = state.partitions.get(id);
+	if (partition === undefined) return;
+	const epoch = viewEpoch(state, partition);
+	if (sender !== undefined && replaced !== undefined) sender.replaceFailedEpoch = epoch;
+	progressOf(state, partition).retryEpoch = epoch + 1;
+	logDecision(state, 'submission-refused', code, { work: id });
+	raisePartitionAlarm(state, 'submission-refused', id, {
+		code,
+		detail: `signing failed on ${nameOf(state, state.config.self)}`,
+	});
+}
+
+function senderBusyWith(state: Uses<'senders'>, work: WorkId): Sender | undefined {
+	for (const sender of state.senders.values()) if (sender.busy?.work === work) return sender;
+	return undefined;
+}

@@ -1,0 +1,109 @@
+/**
+ * Before a result with unbacked skips is signed, a submitter requests those sectors from their holders. A holder that
+ * can read them may not have objected, for example because it never received the result. Only a vanilla proof that
+ * verifies counts. These checks never delay submission.
+ */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Objection } from '../../domain/record.ts';
+import type { EventOf } from '../api.ts';
+import { isClosed, manifestOf, type Partition } from '../deadlines/index.ts';
+import { isReachable, selfHasRole } from '../membership/index.ts';
+import { backedSkips, bestResult, isReopened, objectedSectorsAt, raiseObjections, resultsOf } from '../proofs/index.ts';
+import { emit, epochNow, isReached, logDecision } from '../runtime/index.ts';
+import { holdersOf, holdingsOf, noteFailedAttempt } from '../sectors/index.ts';
+import { liveMessageOf } from './messages.ts';
+import { progressOf, type SubmissionContext, type Uses } from './state.ts';
+import { availableSubmitters, rankStep } from './turns.ts';
+
+interface SectorRequest {
+	readonly peer: NodeId;
+	readonly sectors: Bitfield;
+}
+
+/** Starts requests, most urgent partition first, with one in flight per partition. */
+export function checkSkips(state: SubmissionContext, partitions: readonly Partition[]): void {
+	if (!selfHasRole(state, 'submitter') || state.identity.stopping) return;
+	let open = 0;
+	const doubtful: Partition[] = [];
+	for (const partition of partitions) {
+		if (progressOf(state, partition).skipChecks.open !== null) open++;
+		else if ((bestResult(state, partition)?.result.skipped.size ?? 0) > 0 && isOwnTurn(state, partition))
+			doubtful.push(partition);
+	}
+	doubtful.sort((a, b) => a.item.close - b.item.close || (a.item.id < b.item.id ? -1 : 1));
+	for (const partition of doubtful) {
+		if (open >= limits.questions) return;
+		const request = nextRequest(state, partition);
+		if (request === null) continue;
+		open++;
+		progressOf(state, partition).skipChecks.open = request;
+		const { peer, sectors } = request;
+		logDecision(state, 'ask', 'unbacked-skip', { work: partition.item.id, peer, facts: { sectors: sectors.size } });
+		emit(state, { type: 'ask-holder', work: partition.item, peer, sectors });
+	}
+}
+
+export function isCheckingSkips(state: Uses<'submissions'>, { item }: Partition): boolean {
+	return state.submissions.get(item.id)?.skipChecks.open != null;
+}
+
+/** True if a better result could still be submitted, and the better-ranked submitters have had their turn. */
+function isOwnTurn(state: SubmissionContext, partition: Partition): boolean {
+	const { item, localView, posted } = partition;
+	const results = resultsOf(state, partition);
+	if (item.kind !== 'post' || localView !== 'agrees' || posted || isClosed(state, partition)) return false;
+	if (!selfHasRole(state, 'submitter', item.miner) || manifestOf(state, partition) === null) return false;
+	if (isReopened(state, partition) || liveMessageOf(state, partition) !== undefined) return false;
+	const epoch = epochNow(state);
+	const rank = availableSubmitters(state, partition).indexOf(state.config.self);
+	return epoch - (results.best?.storedEpoch ?? epoch) >= rank * rankStep(epoch, item.close);
+}
+
+/** Prefers sectors not yet requested from a holder. Each sector is requested from it at most twice. */
+function nextRequest(state: SubmissionContext, partition: Partition): SectorRequest | null {
+	const { miner } = partition.item;
+	const { attempts } = progressOf(state, partition).skipChecks;
+	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
+	const unbacked = skipped.subtract(backedSkips(state, partition, skipped));
+	let again: SectorRequest | null = null;
+	for (const peer of holdersOf(state, miner, unbacked)) {
+		const before = attempts.get(peer);
+		if (peer === state.config.self || !isReachable(state, peer)) continue;
+		if (before !== undefined && !isReached(state, before.retryAt)) continue;
+		const held = (holdingsOf(state, peer, miner) ?? Bitfield.empty).intersect(unbacked);
+		const left = held.subtract(before?.twice ?? Bitfield.empty).subtract(objectedSectorsAt(state, partition, peer));
+		const fresh = left.subtract(before?.once ?? Bitfield.empty);
+		if (fresh.size > 0) return { peer, sectors: firstBatch(fresh) };
+		if (left.size > 0) again ??= { peer, sectors: firstBatch(left) };
+	}
+	return again;
+}
+
+function firstBatch(sectors: Bitfield): Bitfield {
+	return Bitfield.of([...sectors].slice(0, limits.questionSectors));
+}
+
+/** Objects to the skipped sectors that the holder delivered, and returns the new objections. */
+export function onHolderAnswered(
+	state: Uses<'roster' | 'partitions' | 'results' | 'objections' | 'submissions'>,
+	{ work: id, peer, ok, asked }: EventOf<'holder-answered'>,
+): readonly Objection[] {
+	const partition = state.partitions.get(id);
+	const request = partition && progressOf(state, partition).skipChecks.open;
+	if (partition === undefined || request?.peer !== peer) return [];
+	progressOf(state, partition).skipChecks.open = null;
+	state.dirty = true;
+	noteFailedAttempt(
+		state,
+		progressOf(state, partition).skipChecks.attempts,
+		peer,
+		asked ? request.sectors.subtract(ok) : Bitfield.empty,
+		false,
+	);
+	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
+	const delivered = ok.intersect(skipped);
+	return delivered.size > 0 ? raiseObjections(state, partition, delivered, peer, 'holder-delivered') : [];
+}

@@ -1,0 +1,161 @@
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
+import type { PostParams } from '../../domain/message.ts';
+import type { Submission } from '../../domain/submission.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import type { DeadlinesState, Partition } from '../deadlines/index.ts';
+import type { ExtensionsState } from '../extensions/index.ts';
+import type { MembershipState } from '../membership/index.ts';
+import type { ProofsState } from '../proofs/index.ts';
+import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
+import type { FailedAttempts, SectorsState } from '../sectors/index.ts';
+
+/** A signed SubmitWindowedPoSt message from this node, a peer or the mpool. */
+export interface Message {
+	readonly submission: Submission;
+	readonly params: PostParams;
+	readonly sender: string;
+	readonly nonce: number;
+	/** Null until a submitter publishes the message to the mesh. */
+	statement: StatementOf<'sub'> | null;
+	/** The first 8 bytes of the SHA-256 of the signed bytes. */
+	readonly shortHash: string;
+	/** The result hash of its proof and skipped sectors. */
+	readonly hash: Hex32;
+	/** Signed here in a previous run and possibly unknown to everyone else (withheld.ts). */
+	withheld: boolean;
+	proofValid: boolean;
+	signatureValid: boolean;
+	checkingProof: boolean;
+	checkingSignature: boolean;
+	retryAt: number;
+	/** When this node first saw the message; -1 until an epoch is known. */
+	seenEpoch: number;
+	/** The last view showed it in the mpool. */
+	inMpool: boolean;
+	seenInMpool: boolean;
+	/** The last push failed because the mpool has a higher-priced message with this nonce. */
+	outbid: boolean;
+	pushing: boolean;
+	/** When to push again if the mpool does not show it. Null before the first push. */
+	pushAgainEpoch: number | null;
+	/** The epoch of the first view in which the actor's nonce is above this message's. */
+	passedEpoch: number | null;
+	/** The epoch of the including tipset. */
+	includedAt: number | null;
+	searching: boolean;
+	searchedEpoch: number;
+	/** The epoch of the last search that was answered. */
+	lookedUpEpoch: number;
+	/** When the operator's fee limit last prevented a replacement. */
+	cappedEpoch: number | null;
+	/** Why the message cannot succeed, or null. A reorg can revive a displaced message. */
+	dead: string | null;
+	done: boolean;
+	/**
+	 * Peers' statements that attribute it to other partitions (validate.ts). `refuted` lists those its proof failed for.
+	 */
+	readonly alternatives: SortedMap<NodeId, StatementOf<'sub'>>;
+	readonly refuted: SortedMap<WorkId, true>;
+}
+
+/** A sender address. It prepares and signs one message at a time. */
+export interface Sender {
+	readonly address: string;
+	/** The message in progress. `nonce` is null while it is being prepared and set while it is being signed. */
+	busy: {
+		readonly work: WorkId;
+		readonly nonce: number | null;
+		readonly skips?: number;
+		readonly readsPool?: boolean;
+		readonly replaces?: CidText;
+	} | null;
+	/**
+	 * A gap at the actor's next nonce (nonce-gaps.ts): since when it exists, and since when no external message occupies
+	 * it.
+	 */
+	gap: { readonly nonce: number; readonly epoch: number; readonly freeEpoch: number | null } | null;
+	/** The epoch in which signing a replacement last failed. */
+	replaceFailedEpoch: number;
+	/** The last message that this node signed. */
+	lastSigned: { readonly cid: CidText; readonly epoch: number } | null;
+	/** The last message from a submitter that ranks before this node, and when it arrived. */
+	lastPeerMessage: { readonly item: WorkItem; readonly epoch: number } | null;
+	/** Short hashes of messages with a bad signature, newest first. */
+	forged: readonly string[];
+}
+
+/** Requests to the holders of skipped sectors (skip-checks.ts). */
+export interface SkipChecks {
+	/** The request in flight. */
+	open: { readonly peer: NodeId; readonly sectors: Bitfield } | null;
+	readonly attempts: SortedMap<NodeId, FailedAttempts>;
+}
+
+/** The submission progress of one partition. */
+export interface Progress {
+	/** The epoch since which a message could have been sent. Submitters count their turns from it. */
+	readyEpoch: number | null;
+	retryEpoch: number;
+	/** How often preparing or pushing a message failed. */
+	rejections: number;
+	/** Why nothing has been sent yet. Shown to the operator. */
+	reason: string;
+	readonly skipChecks: SkipChecks;
+	/** The local view showed the partition as due and not posted, so check for a miss after the close. Persisted. */
+	watched: boolean;
+	/** The state of the query for the deadline's final PostSubmissions (missed.ts). */
+	lookBack: 'asked' | 'answered' | 'failed' | null;
+}
+
+export interface SubmissionState {
+	readonly submissions: SortedMap<WorkId, Progress>;
+	readonly senders: SortedMap<string, Sender>;
+	readonly messages: SortedMap<CidText, Message>;
+	/** Short hashes of the messages stored last, newest first. The heartbeat record acknowledges them. */
+	recentMessages: readonly string[];
+}
+
+/** Everything that this module can see. It changes a lower module's state only through that module's functions. */
+export type SubmissionContext = Runtime &
+	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'catchUp'> &
+	Pick<ExtensionsState, 'extensions'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain'> &
+	Pick<SectorsState, 'holdings' | 'refusals'> &
+	Pick<ProofsState, 'results' | 'objections'> &
+	SubmissionState;
+
+/** The part of the context that one function needs. */
+export type Uses<K extends keyof SubmissionContext> = Runtime & Pick<SubmissionContext, K>;
+
+export function createSubmissionState(): SubmissionState {
+	return { submissions: new SortedMap(), senders: new SortedMap(), messages: new SortedMap(), recentMessages: [] };
+}
+
+export function progressOf(state: Uses<'submissions'>, { item }: Partition): Progress {
+	return state.submissions.obtain(item.id, createProgress);
+}
+
+function createProgress(): Progress {
+	return {
+		readyEpoch: null,
+		retryEpoch: -1,
+		rejections: 0,
+		reason: 'no-result',
+		skipChecks: { open: null, attempts: new SortedMap() },
+		watched: false,
+		lookBack: null,
+	};
+}
+
+export function senderAt(state: Uses<'senders'>, address: string): Sender {
+	return state.senders.obtain(address, () => ({
+		address,
+		busy: null,
+		gap: null,
+		replaceFailedEpoch: -1,
+		lastSigned: null,
+		lastPeerMessage: null,
+		forged: [],
+	}));
+}

@@ -1,0 +1,59 @@
+/**
+ * The submitter's main loop. Normally one submitter signs a deadline's messages. The others push the same bytes, and
+ * sign only for a partition that has no live message.
+ */
+
+import { minerAddress } from '../../codec/address.ts';
+import type { ChainView } from '../api.ts';
+import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
+import { clearAlarm, type Runtime, raiseAlarm } from '../runtime/index.ts';
+import { trackInclusion } from './inclusion.ts';
+import { repushMissing } from './mpool.ts';
+import { fillGap } from './nonce-gaps.ts';
+import { unpostedOf, whyViewUnusable } from './readiness.ts';
+import { replaceStuck } from './replace-by-fee.ts';
+import { prepareNext } from './sign.ts';
+import { progressOf, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { resolveWithheld } from './withheld.ts';
+
+export function driveSubmissions(state: SubmissionContext): void {
+	for (const view of state.chain.views.values()) {
+		const address = senderOf(state, view.miner);
+		if (address === undefined || view.sender.address !== address) continue;
+		if (!selfHasRole(state, 'submitter', view.miner)) continue;
+		const reason = whyViewUnusable(state, view);
+		if (reason !== null) {
+			for (const partition of unpostedOf(state, view)) progressOf(state, partition).reason = reason;
+			continue;
+		}
+		const sender = senderAt(state, address);
+		resolveWithheld(state, view, sender);
+		trackInclusion(state, view, sender);
+		repushMissing(state, view, sender);
+		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
+		if (isSynced(state) && !state.identity.cloned) {
+			replaceStuck(state, view, sender);
+			fillGap(state, view, sender);
+		}
+		if (sender.busy === null) prepareNext(state, view, sender);
+	}
+}
+
+/** Keeps `sender-refused` raised while the chain would reject the sender's messages. */
+export function reportSenderFault(state: Runtime, { miner, sender: { address, fault = null } }: ChainView): void {
+	const subject = minerAddress(miner);
+	const raised = state.alarms.get(`sender-refused/${subject}`)?.alarm;
+	if (raised?.facts['reason'] === fault?.reason) return;
+	clearAlarm(state, 'sender-refused', subject);
+	if (fault !== null) raiseAlarm(state, 'sender-refused', subject, { sender: address, ...fault });
+}
+
+/** After a roster change, clears the alarms of removed senders, whose messages are no longer tracked. */
+export function pruneSenders(state: Uses<'roster'>): void {
+	const senders = state.roster.roster.miners.map(({ sender }) => sender);
+	for (const { alarm: raised } of state.alarms.values()) {
+		if (raised.code !== 'submission-stuck' || senders.some((address) => raised.subject.startsWith(`${address}/`)))
+			continue;
+		clearAlarm(state, raised.code, raised.subject);
+	}
+}

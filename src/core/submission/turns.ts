@@ -1,0 +1,91 @@
+/** Decides whose turn it is to sign. A deadline's submitters take turns in rendezvous order, a few epochs apart. */
+
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ChainView } from '../api.ts';
+import type { Partition } from '../deadlines/index.ts';
+import { isPresent, ranking, senderOf } from '../membership/index.ts';
+import type { Message, Uses } from './state.ts';
+
+/** The submitters that are present and have a working full node, in order. */
+export function availableSubmitters(state: Uses<'roster' | 'peers'>, partition: Partition): readonly NodeId[] {
+	return allSubmitters(state, partition).filter((id) => isAvailable(state, id));
+}
+
+/** All partitions of a deadline share one order, so that one node normally signs them all. */
+function allSubmitters(state: Uses<'roster'>, { item }: Partition): readonly NodeId[] {
+	const address = senderOf(state, item.miner) ?? '';
+	return ranking(state, `${address}/${item.periodStart}/${item.deadline}`, 'submitter', item.miner);
+}
+
+export function ranksBeforeSelf(state: Uses<'roster'>, partition: Partition, id: NodeId): boolean {
+	const order = allSubmitters(state, partition);
+	return order.indexOf(id) < order.indexOf(state.config.self);
+}
+
+function isAvailable(state: Uses<'peers'>, id: NodeId): boolean {
+	if (id === state.config.self) return true;
+	return isPresent(state, id) && state.peers.get(id)?.record?.envelope.body.chain === true;
+}
+
+/**
+ * The available submitters whose turn has come after `steps` steps. A silent submitter keeps its step, because it may
+ * be signing across a network split and its message needs time to reach the mpool.
+ */
+export function submittersOnTurn(
+	state: Uses<'roster' | 'peers'>,
+	partition: Partition,
+	steps: number,
+): readonly NodeId[] {
+	const ready: NodeId[] = [];
+	let absent = 0;
+	for (const id of allSubmitters(state, partition)) {
+		if (!isPresent(state, id)) absent = Math.min(absent + 1, limits.absentSteps);
+		// A present submitter without a full node cannot sign, so it takes no step.
+		if (!isAvailable(state, id)) continue;
+		if (ready.length + absent > steps) break;
+		ready.push(id);
+	}
+	return ready;
+}
+
+/** Epochs between two turns. Shorter near the close. */
+export function rankStep(epoch: number, close: number): number {
+	if (epoch >= close - limits.lastEpochs) return 0;
+	return epoch >= close - limits.hurryEpochs ? 1 : limits.fallbackEpochs;
+}
+
+/** True if a message signed now can still be included before the close. */
+export function mayLand(epoch: number, close: number): boolean {
+	return epoch < close - 1;
+}
+
+/**
+ * Epochs to allow for inclusion. If the mpool is unreadable, a message in the head tipset looks pending for one more
+ * epoch.
+ */
+export function landingEpochs({ epoch, sender }: ChainView, close: number): number {
+	return sender.pool === null || epoch < close - limits.hurryEpochs ? limits.fallbackEpochs : 1;
+}
+
+/**
+ * Whole steps since an epoch. A long step cut off by the switch to short steps does not count, or two turns would
+ * coincide.
+ */
+export function stepsSince(since: number, epoch: number, close: number): number {
+	const urgentFrom = close - limits.hurryEpochs;
+	const long = Math.max(0, Math.min(epoch, urgentFrom) - since);
+	return Math.floor(long / limits.fallbackEpochs) + Math.max(0, epoch - Math.max(since, urgentFrom));
+}
+
+/** An unavailable submitter may still be signing. */
+export function isAnySubmitterUnavailable(state: Uses<'roster' | 'peers'>, partition: Partition): boolean {
+	return allSubmitters(state, partition).some((id) => !isAvailable(state, id));
+}
+
+/** This node's rank for pushing or replacing a message: the signer first, then rendezvous order. */
+export function rankForMessage(state: Uses<'roster' | 'peers'>, message: Message, partition: Partition): number {
+	const signer = message.statement?.envelope.from;
+	const order = availableSubmitters(state, partition).filter((id) => id !== signer);
+	return signer === state.config.self ? 0 : 1 + Math.max(0, order.indexOf(state.config.self));
+}

@@ -1,0 +1,275 @@
+/**
+ * Validates messages from peers and the mpool. A message is accepted only after its sender, receiver, method,
+ * parameters, signature and proof all pass here. Otherwise a forgery could stop the submitters from sending the real
+ * one.
+ */
+
+import { minerAddress } from '../../codec/address.ts';
+import { shortHash } from '../../codec/work-id.ts';
+import type { CidText, NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { PROOF_BYTES } from '../../domain/proof.ts';
+import type { Submission } from '../../domain/submission.ts';
+import type { EventOf } from '../api.ts';
+import { manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { hasRole, publish, selfHasRole, senderOf } from '../membership/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import {
+	emit,
+	ignore,
+	isReached,
+	keys,
+	logDecision,
+	markRecordChanged,
+	put,
+	type Runtime,
+	type StatementOf,
+	writeStatement,
+} from '../runtime/index.ts';
+import { addMessage, awaitsValidation, isAccepted, markDead, noteStored, viewEpoch } from './messages.ts';
+import { type Message, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { ranksBeforeSelf } from './turns.ts';
+
+/** The method number, from go-state-types `builtin/methods.go`. */
+const SUBMIT_WINDOWED_POST = 5;
+
+/** Handles a message published by a peer. */
+export function onSubmission(state: SubmissionContext, statement: StatementOf<'sub'>): void {
+	const { from, body } = statement.envelope;
+	const partition = state.partitions.get(body.work);
+	if (partition === undefined) {
+		ignore(state, 'submission-of-unknown-work');
+		return;
+	}
+	if (!hasRole(state, from, 'submitter', partition.item.miner)) {
+		ignore(state, 'submission-without-role');
+		return;
+	}
+	const short = shortHash(body.bytes);
+	const known = state.messages.get(body.cid);
+	if (known !== undefined) {
+		// A BLS message's CID does not cover its signature, so these bytes may be the valid ones. Sync fetches them again
+		// later.
+		if (known.shortHash !== short) ignore(state, 'submission-known-otherwise');
+		else if (known.submission.work !== body.work) onConflictingSubmission(state, known, partition, statement);
+		else if (known.statement === null) {
+			known.statement = statement;
+			state.digestRevision++;
+		}
+		return;
+	}
+	if (state.senders.get(body.signed.message.from)?.forged.includes(short) === true) {
+		ignore(state, 'submission-known-forged');
+		return;
+	}
+	const fault = findMismatch(state, partition, body);
+	if (fault !== null) {
+		logDecision(state, 'submission-refused', fault, { work: partition.item.id, peer: from });
+		// A wrong sender is no misconduct: the peer may have used another roster version.
+		if (fault !== 'sender') raisePartitionAlarm(state, 'bad-submission', from, { work: partition.item.id, fault });
+		return;
+	}
+	if (countUnvalidated(state, from) >= limits.challengeSubmissions || state.messages.size >= limits.works) {
+		ignore(state, 'too-many-submissions');
+		return;
+	}
+	addMessage(state, partition, body).statement = statement;
+}
+
+function countUnvalidated(state: Uses<'messages'>, author: NodeId): number {
+	let count = 0;
+	for (const message of state.messages.values()) {
+		if (awaitsValidation(message) && message.statement?.envelope.from === author) count++;
+	}
+	return count;
+}
+
+/** The first field of the message that does not match the partition, or null. */
+export function findMismatch(state: Uses<'roster'>, { item }: Partition, { signed, call }: Submission): string | null {
+	const { message } = signed;
+	if (item.kind !== 'post') return 'dry-run';
+	if (message.from !== senderOf(state, item.miner)) return 'sender';
+	if (message.to !== minerAddress(item.miner)) return 'receiver';
+	if (message.method !== SUBMIT_WINDOWED_POST || call.kind !== 'submit-post') return 'method';
+	if (message.value !== 0n) return 'value';
+	const { params } = call;
+	if (params.deadline !== item.deadline || params.partition !== item.partition) return 'partition';
+	if (params.proofType !== item.proofType) return 'proof-type';
+	if (params.proof.length !== PROOF_BYTES) return 'proof-length';
+	if (params.commitEpoch < item.challenge || params.commitEpoch >= item.close) return 'commit-epoch';
+	if (params.skipped.size >= item.sectorCount) return 'skips';
+	return null;
+}
+
+/** Starts the outstanding signature checks and proof verifications. */
+export function validateMessages(state: SubmissionContext): void {
+	if (state.config.keys === null) return;
+	let running = 0;
+	let checking = 0;
+	const byAuthor = new Map<NodeId, number>();
+	for (const message of state.messages.values()) {
+		if (message.checkingProof) running++;
+		if (!message.checkingSignature) continue;
+		checking++;
+		byAuthor.set(authorOf(state, message), (byAuthor.get(authorOf(state, message)) ?? 0) + 1);
+	}
+	for (const [cid, known] of state.messages) {
+		const message = reattribute(state, known);
+		const partition = state.partitions.get(message.submission.work);
+		if (partition === undefined || !awaitsValidation(message)) continue;
+		if (!isReached(state, message.retryAt)) continue;
+		const author = authorOf(state, message);
+		const ofAuthor = byAuthor.get(author) ?? 0;
+		const room = checking < limits.messageChecks && ofAuthor < limits.messageChecksPerAuthor;
+		if (!message.signatureValid && !message.checkingSignature && room) {
+			message.checkingSignature = true;
+			checking++;
+			byAuthor.set(author, ofAuthor + 1);
+			emit(state, { type: 'check-message', cid, signed: message.submission.signed });
+		}
+		// Verify the proof only after the signature.
+		if (!message.signatureValid || message.proofValid || message.checkingProof) continue;
+		const sectors = manifestOf(state, partition);
+		if (running >= limits.verifications || sectors === null) continue;
+		const { proof, skipped } = message.params;
+		// The chain rejects skipped sectors outside the partition. The verifier would not notice them.
+		if (!skipped.isSubsetOf(sectors)) {
+			refute(state, message, 'skips');
+			continue;
+		}
+		message.checkingProof = true;
+		running++;
+		emit(state, { type: 'verify', work: partition.item, hash: message.hash, proof, skipped });
+	}
+}
+
+export function onMessageChecked(state: SubmissionContext, { cid, verdict }: EventOf<'message-checked'>): void {
+	const message = state.messages.get(cid);
+	if (message === undefined) return;
+	message.checkingSignature = false;
+	state.dirty = true;
+	// The mpool or this node supplied a valid signature meanwhile, so the verdict is about other bytes.
+	if (message.signatureValid) return;
+	if (verdict === 'unavailable') message.retryAt = state.now + limits.verifyRetryMs;
+	else if (verdict === 'bad') {
+		rejectMessage(state, message, 'signature');
+		dropForged(state, message);
+	} else {
+		message.signatureValid = true;
+		acceptIfValid(state, cid, message);
+	}
+}
+
+/** Applies a verdict to every message that carries the proof. */
+export function onMessageProof(state: SubmissionContext, { work, hash, verdict }: EventOf<'verified'>): void {
+	for (const [cid, message] of state.messages) {
+		if (message.submission.work !== work || message.hash !== hash || message.proofValid) continue;
+		message.checkingProof = false;
+		state.dirty = true;
+		if (verdict === 'unavailable') message.retryAt = state.now + limits.verifyRetryMs;
+		else if (verdict === 'bad') refute(state, message, 'proof');
+		else {
+			message.proofValid = true;
+			acceptIfValid(state, cid, message);
+		}
+	}
+}
+
+/** The member that published the message, or this node if it came from the mpool. */
+function authorOf(state: Runtime, { statement }: Message): NodeId {
+	return statement?.envelope.from ?? state.config.self;
+}
+
+function refute(state: Uses<'partitions'>, message: Message, fault: 'proof' | 'skips'): void {
+	message.refuted.set(message.submission.work, true);
+	rejectMessage(state, message, fault);
+}
+
+function rejectMessage(state: Uses<'partitions'>, message: Message, fault: string): void {
+	markDead(state, message, `bad-${fault}`);
+	const from = authorOf(state, message);
+	logDecision(state, 'submission-refused', fault, { work: message.submission.work, peer: from });
+	raisePartitionAlarm(state, 'bad-submission', from, { work: message.submission.work, fault });
+}
+
+/** A forged message cannot use a nonce. Only its hash is kept, to recognize repeats. */
+function dropForged(state: Uses<'senders' | 'messages'>, { sender, shortHash: short, submission }: Message): void {
+	const entry = senderAt(state, sender);
+	entry.forged = [short, ...entry.forged].slice(0, limits.forgedSubmissions);
+	state.messages.delete(submission.cid);
+}
+
+/** Once a message is fully validated, stores it, acknowledges it, and publishes it if nobody has. */
+export function acceptIfValid(state: SubmissionContext, cid: CidText, message: Message): void {
+	if (!isAccepted(message)) return;
+	const { submission } = message;
+	if (message.statement === null) {
+		const partition = state.partitions.get(submission.work);
+		if (partition === undefined || !selfHasRole(state, 'submitter', partition.item.miner)) return;
+		message.statement = { envelope: publish(state, { kind: 'sub', body: submission }), raw: null };
+	}
+	put(state, keys.submission(message.sender, message.nonce, cid), writeStatement(message.statement));
+	noteStored(state, message);
+	markRecordChanged(state);
+	const { from } = message.statement.envelope;
+	if (from !== state.config.self) {
+		const partition = state.partitions.get(submission.work);
+		if (partition !== undefined && ranksBeforeSelf(state, partition, from)) {
+			senderAt(state, message.sender).lastPeerMessage = { item: partition.item, epoch: viewEpoch(state, partition) };
+		}
+		logDecision(state, 'adopt', 'submission-holds', {
+			work: submission.work,
+			peer: from,
+			facts: { nonce: message.nonce },
+		});
+	}
+}
+
+/**
+ * A peer attributes a known message to another work id. The signed bytes do not contain that id, so a wrong attribution
+ * could hide a valid message. Each peer's latest attribution is kept until the proof verifies for one of them.
+ */
+function onConflictingSubmission(
+	state: Uses<'roster'>,
+	message: Message,
+	partition: Partition,
+	statement: StatementOf<'sub'>,
+): void {
+	const { from, body } = statement.envelope;
+	if (message.proofValid || message.refuted.has(body.work) || findMismatch(state, partition, body) !== null) {
+		ignore(state, 'submission-known-otherwise');
+		return;
+	}
+	message.alternatives.set(from, statement);
+	state.dirty = true;
+}
+
+/** True if the proof failed for the partition that the message is attributed to. */
+export function isRefuted({ refuted, submission }: Message): boolean {
+	return refuted.has(submission.work);
+}
+
+/**
+ * Switches to another attribution if the current one is refuted or has no manifest. Returns the message to validate.
+ */
+function reattribute(state: SubmissionContext, message: Message): Message {
+	if (message.proofValid || message.alternatives.size === 0) return message;
+	const current = state.partitions.get(message.submission.work);
+	if (!isRefuted(message) && current !== undefined && manifestOf(state, current) !== null) return message;
+	for (const [author, statement] of message.alternatives) {
+		const { body } = statement.envelope;
+		const partition = state.partitions.get(body.work);
+		if (partition === undefined || message.refuted.has(body.work)) message.alternatives.delete(author);
+		else if (manifestOf(state, partition) !== null) {
+			message.alternatives.delete(author);
+			const { statement: before } = message;
+			if (before !== null) message.alternatives.set(before.envelope.from, before);
+			const proofValid = bestResult(state, partition)?.hash === message.hash;
+			const updated = { ...message, submission: body, statement, proofValid, checkingProof: false, dead: null };
+			state.messages.set(body.cid, updated);
+			acceptIfValid(state, body.cid, updated);
+			return updated;
+		}
+	}
+	return message;
+}

@@ -1,0 +1,201 @@
+/**
+ * Anti-entropy. Gossip is fast but lossy, so each node also exchanges digests with every new peer and periodically with
+ * a random one, and pulls the statements that it lacks.
+ */
+
+import type { Statement } from '../../domain/envelope.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Digest } from '../../domain/sync.ts';
+import type { AgedStatement, EventOf } from '../api.ts';
+import { newerExtensions } from '../extensions/index.ts';
+import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted } from '../membership/index.ts';
+import { emit, isReached, jitter, wakeSync } from '../runtime/index.ts';
+import { buildDigest, hashOf, openChallenges } from './digest.ts';
+import { ownRecord } from './heartbeat.ts';
+import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
+import type { Partner, SyncContext, Uses } from './state.ts';
+
+/** The assumed size of one of this node's statements, which are not encoded yet when an answer is built. */
+const OWN_STATEMENT_BYTES = 16 * 1024;
+
+export function requestSync(state: Uses<'sync'>, peer: NodeId): void {
+	state.sync.wanted.set(peer, null);
+	partnerOf(state, peer).backoffUntil = state.now;
+	state.dirty = true;
+}
+
+/**
+ * Starts the next exchange, one at a time. Wanted peers alternate with the periodic random choice, so that one peer
+ * cannot monopolize sync.
+ */
+export function driveSync(state: SyncContext): void {
+	const { sync } = state;
+	if (!state.identity.started) return;
+	if (sync.active !== null) {
+		if (!isReached(state, sync.active.at + limits.syncTimeoutMs)) return;
+		failExchange(state, sync.active.peer);
+	}
+	const isTime = isReached(state, sync.nextAt);
+	if (sync.wanted.size === 0 && !isTime) return;
+	const connected = connectedPeers(state);
+	for (const id of sync.wanted.keys()) if (!connected.includes(id)) sync.wanted.delete(id);
+	for (const id of sync.partners.keys()) if (!state.peers.has(id)) sync.partners.delete(id);
+	const wanted = isTime && sync.wasWanted ? undefined : longestWaiting(state);
+	if (wanted !== undefined) {
+		sync.wasWanted = true;
+		beginExchange(state, wanted[0], wanted[1]);
+		return;
+	}
+	if (!isTime || connected.length === 0) return;
+	sync.nextAt = state.now + limits.syncMs;
+	sync.wasWanted = false;
+	const available = connected.filter((id) => isBackoffOver(state, id));
+	const from = available.length > 0 ? available : connected;
+	const chosen = from[jitter(state.config.self, 'sync', sync.rounds++, from.length)];
+	if (chosen !== undefined) beginExchange(state, chosen, null);
+}
+
+function longestWaiting(state: Uses<'sync'>): readonly [NodeId, Digest | null] | undefined {
+	const { wanted, partners } = state.sync;
+	const lastAt = (id: NodeId): number => partners.get(id)?.at ?? Number.MIN_SAFE_INTEGER;
+	const ready = wanted.entries().filter(([id]) => isBackoffOver(state, id));
+	return ready.sort(([a], [b]) => lastAt(a) - lastAt(b))[0];
+}
+
+function partnerOf(state: Uses<'sync'>, id: NodeId): Partner {
+	return state.sync.partners.obtain(id, () => ({
+		at: Number.MIN_SAFE_INTEGER,
+		failures: 0,
+		backoffUntil: state.now,
+	}));
+}
+
+function isBackoffOver(state: Uses<'sync'>, id: NodeId): boolean {
+	const partner = state.sync.partners.get(id);
+	return partner === undefined || isReached(state, partner.backoffUntil);
+}
+
+/** Backs off from the peer, because a timeout blocks all other exchanges. */
+function failExchange(state: Uses<'sync'>, peer: NodeId): void {
+	state.sync.active = null;
+	const partner = partnerOf(state, peer);
+	partner.backoffUntil = state.now + limits.syncMs * 2 ** Math.min(partner.failures++, limits.syncDoublings);
+}
+
+function beginExchange(state: SyncContext, peer: NodeId, theirs: Digest | null): void {
+	const { sync } = state;
+	sync.wanted.delete(peer);
+	partnerOf(state, peer).at = state.now;
+	if (theirs !== null) {
+		pullFrom(state, peer, theirs);
+	} else {
+		sync.active = { peer, at: state.now, stage: 'digest' };
+		emit(state, { type: 'sync', peer, digest: buildDigest(state) });
+	}
+	// If there was nothing to pull, try the next peer at the next tick.
+	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + limits.syncTimeoutMs);
+}
+
+export function onSyncAnswered(state: SyncContext, { peer, digest }: EventOf<'sync-answered'>): void {
+	if (state.sync.active?.peer !== peer || state.sync.active.stage !== 'digest') return;
+	state.sync.active = null;
+	if (digest === null) failExchange(state, peer);
+	else pullFrom(state, peer, digest);
+	if (state.sync.nextAt < state.syncAt) state.syncAt = state.sync.nextAt;
+	if (state.sync.wanted.size > 0) wakeSync(state);
+}
+
+/** Answers with this node's digest, and schedules a pull if the peer has newer data. */
+export function onSyncAsked(state: SyncContext, { request, peer, digest }: EventOf<'sync-asked'>): void {
+	emit(state, { type: 'answer-sync', request, digest: buildDigest(state) });
+	if (isEmptyPull(buildPull(state, digest))) return;
+	state.sync.wanted.set(peer, digest);
+	wakeSync(state);
+}
+
+function pullFrom(state: SyncContext, peer: NodeId, theirs: Digest): void {
+	const { sync } = state;
+	const pull = buildPull(state, theirs);
+	if (isEmptyPull(pull)) {
+		completeExchange(state, peer);
+		return;
+	}
+	const asked = hashOf([peer, JSON.stringify(pull)]);
+	if (asked === sync.truncatedPull) {
+		// The same pull would return the same truncated answer. Wait for the next round.
+		sync.truncatedPull = null;
+		sync.nextAt = state.now + limits.syncMs;
+		return;
+	}
+	const part = truncatePull(state, peer, pull);
+	sync.active = { peer, at: state.now, stage: 'pull', asked, isComplete: part === pull };
+	emit(state, { type: 'pull', peer, pull: part });
+}
+
+export function onPulled(state: Uses<'catchUp' | 'sync'>, { peer, ok, more }: EventOf<'pulled'>): void {
+	const { sync } = state;
+	if (sync.active?.peer !== peer || sync.active.stage !== 'pull') return;
+	const { asked, isComplete } = sync.active;
+	sync.active = null;
+	wakeSync(state);
+	if (!ok) {
+		failExchange(state, peer);
+		return;
+	}
+	if (more || !isComplete) {
+		partnerOf(state, peer).failures = 0;
+		sync.truncatedPull = asked;
+		sync.wanted.set(peer, null);
+	} else {
+		completeExchange(state, peer);
+	}
+}
+
+/** After a long pause, this node must catch up with the mesh before it acts again. */
+export function resync(state: Uses<'catchUp' | 'sync'>): void {
+	const { sync, now } = state;
+	beginCatchUp(state);
+	// The exchange in progress is stale too.
+	sync.active = null;
+	sync.nextAt = now;
+	wakeSync(state);
+}
+
+function completeExchange(state: Uses<'catchUp' | 'sync'>, peer: NodeId): void {
+	partnerOf(state, peer).failures = 0;
+	noteSyncCompleted(state);
+}
+
+export function onPullAsked(state: SyncContext, { request, pull }: EventOf<'pull-asked'>): void {
+	const statements: AgedStatement[] = [];
+	let bytes = 0;
+	let more = false;
+	const offer = (statement: Statement | null, ageMs = 0): void => {
+		if (statement === null || more) return;
+		const { envelope, raw } = statement;
+		bytes += raw?.length ?? OWN_STATEMENT_BYTES + (envelope.kind === 'ext' ? envelope.body.data.length : 0);
+		more = bytes > limits.pullAnswerBytes / 2 || statements.length >= limits.pullAnswerStatements;
+		if (!more) statements.push({ statement, ageMs });
+	};
+	for (const id of pull.records) {
+		const peer = state.peers.get(id);
+		if (id === state.config.self) offer(ownRecord(state), state.now - state.heartbeat.sentAt);
+		else if (peer?.record != null) offer(peer.record, Math.max(0, state.now - peer.recordAt));
+	}
+	const open = openChallenges(state);
+	for (const known of pull.challenges) {
+		for (const statement of missingStatements(state, known, open.get(known.key) ?? [])) offer(statement);
+	}
+	if (pull.holdings !== null) {
+		const theirs = new Map(pull.holdings.map((known) => [`${known.node}/${known.miner}`, known]));
+		for (const [key, statement] of state.holdings.statements) {
+			const known = theirs.get(key);
+			if (known === undefined || isNewer(statement.envelope, known)) offer(statement);
+		}
+	}
+	for (const known of pull.extensions ?? []) {
+		for (const statement of newerExtensions(state, known)) offer(statement);
+	}
+	emit(state, { type: 'answer-pull', request, roster: pull.roster, statements, more });
+}

@@ -1,0 +1,152 @@
+/** Builds and publishes this node's heartbeat record, which also renews its leases. */
+
+import { encodeBitfield } from '../../codec/rle-plus.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { NodeRecord } from '../../domain/record.ts';
+import type { ChallengeKey } from '../../domain/work.ts';
+import { ownLease } from '../leases/index.ts';
+import { isSynced, publish } from '../membership/index.ts';
+import { bestResult, ownObjections } from '../proofs/index.ts';
+import { isReached, longEpochMs, pseudorandom, type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
+import { ownEstimates, supportsProofType } from '../slots/index.ts';
+import { messagesToAcknowledge } from '../submission/index.ts';
+import { isSameHave } from './peer-records.ts';
+import type { SyncContext, Uses } from './state.ts';
+
+/** The challenge key and CBOR headers of one `have` entry. */
+const HAVE_FRAME_BYTES = 24;
+/** The limit on lease renewals across the whole mesh. */
+const RENEWALS_PER_SECOND = 100;
+const JITTER_PERCENT = 10;
+
+/** Repeats the record shortly after a claim, so that one lost message does not cause duplicate work. */
+export function repeatRecord(state: Uses<'heartbeat'>): void {
+	state.heartbeat.repeatsAt = limits.claimRepeatMs.map((pause) => state.now + pause);
+}
+
+export function ownRecord(state: Uses<'heartbeat'>): StatementOf<'rec'> | null {
+	return state.heartbeat.own;
+}
+
+/** Publishes the record if it has changed, or if a repeat or renewal is due. */
+export function publishRecord(state: SyncContext): void {
+	const { heartbeat } = state;
+	if (!state.identity.started) return;
+	// Publish these flags at once: peers rank a node only if it is synced, and use its epoch only if it has a head.
+	const reported = heartbeat.own?.envelope.body;
+	if (reported !== undefined && (reported.synced !== isSynced(state) || reported.chain !== hasHead(state)))
+		state.recordChanged = true;
+	const repeat = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
+	if (!state.recordChanged && !repeat && !isRenewalDue(state)) return;
+	if (!isReached(state, heartbeat.sentAt + limits.recordPauseMs)) return;
+	heartbeat.repeatsAt = heartbeat.repeatsAt.filter((at) => at > state.now);
+	state.recordChanged = false;
+	heartbeat.sentAt = state.now;
+	heartbeat.own = { envelope: publish(state, { kind: 'rec', body: buildRecord(state) }), raw: null };
+	// Set the timers for the next repeat and renewal.
+	if (heartbeat.repeatsAt[0] !== undefined) isReached(state, heartbeat.repeatsAt[0]);
+	isRenewalDue(state);
+}
+
+function isRenewalDue(state: Uses<'identity' | 'jobs' | 'peerLeases' | 'heartbeat'>): boolean {
+	const ms = state.jobs.size > 0 ? holderRenewalMs(state) : idleRenewalMs(state);
+	const spread = Math.floor((ms * JITTER_PERCENT) / 100);
+	const from = state.heartbeat.sentAt + ms - spread;
+	if (!isReached(state, from)) return false;
+	return isReached(state, from + (renewalJitter(state) % (2 * spread + 1)));
+}
+
+/** Cached, because it takes a hash and is read on every run of the rules. */
+function renewalJitter({ config, identity, heartbeat }: Uses<'identity' | 'heartbeat'>): number {
+	const { sequence } = identity;
+	if (heartbeat.cachedJitter?.sequence !== sequence)
+		heartbeat.cachedJitter = { sequence, draw: pseudorandom(config.self, 'renewal', sequence) };
+	return heartbeat.cachedJitter.draw;
+}
+
+function holderRenewalMs(state: Uses<'peerLeases'>): number {
+	const holders = new Set<NodeId>();
+	for (const held of state.peerLeases.values()) for (const id of held.keys()) holders.add(id);
+	return Math.max(limits.renewMs, Math.ceil((holders.size * 1_000) / RENEWALS_PER_SECOND));
+}
+
+/** Chain nodes are the other nodes' clock, so they publish at least every few epochs. */
+function idleRenewalMs(state: Runtime): number {
+	if (state.clock.own === null) return limits.beaconMs;
+	const epochs = limits.beaconEpochs * longEpochMs(state.clock);
+	return Math.min(limits.beaconMs, Math.max(limits.renewMs, epochs));
+}
+
+export function buildRecord(state: SyncContext): NodeRecord {
+	const { roster, slots } = state;
+	const leases = state.jobs.keys().map((work) => ownLease(state, work));
+	return {
+		rosterVersion: roster.roster.version,
+		rosterHash: roster.hash,
+		slots: slots.names.length,
+		// A slot that went out of service may still be busy.
+		idle: Math.max(0, slots.names.length - slots.busy.size),
+		health: state.liveness.health,
+		chain: hasHead(state),
+		synced: isSynced(state),
+		keys: state.config.keys,
+		estimates: advertisedEstimates(state),
+		leases: leases.slice(0, limits.recordLeases),
+		ended: [...state.released].sort((a, b) => (a.work < b.work ? -1 : 1)),
+		have: cachedHaveList(state),
+		submissions: messagesToAcknowledge(state),
+		objections: ownObjections(state),
+		suspects: state.liveness.resets.keys().slice(0, limits.recordSuspects),
+	};
+}
+
+/** Empty until every proof type is measured, because peers treat a missing type as unsupported. */
+function advertisedEstimates(state: Uses<'slots' | 'durations'>): NodeRecord['estimates'] {
+	const estimates = ownEstimates(state);
+	return state.config.proofTypes.every((proofType) => supportsProofType({ estimates }, proofType)) ? estimates : [];
+}
+
+/** True if the local full node delivered a head recently. */
+function hasHead({ clock, now }: Runtime): boolean {
+	return clock.own !== null && now - clock.own.at <= limits.rankMs;
+}
+
+/** Returns the same array while the content is unchanged, so that comparisons are cheap. */
+function cachedHaveList(state: Uses<'partitions' | 'results' | 'heartbeat'>): NodeRecord['have'] {
+	const { heartbeat, digestRevision: revision } = state;
+	if (heartbeat.cachedHave?.revision === revision) return heartbeat.cachedHave.have;
+	const before = heartbeat.cachedHave?.have ?? [];
+	const have = buildHaveList(state);
+	heartbeat.cachedHave = { revision, have: isSameHave(before, have) ? before : have };
+	return heartbeat.cachedHave.have;
+}
+
+/**
+ * Lists the partition indexes for which every known variant has a verified result here. If space runs out, the latest
+ * closes win.
+ */
+function buildHaveList(state: Uses<'partitions' | 'results'>): NodeRecord['have'] {
+	const held = new SortedMap<ChallengeKey, { close: number; partitions: number[]; lacking: Set<number> }>();
+	for (const partition of state.partitions.values()) {
+		const { item } = partition;
+		const entry = held.obtain(item.key, () => ({ close: item.close, partitions: [], lacking: new Set() }));
+		if (bestResult(state, partition) === null) entry.lacking.add(item.partition);
+		else entry.partitions.push(item.partition);
+	}
+	const newest = [...held]
+		.filter(([, { partitions }]) => partitions.length > 0)
+		.sort(([, a], [, b]) => b.close - a.close)
+		.slice(0, limits.recordHave);
+	const reported: { readonly key: ChallengeKey; readonly partitions: Bitfield }[] = [];
+	let bytes = 0;
+	for (const [key, { partitions, lacking }] of newest) {
+		const whole = Bitfield.of(partitions.filter((partition) => !lacking.has(partition)));
+		const size = encodeBitfield(whole).length;
+		bytes += HAVE_FRAME_BYTES + size;
+		if (bytes > limits.recordHavesBytes) break;
+		if (size <= limits.recordHaveBytes) reported.push({ key, partitions: whole });
+	}
+	return reported.sort((a, b) => (a.key < b.key ? -1 : 1));
+}

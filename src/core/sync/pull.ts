@@ -1,0 +1,131 @@
+/** Builds a pull request from a peer's digest, and selects the statements that answer one. */
+
+import type { Envelope, Statement } from '../../domain/envelope.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../domain/sync.ts';
+import type { ChallengeKey } from '../../domain/work.ts';
+import type { Partition } from '../deadlines/index.ts';
+import { pullExtensions } from '../extensions/index.ts';
+import { isNewer } from '../membership/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { jitter, type Runtime } from '../runtime/index.ts';
+import { refusalsOf } from '../sectors/index.ts';
+import { isAccepted, messagesFor } from '../submission/index.ts';
+import { inventoryOf, openChallenges, refusalIdentity, SHORT_CHARS, summarizeData } from './digest.ts';
+import { ownRecord } from './heartbeat.ts';
+import type { SyncContext, Uses } from './state.ts';
+
+/** Upper bounds on the encoded size of each part of a pull request. */
+const FRAME_BYTES = 64;
+const NODE_BYTES = 56;
+const VERSION_BYTES = 80;
+const HASH_BYTES = 9;
+const RESULT_BYTES = 44;
+/** An extension's version without its key. */
+const EXTENSION_BYTES = 17;
+
+/** Requests whatever the peer may have that this node lacks. */
+export function buildPull(state: SyncContext, theirs: Digest): Pull {
+	const ours = summarizeData(state);
+	const records = theirs.records.filter((their) => {
+		const known = versionOf(state, their.node);
+		return known === undefined || (known !== null && isNewer(their, known));
+	});
+	let mine: Map<ChallengeKey, ChallengeDigest> | undefined;
+	const differing = theirs.challenges.filter((their, i) => {
+		// Fast path: both lists are sorted by key and usually identical.
+		const same = ours.challenges[i];
+		mine ??= same?.key === their.key ? undefined : new Map(ours.challenges.map((known) => [known.key, known]));
+		const known = mine === undefined ? same : mine.get(their.key);
+		return (
+			known === undefined ||
+			known.announcements !== their.announcements ||
+			known.refusals !== their.refusals ||
+			// A node that cannot verify never stores results or messages.
+			(state.config.keys !== null && (known.results !== their.results || known.submissions !== their.submissions))
+		);
+	});
+	const open = differing.length === 0 ? null : openChallenges(state);
+	const { rosterVersion, rosterHash } = theirs;
+	const newerRoster =
+		rosterVersion > ours.rosterVersion || (rosterVersion === ours.rosterVersion && rosterHash < ours.rosterHash);
+	return {
+		roster: newerRoster,
+		records: records.map(({ node }) => node),
+		holdings: theirs.holdings === ours.holdings ? null : holdingsVersions(state),
+		challenges: differing.map(({ key }) => inventoryOf(state, key, open?.get(key) ?? [], true)),
+		extensions: pullExtensions(state, theirs.extensions ?? []),
+	};
+}
+
+/** The member's latest known record. Undefined if there is none, null for a non-member. */
+function versionOf(state: Uses<'roster' | 'peers' | 'heartbeat'>, node: NodeId): Envelope | null | undefined {
+	if (!state.roster.byId.has(node)) return null;
+	const record = node === state.config.self ? ownRecord(state) : state.peers.get(node)?.record;
+	return record?.envelope;
+}
+
+/** Trims a pull to `limits.pullBytes`, starting at a different challenge each time. Later pulls fetch the rest. */
+export function truncatePull(state: Runtime, peer: NodeId, pull: Pull): Pull {
+	const { challenges } = pull;
+	let room =
+		limits.pullBytes - FRAME_BYTES - pull.records.length * NODE_BYTES - (pull.holdings?.length ?? 0) * VERSION_BYTES;
+	const start = jitter(state.config.self, peer, Math.floor(state.now / limits.tickMs), challenges.length);
+	const kept = [...challenges.slice(start), ...challenges.slice(0, start)].filter(
+		({ announcements, results, submissions, refusals }) => {
+			const hashes = announcements.length + submissions.length + refusals.length;
+			room -= FRAME_BYTES + hashes * HASH_BYTES + results.length * RESULT_BYTES;
+			return room >= 0;
+		},
+	);
+	const extensions = (pull.extensions ?? []).filter(({ known }) => {
+		room -= known.reduce((sum, { key }) => sum + key.length + EXTENSION_BYTES, FRAME_BYTES);
+		return room >= 0;
+	});
+	if (room >= 0) return pull;
+	return { ...pull, challenges: kept.sort((a, b) => (a.key < b.key ? -1 : 1)), extensions };
+}
+
+function holdingsVersions(state: Uses<'holdings'>): Pull['holdings'] {
+	return [...state.holdings.statements.values()].slice(0, limits.holdingsKnown).map(({ envelope }) => ({
+		node: envelope.from,
+		miner: envelope.body.miner,
+		incarnation: envelope.incarnation,
+		sequence: envelope.sequence,
+	}));
+}
+
+export function isEmptyPull({ roster, records, holdings, challenges, extensions = [] }: Pull): boolean {
+	return !roster && holdings === null && records.length + challenges.length + extensions.length === 0;
+}
+
+/** The statements about a challenge's partitions that the requester did not list. */
+export function missingStatements(
+	state: Uses<'announcements' | 'refusals' | 'results' | 'messages'>,
+	theirs: ChallengePull,
+	partitions: readonly Partition[],
+): readonly Statement[] {
+	const announced = new Set(theirs.announcements);
+	const results = new Map(theirs.results.map(({ work, hash }) => [work, hash]));
+	const submissions = new Set(theirs.submissions);
+	const refusals = new Set(theirs.refusals);
+	const missing: Statement[] = [];
+	for (const [identity, statement] of state.announcements.statements.get(theirs.key) ?? []) {
+		if (!announced.has(identity)) missing.push(statement);
+	}
+	for (const message of partitions.flatMap((partition) => messagesFor(state, partition))) {
+		if (isAccepted(message) && !submissions.has(message.shortHash) && message.statement !== null)
+			missing.push(message.statement);
+	}
+	for (const partition of partitions) {
+		for (const statement of refusalsOf(state, partition))
+			if (!refusals.has(refusalIdentity(statement.envelope))) missing.push(statement);
+	}
+	for (const partition of partitions) {
+		const best = bestResult(state, partition);
+		if (best !== null && results.get(partition.item.id) !== best.hash.slice(0, SHORT_CHARS))
+			missing.push(best.statement);
+	}
+	return missing;
+}

@@ -1,0 +1,3 @@
+/** Read-only reports on the state. */
+
+export { storedResults, view } from './view.ts';

@@ -1,0 +1,224 @@
+/** Builds the reports that the CLI and the control API show, including why each partition is waiting. */
+
+import type { WorkId } from '../../domain/ids.ts';
+import type {
+	HolderView,
+	ItemFilter,
+	ItemView,
+	PeerView,
+	StoredResult,
+	SubmissionView,
+	View,
+	WaitReason,
+} from '../api.ts';
+import type { DeadlinesState, Partition } from '../deadlines/index.ts';
+import type { ExtensionsState } from '../extensions/index.ts';
+import {
+	claimDelayMs,
+	contenders,
+	currentLoad,
+	type LeasesState,
+	type Load,
+	liveLeases,
+	whyNotClaim,
+} from '../leases/index.ts';
+import { isSynced, type MembershipState, nameOf, selfHasRole } from '../membership/index.ts';
+import { bestResult, type ProofsState, replicasOf, resultsOf } from '../proofs/index.ts';
+import { currentEpoch, inspect, longEpochMs, type Runtime } from '../runtime/index.ts';
+import type { SectorsState } from '../sectors/index.ts';
+import type { SlotsState } from '../slots/index.ts';
+import {
+	compareMessages,
+	isMissed,
+	type Message,
+	messagesFor,
+	progressOf,
+	type Sender,
+	type SubmissionState,
+	viewEpoch,
+} from '../submission/index.ts';
+
+/** Everything that this module can see. */
+type ViewsContext = Runtime &
+	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
+	Pick<ExtensionsState, 'extensions'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain'> &
+	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
+	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
+	Pick<SubmissionState, 'submissions' | 'senders' | 'messages'> &
+	Pick<SlotsState, 'slots' | 'durations'> &
+	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released'>;
+
+/** The part of the context that one function needs. */
+type Uses<K extends keyof ViewsContext> = Runtime & Pick<ViewsContext, K>;
+
+type MessageInProgress = NonNullable<Sender['busy']>;
+
+/** `shows` selects the partitions to include. Use it: a node keeps thousands, and each takes time to describe. */
+export function view(state: ViewsContext, now: number, shows: ItemFilter = () => true): View {
+	return inspect(state, now, () => Object.freeze(buildView(state, shows)));
+}
+
+function buildView(state: ViewsContext, shows: ItemFilter): View {
+	const load = currentLoad(state);
+	const epoch = currentEpoch(state.clock, state.now);
+	const partitions = state.partitions.values().filter(({ item }) => shows(item, item.close - epoch));
+	const inProgress = messagesInProgress(state);
+	return {
+		self: state.config.self,
+		network: state.config.network,
+		epoch,
+		epochMs: longEpochMs(state.clock),
+		synced: isSynced(state),
+		health: state.liveness.health,
+		items: partitions
+			.sort(comparePartitions)
+			.map((partition) => itemView(state, partition, load, inProgress.get(partition.item.id))),
+		peers: state.roster.byId.keys().map((id) => peerView(state, id)),
+		alarms: state.alarms.values().map((raised) => raised.alarm),
+		slots: state.slots.names.map((name) => ({ name, work: state.slots.busy.get(name) ?? null })),
+		slotsOut: state.slots.out,
+		ignored: Object.fromEntries(state.ignored),
+		counters: Object.fromEntries(state.counters),
+	};
+}
+
+/** Every verified result in this node's store. */
+export function storedResults(state: Uses<'partitions' | 'results'>): readonly StoredResult[] {
+	return state.partitions.values().flatMap((partition) => {
+		const best = bestResult(state, partition);
+		return best === null ? [] : [{ item: partition.item, result: best.result, hash: best.hash }];
+	});
+}
+
+function comparePartitions({ item: a }: Partition, { item: b }: Partition): number {
+	const kind = a.kind === b.kind ? 0 : a.kind === 'post' ? -1 : 1;
+	return a.close - b.close || a.miner - b.miner || a.deadline - b.deadline || a.partition - b.partition || kind;
+}
+
+function itemView(
+	state: ViewsContext,
+	partition: Partition,
+	load: Load,
+	inProgress: MessageInProgress | undefined,
+): ItemView {
+	const { item } = partition;
+	const best = bestResult(state, partition);
+	return {
+		work: item.id,
+		kind: item.kind,
+		nonce: item.nonce,
+		key: item.key,
+		miner: item.miner,
+		deadline: item.deadline,
+		partition: item.partition,
+		sectors: item.sectorCount,
+		open: item.open,
+		close: item.close,
+		epochsLeft: item.close - currentEpoch(state.clock, state.now),
+		holders: contenders(state, partition).map(({ node, lease }): HolderView => {
+			const peer = state.peers.get(node);
+			const { term, backup, phase, permille } = lease;
+			const silentMs = peer === undefined ? 0 : state.now - peer.recordAt;
+			return { node, name: nameOf(state, node), term, backup, phase, permille, silentMs };
+		}),
+		why: waitReason(state, partition, load),
+		posted: partition.posted,
+		missed: isMissed(state, partition),
+		gathered: state.jobs.get(item.id)?.gathered.size ?? 0,
+		result:
+			best === null
+				? null
+				: {
+						hash: best.hash,
+						skipped: best.result.skipped.size,
+						prover: best.statement.envelope.from,
+						proveMs: best.result.proveMs,
+						copies: replicasOf(state, partition).length,
+					},
+		submission: item.kind === 'dry' ? null : submissionView(state, partition, inProgress),
+	};
+}
+
+/** Mirrors the checks of the claim rule without acting on them. */
+function waitReason(state: ViewsContext, partition: Partition, load: Load): WaitReason {
+	const general = whyNotClaim(state, partition, load);
+	if (general !== null) return general;
+	const leases = liveLeases(state, partition);
+	const splitOff = leases.length > 0 && leases.every(({ node }) => state.peers.get(node)?.splitOff === true);
+	if (leases.length > 0) return splitOff ? 'mass-loss' : 'leased';
+	return claimDelayMs(state, partition) === null ? 'no-free-slot' : 'better-ranked';
+}
+
+function messagesInProgress(state: Uses<'senders'>): ReadonlyMap<WorkId, MessageInProgress> {
+	const inProgress = new Map<WorkId, MessageInProgress>();
+	for (const { busy } of state.senders.values())
+		if (busy !== null && !inProgress.has(busy.work)) inProgress.set(busy.work, busy);
+	return inProgress;
+}
+
+function submissionView(
+	state: Uses<'roster' | 'chain' | 'results' | 'submissions' | 'messages'>,
+	partition: Partition,
+	inProgress: MessageInProgress | undefined,
+): SubmissionView {
+	if (inProgress !== undefined) {
+		const phase = inProgress.nonce === null ? 'preparing' : 'signing';
+		return { phase, reason: 'turn-has-come', cid: null, nonce: inProgress.nonce, includedAt: null };
+	}
+	const messages = messagesFor(state, partition);
+	// Among replacements, show the winning one.
+	const [shown = messages[0]] = messages.filter(({ dead }) => dead === null).sort(compareMessages);
+	if (shown === undefined) {
+		return { phase: 'waiting', reason: whyUnsent(state, partition), cid: null, nonce: null, includedAt: null };
+	}
+	const { submission, nonce, includedAt } = shown;
+	return {
+		...phaseOf(shown, viewEpoch(state, partition)),
+		cid: submission.cid,
+		nonce,
+		includedAt: includedAt as SubmissionView['includedAt'],
+	};
+}
+
+/** The submitter records a reason only for partitions that it has examined, so derive one for the rest. */
+function whyUnsent(state: Uses<'roster' | 'chain' | 'results' | 'submissions'>, partition: Partition): string {
+	const {
+		item: { miner },
+	} = partition;
+	const results = resultsOf(state, partition);
+	const submission = progressOf(state, partition);
+	if (!selfHasRole(state, 'submitter', miner)) return 'no-submitter-role';
+	if (results.best === null || submission.reason !== 'no-result') return submission.reason;
+	if (state.chain.views.has(miner)) return 'ready';
+	return state.chain.reachable ? 'old-view' : 'no-full-node';
+}
+
+function phaseOf(message: Message, epoch: number): Pick<SubmissionView, 'phase' | 'reason'> {
+	if (message.dead !== null) return { phase: 'dead', reason: message.dead };
+	if (message.done) return { phase: 'done', reason: 'confirmed' };
+	if (message.includedAt !== null) return { phase: 'included', reason: 'waits-for-depth' };
+	if (!message.proofValid || !message.signatureValid) return { phase: 'waiting', reason: 'being-checked' };
+	// A successful push since the last view counts too.
+	const isPooled = message.inMpool || (message.seenInMpool && !message.outbid && (message.pushAgainEpoch ?? 0) > epoch);
+	return isPooled ? { phase: 'pending', reason: 'in-pool' } : { phase: 'signed', reason: 'not-in-pool' };
+}
+
+function peerView(state: Uses<'roster' | 'peers'>, id: PeerView['node']): PeerView {
+	const peer = state.peers.get(id);
+	const record = peer?.record?.envelope;
+	return {
+		node: id,
+		name: nameOf(state, id),
+		roles: state.roster.byId.get(id)?.roles ?? [],
+		connected: peer?.connected ?? false,
+		silentMs: record === undefined ? null : state.now - (peer?.recordAt ?? state.now),
+		epoch: (peer?.mark?.epoch ?? -1) as PeerView['epoch'],
+		slots: record?.body.slots ?? 0,
+		idle: record?.body.idle ?? 0,
+		health: record?.body.health ?? 0,
+		leases: record?.body.leases.length ?? 0,
+		estimates: record?.body.estimates ?? [],
+		lastRelease: peer?.lastRelease ?? null,
+	};
+}

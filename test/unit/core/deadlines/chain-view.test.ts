@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { view } from '../../../../src/core/poster.ts';
+import { attoFil, epoch } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
+
+test('a full node that tells heads and no state of a miner is an alarm until the state comes', () => {
+	const bench = new CoreBench({ self: ['chain'] });
+	const unread = (): readonly string[] =>
+		view(bench.state, bench.now).alarms.flatMap(({ code, subject }) => (code === 'miner-unread' ? [subject] : []));
+	let at = 165;
+	const heads = (count: number): void => {
+		for (let i = 0; i < count; i++) bench.give({ type: 'head', epoch: epoch(++at) });
+	};
+	const read = (pool: [] | null = []): void => {
+		const sender = { address: 'f1a', nonce: 0, pool };
+		for (const miner of [MINER, OTHER_MINER]) {
+			const told = { miner, epoch: epoch(at), challenges: [], baseFee: attoFil(100n), sender };
+			bench.give({ type: 'chain-view', view: told });
+		}
+	};
+	heads(limits.unreadHeads);
+	assert.deepEqual(unread(), []);
+	heads(1);
+	assert.deepEqual(unread(), ['f01000', 'f02000']);
+	read(null);
+	assert.deepEqual(unread(), ['f01000', 'f02000'], 'nothing is signed without the pool');
+	read();
+	assert.deepEqual(unread(), []);
+	// Away for long, then back: the first heads come before the first view.
+	at += 1_000;
+	heads(1);
+	assert.deepEqual(unread(), []);
+});

@@ -1,0 +1,199 @@
+/** Deadlines as one prover lives them, second by second, while a holder of sectors is slow, flaky or dead. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { epoch } from '../../../../src/domain/ids.ts';
+import { Random } from '../../../sim/random.ts';
+import { MINER, OTHER_MINER } from '../../../support/core.ts';
+import {
+	challengeOf,
+	dueOf,
+	type MinerOptions,
+	ProverWorld,
+	SECTORS,
+	type WorldOptions,
+} from '../../../support/prover-world.ts';
+
+const missedIn = (options: WorldOptions): readonly string[] => new ProverWorld(options).missed();
+
+for (const [what, far] of Object.entries({
+	'that is dead': { far: () => null },
+	'that brings a sector now and then': { far: () => 6_000 },
+	'whose stream breaks after each sector': { far: () => 9_000, breaks: true },
+	'that is dead, beside slots that never take the miner': { far: () => null, beside: true },
+})) {
+	test(`a holder ${what} costs its sectors, and no partition`, () => {
+		const miners = [{ miner: MINER, due: { 160: 6 }, near: 600 }];
+		assert.deepEqual(missedIn({ miners, proofMs: 240_000, ...far }), []);
+	});
+}
+
+test('a slow gather spoils no estimate: a proof that hangs in the next deadline is given up in time to be made anew', () => {
+	const miners = [{ miner: MINER, due: { 160: 1, 260: 2 }, near: 600 }];
+	assert.deepEqual(missedIn({ miners, far: (at) => (at < 250 ? 8_000 : 0), proofMs: 180_000, hangs: 1 }), []);
+});
+
+test('what waits for a slow holder keeps no slot from what is at hand', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 2 }, near: 600 },
+		{ miner: OTHER_MINER, due: { 164: 6 }, near: SECTORS },
+	];
+	const world = new ProverWorld({ miners, far: () => 8_000, proofMs: 180_000 });
+	// Six proofs take 36 epochs.
+	world.runTo(203);
+	assert.equal(world.begun, 6);
+	assert.deepEqual(world.missed(), []);
+});
+
+test('what has no proof yet goes before what is to have a better one', () => {
+	const miners = [{ miner: MINER, due: { 160: 10 }, near: 900 }];
+	assert.deepEqual(missedIn({ miners, far: (at) => (at < 195 ? null : 0), proofMs: 200_000 }), []);
+});
+
+test('a takeover near the latest start waits for no holder until it is too late', () => {
+	const miners = [{ miner: MINER, due: { 160: 1 }, near: 900 }];
+	for (const from of [211, 212, 213, 214]) {
+		for (const everyMs of [2_000, 3_000]) {
+			const missed = missedIn({ miners, far: () => everyMs, proofMs: 600_000, from });
+			assert.deepEqual(missed, [], `from ${from}, a sector each ${everyMs} ms`);
+		}
+	}
+});
+
+test('what waited for an absent holder waits for no proof behind which it comes too late', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: 990 },
+		{ miner: OTHER_MINER, due: { 210: 2 }, near: SECTORS },
+	];
+	assert.deepEqual(missedIn({ miners, far: () => null, proofMs: 420_000 }), []);
+});
+
+test('a dry run pushes no due proof aside', () => {
+	const miners = [
+		{ miner: MINER, due: { 460: 2 }, near: SECTORS },
+		{ miner: OTHER_MINER, due: {}, near: SECTORS - 1 },
+	];
+	const world = new ProverWorld({ miners, far: () => null, proofMs: 600_000, from: 310 });
+	world.runTo(311);
+	const challenge = {
+		...challengeOf(OTHER_MINER, 200),
+		kind: 'dry',
+		nonce: 7,
+		open: epoch(270),
+		close: epoch(510),
+	} as const;
+	world.give({ type: 'dry-run', challenge, due: dueOf(1) });
+	assert.deepEqual(world.missed(), []);
+	assert.equal(world.begun, 3, 'one proof each');
+});
+
+test('a copy ends that leaves out as much as a result that is there', () => {
+	const miners = [{ miner: MINER, due: { 160: 1 }, near: 900 }];
+	const world = new ProverWorld({ miners, far: () => null, proofMs: 600_000, beside: true });
+	// Past the latest start.
+	world.runTo(214);
+	const [job] = world.bench.state.jobs.values();
+	assert.ok(job?.phase === 'prove');
+	const { work, skipped } = job;
+	const result = { work, proof: new Uint8Array(192).fill(251), skipped, refusals: [], proveMs: 600_000 };
+	world.answer(world.bench.hear('beside', { kind: 'res', body: result }, 214));
+	assert.equal(world.bench.state.jobs.size, 0);
+});
+
+for (const [first, later, shift, proofMs] of [
+	[2, 2, 4, 180_000],
+	[2, 10, 4, 120_000],
+	[2, 5, 12, 180_000],
+] as const) {
+	test(`what closes later and needs the same slot hurries what closes first: ${later} of them, ${shift} epochs later`, () => {
+		const miners = [
+			{ miner: MINER, due: { 160: first }, near: 600 },
+			{ miner: OTHER_MINER, due: { [160 + shift]: later }, near: 600 },
+		];
+		assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs }), []);
+	});
+}
+
+for (const [later, shift, back, everyMs, proofMs] of [
+	[2, 5, 185, 10_000, 300_000],
+	[4, 20, 185, 10_000, 300_000],
+	[6, 5, 182, 8_000, 200_000],
+] as const) {
+	test(`a better proof that waits for sectors keeps none from ${later} partitions that have no proof yet`, () => {
+		const miners = [
+			{ miner: MINER, due: { 160: 2 }, near: 900 },
+			{ miner: OTHER_MINER, due: { [160 + shift]: later }, near: 900 },
+		];
+		const far = (at: number): number => (at < 172 ? 0 : everyMs);
+		assert.deepEqual(missedIn({ miners, far, refusesUntil: back, proofMs }), []);
+	});
+}
+
+test('a partition that is being proven keeps no other slot from a better proof', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
+		{ miner: OTHER_MINER, due: { 150: 1 }, near: 900 },
+	];
+	const far = (at: number): number | null => (at < 142 ? 0 : null);
+	const world = new ProverWorld({ miners, far, refusesUntil: 185, proofMs: 600_000, slots: 2 });
+	assert.deepEqual(world.missed(), []);
+	assert.deepEqual(world.leftOut(), [0, 100]);
+});
+
+test('what has just begun and closes much later begins anew behind a better proof', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
+		{ miner: OTHER_MINER, due: { 207: 1 }, near: SECTORS },
+	];
+	const world = new ProverWorld({ miners, far: () => 0, refusesUntil: 212, proofMs: 600_000 });
+	assert.deepEqual(world.missed(), []);
+	assert.deepEqual(world.leftOut(), [0, 0]);
+});
+
+test('a better proof that would come too late keeps no slot from one that comes in time', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
+		{ miner: OTHER_MINER, due: { 165: 2 }, near: SECTORS },
+	];
+	const world = new ProverWorld({ miners, far: () => 0, refusesUntil: 200, proofMs: 600_000 });
+	assert.deepEqual(world.missed(), []);
+	assert.deepEqual(world.leftOut(), [100, 0, 100]);
+});
+
+test('of two partitions that are begun at the same moment the first to close goes first', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: 600 },
+		{ miner: OTHER_MINER, due: { 162: 1 }, near: 600 },
+	];
+	assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs: 150_000 }), []);
+});
+
+test('a free slot is kept for what must begin before a less urgent proof would end', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 3 }, near: 600 },
+		{ miner: OTHER_MINER, due: { 184: 6 }, near: SECTORS },
+	];
+	assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs: 180_000 }), []);
+});
+
+test('what waits for a slot that is kept hurries what it is kept for', () => {
+	const miners = [
+		{ miner: MINER, due: { 160: 1 }, near: 600 },
+		{ miner: OTHER_MINER, due: { 176: 2 }, near: SECTORS },
+	];
+	assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs: 600_000 }), []);
+});
+
+for (const seed of [2, 3, 18, 39]) {
+	test(`a holder that is slow in some deadlines and away in others costs no partition: seed ${seed}`, () => {
+		const random = Random.of(seed, 'far');
+		const dueFrom = (first: number): MinerOptions['due'] =>
+			Object.fromEntries([0, 60, 120, 180].map((later) => [first + later, random.between(1, 3)]));
+		const miners = [
+			{ miner: MINER, due: dueFrom(160), near: 600 },
+			{ miner: OTHER_MINER, due: dueFrom(160 + random.between(1, 59)), near: 600 },
+		];
+		const paces = Array.from({ length: 6 }, () => random.pick([0, 0, 0, 2_000, 10_000, null]));
+		const far = (at: number): number | null => paces[Math.floor((at - 160) / 60)] ?? null;
+		assert.deepEqual(missedIn({ miners, far, proofMs: 180_000 }), []);
+	});
+}

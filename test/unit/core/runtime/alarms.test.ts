@@ -1,0 +1,91 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { workItem } from '../../../../src/codec/work-id.ts';
+import { raisePartitionAlarm } from '../../../../src/core/deadlines/index.ts';
+import { clearAlarm, raiseAlarm } from '../../../../src/core/runtime/index.ts';
+import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
+
+test('alarms of one kind hide no other: one of theirs is cleared for it, and they do not come and go', () => {
+	const { state } = new CoreBench({ self: ['prover'] });
+	raiseAlarm(state, 'bad-result', 'liar');
+	for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, 'submission-refused', `item ${i}`);
+	state.out = { persist: [], after: [] };
+	raiseAlarm(state, 'submission-refused', 'one more');
+	assert.deepEqual(state.out.after, []);
+	raiseAlarm(state, 'key-cloned', 'self');
+	assert.deepEqual(
+		state.out.after.map(({ type }) => type),
+		['alarm-cleared', 'alarm'],
+	);
+	assert.equal(state.alarms.size, limits.alarms);
+	assert.ok(state.alarms.has('bad-result/liar') && state.alarms.has('key-cloned/self'));
+	clearAlarm(state, 'submission-refused', 'item 1');
+	raiseAlarm(state, 'submission-refused', 'one more');
+	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
+});
+
+test('alarms about an item go with it, and a missed deadline is shown for as long', () => {
+	const { bench, id } = due();
+	raiseAlarm(bench.state, 'deadline-missed', id);
+	raiseAlarm(bench.state, 'many-skips', id);
+	bench.now += 80 * 30_000;
+	bench.head(CLOSE + limits.retentionEpochs);
+	assert.ok(bench.state.alarms.has(`deadline-missed/${id}`), 'for a proving period');
+	bench.head(CLOSE + limits.retentionEpochs + 1);
+	assert.equal(bench.state.partitions.size, 0);
+	assert.equal(bench.state.alarms.size, 0);
+});
+
+test('an alarm about a partition says where it is, whatever its subject', () => {
+	const { bench, id } = due();
+	raisePartitionAlarm(bench.state, 'many-skips', id, { skipped: 2 });
+	raisePartitionAlarm(bench.state, 'bad-result', 'liar', { work: id });
+	raisePartitionAlarm(bench.state, 'keys-differ', 'other', { ours: 'a' });
+	const place = { miner: 'f01000', deadline: DUE_CHALLENGE.deadline, partition: 0 };
+	assert.deepEqual(
+		bench.state.alarms.values().map((raised) => raised.alarm.facts),
+		[{ ...place, work: id }, { ours: 'a' }, { ...place, skipped: 2 }],
+	);
+});
+
+test('an alarm about what a member did is cleared when it was not done again for a day; a state stays', () => {
+	const { bench } = due();
+	raiseAlarm(bench.state, 'bad-result', 'liar');
+	raiseAlarm(bench.state, 'keys-differ', 'other');
+	bench.now += limits.alarmMs - 2_000;
+	bench.second();
+	raiseAlarm(bench.state, 'bad-result', 'liar');
+	bench.now += 2_000;
+	bench.second();
+	assert.equal(bench.state.alarms.size, 2);
+	bench.now += limits.alarmMs;
+	bench.second();
+	assert.deepEqual([...bench.state.alarms.keys()], ['keys-differ/other']);
+});
+
+const CLOSE = DUE_CHALLENGE.close;
+
+/** A chain node that knows of one item. */
+function due() {
+	const bench = new (class extends CoreBench {
+		head(at: number): void {
+			this.give({ type: 'head', epoch: epoch(at) });
+			this.second();
+		}
+	})({ self: ['chain'] });
+	bench.head(DUE_CHALLENGE.open);
+	const partition = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
+	const view = {
+		miner: MINER,
+		epoch: epoch(DUE_CHALLENGE.open),
+		challenges: [{ challenge: DUE_CHALLENGE, due: [partition], posted: null }],
+		sender: { address: 'f1sender', nonce: 0, pool: [] },
+		baseFee: attoFil(1n),
+	};
+	bench.give({ type: 'chain-view', view });
+	const { id } = workItem('corenet', DUE_CHALLENGE, partition);
+	assert.ok(bench.state.partitions.has(id));
+	return { bench, id };
+}

@@ -1,0 +1,475 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
+import type { Partition } from '../../../../src/core/deadlines/index.ts';
+import { retire } from '../../../../src/core/deadlines/retention.ts';
+import { currentLoad, whyNotClaim } from '../../../../src/core/leases/index.ts';
+import { isQuarantined } from '../../../../src/core/leases/quarantine.ts';
+import type { State } from '../../../../src/core/poster.ts';
+import { createState, step, updateDeadlines } from '../../../../src/core/poster.ts';
+import { view } from '../../../../src/core/views/view.ts';
+import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { actorId, deadlineIndex, epoch } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import type { ProofEstimate } from '../../../../src/domain/record.ts';
+import type { WorkItem } from '../../../../src/domain/work.ts';
+import { ClaimBench, decided, itemOf } from '../../../support/claim-bench.ts';
+import { idleRecord, MINER } from '../../../support/core.ts';
+
+const NOT_OURS = actorId(2000);
+const filter = (change: Partial<SlotFilter>): SlotFilter => ({
+	slot: 'slot0',
+	proofTypes: null,
+	miners: null,
+	readsOwnStorage: false,
+	...change,
+});
+
+function bench(slotFilters: readonly SlotFilter[], slots = 1): ClaimBench {
+	return new ClaimBench({ slots, roles: ['storage'], config: { slotFilters } });
+}
+
+function whyNot(on: ClaimBench, item: WorkItem): string | null {
+	const work = on.state.partitions.get(item.id);
+	assert.ok(work !== undefined);
+	return whyNotClaim(on.state, work, currentLoad(on.state));
+}
+
+test('an item that no slot takes is left to others, and said so', () => {
+	for (const refusing of [filter({ proofTypes: [13] }), filter({ miners: [NOT_OURS] })]) {
+		const on = bench([refusing]);
+		const item = itemOf(0);
+		on.announce(item);
+		assert.equal(whyNot(on, item), 'slot-filter');
+		on.msUntil('claim', 20_000);
+		assert.ok(!on.state.jobs.has(item.id));
+	}
+});
+
+test('an item that one of the slots takes is claimed, and proven in that one', () => {
+	const on = bench([filter({ miners: [NOT_OURS] }), filter({ slot: 'slot1', proofTypes: [10], miners: [MINER] })], 2);
+	const item = itemOf(0);
+	on.announce(item);
+	assert.ok(on.state.jobs.has(item.id));
+	const effects = on.give({
+		type: 'gathered',
+		work: item.id,
+		peer: on.id('self'),
+		ok: Bitfield.of([0, 1, 2, 3]),
+		failed: [],
+	});
+	const proofs = effects.flatMap((effect) => (effect.type === 'prove' ? [effect.slot] : []));
+	assert.deepEqual(proofs, ['slot1']);
+});
+
+test('a prover that reads the sectors itself gets an item only if all of them lie here', () => {
+	const on = bench([filter({ readsOwnStorage: true })]);
+	const item = itemOf(0);
+	on.announce(item);
+	assert.equal(whyNot(on, item), 'not-held-here');
+	on.give({ type: 'holdings', miner: MINER, sectors: Bitfield.of([0, 1, 2]) });
+	assert.equal(whyNot(on, item), 'not-held-here', 'one of four is elsewhere');
+	on.give({ type: 'holdings', miner: MINER, sectors: Bitfield.of([0, 1, 2, 3, 9]) });
+	assert.ok(on.state.jobs.has(item.id), 'claimed at once');
+});
+
+test('no more items are taken for one slot because another one is free for others', () => {
+	const on = bench([filter({ miners: [NOT_OURS] })], 3);
+	const items = [0, 1, 2, 3, 4].map((partition) => itemOf(partition));
+	for (const item of items) on.announce(item);
+	for (let i = 0; i < 60; i++) on.second();
+	// Two slots take them, and one item is gathered ahead.
+	assert.equal(on.state.jobs.size, 3);
+});
+
+/** Lets the item be gathered and its proof end in this way. */
+function fail(on: ClaimBench, item: WorkItem, code: string, ownEngine = false): string | null {
+	const wait = on.state.jobs.has(item.id) ? 0 : on.msUntil('claim', 60_000);
+	if (wait === null) return null;
+	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	const slot = on.state.jobs.get(item.id)?.slot ?? null;
+	if (slot !== null) on.give({ type: 'prove-failed', work: item.id, slot, code, ownEngine });
+	return slot;
+}
+
+/** Lets the item be gathered and proven; in which slot. */
+function prove(on: ClaimBench, item: WorkItem, verdict: 'good' | 'bad' = 'good'): string {
+	if (!on.state.jobs.has(item.id)) on.msUntil('claim', 60_000);
+	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	const slot = on.state.jobs.get(item.id)?.slot ?? '';
+	on.give({ type: 'proved', work: item.id, slot, proof: new Uint8Array(192), proveMs: 1 });
+	const hash = on.state.jobs.get(item.id)?.hash;
+	assert.ok(hash);
+	on.give({ type: 'verified', work: item.id, hash, verdict });
+	return slot;
+}
+
+/** What the next proof of the item is told: true if the library is to make it. */
+function nextIsForStock(on: ClaimBench, item: WorkItem): boolean | null {
+	if (!on.state.jobs.has(item.id) && on.msUntil('claim', 60_000) === null) return null;
+	const sectors = Bitfield.of([0, 1, 2, 3]);
+	const effects = on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: sectors, failed: [] });
+	const [proof] = effects.flatMap((effect) => (effect.type === 'prove' ? [effect] : []));
+	assert.ok(proof !== undefined);
+	on.give({ type: 'prove-failed', work: item.id, slot: proof.slot, code: 'prover-failed' });
+	return proof.stock;
+}
+
+/** The same node after a kill. */
+function restarted(on: ClaimBench, item: WorkItem): State {
+	const state = createState(on.state.config, on.disk);
+	const [alarmed] = step(state, { type: 'tick' }, 0).after.filter(({ type }) => type === 'alarm');
+	assert.ok(alarmed?.type === 'alarm' && alarmed.alarm.subject === item.id, 'the alarm is raised again');
+	return state;
+}
+
+test('an item that killed a prover is tried in another one; after two it is in quarantine, with an alarm', () => {
+	const on = bench([], 3);
+	const item = itemOf(0);
+	on.announce(item);
+	const slots = [fail(on, item, 'prover-crashed'), fail(on, item, 'prover-crashed')];
+	assert.equal(new Set(slots).size, 2, 'in two slots');
+	assert.deepEqual([...on.state.alarms.keys()], [`crashing-partition/${item.id}`]);
+	assert.notEqual(whyNot(on, item), 'quarantined', 'a third slot is there');
+	assert.ok(!slots.includes(fail(on, item, 'prover-crashed')));
+	assert.equal(whyNot(on, item), 'quarantined');
+	assert.equal(fail(on, item, 'prover-crashed'), null);
+	const other = itemOf(1);
+	on.announce(other);
+	assert.notEqual(whyNot(on, other), 'quarantined', 'other items are proven as ever');
+});
+
+test('what failed in one slot goes to the other one next, also if that is still busy', () => {
+	const on = bench([], 2);
+	const item = itemOf(0);
+	on.announce(item);
+	assert.equal(fail(on, item, 'prover-failed'), 'slot0');
+	on.state.slots.busy.set('slot1', itemOf(1).id);
+	assert.equal(fail(on, item, 'prover-failed'), null, 'it waits');
+	on.state.slots.busy.delete('slot1');
+	on.second();
+	assert.equal(on.state.jobs.get(item.id)?.slot, 'slot1');
+});
+
+test('what came out wrong in one slot goes to the other one next', () => {
+	const on = bench([], 2);
+	const item = itemOf(0);
+	on.announce(item);
+	assert.equal(prove(on, item, 'bad'), 'slot0');
+	assert.equal(prove(on, item), 'slot1');
+});
+
+test('a slot in which proofs fail one after the other raises an alarm and comes last, until it makes a good one', () => {
+	const on = bench([], 2);
+	const names = (): readonly string[] => [...on.state.alarms.keys()];
+	for (const partition of [0, 1]) {
+		assert.deepEqual(names(), []);
+		const item = itemOf(partition);
+		on.announce(item);
+		assert.equal(fail(on, item, 'prover-failed'), 'slot0');
+		updateDeadlines(on.state, () =>
+			retire(on.state, [on.state.partitions.get(item.id) as Partition], 'past-retention'),
+		);
+	}
+	assert.deepEqual(names(), ['slot-fails/slot0']);
+	const next = itemOf(2);
+	on.announce(next);
+	assert.equal(fail(on, next, 'prover-failed'), 'slot1');
+	assert.equal(prove(on, next), 'slot0');
+	assert.deepEqual(names(), []);
+});
+
+for (const [when, ms] of [
+	['before the close', 24 * 3_600_000],
+	['before its last epochs', (itemOf(0).close - 165 - 1) * 30_000],
+] as const)
+	test(`a slot that would not be done ${when} gets no item that another one could still make`, () => {
+		const on = bench([], 2);
+		const [first, second] = [itemOf(0), itemOf(1)];
+		const estimate = { proofType: first.proofType, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
+		on.give({ type: 'slot-time', slot: 'slot1', estimate });
+		for (const item of [first, second]) {
+			on.announce(item);
+			const ok = Bitfield.of([0, 1, 2, 3]);
+			on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok, failed: [] });
+		}
+		const slotOf = (item: WorkItem): string | null | undefined => on.state.jobs.get(item.id)?.slot;
+		assert.deepEqual([slotOf(first), slotOf(second)], ['slot0', null]);
+		on.give({ type: 'slots', slots: ['slot1'] });
+		on.second();
+		assert.equal(slotOf(second), 'slot1', 'it is better than none');
+	});
+
+test('an item that no slot here can prove in time is left to a member that can, and taken where none can', () => {
+	for (const theirs of [10_000, 24 * 3_600_000, null]) {
+		const on = new ClaimBench({ others: 1 });
+		const item = on.itemOfRank(0);
+		const told = (ms: number): ProofEstimate => {
+			return { proofType: item.proofType, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
+		};
+		on.give({ type: 'slot-time', slot: 'slot0', estimate: told(24 * 3_600_000) });
+		const estimates = theirs === null ? [] : [told(theirs)];
+		on.hear('p', { kind: 'rec', body: idleRecord({ estimates }) }, 165);
+		on.announce(item);
+		assert.equal(on.state.jobs.has(item.id), theirs !== 10_000, `${theirs}`);
+	}
+});
+
+test('nobody waits for a faster member that gave the item up, or takes nothing of the miner', () => {
+	const ms = 24 * 3_600_000;
+	const slow = { proofType: 10, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
+	const estimates = [{ ...slow, p50Ms: 10_000, p95Ms: 10_000, p99Ms: 10_000 }];
+	const claimed = (ended: boolean, waitMs: number): boolean => {
+		const on = new ClaimBench({ others: 1 });
+		const item = on.itemOfRank(0);
+		on.give({ type: 'slot-time', slot: 'slot0', estimate: slow });
+		on.beacon('p', [], { estimates, ended: ended ? [{ work: item.id, reason: 'failed' }] : [] });
+		on.announce(item);
+		const until = on.now + waitMs;
+		while (on.now < until) {
+			on.second();
+			if (on.now % 5_000 === 0) on.beacon('p', [], { estimates });
+		}
+		return on.state.jobs.has(item.id);
+	};
+	assert.equal(claimed(true, 0), true);
+	assert.equal(claimed(false, limits.takersMs - 5_000), false);
+	assert.equal(claimed(false, limits.takersMs + 5_000), true);
+});
+
+test('what is no fault of a slot is not held against it: a spool that is gone', () => {
+	const on = bench([], 2);
+	const item = itemOf(0);
+	on.announce(item);
+	for (let i = 0; i < 3; i++) assert.equal(fail(on, item, 'spool-missing'), 'slot0');
+	assert.deepEqual([...on.state.alarms.keys()], []);
+});
+
+test('a slot that fails when it is measured raises the same alarm at once', () => {
+	const on = bench([], 2);
+	on.give({ type: 'measure-failed', slot: 'slot0', reason: 'not on curve', advice: 'Check it.' });
+	const [raised] = on.state.alarms.values();
+	assert.deepEqual(raised?.alarm, {
+		code: 'slot-fails',
+		subject: 'slot0',
+		facts: { reason: 'not on curve', advice: 'Check it.' },
+	});
+	const item = itemOf(0);
+	on.announce(item);
+	assert.equal(prove(on, item), 'slot1');
+});
+
+test('with one slot two deaths are enough; what merely failed is tried again', () => {
+	const on = bench([]);
+	const [crashing, failing] = [itemOf(0), itemOf(1)];
+	on.announce(crashing);
+	for (let i = 0; i < 2; i++) assert.equal(fail(on, crashing, 'prover-crashed'), 'slot0');
+	assert.equal(whyNot(on, crashing), 'quarantined');
+	on.announce(failing);
+	for (let i = 0; i < 3; i++) assert.equal(fail(on, failing, 'prover-failed'), 'slot0');
+});
+
+test('an item that killed our own prover twice is proven by the library next, in a slot that it killed, with an alarm', () => {
+	const on = bench([]);
+	const item = itemOf(0);
+	on.announce(item);
+	for (let i = 0; i < 2; i++) assert.equal(fail(on, item, 'prover-crashed', true), 'slot0');
+	assert.deepEqual([...on.state.alarms.keys()], [`crashing-partition/${item.id}`]);
+	assert.notEqual(whyNot(on, item), 'quarantined');
+	assert.equal(nextIsForStock(on, item), true);
+	assert.equal(fail(on, item, 'prover-crashed'), 'slot0');
+	assert.equal(whyNot(on, item), 'quarantined', 'the library dies of it as well');
+	const other = itemOf(1);
+	on.announce(other);
+	assert.equal(nextIsForStock(on, other), false, 'other items are proven as ever');
+});
+
+test('a restart forgets neither the deaths nor the alarm, and a retired item leaves nothing of them behind', () => {
+	const on = bench([]);
+	const item = itemOf(0);
+	on.announce(item);
+	for (let i = 0; i < 2; i++) fail(on, item, 'prover-crashed', true);
+	assert.deepEqual(
+		[restarted(on, item)]
+			.map(({ claims }) => claims.get(item.id))
+			.map((claim) => [claim?.crashes, claim?.stockCrashed]),
+		[[['slot0', 'slot0'], false]],
+	);
+	fail(on, item, 'prover-crashed');
+	const state = restarted(on, item);
+	const work = state.partitions.get(item.id);
+	assert.ok(work !== undefined && isQuarantined(state, work));
+	updateDeadlines(on.state, () => retire(on.state, [work], 'past-retention'));
+	const left = on.state.out.persist.flatMap(({ type, key }) => (type === 'del' ? [key] : []));
+	assert.ok(left.includes(`k/${item.id}`));
+	assert.deepEqual([...on.state.alarms.keys()], []);
+});
+
+test('our own prover given up raises an alarm and makes its times forgotten; a good proof of it clears the alarm', () => {
+	const on = bench([]);
+	on.give({ type: 'measured', proofType: 10, sectors: 2, ms: 1_000 });
+	const say = (failure: string | null) => on.give({ type: 'own-prover', slot: 'slot0', proofType: 10, failure });
+	const raised = say('its proof does not verify').flatMap((effect) => (effect.type === 'alarm' ? [effect.alarm] : []));
+	assert.deepEqual(
+		raised.map(({ code, subject, facts }) => [code, subject, facts['reason']]),
+		[['own-prover', 'slot0, window 2KiB', 'its proof does not verify']],
+	);
+	assert.match(String(raised[0]?.facts['advice']), /--self-test.*restart the node/);
+	assert.equal(on.state.durations.get(10), undefined);
+	assert.ok(!on.disk.has('d/10'));
+	assert.ok(!say('again').some(({ type }) => type === 'alarm'), 'told once');
+	assert.ok(say(null).some(({ type }) => type === 'alarm-cleared'));
+	assert.equal(on.state.alarms.size, 0);
+});
+
+test('a slot out of service raises an alarm with its reason, once, until it is back', () => {
+	const on = bench([], 2);
+	const refused = { slot: 'slot0', reason: 'unknown option', advice: 'build it' };
+	const gone = { slot: 'slot1', reason: 'gone' };
+	const raised = (slots: readonly string[], out: readonly SlotOut[]): unknown[] =>
+		on
+			.give({ type: 'slots', slots, out })
+			.flatMap((effect) => (effect.type === 'alarm' ? [effect.alarm.subject, effect.alarm.facts] : []));
+	assert.deepEqual(raised(['slot1'], [refused]), ['slot0', { reason: 'unknown option', advice: 'build it' }]);
+	assert.deepEqual(raised([], [refused, gone]), ['slot1', { reason: 'gone' }]);
+	assert.deepEqual(view(on.state, on.state.now).slotsOut, [refused, gone]);
+	assert.deepEqual(raised(['slot0'], [gone]), []);
+	assert.deepEqual([...on.state.alarms.keys()], ['slot-out-of-service/slot1']);
+	raised(['slot0', 'slot1'], []);
+	assert.equal(on.state.alarms.size, 0);
+});
+
+test('past the point of no return quarantine ends: a try costs less than the deadline', () => {
+	const on = bench([]);
+	const item = itemOf(0);
+	on.announce(item);
+	for (let i = 0; i < 2; i++) fail(on, item, 'prover-crashed');
+	assert.equal(whyNot(on, item), 'quarantined');
+	for (const name of ['a', 'b']) on.hear(name, { kind: 'rec', body: idleRecord({ chain: true }) }, 233);
+	assert.notEqual(whyNot(on, item), 'quarantined');
+	assert.equal(fail(on, item, 'prover-crashed'), 'slot0');
+});
+
+test('what no proof of this node could still make is left alone, once it has made some', () => {
+	const on = bench([]);
+	const item = itemOf(0);
+	for (let i = 0; i < 3; i++) on.give({ type: 'measured', proofType: 10, sectors: 2, ms: 3_600_000 * 3 });
+	on.announce(item);
+	assert.equal(whyNot(on, item), 'too-late');
+	const fast = bench([]);
+	for (let i = 0; i < 3; i++) fast.give({ type: 'measured', proofType: 10, sectors: 2, ms: 1_000 });
+	fast.announce(item);
+	assert.ok(fast.state.jobs.has(item.id));
+});
+
+for (const [what, slotFilters] of [
+	['without a filter', []],
+	[
+		'with a filter that lets all of it through',
+		[{ slot: 'slot0', proofTypes: null, miners: [MINER], readsOwnStorage: false }],
+	],
+] as const) {
+	test(`what closes first pushes aside what is gathered ahead, ${what}`, () => {
+		const on = bench(slotFilters);
+		const later = { deadline: deadlineIndex(4), challenge: epoch(161), close: epoch(300) };
+		const first = on.itemOfRank(0, later);
+		on.announce(first);
+		on.give({ type: 'gathered', work: first.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+		on.announce(on.itemOfRank(0, later));
+		for (let i = 0; i < 20; i++) on.second();
+		assert.equal(on.state.jobs.size, 2, 'one is gathered ahead');
+		const urgent = on.itemOfRank(0);
+		on.announce(urgent);
+		// Later what waits for sectors takes no place anyway.
+		for (let i = 0; i < 5; i++) on.second();
+		assert.ok(on.state.jobs.has(urgent.id));
+	});
+}
+
+test('what is gathered ahead for a busy slot gives way to an item whose slot stands idle', () => {
+	const proofTypes = [10, 11, 12] as const;
+	const slotFilters = proofTypes.map((type, i) => filter({ slot: `slot${i}`, proofTypes: [type] }));
+	const on = new ClaimBench({ slots: 3, config: { slotFilters, proofTypes } });
+	for (const proofType of [10, 11] as const) {
+		for (let i = 0; i < 2; i++) on.announce(on.itemOfRank(0, { proofType }));
+	}
+	for (let i = 0; i < 20; i++) on.second();
+	assert.equal(on.state.jobs.size, 4, 'both are proven, and one more of each is gathered');
+	const idle = on.itemOfRank(0, { proofType: 12 });
+	const told = [...on.announce(idle), ...on.second()];
+	assert.ok(on.state.jobs.has(idle.id));
+	assert.deepEqual(
+		decided(told, 'release').map(({ reason }) => reason),
+		['idle-slot-first'],
+	);
+	assert.equal(on.state.jobs.size, 4, 'more leases than slots and one are honoured by nobody');
+});
+
+const NARROW = [filter({ slot: 'slot1', miners: [MINER] })];
+const gathered = (on: ClaimBench, item: WorkItem): void => {
+	if (!on.state.jobs.has(item.id)) on.msUntil('claim', 60_000);
+	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+	on.second();
+};
+
+test('an item takes the slot that takes least beside it: the other one may be all that another miner has', () => {
+	const on = new ClaimBench({ slots: 2, config: { slotFilters: NARROW } });
+	for (const item of [itemOf(0), itemOf(0, { miner: NOT_OURS })]) {
+		on.announce(item);
+		gathered(on, item);
+	}
+	assert.equal(on.state.slots.busy.size, 2);
+});
+
+test('of equal slots an item takes the fastest one', () => {
+	const on = bench([], 3);
+	for (const [slot, p95Ms] of [
+		['slot1', 25_000],
+		['slot2', 5_000],
+	] as const) {
+		on.timeSlot(slot, p95Ms);
+	}
+	const item = itemOf(0);
+	on.announce(item);
+	gathered(on, item);
+	assert.deepEqual(on.state.slots.busy.keys(), ['slot2']);
+});
+
+test('a slot that is busy with what others could prove as well is no room for an item that has only this one', () => {
+	const on = new ClaimBench({ slots: 2, others: 1, config: { slotFilters: NARROW } });
+	on.beacon('p', [], { slots: 0 });
+	for (const item of [itemOf(0), itemOf(1)]) {
+		on.announce(item);
+		gathered(on, item);
+	}
+	assert.equal(on.state.slots.busy.size, 2);
+	on.beacon('p', [], { slots: 1 });
+	const wanted = on.itemOfRank(0, { miner: NOT_OURS });
+	on.announce(wanted);
+	assert.ok(!on.state.jobs.has(wanted.id), 'the idle member has a second to take it');
+});
+
+test('a proof in a slot of which nobody knows how long it takes moves to an idle one of which that is known, while there is time', () => {
+	const on = bench([], 2);
+	const estimate = { proofType: 10, device: 'gpu', p50Ms: 20_000, p95Ms: 25_000, p99Ms: 25_000 } as const;
+	on.give({ type: 'slot-time', slot: 'slot0', estimate });
+	on.give({ type: 'measured', proofType: 10, sectors: 4, ms: 25_000 });
+	for (const name of ['a', 'b']) on.hear(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, 165);
+	const close = epoch(165 + limits.marginEpochs + 4);
+	const [first, second] = [itemOf(0, { close }), itemOf(1, { close })];
+	for (const item of [first, second]) {
+		on.announce(item);
+		gathered(on, item);
+	}
+	const slow = on.state.slots.busy.get('slot1') === first.id ? first : second;
+	for (const [slot, { id }] of [
+		['slot0', slow === first ? second : first],
+		['slot1', slow],
+	] as const)
+		on.give({ type: 'prove-progress', work: id, slot, phase: 'synthesis', permille: 0, anew: true });
+	prove(on, slow === first ? second : first);
+	const told: Effect[] = [];
+	while (!told.some(({ type }) => type === 'prove-cancel') && on.now < 300_000) told.push(...on.second());
+	assert.equal(decided(told, 'release')[0]?.reason, 'idle-slot-first');
+	assert.ok(on.now < 200_000, `${on.now}`);
+});

@@ -1,0 +1,467 @@
+/** Which nonce a message gets, when the next one may be used, and when a message is signed anew for more. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { shortHash } from '../../../../src/codec/work-id.ts';
+import type { Effect, EffectOf, PoolMessage } from '../../../../src/core/api.ts';
+import { priceAtNonce } from '../../../../src/core/submission/fees.ts';
+import { buildRecord } from '../../../../src/core/sync/heartbeat.ts';
+import { attoFil, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import type { Message } from '../../../../src/domain/message.ts';
+import type { Submission } from '../../../../src/domain/submission.ts';
+import { DUE_CHALLENGE as challenge, idleRecord } from '../../../support/core.ts';
+import {
+	messageOf,
+	NOW,
+	of,
+	paramsOf,
+	preparedFor,
+	SubmitBench,
+	signedOnce,
+	workOf,
+} from '../../../support/submit-bench.ts';
+
+test('the next nonce waits until another node stored the last message, a pool has it, or an epoch passed', () => {
+	const waits = signedOnce();
+	assert.deepEqual(of(waits.effects, 'prepare'), []);
+	assert.deepEqual(
+		of(waits.bench.give({ type: 'pushed', cid: waits.submission.cid, code: 'no-answer' }), 'prepare'),
+		[],
+	);
+	assert.deepEqual(of([...waits.bench.tell([]), ...waits.bench.give({ type: 'tick' })], 'prepare'), []);
+
+	const stored = signedOnce();
+	const told = [...stored.bench.tell([stored.submission]), ...stored.bench.give({ type: 'tick' })];
+	const [prepare] = of(told, 'prepare');
+	assert.ok(prepare?.work.id === workOf(1).id);
+	assert.equal(stored.bench.sign(prepare).submission.signed.message.nonce, 1);
+
+	const pushed = signedOnce();
+	assert.equal(of(pushed.bench.give({ type: 'pushed', cid: pushed.submission.cid, code: null }), 'prepare').length, 1);
+
+	const seen = signedOnce();
+	assert.equal(of(seen.bench.see(NOW, { pool: [seen.submission] }), 'prepare').length, 1);
+
+	const old = signedOnce();
+	assert.equal(of(old.bench.see(NOW + 1), 'prepare').length, 1);
+});
+
+test('once others may sign as well the next nonce waits until they stored the last message: theirs are heard by then', () => {
+	const bench = new SubmitBench();
+	bench.hearEpoch(0, NOW);
+	bench.prove(0);
+	bench.prove(1);
+	const [prepare] = of(bench.see(NOW), 'prepare');
+	assert.ok(prepare !== undefined);
+	bench.see(NOW + limits.fallbackEpochs);
+	const { submission } = bench.sign(prepare);
+	assert.deepEqual(of([...bench.tell([submission]), ...bench.give({ type: 'tick' })], 'prepare'), []);
+	const stores = (submissions: readonly string[]): readonly EffectOf<'prepare'>[] => {
+		const body = idleRecord({ chain: true, submissions });
+		return of([...bench.hear('other', { kind: 'rec', body }, NOW), ...bench.second()], 'prepare');
+	};
+	const last = shortHash(submission.bytes);
+	assert.deepEqual(stores([last, 'ab'.repeat(8)]), [], 'its own message is still on the way here');
+	assert.equal(stores([last]).length, 1);
+});
+
+test('the record tells of no message that nobody can ask for any more: others would wait to hear of it', () => {
+	const { bench } = signedOnce();
+	assert.equal(buildRecord(bench.state).submissions.length, 1);
+	bench.see(challenge.close + limits.announcementGraceEpochs + 1);
+	assert.deepEqual(buildRecord(bench.state).submissions, []);
+});
+
+test('in the last epochs, or with nobody connected, the next nonce waits for nothing', () => {
+	assert.equal(of(signedOnce({ connected: false }).effects, 'prepare').length, 1);
+	const begunAt = (at: number): number => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		bench.prove(1);
+		const [prepare] = of(bench.see(at), 'prepare');
+		assert.ok(prepare !== undefined);
+		const { effects } = bench.sign(prepare);
+		return of([...effects, ...bench.give({ type: 'tick' })], 'prepare').length;
+	};
+	const last = challenge.close - limits.lastEpochs;
+	assert.equal(begunAt(last), 1);
+	assert.equal(begunAt(last - 1), 1, 'there is no epoch left that it could wait');
+	assert.equal(begunAt(last - 2), 0, 'several may have their turn by then');
+});
+
+test('a nonce that nobody holds is left to a proof that is signed for soon; without one the next item is signed again', () => {
+	for (const proven of [true, false]) {
+		const bench = new SubmitBench();
+		const behind = messageOf(bench, paramsOf(1), { nonce: 1 });
+		bench.hear('other', { kind: 'sub', body: behind }, challenge.open);
+		const checked = [...bench.give({ type: 'message-checked', cid: behind.cid, verdict: 'good' }), ...bench.second()];
+		for (const { work, hash } of of(checked, 'verify')) {
+			bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
+		}
+		const signs: EffectOf<'sign'>[] = [];
+		for (let at = challenge.open + 1; at <= NOW; at++) {
+			const effects = [...bench.see(at, { pool: [behind] }), ...bench.second()];
+			if (proven && at === challenge.open + 1) effects.push(...bench.prove(0));
+			for (const prepare of of(effects, 'prepare')) effects.push(...bench.give(preparedFor(prepare)));
+			signs.push(...of(effects, 'sign'));
+		}
+		assert.deepEqual(
+			signs.map(({ params, nonce }) => [params.partition, nonce]),
+			[[proven ? 0 : 1, 0]],
+		);
+	}
+});
+
+test('a message of somebody else that does not land gives its nonce to a proof near the close, and not before', () => {
+	const bench = new SubmitBench();
+	bench.prove(0);
+	const foreign = { ...messageOf(bench, paramsOf(1), { to: bench.sender, gasPremium: attoFil(400n) }), call: null };
+	const [prepare] = of(bench.see(NOW, { pool: [foreign] }), 'prepare');
+	assert.ok(prepare !== undefined);
+	const { submission } = bench.sign(prepare);
+	assert.equal(submission.signed.message.nonce, 1);
+	const hurry = challenge.close - limits.hurryEpochs;
+	for (let at = NOW + 1; at < hurry; at++) {
+		assert.deepEqual(of([...bench.see(at, { pool: [foreign, submission] }), ...bench.second()], 'sign'), []);
+	}
+	const [sign] = of(bench.see(hurry, { pool: [foreign, submission] }), 'sign');
+	assert.deepEqual([sign?.params.partition, sign?.nonce], [0, 0]);
+	assert.ok((sign?.gas.premium ?? 0n) > 500n, 'the pool takes it instead');
+});
+
+test('a message of the mesh that is still looked at keeps its nonce, however near the close is', () => {
+	const bench = new SubmitBench();
+	bench.prove(1);
+	const unjudged = messageOf(bench, paramsOf(0, { proof: new Uint8Array(192).fill(99) }));
+	const [prepare] = of(bench.see(NOW, { pool: [unjudged] }), 'prepare');
+	assert.ok(prepare !== undefined);
+	const { submission } = bench.sign(prepare);
+	for (let at = NOW + 1; at < challenge.close; at++) {
+		assert.deepEqual(of([...bench.see(at, { pool: [unjudged, submission] }), ...bench.second()], 'sign'), []);
+	}
+});
+
+test('a message that the wallet does not sign anew, over its fee cap for one, is left alone for two epochs', () => {
+	const bench = new SubmitBench();
+	bench.prove(0);
+	const [prepare] = of(bench.see(NOW), 'prepare');
+	assert.ok(prepare !== undefined);
+	const { submission } = bench.sign(prepare);
+	bench.give({ type: 'pushed', cid: submission.cid, code: null });
+	const { message } = submission.signed;
+	const stuck = NOW + limits.stuckEpochs;
+	const dear = (at: number) => bench.see(at, { baseFee: message.gasFeeCap });
+	const [replacement] = of([...dear(stuck), ...bench.second()], 'sign');
+	assert.equal(replacement?.nonce, message.nonce);
+	bench.give({ type: 'sign-failed', work: submission.work, nonce: message.nonce, code: 'wallet-fee-cap' });
+	assert.deepEqual(of([...bench.second(), ...dear(stuck + 1), ...bench.second()], 'sign'), []);
+	assert.equal(of([...dear(stuck + 2), ...bench.second()], 'sign')[0]?.nonce, message.nonce);
+});
+
+/** Answers every wish to sign and push in this epoch; the nonces that were signed. */
+function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submission[] {
+	const signed: Submission[] = [];
+	const effects = [...seen, ...bench.second()];
+	for (const prepare of of(effects, 'prepare')) effects.push(...bench.give(preparedFor(prepare)));
+	for (let i = 0; i < 30; i++) {
+		const next: Effect[] = [];
+		for (const { cid } of of(effects, 'push')) next.push(...bench.give({ type: 'pushed', cid, code: null }));
+		for (const { params, nonce, gas } of of(effects, 'sign')) {
+			const change = { nonce, gasFeeCap: gas.feeCap, gasPremium: gas.premium };
+			const submission = messageOf(bench, params, change);
+			signed.push(submission);
+			next.push(...bench.give({ type: 'signed', submission }));
+		}
+		effects.splice(0, effects.length, ...next, ...bench.second());
+	}
+	return signed;
+}
+
+/** A message of the other submitter for the second partition, found good. */
+function heardAt(bench: SubmitBench, nonce: number, change: Partial<Message> = {}): Submission {
+	const submission = messageOf(bench, paramsOf(1), { nonce, ...change });
+	bench.hear('other', { kind: 'sub', body: submission }, challenge.open);
+	const checked = bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
+	for (const { work, hash } of of([...checked, ...bench.second()], 'verify')) {
+		bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
+	}
+	return submission;
+}
+
+test('an item with messages at two nonces has each signed anew once when fees rise, and keeps nothing else waiting', () => {
+	const bench = new SubmitBench();
+	const pool = [0, 1].map((nonce) => heardAt(bench, nonce));
+	bench.prove(0);
+	const nonces: number[] = [];
+	for (let at = NOW; at < NOW + 14; at++) {
+		const seen = bench.see(at, { pool, baseFee: attoFil(5_000n) });
+		nonces.push(...signedIn(bench, seen).map(({ signed }) => signed.message.nonce));
+	}
+	const isOfPool = (nonce: number): boolean => nonce < pool.length;
+	assert.deepEqual(
+		nonces.filter(isOfPool).sort((a, b) => a - b),
+		[0, 1],
+	);
+	assert.ok(
+		nonces.some((nonce) => !isOfPool(nonce)),
+		'the other item has its message',
+	);
+});
+
+test('a message that the base fee does not outgrow soon is left as it is', () => {
+	const { bench, submission } = signedOnce();
+	const { gasFeeCap } = submission.signed.message;
+	for (const [baseFee, anew] of [
+		[(gasFeeCap * 4n) / 5n, 0],
+		[(gasFeeCap * 4n) / 5n + 1n, 1],
+	] as const) {
+		const seen = bench.see(NOW + limits.stuckEpochs, { posted: [1], baseFee: attoFil(baseFee) });
+		assert.equal(signedIn(bench, seen).length, anew, `base fee ${baseFee}`);
+	}
+});
+
+test('a message that the pool has and no block takes is outbid: it pays twice the premium, again and again', () => {
+	const { bench, submission } = signedOnce();
+	const premiums = [submission.signed.message.gasPremium as bigint];
+	let pool = [submission];
+	for (let at = NOW + 1; at <= NOW + 2 * limits.stuckEpochs; at++) {
+		const anew = signedIn(bench, bench.see(at, { pool, posted: [1] }));
+		if (anew.length > 0) pool = [...anew];
+		premiums.push(...anew.map(({ signed }) => signed.message.gasPremium as bigint));
+	}
+	assert.deepEqual(premiums, [100n, 200n, 400n]);
+});
+
+test('a message that may cost no more is signed anew once and left as it is, and keeps none behind it from more', () => {
+	const { bench, submission, effects } = signedOnce({ connected: false });
+	const [prepare] = of(effects, 'prepare');
+	assert.ok(prepare !== undefined);
+	const behind = bench.sign(prepare).submission;
+	const { gasFeeCap } = submission.signed.message;
+	const signed: number[] = [];
+	const pushed: unknown[] = [];
+	const answer = (effects: readonly Effect[]): void => {
+		pushed.push(...of(effects, 'push'));
+		for (const { params, nonce, gas } of of(effects, 'sign')) {
+			signed.push(nonce);
+			const anew = messageOf(bench, params, { nonce, gasFeeCap, gasPremium: gas.premium });
+			answer([...bench.give({ type: 'signed', submission: anew }), ...bench.second()]);
+		}
+	};
+	for (let at = NOW + 1; at < challenge.close; at++) {
+		const seen = bench.see(at, { pool: [submission, behind], baseFee: attoFil(gasFeeCap * 2n) });
+		answer([...seen, ...bench.second()]);
+	}
+	assert.deepEqual(signed, [0, 1]);
+	assert.deepEqual(pushed, []);
+});
+
+test('a message of a submitter who may pay more is signed anew here once an epoch at most, and never displaced by one that pays less', () => {
+	const bench = new SubmitBench();
+	bench.see(NOW);
+	const theirs = heardAt(bench, 0, { gasFeeCap: attoFil(10_000n) });
+	let signed = 0;
+	const answer = (effects: readonly Effect[]): void => {
+		assert.deepEqual(of(effects, 'push'), []);
+		for (const { params, nonce, gas } of of(effects, 'sign')) {
+			signed++;
+			const anew = messageOf(bench, params, { nonce, gasFeeCap: attoFil(1_900n), gasPremium: gas.premium });
+			answer([...bench.give({ type: 'signed', submission: anew }), ...bench.second()]);
+		}
+	};
+	for (let at = NOW + 1; at < challenge.close; at++) {
+		const before = signed;
+		answer([...bench.see(at, { pool: [theirs], baseFee: attoFil(1_000n) }), ...bench.second()]);
+		assert.ok(signed <= before + 1);
+	}
+	assert.ok(signed > 1);
+});
+
+for (const [what, failed] of [
+	[
+		'prepared',
+		(bench: SubmitBench, { work: { id } }: EffectOf<'prepare'>) =>
+			bench.give({ type: 'prepare-failed', work: id, code: 'chain-timeout', refused: false, detail: '' }),
+	],
+	[
+		'pushed',
+		(bench: SubmitBench, _prepare: EffectOf<'prepare'>, submission: Submission | undefined) =>
+			submission !== undefined && bench.give({ type: 'pushed', cid: submission.cid, code: 'chain-timeout' }),
+	],
+] as const) {
+	test(`what could not be ${what} while the full node hung is tried again with its next head, whatever epoch others told`, () => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		const [prepare] = of(bench.see(NOW), 'prepare');
+		assert.ok(prepare !== undefined);
+		const submission = what === 'pushed' ? bench.sign(prepare).submission : undefined;
+		for (let ms = 0; ms <= limits.rankMs; ms += 1_000) bench.second();
+		bench.hearEpoch(0, challenge.close + 50);
+		failed(bench, prepare, submission);
+		const next = [...bench.see(NOW + 4), ...bench.second()];
+		assert.ok(next.some(({ type }) => type === (what === 'pushed' ? 'push' : 'prepare')));
+	});
+}
+
+test('a message for a deadline that is over, which nobody here knows, gives its nonce to the next one for a higher premium', () => {
+	const bench = new SubmitBench();
+	bench.prove(0);
+	const old = messageOf(bench, paramsOf(0, { deadline: deadlineIndex(2) }), { gasPremium: attoFil(1_000n) });
+	const pool = [{ ...old, call: old.call }] as readonly PoolMessage[];
+	const [prepare] = of(bench.see(NOW, { pool }), 'prepare');
+	assert.ok(prepare !== undefined);
+	const gas = { limit: 1_000, feeCap: attoFil(1_000n), premium: attoFil(100n) };
+	const at = { epoch: epoch(NOW), commitEpoch: epoch(NOW - 1), commitRandomness: hex32('00'.repeat(32)) };
+	const chain = { randomness: prepare.work.randomness, posted: false, pool: [], nextNonce: 0, gas };
+	const [sign] = of(bench.give({ type: 'prepared', work: prepare.work.id, ...at, ...chain }), 'sign');
+	assert.equal(sign?.nonce, 0);
+	assert.ok((sign?.gas.premium ?? 0n) >= 1_250n, 'else no pool takes it');
+});
+
+/** The chain takes what the pool has at its next nonce, if that pays enough; answers the node until it is quiet. */
+class Market {
+	readonly bench = new SubmitBench({ connected: false });
+	readonly posted: number[] = [];
+	pool: readonly PoolMessage[] = [];
+	nonce = 0;
+
+	constructor() {
+		this.bench.prove(0);
+		this.bench.prove(1);
+	}
+
+	/** `most`: the fee cap that the operator allows; `isRead`: the full node shows its pool. */
+	epoch(at: number, { baseFee = 100n, premium = 0n, most = 10_000_000n, isRead = true } = {}): void {
+		for (let next = this.#next(); next !== undefined; next = this.#next()) {
+			const { gasFeeCap, gasPremium } = next.signed.message;
+			if (gasFeeCap < baseFee + premium || gasPremium < premium) break;
+			if (next.call?.kind === 'submit-post') this.posted.push(next.call.params.partition);
+			this.nonce++;
+		}
+		const { nonce, pool, posted } = this;
+		let effects = this.bench.see(at, { nonce, pool: isRead ? pool : null, posted, baseFee: attoFil(baseFee) });
+		while (effects.length > 0) effects = effects.flatMap((effect) => this.#answer(effect, most));
+		this.bench.second();
+	}
+
+	#next(): PoolMessage | undefined {
+		return this.pool.find(({ signed }) => signed.message.nonce === this.nonce);
+	}
+
+	#answer(effect: Effect, most: bigint): readonly Effect[] {
+		const { bench } = this;
+		if (effect.type === 'prepare') return bench.give(preparedFor(effect));
+		if (effect.type === 'sign') {
+			const { nonce, params, gas } = effect;
+			const gasFeeCap = attoFil(gas.feeCap < most ? gas.feeCap : most);
+			return bench.give({
+				type: 'signed',
+				submission: messageOf(bench, params, { nonce, gasFeeCap, gasPremium: gas.premium }),
+			});
+		}
+		if (effect.type !== 'push') return [];
+		const message = bench.state.messages.get(effect.cid);
+		assert.ok(message !== undefined);
+		const others = this.pool.filter(({ signed }) => signed.message.nonce !== message.nonce);
+		this.pool = [...others, message.submission];
+		return [...bench.give({ type: 'pushed', cid: effect.cid, code: null }), ...bench.give({ type: 'tick' })];
+	}
+}
+
+test('two nonces side by side that nobody holds any more are filled with one message each', () => {
+	const market = new Market();
+	const foreign = [0, 1].map((nonce): PoolMessage => {
+		const { signed, cid, bytes } = messageOf(market.bench, paramsOf(0), { nonce });
+		return { signed, cid, bytes, call: null };
+	});
+	market.pool = foreign;
+	market.epoch(NOW, { premium: 1_000n });
+	market.epoch(NOW + 1, { premium: 1_000n });
+	assert.equal(market.pool.length, 4);
+	market.pool = market.pool.filter((message) => !foreign.includes(message));
+	for (let at = NOW + 2; at < challenge.close && market.posted.length < 2; at++) market.epoch(at);
+	assert.deepEqual(market.posted.slice(0, 2), [0, 1], 'what is at the later nonces lands in vain');
+});
+
+test('a message at the operator’s cap is outbid like others when the base fee has fallen again', () => {
+	const market = new Market();
+	const most = 100_000n;
+	market.epoch(NOW, { most });
+	for (let at = NOW + 1; at < NOW + 15; at++) market.epoch(at, { baseFee: 1_000_000n, most });
+	for (let at = NOW + 15; at < challenge.close; at++) market.epoch(at, { premium: 2_000n, most });
+	assert.deepEqual(market.posted, [0, 1]);
+});
+
+test('a queue that moves is not outbid, however long a message waits in it', () => {
+	const market = new Market();
+	market.epoch(NOW);
+	market.epoch(NOW + 1, { premium: 1_000n });
+	const waiting = market.pool;
+	assert.equal(waiting.length, 2);
+	const until = NOW + limits.stuckEpochs - 1;
+	for (let at = NOW + 2; at < until; at++) market.epoch(at, { premium: 1_000n });
+	market.pool = waiting.slice(0, 1);
+	market.epoch(until);
+	market.pool = waiting.slice(1);
+	for (let at = until + 1; at < until + limits.stuckEpochs; at++) market.epoch(at, { premium: 1_000n });
+	assert.deepEqual(market.pool, waiting.slice(1), 'it is not signed anew');
+	market.epoch(until + limits.stuckEpochs, { premium: 1_000n });
+	assert.notDeepEqual(market.pool, waiting.slice(1));
+});
+
+test('what was in the pool is outbid also while that cannot be read: a busy network has both', () => {
+	const market = new Market();
+	const until = challenge.close - limits.hurryEpochs;
+	for (let at = until - 2; at < challenge.close; at++) market.epoch(at, { premium: 300n, isRead: at < until });
+	assert.deepEqual(market.posted, [0, 1]);
+});
+
+test('a premium rises so often and no more: a full node that passes nothing on would drive it to the operator’s cap', () => {
+	const market = new Market();
+	for (let at = NOW; at < challenge.close; at++) market.epoch(at, { premium: 10_000_000n });
+	const premiums = market.pool.map(({ signed }) => signed.message.gasPremium as bigint);
+	assert.ok(premiums.every((premium) => premium <= 100n * 2n ** BigInt(limits.premiumRises)));
+});
+
+test('what a dead message paid that no pool shows makes its nonce no dearer', () => {
+	const { bench, submission } = signedOnce();
+	const message = bench.state.messages.get(submission.cid);
+	assert.ok(message !== undefined);
+	const { gasPremium, gasFeeCap } = submission.signed.message;
+	const wanted = { limit: 1_000, feeCap: gasFeeCap, premium: attoFil(1n) };
+	const price = (): bigint => priceAtNonce(bench.state, bench.sender, 0, wanted, gasFeeCap).premium;
+	const dearer = (gasPremium * 5n) / 4n;
+	assert.ok(price() > dearer);
+	message.dead = 'closed';
+	assert.equal(price(), 1n);
+	message.inMpool = true;
+	assert.ok(price() > dearer);
+});
+
+test('while the pool cannot be read a dead message that was there makes its nonce dearer', () => {
+	const { bench, submission } = signedOnce();
+	const message = bench.state.messages.get(submission.cid);
+	assert.ok(message !== undefined);
+	const { gasPremium, gasFeeCap } = submission.signed.message;
+	const price = (): bigint =>
+		priceAtNonce(bench.state, bench.sender, 0, { limit: 1_000, feeCap: gasFeeCap, premium: attoFil(1n) }, gasFeeCap)
+			.premium;
+	[message.dead, message.seenInMpool] = ['closed', true];
+	assert.equal(price(), 1n);
+	bench.see(NOW, { pool: null });
+	assert.ok(price() > (gasPremium * 5n) / 4n);
+});
+
+test('a missing nonce before two messages of one partition is filled with a third, if there is no other', () => {
+	const bench = new SubmitBench();
+	const pool = [1, 2].map((nonce) => heardAt(bench, nonce));
+	const nonces: number[] = [];
+	for (let at = NOW; at < challenge.close && nonces.length === 0; at++) {
+		nonces.push(...signedIn(bench, bench.see(at, { pool, posted: [0] })).map(({ signed }) => signed.message.nonce));
+	}
+	assert.deepEqual(nonces, [0]);
+	assert.ok(
+		bench.state.messages.values().some((message) => message.nonce === 0),
+		'it is sent, too',
+	);
+});

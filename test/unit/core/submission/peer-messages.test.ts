@@ -1,0 +1,169 @@
+/** Which messages of others count: those that answer the item in every part, for the sender of the roster. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { blsAddress, minerAddress } from '../../../../src/codec/address.ts';
+import type { Effect, PoolMessage } from '../../../../src/core/api.ts';
+import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { actorId, attoFil, type CidText, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import type { Submission } from '../../../../src/domain/submission.ts';
+import { decided } from '../../../support/claim-bench.ts';
+import { DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
+import {
+	heldOnce,
+	messageOf,
+	NOW,
+	of,
+	paramsOf,
+	preparedFor,
+	SubmitBench,
+	secondsOf,
+	sectors,
+	signedOnce,
+	workOf,
+} from '../../../support/submit-bench.ts';
+
+test('the message of another submitter is pushed again as it is, and nothing is signed beside it', () => {
+	const bench = new SubmitBench();
+	bench.prove(0);
+	const params = paramsOf(0);
+	const theirs = messageOf(bench, params);
+	bench.hear('other', { kind: 'sub', body: theirs }, NOW);
+	bench.give({ type: 'message-checked', cid: theirs.cid, verdict: 'good' });
+	const effects = [NOW, NOW + 1, NOW + 2, NOW + 3].flatMap((at) => bench.see(at));
+	assert.deepEqual(of(effects, 'prepare'), []);
+	const [push] = of(effects, 'push');
+	assert.deepEqual(push?.signed, theirs.signed);
+});
+
+/** The operator names another sender for the miner. */
+function changeSender(bench: SubmitBench): void {
+	const { roster } = bench.state.roster;
+	const miners = [{ miner: MINER, sender: blsAddress(new Uint8Array(48).fill(7)) }];
+	bench.give({ type: 'roster', roster: { ...roster, version: 2, miners }, hash: hex32('44'.repeat(32)) });
+}
+
+test('after a change of the sender a message of the old one keeps no partition from the chain, held back or not', () => {
+	for (const begin of [signedOnce, heldOnce]) {
+		const { bench, submission } = begin();
+		bench.prove(0);
+		changeSender(bench);
+		const [prepare] = of([...secondsOf(bench, 6), ...bench.see(NOW + 2), ...bench.second()], 'prepare');
+		assert.equal(prepare?.work.id, submission.work, begin.name);
+		const anew = bench.sign(prepare);
+		assert.deepEqual(
+			of(anew.effects, 'push').map(({ cid }) => cid),
+			[anew.submission.cid],
+		);
+	}
+});
+
+test('what was signed for a sender that the roster has just replaced never leaves the node', () => {
+	const bench = new SubmitBench();
+	bench.prove(0);
+	const [prepare] = of(bench.see(NOW), 'prepare');
+	assert.ok(prepare !== undefined);
+	bench.give(preparedFor(prepare));
+	const submission = messageOf(bench, paramsOf(0));
+	changeSender(bench);
+	assert.deepEqual(of(bench.give({ type: 'signed', submission }), 'push'), []);
+	assert.equal(of([...bench.see(NOW + 1), ...bench.second()], 'prepare').length, 1);
+});
+
+test('a message of another sender than the roster names here is not heeded, and is no fault of who tells it', () => {
+	const bench = new SubmitBench();
+	const submission = messageOf(bench, paramsOf(0));
+	changeSender(bench);
+	bench.hear('other', { kind: 'sub', body: submission }, NOW);
+	assert.equal(bench.state.messages.size, 0);
+	assert.equal(bench.state.alarms.size, 0);
+});
+
+test('a message that does not answer the item in every part is refused before anything of it is checked', () => {
+	const lies: Readonly<Record<string, (bench: SubmitBench) => Submission>> = {
+		sender: (bench) => messageOf(bench, paramsOf(0), { from: blsAddress(new Uint8Array(48)) }),
+		receiver: (bench) => messageOf(bench, paramsOf(0), { to: minerAddress(actorId(1_001)) }),
+		value: (bench) => messageOf(bench, paramsOf(0), { value: attoFil(1n) }),
+		partition: (bench) => ({ ...messageOf(bench, paramsOf(1)), work: workOf(0).id }),
+		deadline: (bench) => messageOf(bench, paramsOf(0, { deadline: deadlineIndex(4) })),
+		'proof-type': (bench) => messageOf(bench, paramsOf(0, { proofType: 11 })),
+		'proof-length': (bench) => messageOf(bench, paramsOf(0, { proof: new Uint8Array(191) })),
+		'commit-epoch': (bench) => messageOf(bench, paramsOf(0, { commitEpoch: challenge.close })),
+		skips: (bench) => messageOf(bench, paramsOf(0, { skipped: sectors })),
+	};
+	for (const [what, lie] of Object.entries(lies)) {
+		const bench = new SubmitBench();
+		const effects = bench.hear('other', { kind: 'sub', body: lie(bench) }, NOW);
+		const reason = what === 'deadline' ? 'partition' : what;
+		assert.equal(decided(effects, 'submission-refused')[0]?.reason, reason);
+		assert.deepEqual(of(effects, 'check-message'), [], what);
+		assert.equal(bench.state.messages.size, 0, what);
+		// It silences nobody.
+		bench.prove(0);
+		assert.equal(of(bench.see(NOW), 'prepare').length, 1, what);
+	}
+});
+
+test('a message counts only after its signature and its proof were found good here', () => {
+	for (const [signature, proof] of [
+		['bad', 'good'],
+		['good', 'bad'],
+	] as const) {
+		const bench = new SubmitBench();
+		const lie = messageOf(bench, paramsOf(0, { proof: new Uint8Array(192).fill(9) }));
+		const heard = bench.hear('other', { kind: 'sub', body: lie }, NOW);
+		assert.equal(of(heard, 'check-message').length, 1);
+		const checked = bench.give({ type: 'message-checked', cid: lie.cid, verdict: signature });
+		for (const { work, hash } of of(checked, 'verify')) {
+			bench.give({ type: 'verified', work: work.id, hash, verdict: proof });
+		}
+		bench.prove(0);
+		assert.equal(of(bench.see(NOW), 'prepare').length, 1, `signature ${signature}, proof ${proof}`);
+		assert.ok(![...bench.disk.keys()].some((key) => key.endsWith(lie.cid)), 'it is not stored');
+	}
+});
+
+test('a message whose failure is known before its signature is checked all the same: digests name what landed', () => {
+	const bench = new SubmitBench();
+	const message = messageOf(bench, paramsOf(0));
+	bench.hear('other', { kind: 'sub', body: message }, NOW);
+	bench.give({ type: 'message-checked', cid: message.cid, verdict: 'unavailable' });
+	bench.see(NOW + 1, { nonce: 1 });
+	const lookup = { message: message.cid, exitCode: 7, height: epoch(NOW), tipSet: [], gasUsed: 0 };
+	bench.give({ type: 'searched', cid: message.cid, epoch: epoch(NOW + 1), lookup, posted: false });
+	assert.equal(bench.state.messages.get(message.cid)?.dead, 'exit-7');
+	bench.now += limits.verifyRetryMs;
+	assert.equal(of(bench.second(), 'check-message').length, 1);
+});
+
+test('a message that skips numbers which the partition does not have silences nobody', () => {
+	const bench = new SubmitBench();
+	const lie = messageOf(bench, paramsOf(0, { skipped: Bitfield.of([9]) }));
+	bench.hear('other', { kind: 'sub', body: lie }, NOW);
+	const checked = [...bench.give({ type: 'message-checked', cid: lie.cid, verdict: 'good' }), ...bench.second()];
+	assert.deepEqual(of(checked, 'verify'), []);
+	assert.equal(decided(checked, 'submission-refused')[0]?.reason, 'skips');
+	bench.prove(0);
+	assert.equal(of(bench.see(NOW), 'prepare').length, 1);
+});
+
+test('a foreign message is told once, stays told while the pool shows it, and none hides later ones for ever', () => {
+	const { bench, submission } = signedOnce();
+	const foreign = (name: string): PoolMessage => ({ ...submission, cid: `baf${name}` as CidText, call: null });
+	const told = (effects: readonly Effect[]) =>
+		of(effects, 'alarm').filter(({ alarm }) => alarm.code === 'foreign-message').length;
+	const cleared = (effects: readonly Effect[]) =>
+		of(effects, 'alarm-cleared').filter(({ code }) => code === 'foreign-message').length;
+	const pass = (ms: number): readonly Effect[] => {
+		bench.now += ms;
+		return bench.second();
+	};
+	assert.equal(told(bench.see(NOW, { pool: [foreign('a')] })), 1);
+	pass(limits.alarmMs / 2);
+	assert.equal(told(bench.see(NOW, { pool: [foreign('a')] })), 0);
+	assert.equal(cleared(pass(limits.alarmMs / 2)), 0, 'it was there half a day ago');
+	assert.equal(cleared(pass(limits.alarmMs / 2)), 1);
+	assert.ok(told(bench.see(NOW, { pool: Array.from({ length: 2_000 }, (_, i) => foreign(`b${i}`)) })) > 0);
+	pass(limits.alarmMs);
+	assert.equal(told(bench.see(NOW, { pool: [foreign('c')] })), 1);
+});
