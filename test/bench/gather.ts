@@ -3,13 +3,12 @@ import assert from 'node:assert/strict';
 import type { NativeChecker } from '../../src/adapters/native/checker.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId } from '../../src/domain/ids.ts';
-import { limits } from '../../src/domain/limits.ts';
 import type { OpenRequest } from '../../src/domain/vanilla.ts';
 import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/gather/spool-folder.ts';
 import { pullVanilla } from '../../src/node/gather/vanilla-stream.ts';
-import type { GatherEvent } from '../../src/node/gather/work-gather.ts';
+import { type GatherEvent, ShareChecks } from '../../src/node/gather/work-gather.ts';
 import { StepTimes } from '../../src/node/runtime/step-times.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
@@ -39,20 +38,21 @@ export async function structural(
 	const request = requestOf(NO_COMM_R);
 	const session = await checker.begin(request, path);
 	let checked = 0;
-	const stream = pullVanilla(client.streams, storage, request, new AbortController().signal);
-	const proofs = async function* () {
-		for await (const records of stream) {
-			for (const record of records) {
-				if (!('proof' in record)) throw new Error(`sector ${record.sector}: ${record.failure}`);
-				yield record;
-			}
-		}
-	};
-	await inFlight(proofs(), async ({ sector, proof }) => {
+	// The expected failure counts as a pass, so that the gatherer's own pacing can be used.
+	const check: typeof session.check = async (sector, proof) => {
 		const verdict = await session.check(sector, proof);
-		if (verdict.ok || verdict.code !== 'comm-r-hash') throw new Error(`sector ${sector}: ${JSON.stringify(verdict)}`);
-		checked++;
-	});
+		assert.ok(!verdict.ok && verdict.code === 'comm-r-hash');
+		return { ok: true };
+	};
+	const checks = new ShareChecks({ check }, () => checked++);
+	for await (const records of pullVanilla(client.streams, storage, request, new AbortController().signal)) {
+		for (const record of records) {
+			assert.ok('proof' in record);
+			await checks.add(record.sector, record.proof);
+		}
+	}
+	await checks.settled();
+	checks.throwIfFailed();
 	await session.drop();
 	if (checked !== SECTORS) throw new Error(`${checked} sectors arrived`);
 }
@@ -96,21 +96,4 @@ export async function gatherAll(
 	const good = events.reduce((sum, event) => sum + (event.type === 'gathered' ? event.ok.size : 0), 0);
 	if (good !== SECTORS) throw new Error(`${good} sectors are good`);
 	await gatherer.stop({ type: 'gather-stop', work: work.id, keep: false });
-}
-
-async function inFlight<T>(items: AsyncIterable<T> | Iterable<T>, run: (item: T) => Promise<void>): Promise<void> {
-	const running = new Set<Promise<void>>();
-	let failure: unknown;
-	for await (const item of items) {
-		const one = run(item)
-			.catch((error: unknown) => {
-				failure ??= error;
-			})
-			.finally(() => running.delete(one));
-		running.add(one);
-		if (running.size >= limits.gatherChecks) await Promise.race(running);
-		if (failure !== undefined) throw failure;
-	}
-	await Promise.all(running);
-	if (failure !== undefined) throw failure;
 }

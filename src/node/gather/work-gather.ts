@@ -259,23 +259,32 @@ export class WorkGather {
 }
 
 /** Runs a bounded number of checks for one share and keeps the first error. */
-class ShareChecks {
-	readonly #session: SpoolSession;
+export class ShareChecks {
+	readonly #session: Pick<SpoolSession, 'check'>;
 	readonly #report: (sector: SectorNumber, code: string | undefined) => void;
 	readonly #running = new Set<Promise<void>>();
 	#failure: unknown;
 	#forged = 0;
+	#onFinished = (): void => undefined;
 
-	constructor(session: SpoolSession, report: (sector: SectorNumber, code: string | undefined) => void) {
+	constructor(session: Pick<SpoolSession, 'check'>, report: (sector: SectorNumber, code: string | undefined) => void) {
 		this.#session = session;
 		this.#report = report;
 	}
 
 	/** Resolves when another check may start. */
 	async add(sector: SectorNumber, proof: Uint8Array): Promise<void> {
-		const check = this.#check(sector, proof).finally(() => this.#running.delete(check));
+		const check = this.#check(sector, proof).then(() => {
+			this.#running.delete(check);
+			this.#onFinished();
+		});
 		this.#running.add(check);
-		if (this.#running.size >= limits.gatherChecks) await Promise.race(this.#running);
+		if (this.#running.size >= limits.gatherChecks) {
+			// `Promise.race` would attach a handler to every running check, for every proof.
+			await new Promise<void>((resolve) => {
+				this.#onFinished = resolve;
+			});
+		}
 		this.throwIfFailed();
 	}
 
