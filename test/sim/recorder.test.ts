@@ -97,7 +97,7 @@ for (const [seed, fromMs] of [
 				[],
 				folder,
 			);
-			decisions += steps.reduce((sum, { told }) => sum + told.length, 0);
+			decisions += steps.reduce((sum, step) => sum + step.decisions.length, 0);
 		}
 		assert.ok(folders.length > 1 && decisions > 100, `${folders.length} machines, ${decisions} decisions`);
 	});

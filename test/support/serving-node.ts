@@ -4,11 +4,11 @@
  */
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { openServices } from '../../src/node/compose/services.ts';
+import { runNode } from '../../src/node/compose/start-node.ts';
 import { loadConfig } from '../../src/node/config/config.ts';
 import type { Home } from '../../src/node/home/home.ts';
 import { loadRoster } from '../../src/node/membership/roster-file.ts';
-import { runNode } from '../../src/node/run-node.ts';
-import { openOutside } from '../../src/node/runtime/services.ts';
 import { FakeChecker } from '../fakes/fake-vanilla.ts';
 import { TagVerifier } from '../fakes/tag-verifier.ts';
 import { BENCH_MINER, SHORT_POLICY } from './devnet-bench.ts';
@@ -25,8 +25,8 @@ export async function startServingNode(home: Home, bootstrap: readonly string[] 
 	// What a [winning] section turns on, without the keys that a real one needs.
 	const config = { ...(await loadConfig(home.paths.config)), winning: { perEpoch: 4 } };
 	const options = { home, config, roster, bootstrap, version: 'test', signal: end.signal };
-	const outside = await openOutside({ ...options, config: { ...config, winning: undefined } }, stack);
-	const { clock, metrics } = outside;
+	const services = await openServices({ ...options, config: { ...config, winning: undefined } }, stack);
+	const { clock, metrics } = services;
 	const log = silentLog;
 	const devnet = await startDevnet(
 		{ miners: [BENCH_MINER], policy: SHORT_POLICY, running: false, networkName: roster.roster.network },
@@ -38,8 +38,8 @@ export async function startServingNode(home: Home, bootstrap: readonly string[] 
 		{ endpoints: [{ url: devnet.url, token: devnet.tokens.read }] },
 	);
 	stack.defer(() => chain.close());
-	const workers = { ...outside.workers, source: new ZeroSectorSource(), checker: new FakeChecker() };
+	const workers = { ...services.workers, source: new ZeroSectorSource(), checker: new FakeChecker() };
 	const winningTypes = { provable: [], verifiable: [0] };
-	const node = await runNode(options, { ...outside, workers, winningTypes, chain }, stack);
-	return { ...node, stop: () => end.abort(), id: home.identity.id, net: outside.net, metrics };
+	const node = await runNode(options, { ...services, workers, winningTypes, chain }, stack);
+	return { ...node, stop: () => end.abort(), id: home.identity.id, net: services.net, metrics };
 }

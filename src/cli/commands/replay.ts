@@ -37,11 +37,11 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 		let last: ReplayedStep | undefined;
 		for await (const made of segment.steps()) {
 			steps++;
-			decisions += made.told.length;
+			decisions += made.decisions.length;
 			last = made;
 			if (made.step >= (options.from ?? 0)) tell(node, made, options);
 		}
-		const difference = last?.difference ? { ...last.difference, step: last.step, replayed: last.told } : null;
+		const difference = last?.difference ? { ...last.difference, step: last.step, replayed: last.decisions } : null;
 		const report = {
 			file,
 			node,
@@ -63,9 +63,9 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 }
 
 function tell(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
-	for (const { work, ...told } of made.told) {
+	for (const { work, ...described } of made.decisions) {
 		const { wallMs, step } = made;
-		if (json) printJson({ wallMs, step, node, ...told, work });
-		else printText(renderReplayed({ wallMs, step, node, ...told, work }));
+		if (json) printJson({ wallMs, step, node, ...described, work });
+		else printText(renderReplayed({ wallMs, step, node, ...described, work }));
 	}
 }

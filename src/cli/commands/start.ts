@@ -27,7 +27,7 @@ export async function start(options: StartCommandOptions): Promise<void> {
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
 	ignoreClosedStdout();
 	const prepared = await prepare(options, signal);
-	const { startNode } = await import('../../node/compose.ts');
+	const { startNode } = await import('../../node/compose/start-node.ts');
 	const node = await startNode(prepared);
 	const { id } = prepared.home.identity;
 	if (options.json) printJson({ event: 'started', id, addresses: node.addresses, control: node.controlUrl });

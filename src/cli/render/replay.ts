@@ -1,11 +1,12 @@
 /** The output of `poster-node replay`. */
+
+import type { DescribedDecision } from '../../node/recorder/describe.ts';
 import type { SegmentHeader } from '../../node/recorder/format.ts';
 import type { Difference } from '../../node/recorder/replay.ts';
-import type { Told } from '../../node/recorder/told.ts';
 
 const SHORT = 12;
 
-export interface ReplayLine extends Told {
+export interface ReplayLine extends DescribedDecision {
 	readonly wallMs: number;
 	readonly step: number;
 	readonly node: string;
@@ -22,7 +23,7 @@ export interface SegmentReport {
 	readonly decisions: number;
 	/** True if all effects match the recording exactly. */
 	readonly same: boolean;
-	readonly difference: (Difference & { readonly step: number; readonly replayed: readonly Told[] }) | null;
+	readonly difference: (Difference & { readonly step: number; readonly replayed: readonly DescribedDecision[] }) | null;
 	/** The error, if the core crashes on the last recorded event. */
 	readonly failure: string | null;
 	/** The size of a truncated final frame. */
@@ -34,8 +35,8 @@ export function renderHead(file: string, { name, network, program, core, wallMs,
 	return `${file}: ${of}, from ${timeText(wallMs)}, step ${step}`;
 }
 
-export function renderReplayed({ wallMs, step, node, ...told }: ReplayLine): string {
-	return `${timeText(wallMs)} #${step} ${node} ${toldText(told)}`;
+export function renderReplayed({ wallMs, step, node, ...described }: ReplayLine): string {
+	return `${timeText(wallMs)} #${step} ${node} ${toldText(described)}`;
 }
 
 export function renderSummary(report: SegmentReport): string {
@@ -61,13 +62,13 @@ export function renderSummary(report: SegmentReport): string {
 }
 
 /** Lists the decisions that `other` lacks, or all of them if only the order differs. */
-function listed(title: string, told: readonly string[], other: readonly string[], none: string): string[] {
-	if (told.length === 0) return [`    ${title}: ${none}`];
-	const own = told.filter((text) => !other.includes(text));
-	return (own.length > 0 ? own : told).map((text) => `    ${title}: ${text}`);
+function listed(title: string, decisions: readonly string[], other: readonly string[], none: string): string[] {
+	if (decisions.length === 0) return [`    ${title}: ${none}`];
+	const own = decisions.filter((text) => !other.includes(text));
+	return (own.length > 0 ? own : decisions).map((text) => `    ${title}: ${text}`);
 }
 
-function toldText({ decision, reason, work, item, peer, facts }: Told): string {
+function toldText({ decision, reason, work, item, peer, facts }: DescribedDecision): string {
 	const about = item ?? work?.slice(0, SHORT);
 	const details = Object.entries(facts)
 		.sort(([a], [b]) => (a < b ? -1 : 1))

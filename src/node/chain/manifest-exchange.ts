@@ -47,7 +47,7 @@ export class ManifestExchange {
 	/**
 	 * Reports the stored manifests to the core at startup, beginning with `first`. 3,000 partitions take half a minute.
 	 */
-	async tellHeld(first: readonly Hex32[], signal: AbortSignal): Promise<void> {
+	async reportStored(first: readonly Hex32[], signal: AbortSignal): Promise<void> {
 		const roots = new Set(first);
 		for await (const root of this.#ports.book.roots()) roots.add(root);
 		for (const root of roots) {

@@ -8,6 +8,8 @@ import type { SignedRoster } from '../membership/roster-file.ts';
 import type { PeerFile } from '../params/exchange.ts';
 import type { SlotTimes } from '../prover/proof-times.ts';
 import type { AnyAlarm } from '../runtime/alarms.ts';
+import type { ControlEvent } from '../runtime/event-hub.ts';
+import type { StepMs } from '../runtime/step-times.ts';
 import type { WinningProof } from '../winning/winning-requests.ts';
 
 /** The core's view, with the node's alarms added to the core's. */
@@ -155,11 +157,8 @@ export interface ComputeRequest {
 	readonly submit: boolean;
 }
 
-export const COMPUTE_STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify'] as const;
-export type ComputeStep = (typeof COMPUTE_STEPS)[number];
-
-/** Durations of the finished steps. */
-export type StepMs = Readonly<Partial<Record<ComputeStep, number>>>;
+export { COMPUTE_STEPS, type ComputeStep } from '../runtime/step-times.ts';
+export type { ControlEvent, StepMs };
 
 export interface ComputePartition {
 	readonly partition: number;
@@ -200,13 +199,6 @@ export interface BanRow {
 	readonly leftMs: number;
 	/** Consecutive bans, including this one. Each lasts twice as long as the one before. */
 	readonly times: number;
-}
-
-/** One event of `/events`: a core decision or something that the node observed. */
-export interface ControlEvent {
-	readonly wallMs: number;
-	readonly type: string;
-	readonly facts: Readonly<Record<string, string | number | boolean | null>>;
 }
 
 export interface ControlErrorBody {

@@ -9,17 +9,17 @@ import { noticesOf, type RecordedStep } from '../../core/recording/index.ts';
 import { hasCode, PosterError } from '../../domain/errors.ts';
 import { fileError } from '../home/files.ts';
 import { coreVersion } from './core-version.ts';
+import { type DescribedDecision, describeNotice } from './describe.ts';
 import { RunningDigest } from './digest.ts';
 import { SEGMENT_SUFFIX, type SegmentHeader } from './format.ts';
 import { SegmentReader } from './segment-reader.ts';
-import { type Told, told } from './told.ts';
 
 export interface ReplayedStep {
 	/** Counted from the start of the recorded process. */
 	readonly step: number;
 	readonly wallMs: number;
 	readonly event: Event['type'];
-	readonly told: readonly Told[];
+	readonly decisions: readonly DescribedDecision[];
 	/** The error message if the core crashes on this event. */
 	readonly failure: string | null;
 	/** Null as long as every effect matches the recording. */
@@ -31,7 +31,7 @@ export interface Difference {
 	readonly since: number;
 	readonly sinceEvent: Event['type'];
 	/** The recorded decisions of this step, or null if they match. */
-	readonly recorded: readonly Told[] | null;
+	readonly recorded: readonly DescribedDecision[] | null;
 	/** The recorded core crashed on this event. */
 	readonly failedThen: boolean;
 }
@@ -97,11 +97,11 @@ async function* replaySteps(reader: SegmentReader): AsyncGenerator<ReplayedStep>
 			step: number,
 			wallMs: header.wallMs + now - header.now,
 			event: event.type,
-			told: made.told,
+			decisions: made.decisions,
 			failure: made.failure,
 			difference: since && {
 				...since,
-				recorded: differs ? (outcome?.said ?? []).map((said) => told(state, said)) : null,
+				recorded: differs ? (outcome?.said ?? []).map((said) => describeNotice(state, said)) : null,
 				failedThen: outcome === null,
 			},
 		};
@@ -112,7 +112,7 @@ async function* replaySteps(reader: SegmentReader): AsyncGenerator<ReplayedStep>
 
 interface MadeStep {
 	readonly outcome: RecordedStep['outcome'];
-	readonly told: readonly Told[];
+	readonly decisions: readonly DescribedDecision[];
 	readonly failure: string | null;
 }
 
@@ -121,8 +121,12 @@ function makeStep(state: State, { event, now }: RecordedStep, digest: RunningDig
 	try {
 		const made = step(state, event, now);
 		const said = noticesOf(made);
-		return { outcome: { mark: digest.add(made), said }, told: said.map((one) => told(state, one)), failure: null };
+		return {
+			outcome: { mark: digest.add(made), said },
+			decisions: said.map((one) => describeNotice(state, one)),
+			failure: null,
+		};
 	} catch (error) {
-		return { outcome: null, told: [], failure: error instanceof Error ? error.message : String(error) };
+		return { outcome: null, decisions: [], failure: error instanceof Error ? error.message : String(error) };
 	}
 }

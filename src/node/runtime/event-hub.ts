@@ -7,8 +7,14 @@ import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import type { ControlEvent } from '../control/api.ts';
 import type { AlarmListener, AnyAlarm } from './alarms.ts';
+
+/** One event of `/events`: a core decision or something that the node observed. */
+export interface ControlEvent {
+	readonly wallMs: number;
+	readonly type: string;
+	readonly facts: Readonly<Record<string, string | number | boolean | null>>;
+}
 
 export class EventHub implements AlarmListener {
 	readonly #clock: Clock;

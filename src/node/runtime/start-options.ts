@@ -1,4 +1,4 @@
-/** What a node is started with and what its starter gets: the contract between the `start` command and the composed node. */
+/** The interface between the `start` command and a node. */
 import type { Config } from '../config/config.ts';
 import type { Home } from '../home/home.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
@@ -6,13 +6,15 @@ import type { SignedRoster } from '../membership/roster-file.ts';
 export interface StartOptions {
 	readonly home: Home;
 	readonly config: Config;
-	/** The roster of the home's file; the store may know a newer one. */
+	/** The roster as read before the home was locked. */
 	readonly roster: SignedRoster;
-	/** Multiaddrs to dial first: command line, config and invitation together. */
+	/** Bootstrap multiaddrs from the command line, the config and the invitation. */
 	readonly bootstrap: readonly string[];
 	/** Program version, for records and logs. */
 	readonly version: string;
-	/** Begins an orderly end: leases released, what is in flight written. A start that is under way rejects its reason. */
+	/**
+	 * Starts a graceful shutdown, which releases leases and flushes writes. A pending startup rejects with the reason.
+	 */
 	readonly signal: AbortSignal;
 }
 
@@ -20,6 +22,6 @@ export interface RunningNode {
 	/** Multiaddrs with peer id that others can dial. */
 	readonly addresses: readonly string[];
 	readonly controlUrl: string;
-	/** Resolves when the node has ended in order (told by the control API or the signal); rejects when it could not go on. */
+	/** Resolves after a graceful shutdown. Rejects after a fatal error. */
 	readonly ended: Promise<void>;
 }

@@ -6,11 +6,16 @@ import { isPosterError } from '../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Streams } from '../../ports/streams.ts';
-import { COMPUTE_STEPS, type ComputeStep, type StepMs } from '../control/api.ts';
 import { asRequest } from './as-request.ts';
 
 export const TIMES_PROTOCOL = '/poster/times/1';
 const ANSWER_BYTES = 256;
+
+export const COMPUTE_STEPS = ['find', 'open', 'transfer', 'check', 'prove', 'verify'] as const;
+export type ComputeStep = (typeof COMPUTE_STEPS)[number];
+
+/** Durations of the finished steps. */
+export type StepMs = Readonly<Partial<Record<ComputeStep, number>>>;
 
 export class StepTimes {
 	readonly #times = new Map<WorkId, Partial<Record<ComputeStep, number>>>();

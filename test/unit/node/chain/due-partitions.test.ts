@@ -6,7 +6,7 @@ import { actorId, cidText, deadlineIndex, type Hex32, hex32, sectorNumber } from
 import { limits } from '../../../../src/domain/limits.ts';
 import { DuePartitions } from '../../../../src/node/chain/due-partitions.ts';
 import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
-import { type EffectParts, Effects } from '../../../../src/node/runtime/effects.ts';
+import { type EffectParts, Effects } from '../../../../src/node/compose/effects.ts';
 import type { Chain } from '../../../../src/ports/chain.ts';
 import { MemoryStore } from '../../../fakes/memory-store.ts';
 

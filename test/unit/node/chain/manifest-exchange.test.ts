@@ -86,7 +86,7 @@ test('stored manifests are reported at startup, urgent ones first, and are not f
 	const others = [fakeManifest(1), fakeManifest(2), manifest, fakeManifest(7), fakeManifest(8)];
 	const roots: Hex32[] = [];
 	for (const one of others) roots.push(await book.put(one));
-	await exchange.tellHeld([hex32('00'.repeat(32)), root], new AbortController().signal);
+	await exchange.reportStored([hex32('00'.repeat(32)), root], new AbortController().signal);
 	assert.deepEqual(
 		events.map((event) => event.root),
 		[root, ...roots.filter((other) => other !== root).sort()],
@@ -95,7 +95,7 @@ test('stored manifests are reported at startup, urgent ones first, and are not f
 	await fetch(root, answering('a', Uint8Array.of(1)));
 	assert.deepEqual(events, [{ type: 'manifest-held', root, sectors: Bitfield.of([3, 4, 9]) }]);
 	events.length = 0;
-	await exchange.tellHeld([root], AbortSignal.abort());
+	await exchange.reportStored([root], AbortSignal.abort());
 	assert.deepEqual(events, []);
 });
 
@@ -106,7 +106,7 @@ test('a corrupt manifest is not reported and is fetched again', async () => {
 	spoilt[20] = (spoilt[20] ?? 0) ^ 1;
 	for (const value of [spoilt, Uint8Array.of(1, 2)]) {
 		await store.write([{ type: 'put', key: `m/${root}`, value }]);
-		await exchange.tellHeld([], new AbortController().signal);
+		await exchange.reportStored([], new AbortController().signal);
 		assert.deepEqual(events, []);
 	}
 	await fetch(root, await holding('a'));

@@ -27,9 +27,9 @@ test('a replay reproduces every effect and describes the decisions', async () =>
 		steps.filter(({ difference }) => difference !== null),
 		[],
 	);
-	const [claim] = steps.flatMap(({ told }) => told.filter(({ decision }) => decision === 'claim'));
+	const [claim] = steps.flatMap(({ decisions }) => decisions.filter(({ decision }) => decision === 'claim'));
 	assert.match(claim?.item ?? '', /^f01000 3\/\d+$/);
-	const [stored] = steps.flatMap(({ told }) => told.filter(({ decision }) => decision === 'result-stored'));
+	const [stored] = steps.flatMap(({ decisions }) => decisions.filter(({ decision }) => decision === 'result-stored'));
 	assert.match(stored?.peer ?? '', /^node-\d+$/);
 	assert.equal(core.metrics.total('poster_recorder_failed_total'), 0);
 });

@@ -76,7 +76,7 @@ test('a replay names the first differing effect and both versions of the first d
 	assert.equal(sinceEvent, 'connected');
 	assert.ok(last.step > since);
 	assert.deepEqual(
-		[then?.[0]?.decision, then?.[0]?.reason, last.told[0]?.decision, last.told[0]?.reason],
+		[then?.[0]?.decision, then?.[0]?.reason, last.decisions[0]?.decision, last.decisions[0]?.reason],
 		['claim', 'whim', 'claim', 'first-in-rank'],
 	);
 });

@@ -1,4 +1,4 @@
-/** What the parts of one running node share, handed to each by the composition. */
+/** The state and services that the builders in this folder share. */
 import type { Event } from '../../core/api.ts';
 import type { State } from '../../core/poster.ts';
 import type { Challenge } from '../../domain/work.ts';
@@ -8,18 +8,17 @@ import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { Inbound } from '../membership/inbound.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
-import type { NodeAlarms } from './alarms.ts';
-import type { EventHub } from './event-hub.ts';
-import type { Loop } from './loop.ts';
-import type { Outside } from './services.ts';
-import type { StartOptions } from './start-options.ts';
-import type { StepTimes } from './step-times.ts';
+import type { NodeAlarms } from '../runtime/alarms.ts';
+import type { EventHub } from '../runtime/event-hub.ts';
+import type { Loop } from '../runtime/loop.ts';
+import type { StartOptions } from '../runtime/start-options.ts';
+import type { StepTimes } from '../runtime/step-times.ts';
+import type { Services } from './services.ts';
 
-/** Everything that the parts of one node have in common. */
 export interface Context {
 	readonly options: StartOptions;
-	readonly outside: Outside;
-	/** Undone in opposite order at the end. */
+	readonly services: Services;
+	/** Disposed in reverse order at shutdown. */
 	readonly stack: AsyncDisposableStack;
 	readonly state: State;
 	readonly hub: EventHub;
@@ -34,12 +33,12 @@ export interface Context {
 	readonly fatal: (error: unknown) => void;
 }
 
-/** What a node with a full node has more. */
+/** The components that need a full node. */
 export interface ChainParts {
 	readonly follower: ChainFollower;
 	readonly submitter: Submitter;
 	readonly partitions: DuePartitions;
 	readonly announce: (request: DryRunRequest) => Promise<DryRun>;
-	/** Ends a dry run that was announced here. */
+	/** Cancels a dry run that this node announced. */
 	readonly takeBack: (challenge: Challenge) => void;
 }

@@ -1,4 +1,4 @@
-/** Hands each effect of the core to the part that carries it out. Nothing is decided here. */
+/** Routes each effect of the core to the component that runs it. */
 import { sealEnvelope } from '../../codec/envelope.ts';
 import type { Effect, EffectOf, Event } from '../../core/api.ts';
 import { assert, isPosterError } from '../../domain/errors.ts';
@@ -18,9 +18,9 @@ import type { HolderQuestions } from '../gather/holder-questions.ts';
 import type { Prober } from '../membership/prober.ts';
 import type { SyncExchange } from '../membership/sync-exchange.ts';
 import type { Proving } from '../prover/proving.ts';
+import type { EventHub } from '../runtime/event-hub.ts';
+import type { LookupTimer } from '../runtime/lookup-timer.ts';
 import type { PrefetchLoader } from '../storage/prefetch-loader.ts';
-import type { EventHub } from './event-hub.ts';
-import type { LookupTimer } from './lookup-timer.ts';
 
 export interface EffectParts {
 	readonly identity: Identity;
@@ -39,14 +39,14 @@ export interface EffectParts {
 	readonly proving: Proving;
 	readonly lookupTimer: LookupTimer;
 	/** Undefined on nodes without the storage role. */
-	readonly ahead: PrefetchLoader | undefined;
+	readonly prefetcher: PrefetchLoader | undefined;
 	/** Undefined on nodes without a chain. */
 	readonly submitter: Submitter | undefined;
 	/** Undefined on nodes without a chain. */
 	readonly partitions: DuePartitions | undefined;
 	readonly verifier: Verifier;
 	readonly enqueue: (event: Event) => void;
-	/** A part failed in a way that it does not know: the node cannot go on. */
+	/** Shuts the node down after an unexpected error. */
 	readonly fatal: (error: unknown) => void;
 }
 
@@ -57,7 +57,7 @@ export class Effects {
 		this.#parts = parts;
 	}
 
-	/** Every part answers for the errors it knows; what is left is a bug. */
+	/** Components handle their expected errors, so any error that reaches this point is fatal. */
 	run(effect: Effect): void {
 		try {
 			this.#start(effect)?.catch(this.#parts.fatal);
@@ -103,7 +103,7 @@ export class Effects {
 			case 'find-holders':
 				return this.#findHolders(effect);
 			case 'open-ahead':
-				return parts.ahead?.open(effect);
+				return parts.prefetcher?.open(effect);
 			case 'prepare':
 				return present(parts.submitter).prepare(effect);
 			case 'sign':
@@ -138,20 +138,20 @@ export class Effects {
 				topic,
 			);
 		} catch (error) {
-			// Gossip is a hint: what did not leave now is found by sync.
+			// Gossip is best effort. Sync delivers the statement later.
 			if (!isPosterError(error)) throw error;
 			log.warn({ code: error.code, kind: envelope.kind }, 'a statement could not be gossiped');
 		}
 	}
 
 	async #forgetManifest({ root }: EffectOf<'forget-manifest'>): Promise<void> {
-		// Before it is gone, so that what is read from the chain meanwhile is put after it.
+		// Invalidate first, so that a concurrent chain read stores the manifest again after the deletion.
 		this.#parts.partitions?.lost(root);
 		try {
 			await this.#parts.book.forget(root);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#parts.log.warn({ code: error.code, root }, 'an old manifest stays on disk');
+			this.#parts.log.warn({ code: error.code, root }, 'cannot delete an old manifest');
 		}
 	}
 
@@ -161,7 +161,7 @@ export class Effects {
 	}
 }
 
-/** The core asks only for what the node's roles can do. */
+/** The core emits effects only for the node's roles. */
 function present<T>(part: T | undefined): T {
 	assert(part !== undefined, 'an effect for a role that this node does not have');
 	return part;

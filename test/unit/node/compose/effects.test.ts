@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { cidText } from '../../../../src/domain/ids.ts';
-import { type EffectParts, Effects } from '../../../../src/node/runtime/effects.ts';
+import { type EffectParts, Effects } from '../../../../src/node/compose/effects.ts';
 
 test('an effect that throws or rejects is reported as fatal and does not escape', async () => {
 	const fatal: unknown[] = [];

@@ -2,28 +2,28 @@
 import { challengeKey } from '../../codec/work-id.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Challenge } from '../../domain/work.ts';
+import { type DryRun, type DryRunRequest, makeDryRun } from '../chain/dry-run.ts';
+import { DuePartitions } from '../chain/due-partitions.ts';
+import { ChainFollower } from '../chain/follower.ts';
+import { SenderCheck } from '../chain/sender-check.ts';
+import { Submitter } from '../chain/submitter.ts';
+import { watchTokens } from '../chain/token-watch.ts';
+import { ViewReader } from '../chain/view-reader.ts';
+import { requiredPermission } from '../chain/wallets.ts';
 import { servedMiners } from '../config/served-miners.ts';
-import type { ChainParts, Context } from '../runtime/context.ts';
-import { type DryRun, type DryRunRequest, makeDryRun } from './dry-run.ts';
-import { DuePartitions } from './due-partitions.ts';
-import { ChainFollower } from './follower.ts';
-import { SenderCheck } from './sender-check.ts';
-import { Submitter } from './submitter.ts';
-import { watchTokens } from './token-watch.ts';
-import { ViewReader } from './view-reader.ts';
-import { requiredPermission } from './wallets.ts';
+import type { ChainParts, Context } from './context.ts';
 
 /** Returns undefined without a [chain] section. The caller starts the follower. */
 export function buildChain({
 	options,
-	outside,
+	services,
 	stack,
 	keeper,
 	alarms,
 	enqueue,
 	fatal,
 }: Context): ChainParts | undefined {
-	const { chain, wallet, clock, log, metrics, book } = outside;
+	const { chain, wallet, clock, log, metrics, book } = services;
 	if (chain === undefined) return undefined;
 	const stopping = new AbortController();
 	stack.defer(() => stopping.abort());

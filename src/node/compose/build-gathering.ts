@@ -1,10 +1,10 @@
 /** Builds the components that fetch vanilla proofs for the prover and submitter roles. */
 import { join } from 'node:path';
-import type { Context } from '../runtime/context.ts';
-import { Gatherer } from './gatherer.ts';
-import { HolderQuestions } from './holder-questions.ts';
-import { SpoolFolder } from './spool-folder.ts';
-import type { LocalSectors } from './work-gather.ts';
+import { Gatherer } from '../gather/gatherer.ts';
+import { HolderQuestions } from '../gather/holder-questions.ts';
+import { SpoolFolder } from '../gather/spool-folder.ts';
+import type { LocalSectors } from '../gather/work-gather.ts';
+import type { Context } from './context.ts';
 
 export interface Gathering {
 	/** Undefined without the prover role. */
@@ -15,11 +15,11 @@ export interface Gathering {
 
 /** `local`: undefined without the storage role. Rejects `spool-io`. */
 export async function buildGathering(
-	{ options, outside, stack, times, enqueue, fatal }: Context,
+	{ options, services, stack, times, enqueue, fatal }: Context,
 	local: LocalSectors | undefined,
 ): Promise<Gathering> {
 	const { home, config } = options;
-	const { workers, net, book, clock, log, metrics } = outside;
+	const { workers, net, book, clock, log, metrics } = services;
 	const { checker } = workers;
 	if (checker === undefined) return { gatherer: undefined, questions: undefined };
 	const self = home.identity.id;

@@ -1,4 +1,4 @@
-/** Puts winning PoSt together on a node whose config has a [winning] section: what it asks for, and what it answers. */
+/** Builds the WinningPoSt client and server. */
 import { join } from 'node:path';
 import { connectedPeers, membersWith } from '../../core/membership/index.ts';
 import type { State } from '../../core/poster.ts';
@@ -9,12 +9,12 @@ import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { servedMiners } from '../config/served-miners.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
 import { makeFolder } from '../home/files.ts';
-import type { Context } from '../runtime/context.ts';
-import { EpochBudget } from './epoch-budget.ts';
-import type { WindowPause } from './window-pause.ts';
-import { WinningProver } from './winning-prover.ts';
-import { WinningRequests } from './winning-requests.ts';
-import { WinningServer } from './winning-server.ts';
+import { EpochBudget } from '../winning/epoch-budget.ts';
+import type { WindowPause } from '../winning/window-pause.ts';
+import { WinningProver } from '../winning/winning-prover.ts';
+import { WinningRequests } from '../winning/winning-requests.ts';
+import { WinningServer } from '../winning/winning-server.ts';
+import type { Context } from './context.ts';
 
 export interface Winning {
 	readonly requests: WinningRequests;
@@ -29,9 +29,9 @@ export interface WinningParts {
 
 /** Undefined without [winning]. */
 export async function buildWinning(context: Context, { local, pause }: WinningParts): Promise<Winning | undefined> {
-	const { options, outside, stack, state, keeper, enqueue } = context;
+	const { options, services, stack, state, keeper, enqueue } = context;
 	const { config, home } = options;
-	const { workers, winningTypes, net, proofTimes, clock, log, metrics } = outside;
+	const { workers, winningTypes, net, proofTimes, clock, log, metrics } = services;
 	if (config.winning === undefined || winningTypes === undefined || workers.checker === undefined) return undefined;
 	const self = home.identity.id;
 	const folder = join(config.spool.path ?? home.paths.spool, 'winning');
@@ -68,7 +68,7 @@ export async function buildWinning(context: Context, { local, pause }: WinningPa
 		proofTypes: winningTypes.verifiable,
 		holders: ({ miner, sector }) => {
 			const known = inspect(state, clock.now(), () => holdersOf(state, miner, Bitfield.of([sector.number])));
-			// Whoever has not told yet what it holds is asked last.
+			// Members whose holdings do not list the sector are asked last.
 			return reachable(state, [...new Set([...known, ...membersWith(state, 'storage', miner)])]);
 		},
 		provers: (miner) => reachable(state, membersWith(state, 'prover', miner)),

@@ -1,30 +1,30 @@
-/** Puts the parts of a node together that carry out what its core decides, by the roles it has. */
+/** Builds the components that run the core's effects, according to the node's roles. */
 
 import { serveDryRuns } from '../chain/dry-run-exchange.ts';
 import { ManifestExchange } from '../chain/manifest-exchange.ts';
-import { buildGathering } from '../gather/build-gathering.ts';
 import { Prober } from '../membership/prober.ts';
 import { SyncExchange } from '../membership/sync-exchange.ts';
 import { serveParams } from '../params/exchange.ts';
-import { buildProving } from '../prover/build-proving.ts';
-import { buildStorage } from '../storage/build-storage.ts';
-import { buildWinning, type Winning } from '../winning/build-winning.ts';
+import { LookupTimer } from '../runtime/lookup-timer.ts';
+import { buildGathering } from './build-gathering.ts';
+import { buildProving } from './build-proving.ts';
+import { buildStorage } from './build-storage.ts';
+import { buildWinning, type Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
 import { Effects } from './effects.ts';
-import { LookupTimer } from './lookup-timer.ts';
 
 export interface Parts {
 	readonly effects: Effects;
 	readonly manifests: ManifestExchange;
 	/** Undefined without [winning]. */
 	readonly winning: Winning | undefined;
-	/** Answers the members from now on, and begins what goes on by itself. */
+	/** Registers the protocol handlers and starts background work. */
 	readonly serve: () => void;
 }
 
 export async function buildParts(context: Context, chain: ChainParts | undefined): Promise<Parts> {
-	const { options, outside, hub, times, inbound, keeper, enqueue, fatal } = context;
-	const { clock, log, book, workers, net } = outside;
+	const { options, services, hub, times, inbound, keeper, enqueue, fatal } = context;
+	const { clock, log, book, workers, net } = services;
 	const { streams, directory, mesh } = net;
 	const { identity } = options.home;
 	const storage = buildStorage(context);
@@ -56,7 +56,7 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		questions,
 		proving,
 		lookupTimer: new LookupTimer(clock, times),
-		ahead: storage?.ahead,
+		prefetcher: storage?.prefetcher,
 		submitter: chain?.submitter,
 		partitions: chain?.partitions,
 		verifier: workers.verifier,
@@ -73,7 +73,7 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		storage?.vanilla.serveOn(streams);
 		if (chain !== undefined) serveDryRuns(streams, { start: chain.announce, takeBack: chain.takeBack });
 		winning?.serve(fatal);
-		// What a slot tells is stepped through the core, whose effects need all of the parts.
+		// Start last, because slot events cause effects that may need any component.
 		start();
 	};
 	return { effects, manifests, winning, serve };

@@ -5,7 +5,7 @@ import type { State } from '../../core/poster.ts';
 import type { Notice } from '../../core/recording/index.ts';
 import type { WorkId } from '../../domain/ids.ts';
 
-export interface Told {
+export interface DescribedDecision {
 	/** For an alarm this is `alarm`, and `reason` is the alarm code. */
 	readonly decision: string;
 	readonly reason: string;
@@ -17,12 +17,12 @@ export interface Told {
 	readonly facts: Readonly<Record<string, string | number>>;
 }
 
-export function told(state: State, said: Notice): Told {
-	if (!isDecision(said)) {
-		const { code, subject, facts } = said;
+export function describeNotice(state: State, notice: Notice): DescribedDecision {
+	if (!isDecision(notice)) {
+		const { code, subject, facts } = notice;
 		return { decision: 'alarm', reason: code, work: null, item: null, peer: null, facts: { subject, ...facts } };
 	}
-	const { name, reason, work, peer, facts } = said;
+	const { name, reason, work, peer, facts } = notice;
 	return {
 		decision: name,
 		reason,
@@ -33,8 +33,8 @@ export function told(state: State, said: Notice): Told {
 	};
 }
 
-function isDecision(said: Notice): said is Decision {
-	return 'name' in said;
+function isDecision(notice: Notice): notice is Decision {
+	return 'name' in notice;
 }
 
 function itemText(state: State, work: WorkId): string | null {

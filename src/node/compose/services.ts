@@ -1,4 +1,4 @@
-/** Opens and checks everything outside of the program that one node needs: disk, workers, full node, network. */
+/** Opens and checks a node's external resources: store, workers, full node and network. */
 import { join } from 'node:path';
 import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -15,14 +15,13 @@ import { lockHome } from '../home/lock.ts';
 import { openNodeStore } from '../home/store.ts';
 import { loadRoster } from '../membership/roster-file.ts';
 import { ProofTimes } from '../prover/proof-times.ts';
+import { Quarantine } from '../runtime/quarantine.ts';
+import type { StartOptions } from '../runtime/start-options.ts';
 import { type OpenedWorkers, openWorkers } from '../workers/open-workers.ts';
-import { Quarantine } from './quarantine.ts';
-import type { StartOptions } from './start-options.ts';
 
 const STDERR = 2;
 
-/** What shows how a node does. */
-interface Observed {
+interface Telemetry {
 	readonly clock: Clock;
 	readonly log: NodeLog;
 	readonly metrics: NodeMetrics;
@@ -30,50 +29,49 @@ interface Observed {
 
 interface OpenedNetwork {
 	readonly net: Awaited<ReturnType<typeof createLibp2pMesh>>;
-	/** Resolves when another process with this node's key was met. */
+	/** Resolves when another process is found to use this node's key. */
 	readonly cloned: Promise<PosterError>;
 }
 
-/** Outside things of one node, opened and checked. */
-export interface Outside extends Observed, OpenedWorkers, OpenedFullNode, OpenedNetwork {
+export interface Services extends Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
 	readonly store: Store;
 	readonly book: ManifestBook;
 	readonly quarantine: Quarantine;
 	readonly proofTimes: ProofTimes;
 }
 
-/** What was opened is closed by `stack`, also when a later step rejects. The signal ends every step that may take long. */
-export async function openOutside(options: StartOptions, stack: AsyncDisposableStack): Promise<Outside> {
+/** Registers each resource with `stack`, so that it is closed if a later step fails. The signal aborts slow steps. */
+export async function openServices(options: StartOptions, stack: AsyncDisposableStack): Promise<Services> {
 	const { home, config } = options;
 	const clock = createClock();
 	const lock = await lockHome(home.paths.lock);
 	stack.defer(() => lock.release());
-	// Read again under the lock: a node that just ended may have stored a newer one.
+	// Reload under the lock, because a process that just exited may have saved a newer roster.
 	const { roster } = await loadRoster(home);
 	const name = roster.peers.find(({ id }) => id === home.identity.id)?.name ?? home.identity.id.slice(-8);
 	const log = createLog({ level: config.logLevel, base: { node: name }, destination: STDERR });
 	stack.defer(() => log.flush());
-	const observed = { clock, log, metrics: createMetrics() };
+	const telemetry = { clock, log, metrics: createMetrics() };
 	const store = await openNodeStore(home.paths.store, home.identity.id, log);
 	stack.defer(() => store.close());
 	const quarantine = await Quarantine.load(join(home.paths.root, 'quarantine.json'));
-	const opened = await openWorkers(options, roster, observed, stack);
+	const opened = await openWorkers(options, roster, telemetry, stack);
 	const { verifier } = opened.workers;
-	const fullNode = await openFullNode(options, roster, { ...observed, verifier }, stack);
-	const network = await openNetwork(options, roster, observed, stack);
+	const fullNode = await openFullNode(options, roster, { ...telemetry, verifier }, stack);
+	const network = await openNetwork(options, roster, telemetry, stack);
 	const proofTimes = await ProofTimes.load(store, log);
 	const book = new ManifestBook(store);
-	return { ...observed, ...opened, ...fullNode, ...network, store, book, quarantine, proofTimes };
+	return { ...telemetry, ...opened, ...fullNode, ...network, store, book, quarantine, proofTimes };
 }
 
 async function openNetwork(
 	{ home, config: { network }, bootstrap }: StartOptions,
 	roster: Roster,
-	observed: Observed,
+	telemetry: Telemetry,
 	stack: AsyncDisposableStack,
 ): Promise<OpenedNetwork> {
 	const cloned = Promise.withResolvers<PosterError>();
-	const net = await createLibp2pMesh(observed, {
+	const net = await createLibp2pMesh(telemetry, {
 		privateKey: home.identity.toProtobuf(),
 		meshKey: home.meshKey,
 		network: roster.network,
@@ -83,7 +81,7 @@ async function openNetwork(
 		addressFile: addressFile(home.paths.knownAddresses),
 		dht: network.dht,
 		onCloned: (error) => {
-			observed.log.error({ error, code: error.code }, 'another process runs with the key of this node');
+			telemetry.log.error({ error, code: error.code }, 'another process uses the identity key of this node');
 			cloned.resolve(error);
 		},
 	});

@@ -1,4 +1,4 @@
-/** The core of a node in its loop, and what stands around it: roster, recorder, the gate for statements of others. */
+/** Restores the core and builds its loop, the recorder, the roster keeper and the inbound statement filter. */
 import type { CoreConfig, Effect } from '../../core/api.ts';
 import { step } from '../../core/poster.ts';
 import { currentEpoch } from '../../core/runtime/index.ts';
@@ -10,23 +10,22 @@ import { Inbound } from '../membership/inbound.ts';
 import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
 import { RosterKeeper } from '../membership/roster-keeper.ts';
 import { openRecorder } from '../recorder/recorder.ts';
-import { NodeAlarms } from './alarms.ts';
+import { NodeAlarms } from '../runtime/alarms.ts';
+import { EventHub } from '../runtime/event-hub.ts';
+import { guardedLoop } from '../runtime/guarded-loop.ts';
+import type { StartOptions } from '../runtime/start-options.ts';
+import { StepTimes } from '../runtime/step-times.ts';
+import { startCore } from '../runtime/stored-entries.ts';
 import type { Context } from './context.ts';
-import { EventHub } from './event-hub.ts';
-import { guardedLoop } from './guarded-loop.ts';
-import type { Outside } from './services.ts';
-import type { StartOptions } from './start-options.ts';
-import { StepTimes } from './step-times.ts';
-import { startCore } from './stored-entries.ts';
+import type { Services } from './services.ts';
 
 const SECOND_MS = 1000;
-/** Incarnations travel as u32. */
-const INCARNATION_MOST = 2 ** 32 - 1;
+/** An incarnation is a u32 on the wire. */
+const MAX_INCARNATION = 2 ** 32 - 1;
 
 export interface ContextOptions {
-	/** Carries out what the core decides. */
 	readonly run: (effect: Effect) => void;
-	/** The node cannot go on. */
+	/** Shuts the node down with an error. */
 	readonly fatal: (error: unknown) => void;
 }
 
@@ -36,20 +35,20 @@ export interface OpenedContext {
 	readonly aside: readonly string[];
 }
 
-/** Nothing is stepped before the loop is started. */
+/** The caller starts the loop. */
 export async function openContext(
 	options: StartOptions,
-	outside: Outside,
+	services: Services,
 	stack: AsyncDisposableStack,
 	{ run, fatal }: ContextOptions,
 ): Promise<OpenedContext> {
-	const { clock, log, metrics, quarantine, net, wallet } = outside;
+	const { clock, log, metrics, quarantine, net, wallet } = services;
 	const { home } = options;
 	const roster = await loadRoster(home);
-	const { state, aside } = await startCore(outside, coreConfig(options, outside, roster));
-	const recorder = openRecorder(options, outside, state);
+	const { state, aside } = await startCore(services, coreConfig(options, services, roster));
+	const recorder = openRecorder(options, services, state);
 	stack.defer(() => recorder.close());
-	const { loop, enqueue } = guardedLoop(outside, {
+	const { loop, enqueue } = guardedLoop(services, {
 		step: (event, now) => recorder.watch(event, now, () => step(state, event, now)),
 		rest: () => recorder.rest(),
 		run,
@@ -74,7 +73,7 @@ export async function openContext(
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const context = {
 		options,
-		outside,
+		services,
 		stack,
 		state,
 		hub,
@@ -90,8 +89,8 @@ export async function openContext(
 	return { context, aside };
 }
 
-function coreConfig({ home, config }: StartOptions, outside: Outside, { roster, hash }: SignedRoster): CoreConfig {
-	const { workers, proofTypes, slotFilters, keysHash, blockDelaySeconds } = outside;
+function coreConfig({ home, config }: StartOptions, services: Services, { roster, hash }: SignedRoster): CoreConfig {
+	const { workers, proofTypes, slotFilters, keysHash, blockDelaySeconds } = services;
 	return {
 		self: home.identity.id,
 		network: roster.network,
@@ -104,6 +103,6 @@ function coreConfig({ home, config }: StartOptions, outside: Outside, { roster, 
 		keys: keysHash,
 		epochMs: configuredEpochMs(config, roster.network) ?? null,
 		epochMsGuess: (blockDelaySeconds ?? limits.epochSecondsGuess) * SECOND_MS,
-		firstIncarnation: Math.min(Math.max(1, Math.floor(outside.clock.wallMs() / SECOND_MS)), INCARNATION_MOST),
+		firstIncarnation: Math.min(Math.max(1, Math.floor(services.clock.wallMs() / SECOND_MS)), MAX_INCARNATION),
 	};
 }

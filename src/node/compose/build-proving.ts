@@ -1,15 +1,15 @@
-/** Puts the proving of a node together: its slots, what proofs take in them, and what stands still for a block. */
+/** Builds the prover role: slots, their benchmarks, and the pause for WinningPoSt. */
 import { ownEstimates } from '../../core/slots/index.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import type { Gatherer } from '../gather/gatherer.ts';
-import type { Context } from '../runtime/context.ts';
+import { Measuring } from '../prover/measure.ts';
+import type { PausedMs } from '../prover/proof-stopwatch.ts';
+import { Proving } from '../prover/proving.ts';
+import { takesSamples } from '../prover/slot-filters.ts';
 import { WindowPause } from '../winning/window-pause.ts';
-import { Measuring } from './measure.ts';
-import type { PausedMs } from './proof-stopwatch.ts';
-import { Proving } from './proving.ts';
-import { takesSamples } from './slot-filters.ts';
+import type { Context } from './context.ts';
 
 export interface BuiltProving {
 	readonly proving: Proving;
@@ -20,10 +20,10 @@ export interface BuiltProving {
 
 /** `gatherer`: undefined without the prover role. */
 export function buildProving(
-	{ outside, stack, state, hub, times, enqueue, fatal }: Context,
+	{ services, stack, state, hub, times, enqueue, fatal }: Context,
 	gatherer: Gatherer | undefined,
 ): BuiltProving {
-	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = outside;
+	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = services;
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.stoodStill(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
 	const measuring = new Measuring(

@@ -7,15 +7,15 @@ import { storedResults, view } from '../../core/poster.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { ownRoles } from '../config/roles.ts';
 import { unnamedMiners } from '../config/served-miners.ts';
+import type { ControlSource, NodeFacts, NodeView } from '../control/api.ts';
+import { ComputeRuns } from '../control/compute.ts';
+import { startControl } from '../control/server.ts';
+import { openPosts, ViewMetrics } from '../control/view-metrics.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
-import type { ChainParts, Context } from '../runtime/context.ts';
-import type { Winning } from '../winning/build-winning.ts';
-import type { ControlSource, NodeFacts, NodeView } from './api.ts';
-import { ComputeRuns } from './compute.ts';
-import { startControl } from './server.ts';
-import { openPosts, ViewMetrics } from './view-metrics.ts';
+import type { Winning } from './build-winning.ts';
+import type { ChainParts, Context } from './context.ts';
 
 export interface ControlParts {
 	readonly winning: Winning | undefined;
@@ -29,8 +29,8 @@ export async function openControl(
 	chain: ChainParts | undefined,
 	{ winning, stop }: ControlParts,
 ): Promise<string> {
-	const { options, outside, stack, state, hub, alarms, times, keeper, enqueue, fatal } = context;
-	const { clock, log, metrics, net } = outside;
+	const { options, services, stack, state, hub, alarms, times, keeper, enqueue, fatal } = context;
+	const { clock, log, metrics, net } = services;
 	const monitor = monitorLoop(clock, metrics, log);
 	stack.defer(() => monitor.stop());
 	const now = (shows: ItemFilter) => view(state, clock.now(), shows);
@@ -92,7 +92,7 @@ export async function openControl(
 }
 
 function facts(
-	{ options, outside, state, keeper, loop }: Context,
+	{ options, services, state, keeper, loop }: Context,
 	chain: ChainParts | undefined,
 	monitor: LoopMonitor,
 	startedWallMs: number,
@@ -104,12 +104,12 @@ function facts(
 		pid: process.pid,
 		name: keeper.current.roster.peers.find((peer) => peer.id === id)?.name ?? id,
 		...ownRoles(options.config, keeper.current.roster, id),
-		addresses: outside.net.mesh.addresses(),
+		addresses: services.net.mesh.addresses(),
 		startedWallMs,
 		unnamedMiners: unnamedMiners(options.config.submitter?.miners ?? [], keeper.current.roster).map(minerAddress),
 		chain: chain?.follower.status ?? 'none',
 		loopDelayP99Ms: monitor.current().p99Ms,
-		proofTimes: outside.proofTimes.all(),
+		proofTimes: services.proofTimes.all(),
 		sectors: own.size === 0 ? null : own.values().reduce((sum, { size }) => sum + size, 0),
 		storeStalledMs: loop.stalledMs(),
 	};
