@@ -98,7 +98,7 @@ export async function submitProofs(mesh: Mesh) {
 		Promise.all(confirmed.map(({ submission }) => chain.call('Filecoin.ChainGetMessage', [{ '/': submission?.cid }]))),
 	);
 	await writeFile(join(folder, 'messages.json'), JSON.stringify(messages, null, '\t'));
-	note(`${messages.length} SubmitWindowedPoSt messages are confirmed.`);
+	note(`Confirmed SubmitWindowedPoSt messages: ${messages.length}.`);
 }
 
 /** Closes the deadline and disputes every proof. All figures come from the chain. */
@@ -106,7 +106,8 @@ export async function disputeProofs(mesh: Mesh) {
 	const { chain, chainProcess } = mesh.cluster;
 	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
 	await mesh.end(mesh.running, 'stop');
-	await mesh.until('the close', () => skipTo(mesh, CLOSE + 1));
+	// The API reports a tipset's parent state, so a close during null rounds shows one tipset later.
+	for (const epoch of [CLOSE, CLOSE + 1]) await mesh.until('the close', () => skipTo(mesh, epoch));
 	const faults = await mesh.until('the faults', () => chain.faults(MINER));
 	const { length: made } = await mesh.until('the mpool', () => chain.pushDisputes(MINER, DEADLINE));
 	const stats = await mesh.until('the disputes', async () => {
