@@ -58,7 +58,9 @@ export class RpcEndpoint {
 	constructor(components: RpcComponents, { url, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
 		const parsed = parseEndpoint(url);
-		if (parsed === undefined) throw new PosterError('config-invalid', `full node: expected ${ENDPOINT_FORMAT}`);
+		if (parsed === undefined) {
+			throw new PosterError('config-invalid', 'invalid full node URL', { advice: `Use ${ENDPOINT_FORMAT}.` });
+		}
 		this.url = parsed.label;
 		this.href = parsed.href;
 		this.#token = token;

@@ -1,4 +1,4 @@
-/** The table of `bench prove`: what one partition takes in each slot, phase by phase. */
+/** The output of `bench prove`: the time per partition, by slot and phase. */
 import type { SelfTested } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/prover/bench-prove.ts';
@@ -8,7 +8,7 @@ import { type Column, renderTable } from './table.ts';
 
 interface Row extends Spread {
 	readonly what: string;
-	/** Part of the median of the whole proof. */
+	/** Fraction of the median total time. */
 	readonly share: number;
 }
 
@@ -21,14 +21,14 @@ const columns: readonly Column<Row>[] = [
 	{ title: 'Share', align: 'right', cell: ({ share }) => `${Math.round(share * PERCENT)} %` },
 ];
 
-/** On the processors (`cpu`), or on the device of a slot. */
+/** `on` is `cpu` or the slot's device. */
 export interface DeviceTested extends SelfTested {
 	readonly on: string;
 }
 
 export function renderSelfTest({ on, proofType, stockMs, ownMs }: DeviceTested): string {
-	const times = `${duration(ownMs)}, the library's ${duration(stockMs)}`;
-	return `${circuitName(proofType)} on ${on}: our prover made the proof of the library, bit for bit. Its first one took ${times}.`;
+	const times = `${duration(ownMs)} (rust-fil-proofs: ${duration(stockMs)})`;
+	return `${circuitName(proofType)} on ${on}: the built-in prover passed the self-test. Its first proof took ${times}.`;
 }
 
 export function renderBench(result: BenchResult): string {
@@ -40,7 +40,7 @@ export function renderBench(result: BenchResult): string {
 	return [
 		`${proof} in ${slot} on ${madeBy(engine, result.device)}: a partition of ${sectors} sectors, ${repetitions} proofs, all verified`,
 		renderTable(columns, rows),
-		`The first one took ${duration(firstMs)}. ${partitionsPerHour} partitions an hour, one after another.${memory(peakRssMb)}`,
+		`The first proof took ${duration(firstMs)}. Sequential throughput: ${partitionsPerHour} partitions per hour.${memory(peakRssMb)}`,
 		...together,
 		...(stock === null ? [] : [byTheLibrary(stock)]),
 	].join('\n');
@@ -48,21 +48,21 @@ export function renderBench(result: BenchResult): string {
 
 export function renderBenchStep({ slot, proof, repetition, repetitions, stock, phase }: BenchStep): string {
 	const which = repetition === 0 ? 'warming up' : `proof ${repetition} of ${repetitions}`;
-	return `${proof} in ${slot}${stock ? ' by the library' : ''}, ${which}: ${phase ?? 'verifying'}`;
+	return `${proof} in ${slot}${stock ? ' with rust-fil-proofs' : ''}, ${which}: ${phase ?? 'verifying'}`;
 }
 
 function madeBy(engine: BenchResult['engine'], device: string): string {
 	if (engine === null) return device;
-	return `${device} by ${engine === 'own' ? 'our prover' : 'the library'}`;
+	return `${device} with ${engine === 'own' ? 'the built-in prover' : 'rust-fil-proofs'}`;
 }
 
 function twoInFlight({ partitionsPerHour, speedup, whole }: InFlight): string {
-	return `With the next one prepared meanwhile: ${partitionsPerHour} partitions an hour, ${speedup} times as many; each took ${duration(whole.p50Ms)}.`;
+	return `Pipelined throughput: ${partitionsPerHour} partitions per hour (${speedup} x), at ${duration(whole.p50Ms)} per proof.`;
 }
 
 function byTheLibrary({ whole, phases, ratio }: StockResult): string {
 	const each = Object.entries(phases).map(([name, { p50Ms }]) => `${name} ${duration(p50Ms)}`);
-	return `The library takes ${duration(whole.p50Ms)} (${each.join(', ')}): our prover takes ${ratio} of its time.`;
+	return `rust-fil-proofs takes ${duration(whole.p50Ms)} (${each.join(', ')}). The built-in prover takes ${ratio} x that time.`;
 }
 
 function memory(peakRssMb: number | null): string {
