@@ -4,14 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, symlinkSync } from 'node:fs';
+import { linkSync, mkdirSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
-import { sectorFarm } from '../support/sector-farm.ts';
+import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { until } from '../support/until.ts';
 
 const RELEASE = '713b965';
 const ROOT = resolve(import.meta.dirname, '../..');
@@ -52,6 +52,16 @@ test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
 	await start('new-prover');
 	await cluster.untilConnected(names, PATIENCE_MS);
 	await cluster.chain.call('Devnet.Resume');
+	const { open, close } = epochsOf(DEADLINE);
+	const stored = () => bench.events.filter(({ type, node }) => type === 'result-stored' && node === 'old-chain').length;
+	// The deadline bounds this wait, because the epoch length follows the machine's speed.
+	await until(
+		'both proofs',
+		async () => stored() >= MINERS.length || (await cluster.chain.height()) >= close,
+		Infinity,
+		500,
+	);
+	await cluster.chain.call('Devnet.Mine', [Math.max(0, open - (await cluster.chain.height())), 0]);
 	await bench.closed('old-chain', DEADLINE, MINERS.length);
 
 	await bench.rule(t, 'provers of both versions prove every sector', async () => {
@@ -96,10 +106,20 @@ function extractRelease(folder: string) {
 	return join(folder, 'src/cli/main.ts');
 }
 
+/** Links 40,000 more sector numbers to one real sector. They encode to 35 KB, which is too large for a HOLD. */
+function addScatteredSectors(storage: string, real: number) {
+	for (const kind of ['sealed', 'cache']) {
+		const path = (sector: number) => join(storage, kind, `s-t0${NEW_PROVER_MINER}-${sector}`);
+		symlinkSync(path(real), path(3));
+		for (let i = 2; i <= 40_000; i++) linkSync(path(3), path(3 * i));
+	}
+}
+
 async function members(bench: MeshBench): Promise<MemberPlan[]> {
-	const storage = async (name: string, sector: number, more: string[]): Promise<MemberPlan> => {
+	const storage = async (name: string, sector: number): Promise<MemberPlan> => {
 		const path = await bench.storage(name, Object.fromEntries(MINERS.map((miner) => [miner, [sector]])));
-		return { name, example: 'storage', roles: ['storage'], config: { storage: { paths: [path, ...more] } } };
+		if (name === 'new-storage') addScatteredSectors(path, sector);
+		return { name, example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } };
 	};
 	const prover = (name: string, miner: number): MemberPlan => ({
 		name,
@@ -109,12 +129,10 @@ async function members(bench: MeshBench): Promise<MemberPlan[]> {
 		miners: [actorId(miner)],
 		config: { prover: { slots: 1 } },
 	});
-	// A random half of these sectors encodes to 35 KB, which is too large for a HOLD.
-	const farm = sectorFarm(join(bench.folder, 'farm'), { miner: NEW_PROVER_MINER, sectors: 160_000, nodes: 2 });
 	return [
 		{ name: 'old-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
-		await storage('old-storage', 0, []),
-		await storage('new-storage', 1, farm.slice(0, 1)),
+		await storage('old-storage', 0),
+		await storage('new-storage', 1),
 		prover('old-prover', OLD_PROVER_MINER),
 		prover('new-prover', NEW_PROVER_MINER),
 	];
