@@ -56,7 +56,7 @@ export async function proveDeadline(mesh: Mesh) {
 			if (performance.now() >= noteAtMs) {
 				noteAtMs = performance.now() + PROGRESS_MS;
 				const { cpuSeconds, peakRssMb } = await proverUsage(mesh);
-				note(`Provers: ${cpuSeconds} CPU s, peak RSS ${peakRssMb} MB.`);
+				note(`Provers: ${cpuSeconds} CPU s, peak RSS ${peakRssMb} MB. ${exclusive ? counts.progress : ''}`);
 			}
 			return false;
 		},
@@ -129,11 +129,14 @@ async function skipTo({ cluster: { chain } }: Mesh, epoch: number) {
 }
 
 function watchEvents({ cluster }: Mesh) {
-	const counts = { started: 0, failed: 0 };
+	const counts = { started: 0, failed: 0, progress: '' };
 	for (const node of cluster.nodes.values()) {
 		node.onEvent(({ type, facts: { work, ...facts } }) => {
+			if (type === 'progress') counts.progress = `Phase ${facts['phase']}, ${Number(facts['permille']) / 10} %.`;
 			if (type === 'prove') counts.started++;
-			if (type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']))) counts.failed++;
+			// A failed fetch before the first proof is cheap to retry.
+			const failed = type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']));
+			if (failed && counts.started > 0) counts.failed++;
 			if (!PRINTED_EVENTS.includes(type) || (type === 'progress' && facts['state'] !== 'start')) return;
 			const details = Object.entries(facts).flatMap(([key, value]) => (value === null ? [] : `${key}=${value}`));
 			note(`  ${node.name}: ${type} ${String(work ?? '').slice(0, 8)} ${details.join(' ')}`);

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { runNative } from '../../src/adapters/native/one-shot.ts';
-import { glanceAtParameters } from '../../src/adapters/params/inspect.ts';
+import { checkParameterLayout } from '../../src/adapters/params/inspect.ts';
 import { prepareNative } from '../../src/cli/demo/preparation.ts';
 import { progressText } from '../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
@@ -41,7 +41,7 @@ export async function prepare(folder: string, { snark, params }: Options, signal
 	};
 	const native = await prepareNative((step) => progress(progressText(step)), signal);
 	if (real && existsSync(path)) {
-		await glanceAtParameters(path, path.replace(/\.params$/, '.vk'));
+		await checkParameterLayout(path, path.replace(/\.params$/, '.vk'));
 	} else {
 		const args = ['params', 'generate-test', '--dir', testParameters, '--size', '32GiB', '--fast'];
 		await runNative(

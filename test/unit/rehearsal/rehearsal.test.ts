@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { parseGenesis } from '../../../src/cli/demo/genesis-file.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
@@ -40,6 +41,13 @@ test('an invalid option is named in the error', () => {
 	for (const option of ['--snark', '--sectors', '--partitions', '--partition-sectors', '--delay-ms']) {
 		assert.throws(() => parseOptions([option, '1.3M']), new RegExp(`${option}: expected`));
 	}
+});
+
+test('the command exits with code 2 on an invalid option', () => {
+	const main = `${import.meta.dirname}/../../rehearsal/main.ts`;
+	const { status, stderr } = spawnSync(process.execPath, [main, '--snark', 'fake'], { encoding: 'utf8' });
+	assert.match(stderr, /expected stand-in or real/);
+	assert.equal(status, 2);
 });
 
 test('any loss on the chain, an error or an unfinished deadline fails the rehearsal', () => {
