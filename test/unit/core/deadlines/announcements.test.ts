@@ -30,7 +30,7 @@ const viewOf = (challenge: Challenge, due: readonly DuePartition[], at = 165): C
 	baseFee: attoFil(100n),
 });
 
-/** Two false challenges of 16 pages each: 8,192 items. */
+/** Announces two false challenges of 16 pages each: 8,192 partitions. */
 function flood(bench: CoreBench, liar: string): void {
 	for (let i = 0; i < 2; i++) {
 		const challenge = challengeOf({ deadline: deadlineIndex(10 + i), randomness: hex32(`${i}0`.repeat(32)) });
@@ -40,7 +40,7 @@ function flood(bench: CoreBench, liar: string): void {
 	}
 }
 
-test('one announcer fills no more than its quota of the table, and what the own view shows always enters', () => {
+test('an announcer cannot exceed its quota, and partitions from the local view are always added', () => {
 	const bench = new CoreBench({ self: ['chain'], liar: ['chain'] });
 	bench.give({ type: 'head', epoch: epoch(165) });
 	flood(bench, 'liar');
@@ -51,7 +51,7 @@ test('one announcer fills no more than its quota of the table, and what the own 
 	assert.equal(bench.state.partitions.get(item.id)?.localView, 'agrees');
 });
 
-test('in a full table the own view takes the place of what only others tell', () => {
+test('in a full table, the local view evicts partitions known only from peers', () => {
 	const bench = new CoreBench({ self: ['chain'], a: ['chain'], b: ['chain'], c: ['chain'], d: ['chain'] });
 	bench.give({ type: 'head', epoch: epoch(165) });
 	for (const [i, name] of ['a', 'b', 'c', 'd'].entries()) {
@@ -67,7 +67,7 @@ test('in a full table the own view takes the place of what only others tell', ()
 	assert.equal(bench.state.partitions.size, limits.works);
 });
 
-test('a challenge that never ends is not timely', () => {
+test('a challenge with an excessive window is ignored', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['chain'] });
 	const endless = challengeOf({ close: epoch(160 + limits.announcementSpanEpochs + 1) });
 	bench.hear('liar', { kind: 'ann', body: page(endless, 0, 1) }, 165);
@@ -75,7 +75,7 @@ test('a challenge that never ends is not timely', () => {
 	assert.equal(bench.state.ignored.get('announcement-not-timely'), 1);
 });
 
-test('what was said of a deadline counts in its time, and a replay before or after it is nothing', () => {
+test('announcements and tombstones are ignored outside their time window', () => {
 	const near = (at: number) => fc.integer({ min: at - 3, max: at + 3 });
 	const { announcementAheadEpochs, announcementGraceEpochs, announcementSpanEpochs } = limits;
 	const drawn = fc.record({
@@ -84,7 +84,7 @@ test('what was said of a deadline counts in its time, and a replay before or aft
 		ahead: fc.oneof(near(announcementAheadEpochs), near(0), fc.integer({ min: -2_000, max: 500 })),
 		late: fc.option(near(announcementGraceEpochs)),
 		kind: fc.constantFrom('ann', 'tomb'),
-		// A dry run's time begins with its open, however old its challenge is.
+		// A dry run's window starts at its open, however old its challenge is.
 		dryAge: fc.option(fc.oneof(fc.constant(0), near(2_880))),
 	});
 	fc.assert(
@@ -109,7 +109,7 @@ test('what was said of a deadline counts in its time, and a replay before or aft
 	);
 });
 
-test('what only a removed member announced is forgotten with it, on disk too', () => {
+test('partitions announced only by a removed member are deleted from memory and the store', () => {
 	const bench = new CoreBench({ self: ['prover'], honest: ['chain'], liar: ['chain'] });
 	bench.hear('liar', { kind: 'ann', body: page(challengeOf({ deadline: deadlineIndex(9) }), 0, 4) }, 165);
 	bench.hear('honest', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
@@ -125,7 +125,7 @@ test('what only a removed member announced is forgotten with it, on disk too', (
 	assert.equal([...bench.disk.keys()].filter((key) => key.startsWith('a/')).length, 1);
 });
 
-test('a fork that flips back undoes the tombstones: the last word of each announcer counts, in any order', () => {
+test("a reverted fork undoes tombstones: each announcer's latest statement wins, in any order", () => {
 	const item = workItem('corenet', challengeOf(), dueOf(0));
 	const ann = { kind: 'ann', body: page(challengeOf(), 0, 1) } as const;
 	const tomb = { kind: 'tomb', body: { challenge: challengeOf(), reason: 'reorg', works: [item.id] } } as const;
@@ -149,7 +149,7 @@ test('a fork that flips back undoes the tombstones: the last word of each announ
 	}
 });
 
-test('two members cancel nothing that two others stand by, and those announce what only the liars had announced', () => {
+test('two members cannot cancel a partition that two others support, and the others announce it', () => {
 	const item = workItem('corenet', challengeOf(), dueOf(0));
 	const ann = { kind: 'ann', body: page(challengeOf(), 0, 1) } as const;
 	const tomb = { kind: 'tomb', body: { challenge: challengeOf(), reason: 'reorg', works: [item.id] } } as const;
@@ -173,7 +173,7 @@ test('two members cancel nothing that two others stand by, and those announce wh
 	assert.equal(published(effects, 'ann').length, 1);
 });
 
-test('a tombstone counts for items that are announced after it came, after a restart too', () => {
+test('a tombstone that arrives before its announcement applies, even after a restart', () => {
 	const works = [0, 1].map((partition) => workItem('corenet', challengeOf(), dueOf(partition)).id);
 	const tomb = { kind: 'tomb', body: { challenge: challengeOf(), reason: 'reorg', works: [...works].sort() } } as const;
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
@@ -186,7 +186,7 @@ test('a tombstone counts for items that are announced after it came, after a res
 	assert.deepEqual(taken(), [[bench.id('a')], [bench.id('a')]]);
 });
 
-test('an item that this node took back is announced again when its view shows it again', () => {
+test('a retracted partition is announced again when it returns to the local view', () => {
 	const bench = new CoreBench({ self: ['chain'], other: ['prover'] });
 	const there = challengeOf();
 	const here = challengeOf({ randomness: hex32('6c'.repeat(31).concat('1c')) });
@@ -204,7 +204,7 @@ test('an item that this node took back is announced again when its view shows it
 	assert.equal(work?.tombstones.size, 0);
 });
 
-test('what one chain node announces is believed after a while, although the other one tells lower epochs again and again', () => {
+test('a single announcer is accepted after a wait, even if the other chain node keeps reporting lower epochs', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['chain'] });
 	while (bench.now < limits.firstSyncMs) bench.second();
 	const record = { kind: 'rec', body: idleRecord({ chain: true }) } as const;

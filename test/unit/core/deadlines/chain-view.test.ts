@@ -5,7 +5,7 @@ import { attoFil, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
 
-test('a full node that tells heads and no state of a miner is an alarm until the state comes', () => {
+test("miner-unread is raised while heads arrive without the miner's state", () => {
 	const bench = new CoreBench({ self: ['chain'] });
 	const unread = (): readonly string[] =>
 		view(bench.state, bench.now).alarms.flatMap(({ code, subject }) => (code === 'miner-unread' ? [subject] : []));
@@ -28,7 +28,7 @@ test('a full node that tells heads and no state of a miner is an alarm until the
 	assert.deepEqual(unread(), ['f01000', 'f02000'], 'nothing is signed without the pool');
 	read();
 	assert.deepEqual(unread(), []);
-	// Away for long, then back: the first heads come before the first view.
+	// After a long outage, the first heads arrive before the first view.
 	at += 1_000;
 	heads(1);
 	assert.deepEqual(unread(), []);

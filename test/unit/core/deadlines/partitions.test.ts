@@ -21,7 +21,7 @@ import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, idleRecord } from '../../../support/core.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
 
-/** What a small proof is taken to last before one was measured. */
+/** The default estimate for a small proof. */
 const PROOF_MS = 10_000;
 
 function announcementOf(partition: number) {
@@ -40,7 +40,7 @@ function announcementOf(partition: number) {
 const askedFor = (effects: readonly Effect[]): readonly NodeId[] =>
 	effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? effect.from : []));
 
-test('a manifest is asked of those who need it first, and of everyone in turn', () => {
+test('a manifest is requested first from the peers most likely to have it', () => {
 	const provers = Object.fromEntries([...'defgh'].map((name) => [name, ['prover'] as const]));
 	const bench = new CoreBench({ a: ['prover'], ...provers, store: ['storage'], other: ['chain'], chain: ['chain'] });
 	const peers = [...'defgh', 'store', 'other', 'chain'].map((name) => bench.id(name));
@@ -52,7 +52,7 @@ test('a manifest is asked of those who need it first, and of everyone in turn', 
 	assert.equal(first.length, limits.gatherPeers);
 });
 
-test('with more peers than one try asks, the next try begins where the last one ended', () => {
+test('manifest retries rotate through all peers', () => {
 	const provers = Object.fromEntries([...'defghijk'].map((name) => [name, ['prover'] as const]));
 	const bench = new CoreBench({ a: ['prover'], ...provers, chain: ['chain'] });
 	for (const name of [...'defghijk', 'chain']) bench.give({ type: 'connected', peer: bench.id(name) });
@@ -64,7 +64,7 @@ test('with more peers than one try asks, the next try begins where the last one 
 	assert.equal(new Set([...first, ...second]).size, 9);
 });
 
-test('items that nobody will prove are no load', () => {
+test('partitions that nobody will prove add no load', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
 	for (const name of ['a', 'b']) {
 		for (const partition of [0, 1]) bench.hear(name, { kind: 'ann', body: announcementOf(partition) }, 165);
@@ -85,7 +85,7 @@ test('items that nobody will prove are no load', () => {
 	assert.equal(rounds(), 1);
 });
 
-test('few manifests are asked for at a time, those of closed items never, one that nobody serves ever less often', () => {
+test('manifest requests are bounded, omit closed deadlines and back off', () => {
 	const bench = new CoreBench({ a: ['prover'], chain: ['chain'] });
 	bench.give({ type: 'connected', peer: bench.id('chain') });
 	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
@@ -114,7 +114,7 @@ test('few manifests are asked for at a time, those of closed items never, one th
 	assert.deepEqual(roots(Array.from({ length: 60 }, () => bench.second()).flat()), []);
 });
 
-test('the manifests of items that two announcers agree on go before those that one alone tells of, however old its word', () => {
+test('manifests of confirmed partitions are fetched before those of unconfirmed ones', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], liar: ['chain'] });
 	bench.give({ type: 'connected', peer: bench.id('a') });
 	const { challenge, items } = announcementOf(0);
@@ -139,7 +139,7 @@ test('the manifests of items that two announcers agree on go before those that o
 	assert.deepEqual(roots(next), [items[0]?.sectorRoot]);
 });
 
-test('a member that fills the table gives way to what others name, and takes no place from them', () => {
+test("an announcer that floods the table loses its own entries and evicts nobody else's", () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], liar: ['chain'] });
 	const { challenge, items } = announcementOf(0);
 	const [due] = items as [DuePartition];
@@ -169,7 +169,7 @@ test('a member that fills the table gives way to what others name, and takes no 
 	assert.equal(bench.state.partitions.size, limits.works);
 });
 
-test('rules that nobody waits for are looked at however late the ticks come', () => {
+test('housekeeping runs even if ticks are late', () => {
 	const bench = new CoreBench({ self: ['chain'] });
 	bench.hear('self', { kind: 'rec', body: idleRecord() }, 165);
 	const { challenge, items } = announcementOf(0);
@@ -182,7 +182,7 @@ test('rules that nobody waits for are looked at however late the ticks come', ()
 	assert.equal(bench.state.partitions.size, 0);
 });
 
-test('what is proven stays, however early the epoch is that the chain nodes tell', () => {
+test('a proven partition is kept even if chain nodes report a much earlier epoch', () => {
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
 	const [proven, open] = [itemOf(0), itemOf(1)];
@@ -206,7 +206,7 @@ test('what is proven stays, however early the epoch is that the chain nodes tell
 	assert.ok(bench.disk.has(`r/${proven.id}`));
 });
 
-test('what was announced before any epoch was known is forgotten once the epoch shows that it is not due for long', () => {
+test('a far-future partition is retired once the epoch is known', () => {
 	for (const [early, kept] of [
 		[0, 1],
 		[1, 0],
@@ -221,7 +221,7 @@ test('what was announced before any epoch was known is forgotten once the epoch 
 	}
 });
 
-test('a deadline that is long over is forgotten some items a second, all of it in the end', () => {
+test('an expired deadline is retired in batches until it is gone', () => {
 	const bench = new CoreBench({ self: ['chain'] });
 	const due = Array.from({ length: 3 * limits.retiredPerSecond }, (_, i) => announcementOf(i).items[0] as never);
 	const { challenge } = announcementOf(0);
@@ -244,7 +244,7 @@ test('a deadline that is long over is forgotten some items a second, all of it i
 	assert.ok(![...bench.disk.keys()].some((key) => key.startsWith('a/')));
 });
 
-test('one false epoch, told while the full nodes stand still, costs no item that is known for less than a proving period', () => {
+test('one false epoch report does not retire a recent partition', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['chain'] });
 	const { challenge, items } = announcementOf(0);
 	bench.hear('liar', { kind: 'ann', body: { challenge, items } }, challenge.open);

@@ -1,4 +1,4 @@
-/** Which announcements a node keeps, and so serves, is the same everywhere, whatever the order in which they came. */
+/** Every node stores the same announcements, whatever order they arrive in. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -14,14 +14,14 @@ const itemOf = (partition: number) => ({
 	sectorCount: 10,
 	sectorRoot: hex32('33'.repeat(32)),
 });
-/** One word of one author: two items, each of them in its neighbours too. */
+/** One announcement of two partitions, overlapping with its neighbours. */
 interface Word {
 	readonly author: string;
 	readonly about: number;
 	readonly sequence: number;
 }
 
-/** What a member without a chain makes of the words in this order. */
+/** A node without a full node that has received these announcements in order. */
 function heard(words: readonly Word[]): CoreBench {
 	const chains = Object.fromEntries([...'bcdefg'].map((name) => [name, ['chain'] as const]));
 	const bench = new CoreBench({ a: ['prover'], ...chains });
@@ -41,14 +41,14 @@ const known = ({ state }: CoreBench) => ({
 	items: state.partitions.values().map(({ item, announcers }) => [item.id, announcers.keys()]),
 });
 
-/** Sequences in the order of the words, so that which version is newer does not hang on the order of arrival. */
+/** Sequence numbers are fixed here, so that they do not depend on arrival order. */
 function wordsOf(authors: string, each: number): readonly Word[] {
 	return [...authors].flatMap((author, a) =>
 		Array.from({ length: each }, (_, i) => ({ author, about: i, sequence: a * each + i })),
 	);
 }
 
-test('of an announcer that says too much everyone keeps the same statements and items', () => {
+test('all nodes keep the same statements and partitions of an announcer that exceeds its quota', () => {
 	const words = wordsOf('b', limits.announcerStatements + 20);
 	const forwards = heard(words);
 	assert.equal(
@@ -69,7 +69,7 @@ test('of an announcer that says too much everyone keeps the same statements and 
 	);
 });
 
-test('of many announcers too: those who say most give way', () => {
+test('a full log evicts statements of the largest announcers', () => {
 	const words = [...wordsOf('bcdef', 60), ...wordsOf('g', 3)];
 	const forwards = known(heard(words));
 	assert.equal(heard(words).state.announcements.statements.values()[0]?.size, limits.challengeStatements);
@@ -87,7 +87,7 @@ test('of many announcers too: those who say most give way', () => {
 	);
 });
 
-test('a tombstone is heeded for items of its own challenge only', () => {
+test('a tombstone applies only to partitions of its own challenge', () => {
 	const bench = heard(wordsOf('b', 1));
 	const [id] = bench.state.partitions.keys();
 	assert.ok(id !== undefined);

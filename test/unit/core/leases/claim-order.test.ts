@@ -1,4 +1,4 @@
-/** Who takes an item, when, and what keeps a node from it. */
+/** Who claims a partition, and when. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
@@ -9,7 +9,7 @@ import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf, OTHERS } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, OTHER_MINER } from '../../../support/core.ts';
 
-test('the first in rank claims at once, whoever ranks r-th among the free members waits r steps', () => {
+test('the first in rank claims at once, and rank r among the free provers waits r steps', () => {
 	for (const rank of [0, 1, 3]) {
 		const bench = new ClaimBench({ others: 4 });
 		const item = bench.itemOfRank(rank);
@@ -26,7 +26,7 @@ test('the first in rank claims at once, whoever ranks r-th among the free member
 	}
 });
 
-test('a better-ranked member that takes an item up and lets it go, again and again, keeps nobody from it', () => {
+test('a better-ranked prover that keeps claiming and releasing cannot block a partition', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const item = bench.itemOfRank(1);
 	bench.announce(item);
@@ -48,7 +48,7 @@ test('a better-ranked member that is busy is not waited for', () => {
 	assert.equal(decided(bench.announce(item), 'claim').length, 1);
 });
 
-test('idle members count in the ranking for as long as their beacons are apart, not only as long as a lease lasts', () => {
+test('an idle prover stays in the ranking between its heartbeats', () => {
 	const bench = new ClaimBench({ others: 4 });
 	const item = bench.itemOfRank(3);
 	for (let i = 0; i < 40; i++) bench.second();
@@ -57,7 +57,7 @@ test('idle members count in the ranking for as long as their beacons are apart, 
 	assert.ok(waited !== null && waited >= 3 * limits.rankStepMs - limits.tickMs, `${waited}`);
 });
 
-test('a live lease keeps everyone away; once its holder is dead the next in rank takes over, with a higher term', () => {
+test('a live lease blocks claims, and the next in rank takes over from a dead holder with a higher term', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const item = bench.itemOfRank(0);
 	bench.beacon('p', [leaseOf(item, { term: 3 })]);
@@ -73,7 +73,7 @@ test('a live lease keeps everyone away; once its holder is dead the next in rank
 	assert.equal(takeover?.facts?.['term'], 4);
 });
 
-test('when the best-ranked free member does not take over what a dead one left, the next one does', () => {
+test('if the best-ranked free prover does not take over, the next one does', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const item = bench.itemOfRank(1);
 	const holder = bench.namesByRank(item)[2];
@@ -87,7 +87,7 @@ test('when the best-ranked free member does not take over what a dead one left, 
 	assert.ok(waited !== null && waited >= limits.rankStepMs - limits.tickMs, `${waited}`);
 });
 
-test('a term is never below one that was seen, also after the holder has let go', () => {
+test('terms never decrease, even after a release', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const item = bench.itemOfRank(0);
 	bench.beacon('p', [leaseOf(item, { term: 7 })]);
@@ -99,7 +99,7 @@ test('a term is never below one that was seen, also after the holder has let go'
 	assert.ok(bench.disk.has(`c/${item.id}`), 'it is on disk');
 });
 
-test('leases beyond the slots of a member and one ahead are ignored: a hoarder keeps nobody from the rest', () => {
+test("leases beyond a member's quota are ignored", () => {
 	const bench = new ClaimBench({ others: 1, slots: 8 });
 	const items = Array.from({ length: 6 }, (_, i) => itemOf(i)).sort((x, y) => (x.id < y.id ? -1 : 1));
 	bench.beacon(
@@ -111,7 +111,7 @@ test('leases beyond the slots of a member and one ahead are ignored: a hoarder k
 	assert.equal(bench.state.jobs.size, items.length - 2);
 });
 
-test('whoever joins late claims nothing before one sync is complete, or 5 s have passed in vain', () => {
+test('a joining node claims nothing until its first sync completes or times out', () => {
 	const item = itemOf(0);
 	const { partition, sectorCount, sectorRoot } = item;
 	const joined = () => {
@@ -127,7 +127,7 @@ test('whoever joins late claims nothing before one sync is complete, or 5 s have
 		return { bench, sync };
 	};
 	const { bench, sync } = joined();
-	// The peer knows nothing else, so the exchange is over with its digest.
+	// The peer has nothing new, so its digest completes the exchange.
 	assert.equal(decided(bench.give({ type: 'sync-answered', peer: sync.peer, digest: sync.digest }), 'claim').length, 1);
 	const { bench: taken, sync: other } = joined();
 	taken.hear('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf(item)] }) }, 165);
@@ -137,7 +137,7 @@ test('whoever joins late claims nothing before one sync is complete, or 5 s have
 	assert.equal(decided([...alone.second(), ...alone.second()], 'claim').length, 1);
 });
 
-test('the item that closes first goes first, over miners, deadlines and the own rank', () => {
+test('the earliest close is claimed first, regardless of miner and rank', () => {
 	const bench = new ClaimBench({ others: 3 });
 	const later = { deadline: deadlineIndex(4), challenge: epoch(161), open: epoch(181), close: epoch(241) };
 	const items: readonly WorkItem[] = [
@@ -150,7 +150,7 @@ test('the item that closes first goes first, over miners, deadlines and the own 
 	for (const item of items) bench.announce(item);
 	const taken: string[] = [];
 	for (let i = 0; i < 10 && taken.length < items.length; i++) {
-		// The others are busy: nobody is waited for.
+		// The other provers are busy, so this node does not wait for them.
 		for (const [j, name] of bench.others.entries()) bench.beacon(name, [leaseOf(itemOf(2_000 + j))]);
 		const effects = bench.give({ type: 'slots', slots: ['slot0'] });
 		taken.push(...decided(effects, 'claim').map(({ work }) => work ?? ''));
@@ -167,7 +167,7 @@ test('the item that closes first goes first, over miners, deadlines and the own 
 	assert.equal(taken[0], items[2]?.id);
 });
 
-test('two tombstones stop a claim and never a running proof', () => {
+test('two tombstones prevent a claim but do not cancel a running proof', () => {
 	const bench = new ClaimBench({ slots: 2 });
 	const [running, waiting] = [itemOf(0), itemOf(1)];
 	const bury = (id: WorkId) => {
@@ -188,7 +188,7 @@ test('two tombstones stop a claim and never a running proof', () => {
 	assert.deepEqual(decided([...free, ...bench.second(), ...bench.second()], 'claim'), []);
 });
 
-test('what failed here is left alone for longer each time, but never for longer than an eighth of the time left', () => {
+test('the backoff after a failure grows, up to an eighth of the time left', () => {
 	const bench = new ClaimBench();
 	const item = itemOf(0);
 	bench.announce(item);
@@ -206,7 +206,7 @@ test('what failed here is left alone for longer each time, but never for longer 
 	assert.ok(bench.now > (item.close - 165) * 30_000, 'it is tried until the close');
 });
 
-test('what was gathered is kept when its checker died, and given up when the file is to blame', () => {
+test('the spool is kept if the checker died, and dropped if the file failed', () => {
 	for (const [code, keep] of [
 		['check-unavailable', true],
 		['spool-io', false],
@@ -224,7 +224,7 @@ test('what was gathered is kept when its checker died, and given up when the fil
 	}
 });
 
-test('of one close a miner for whom nobody works goes first, and never before what closes earlier', () => {
+test('for equal closes, a miner that nobody serves goes first', () => {
 	for (const [close, goesFirst] of [
 		[240, true],
 		[241, false],
@@ -240,8 +240,8 @@ test('of one close a miner for whom nobody works goes first, and never before wh
 	}
 });
 
-test('what closes first takes the place of what is gathered ahead, and past the point of no return that of a young proof', () => {
-	// A proof takes 10 s until one was measured.
+test('an earlier close displaces a queued job, and past the point of no return a recently started proof', () => {
+	// The default estimate is 10 s.
 	for (const [provedMs, displaced] of [
 		[4_000, true],
 		[5_000, false],
@@ -276,7 +276,7 @@ test('what closes first takes the place of what is gathered ahead, and past the 
 	}
 });
 
-/** This node proves one later item and has, or will have, another one ahead. */
+/** This node proves one later partition and queues another. */
 function busyWith(bench: ClaimBench, later: readonly WorkItem[]): void {
 	for (const item of later) {
 		bench.announce(item);
@@ -285,7 +285,7 @@ function busyWith(bench: ClaimBench, later: readonly WorkItem[]): void {
 	}
 }
 
-test('members that would all put aside what they have ahead take an urgent item in rank order', () => {
+test('provers that could all displace a queued job claim an urgent partition in rank order', () => {
 	for (const rank of [0, 2, 4]) {
 		const bench = new ClaimBench({ others: 5 });
 		const renew = (): void => {
@@ -306,7 +306,7 @@ test('members that would all put aside what they have ahead take an urgent item 
 	}
 });
 
-test('a proof that is being verified is put aside for nothing', () => {
+test('a proof that is being verified is never displaced', () => {
 	const bench = new ClaimBench();
 	const [proven, ahead] = [itemOf(1, { close: epoch(260) }), itemOf(2, { close: epoch(260) })];
 	busyWith(bench, [proven, ahead]);
@@ -316,7 +316,7 @@ test('a proof that is being verified is put aside for nothing', () => {
 	assert.equal(bench.state.jobs.get(proven.id)?.phase, 'verify');
 });
 
-test('whoever alone names many items takes no slot from the few that another one names alone, though its own close first', () => {
+test('a sole announcer of many partitions cannot starve another sole announcer', () => {
 	const bench = new ClaimBench();
 	for (let i = 0; i < 4; i++) bench.announce(bench.itemOfRank(0, { close: epoch(239) }), ['b']);
 	for (let i = 0; i < 2; i++) bench.announce(bench.itemOfRank(0), ['a']);
@@ -325,7 +325,7 @@ test('whoever alone names many items takes no slot from the few that another one
 	assert.deepEqual(new Set(closes), new Set([239, 240]), 'one is proven, one gathered ahead');
 });
 
-test('a dry run that gave way is not taken up again while the due work waits for its turn', () => {
+test('a displaced dry run is not claimed again while a real partition is waiting', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const dry = bench.itemOfRank(0, { kind: 'dry', nonce: 1 });
 	bench.announce(dry);

@@ -1,4 +1,4 @@
-/** How much a busy node takes on, and whom it counts on. */
+/** How many partitions a busy node queues, and which peers it counts on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { workItem } from '../../../../src/codec/work-id.ts';
@@ -20,7 +20,7 @@ const dueOf = (partition: number) => ({
 });
 const idOf = (partition: number) => workItem('corenet', challenge, dueOf(partition)).id;
 
-/** A prover and another one, both in sync, and five items. Nobody holds a sector. */
+/** Two synced provers and five partitions. Nobody stores a sector. */
 function provers(): { readonly bench: CoreBench; readonly works: readonly Partition[] } {
 	const bench = new CoreBench({ self: ['prover', 'chain'], other: ['prover'] });
 	for (let i = 0; i < 24; i++) bench.second();
@@ -36,7 +36,7 @@ function provers(): { readonly bench: CoreBench; readonly works: readonly Partit
 	return { bench, works: works.filter((work) => work !== undefined) };
 }
 
-test('who tells what proofs of other sizes take, and of this one nothing, is neither waited for nor counted on', () => {
+test('a peer with estimates only for other proof types is neither waited for nor counted', () => {
 	const { bench, works } = provers();
 	const [work] = works as [Partition];
 	const other = bench.id('other');
@@ -44,7 +44,7 @@ test('who tells what proofs of other sizes take, and of this one nothing, is nei
 	const told = (proofType: PoStProofType) => ({ proofType, device: 'cpu', p50Ms: 1, p95Ms: 1, p99Ms: 1 });
 	const ours = told(work.item.proofType);
 	for (const [estimates, fitting, ms] of [
-		// Five items in two slots, by the guess of ten seconds a proof.
+		// Five partitions in two slots, at the default of 10 s per proof.
 		[[], true, 30_000],
 		[[told(13)], false, 50_000],
 		[[told(13), ours], true, 3],
@@ -59,7 +59,7 @@ test('who tells what proofs of other sizes take, and of this one nothing, is nei
 	assert.equal(canProve(bench.state, other, work), false, 'without a slot');
 });
 
-/** The roster gives the node more slots than it has in service, one; it holds so many leases. */
+/** A node with one slot in service, more in the roster, and the given number of leases. */
 function busy(jobs: number, rosterSlots: number) {
 	const { bench, works } = provers();
 	const { state } = bench;
@@ -68,7 +68,7 @@ function busy(jobs: number, rosterSlots: number) {
 	return { bench, state, work: works.at(-1) as Partition };
 }
 
-test('a survivor takes what has lost its holder on top of its one item ahead, as far as the roster lets leases go', () => {
+test('a busy node queues abandoned partitions up to its lease quota', () => {
 	const orphaned = (jobs: number, rosterSlots: number): number | null => {
 		const { bench, state, work } = busy(jobs, rosterSlots);
 		claimOf(bench.state, work).lastHolder = bench.id('other');
@@ -81,7 +81,7 @@ test('a survivor takes what has lost its holder on top of its one item ahead, as
 	assert.equal(orphaned(2, 1), null);
 });
 
-test('what nobody held waits for a slot, and so does an orphan that a member with a free slot can take', () => {
+test('a busy node does not queue a new partition, or an abandoned one that a free prover can take', () => {
 	const { bench, state, work } = busy(2, 3);
 	assert.equal(claimDelayMs(state, work), null);
 	claimOf(bench.state, work).lastHolder = bench.id('other');

@@ -27,7 +27,7 @@ test('the order of two live leases is total: antisymmetric and transitive', () =
 	);
 });
 
-test('progress goes before term, term before rank, rank before id', () => {
+test('leases are ordered by progress, term, rank and id', () => {
 	const base = { node: nodeId('m'), rank: 5, lease: lease({ term: 2 }) };
 	const wins = (other: typeof base): boolean => compareContenders(other, base, 1) < 0;
 	assert.ok(wins({ ...base, node: nodeId('z'), rank: 9, lease: lease({ term: 1, workSeconds: 5 }) }));
@@ -37,13 +37,13 @@ test('progress goes before term, term before rank, rank before id', () => {
 	assert.ok(!wins({ ...base, node: nodeId('z') }));
 });
 
-test('a term far above the lowest live one wins nothing', () => {
+test('a term far above the lowest live term gives no advantage', () => {
 	const honest = { node: nodeId('a'), rank: 1, lease: lease({ term: 1 }) };
 	const liar = { node: nodeId('b'), rank: 9, lease: lease({ term: 1_000 }) };
 	assert.ok(compareContenders(honest, liar, 1) < 0);
 });
 
-test('under five seconds of work every lease is as good as the next', () => {
+test('progress does not count in the first five seconds', () => {
 	assert.equal(progressBucket(lease({ permille: 900, workSeconds: 4 })), 0);
 	assert.equal(progressBucket(lease({ permille: 0, workSeconds: 5 })), 1);
 	assert.equal(progressBucket(lease({ permille: 124, workSeconds: 5 })), 1);

@@ -1,4 +1,4 @@
-/** What a gather makes of streams that stand still, when the latest start time has come. */
+/** How a gather handles slow and stalled streams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
@@ -11,7 +11,7 @@ import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../
 const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
 const work = workItem('corenet', challenge, due);
 const LATE = challenge.close - limits.marginEpochs;
-/** Half of what is left after the latest start: 4 epochs of 30 s. */
+/** Half of the safety margin: 4 epochs of 30 s. */
 const IN_LINE_MS = (limits.marginEpochs * 30_000) / 2;
 
 /** The latest start has come: one holder has delivered its two sectors, the other one is asked for 3 and 4. */
@@ -43,7 +43,7 @@ function halfGathered(quick: readonly number[] = [1, 2]): CoreBench {
 	return bench;
 }
 
-/** A batch of the slow holder, once or every second, and milliseconds from then until the missing sectors are left out. */
+/** The slow holder sends a batch once or every second. Returns the time until the missing sectors are skipped. */
 function msUntilSkip(
 	bench: CoreBench,
 	ok: readonly number[],
@@ -60,7 +60,7 @@ function msUntilSkip(
 			// The other storage member lacks the sectors.
 			if (effect.type === 'gather')
 				effects.push(...bench.give({ type: 'gather-ended', work: work.id, peer: bench.id('quick'), code: null }));
-			// The directory knows nobody.
+			// The DHT has no providers.
 			if (effect.type === 'find-holders') effects.push(...bench.give({ ...effect, type: 'holders-found', peers: [] }));
 		}
 		if (effects.some(isSkip)) return bench.now - from;
@@ -69,23 +69,23 @@ function msUntilSkip(
 	return Number.POSITIVE_INFINITY;
 }
 
-/** The time that a stream may wait in line, less what a proof takes and what has passed since the latest start. */
+/** Expects the queueing allowance, minus the proof time and the time since the latest start. */
 function assertInLine(ms: number): void {
 	assert.ok(ms >= IN_LINE_MS - 15_000 && ms <= IN_LINE_MS, `after ${ms} ms`);
 }
 
-test('a stream that has brought nothing yet may wait in line: its sectors are not left out for that', () => {
+test('a stream that has not started may be queued, so its sectors are not skipped yet', () => {
 	assertInLine(msUntilSkip(halfGathered(), []));
 });
 
-test('a stream that has begun and stops is given up after the time of a stall', () => {
+test('a stream that stops midway is abandoned after the stall timeout', () => {
 	const bench = halfGathered();
 	const ms = msUntilSkip(bench, [3]);
 	assert.ok(ms >= limits.gatherStallMs && ms <= limits.gatherStallMs + 2_000, `after ${ms} ms`);
 	assert.deepEqual([...(bench.state.jobs.get(work.id)?.skipped ?? [])], [4]);
 });
 
-test('what a slow holder owes is asked of an idle one too after a while, however steadily the slow one brings a little', () => {
+test('the sectors of a slow but steady holder are also requested from an idle one', () => {
 	const bench = halfGathered([1, 2]);
 	bench.hear('quick', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1, 2, 3, 4]) } }, LATE);
 	const from = bench.now;
@@ -117,11 +117,11 @@ test('a holder whose stream breaks off after a sector is asked for the rest at o
 	);
 });
 
-test('only a sector shows that a stream has begun: the word that one cannot be opened may come before its turn', () => {
+test('a stream counts as started only after a sector arrives, not after an error', () => {
 	assertInLine(msUntilSkip(halfGathered(), [], [{ sector: sectorNumber(3), code: 'unavailable' }]));
 });
 
-test('a sector whose holder has not connected yet is waited for, whatever a connected one refuses', () => {
+test('a holder that has not connected yet is waited for, even if a connected one refuses', () => {
 	const bench = halfGathered([1, 2, 3]);
 	const job = bench.state.jobs.get(work.id);
 	assert.ok(job !== undefined);
@@ -149,7 +149,7 @@ test('a sector whose holder has not connected yet is waited for, whatever a conn
 	assert.ok((job.gatheredAt ?? 0) >= job.startedAt + limits.gatherHolderMs);
 });
 
-test('what is gathered for a challenge that a reorg has replaced is let go', () => {
+test('a gather is released when a reorg replaces its challenge', () => {
 	const bench = halfGathered();
 	const other = { ...challenge, randomness: hex32(`${'44'.repeat(31)}04`) };
 	const view = {
@@ -164,7 +164,7 @@ test('what is gathered for a challenge that a reorg has replaced is let go', () 
 	assert.ok(effects.some((effect) => effect.type === 'decision' && effect.decision.reason === 'not-due'));
 });
 
-test('a node whose key is in use elsewhere declares no sector faulty', () => {
+test('a node with a cloned key skips no sectors', () => {
 	const bench = halfGathered();
 	bench.state.catchUp.completed = 1;
 	const { incarnation, sequence } = bench.state.identity;
@@ -175,7 +175,7 @@ test('a node whose key is in use elsewhere declares no sector faulty', () => {
 	assert.ok(!bench.state.jobs.has(work.id), 'its lease is free for others');
 });
 
-test('what was gathered is kept for its proof until the job ends', () => {
+test('the spool is pinned until the job ends', () => {
 	const bench = halfGathered();
 	for (const slot of bench.state.slots.names) bench.state.slots.busy.set(slot, workIdOf('77'.repeat(32)));
 	const peer = bench.id('slow');
@@ -210,7 +210,7 @@ function nineHolders(): CoreBench {
 	return bench;
 }
 
-test('so many holders are streamed from at a time, and those that pause take nobody else’s place', () => {
+test('concurrent streams are limited, and holders in backoff do not use one', () => {
 	const bench = nineHolders();
 	const [job] = bench.state.jobs.values();
 	assert.ok(job !== undefined);
@@ -230,12 +230,15 @@ test('so many holders are streamed from at a time, and those that pause take nob
 	assert.equal(bench.state.jobs.has(job.work), true, 'and nothing was given up meanwhile');
 });
 
-test('half of the time after the latest start is the most that a holder is waited for, whatever it brings meanwhile', () => {
+test('a holder is waited for at most half of the safety margin, even if it makes progress', () => {
 	const fault = { sector: sectorNumber(9), code: 'unavailable' } as const;
 	assertInLine(msUntilSkip(halfGathered(), [1], [fault], true));
 });
 
-/** A prover among so many members; `near` holds three of four sectors and has a connection, `far` the fourth and none. */
+/**
+ * A prover in a mesh of the given size. `near` is connected and stores three sectors. `far` is not and stores the
+ * fourth.
+ */
 class SparseBench extends CoreBench {
 	constructor(members: number) {
 		const idle = Array.from({ length: members - 3 }, (_, i) => [`idle${i}`, []] as const);
@@ -252,7 +255,7 @@ class SparseBench extends CoreBench {
 		this.give({ type: 'connected', peer: this.id('near') });
 	}
 
-	/** A new epoch, in which both holders are heard. */
+	/** Advances to an epoch in which both holders send a record. */
 	see(at: number): readonly Effect[] {
 		for (const name of ['near', 'far']) this.hear(name, { kind: 'rec', body: idleRecord() }, at);
 		const sender = { address: 'f1sender', nonce: 0, pool: [] };
@@ -265,7 +268,7 @@ class SparseBench extends CoreBench {
 	}
 }
 
-test('a holder without a connection is asked where the mesh is too large for one to everybody, if it was heard lately', () => {
+test('in a large mesh, a recently seen holder is asked even without a connection', () => {
 	for (const [members, isAsked] of [
 		[limits.fullMeshPeers, false],
 		[limits.fullMeshPeers + 1, true],
@@ -276,7 +279,7 @@ test('a holder without a connection is asked where the mesh is too large for one
 	}
 });
 
-test('a holder that takes each connection and closes it is not waited for until the close', () => {
+test('a holder that keeps closing its connections does not delay the proof until the close', () => {
 	const bench = new SparseBench(limits.fullMeshPeers + 1);
 	const far = bench.id('far');
 	let isLeftOut = false;

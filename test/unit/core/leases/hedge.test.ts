@@ -1,4 +1,4 @@
-/** Second and third copies: when they are wanted, who makes them, and what they never push aside. */
+/** When backup proofs start, and who runs them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
@@ -9,11 +9,11 @@ import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf, OTHERS, slotFor } from '../../../support/claim-bench.ts';
 import { idleRecord, MINER, OTHER_MINER } from '../../../support/core.ts';
 
-/** What a small proof is taken to last before one was measured. */
+/** The default estimate for a small proof. */
 const P95_MS = 10_000;
 const SLOW_MS = (P95_MS * 15) / 10;
 
-/** An item that p holds and renews, and all others idle. */
+/** A partition leased by p, with all other provers idle. */
 function held(bench: ClaimBench, item: WorkItem, lease: () => Partial<Lease> = () => ({})): () => void {
 	const renew = (): void => {
 		bench.beacon('p', [leaseOf(item, lease())]);
@@ -23,12 +23,12 @@ function held(bench: ClaimBench, item: WorkItem, lease: () => Partial<Lease> = (
 	return renew;
 }
 
-/** The epoch that all chain members tell. */
+/** All chain nodes report this epoch. */
 function setEpoch(bench: ClaimBench, at: number): void {
 	for (const name of ['a', 'b']) bench.hear(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, at);
 }
 
-/** An item of which this node is the i-th of those that do not hold it. */
+/** A partition for which this node has the given rank among the idle provers. */
 function itemOfIdleRank(bench: ClaimBench, rank: number): WorkItem {
 	for (let partition = 0; partition < 1_000; partition++) {
 		const item = itemOf(partition);
@@ -38,14 +38,14 @@ function itemOfIdleRank(bench: ClaimBench, rank: number): WorkItem {
 	throw new Error('no item has this rank');
 }
 
-test('a holder that renews its lease and does not get on is hedged after 1.5 x the estimate, not before', () => {
+test('a holder that renews without progress is hedged after 1.5 x the estimate, not before', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const renew = held(bench, itemOf(0));
 	const waited = bench.msUntil('hedge', 60_000, renew);
 	assert.ok(waited !== null && waited > SLOW_MS && waited <= SLOW_MS + 2 * limits.tickMs, `${waited}`);
 });
 
-test('a holder that tells progress and brings no result is hedged as well', () => {
+test('a holder that reports progress but delivers no result is hedged too', () => {
 	const bench = new ClaimBench({ others: 1 });
 	let permille = 0;
 	const renew = held(bench, itemOf(0), () => {
@@ -56,7 +56,7 @@ test('a holder that tells progress and brings no result is hedged as well', () =
 	assert.ok(waited !== null && waited <= SLOW_MS + 2 * limits.tickMs, `${waited}`);
 });
 
-test('of the idle members one starts the second copy, the others wait a step for each one before them', () => {
+test('idle provers start a backup in rank order, one step apart', () => {
 	for (const rank of [0, 1, 4]) {
 		const bench = new ClaimBench({ others: 6 });
 		const item = itemOfIdleRank(bench, rank);
@@ -70,7 +70,7 @@ test('of the idle members one starts the second copy, the others wait a step for
 	}
 });
 
-test('a second copy is no reason for a third before the point of no return, until it is slow itself', () => {
+test('before the point of no return, a third copy starts only if the second is slow too', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const item = itemOf(0);
 	const renewFirst = held(bench, item);
@@ -82,7 +82,7 @@ test('a second copy is no reason for a third before the point of no return, unti
 	assert.ok(waited !== null && waited > SLOW_MS && waited <= SLOW_MS + 3 * limits.tickMs, `${waited}`);
 });
 
-test('a copy begun since another is slow does not yield to it, however far that one says it is', () => {
+test('a backup does not yield to the slow lease, whatever progress that reports', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const item = itemOf(0);
 	const renew = held(bench, item, () => ({ backup: true, permille: 999, workSeconds: 3_600 }));
@@ -93,7 +93,7 @@ test('a copy begun since another is slow does not yield to it, however far that 
 	}
 });
 
-test('speculation waits while work without any lease wants the slot', () => {
+test('no backup starts while an unclaimed partition needs the slot', () => {
 	const bench = new ClaimBench({ others: 4, slots: 1 });
 	const renew = held(bench, itemOfIdleRank(bench, 0));
 	const open = bench.itemOfRank(4);
@@ -111,7 +111,7 @@ test('speculation waits while work without any lease wants the slot', () => {
 	assert.equal(decided(told, 'claim')[0]?.work, open.id);
 });
 
-test('past the point of no return two copies run and then three, whatever the leases say', () => {
+test('past the point of no return two copies run, and later three', () => {
 	for (const [left, others, hedged] of [
 		[1.6 * P95_MS + 2_000, ['p'], false],
 		[1.6 * P95_MS - 1_000, ['p'], true],
@@ -133,7 +133,7 @@ test('past the point of no return two copies run and then three, whatever the le
 	}
 });
 
-test('a second copy is begun when the slot that makes it needs the time, however slow another one is', () => {
+test('a backup is timed by the slot that would run it', () => {
 	const bench = new ClaimBench({ others: 1, slots: 2 });
 	for (const [slot, ms] of [
 		['slot0', 4 * P95_MS],
@@ -150,7 +150,7 @@ test('a second copy is begun when the slot that makes it needs the time, however
 	assert.ok(waited !== null && Math.abs(waited - expected) <= 2 * limits.tickMs, `${waited}`);
 });
 
-test('no copy is begun for a slot that is busy with what another one could prove as well', () => {
+test('no backup is queued for a slot that is busy with a job that could run elsewhere', () => {
 	const slotFilters = [{ slot: 'slot1', proofTypes: null, miners: [OTHER_MINER], readsOwnStorage: false }];
 	const bench = new ClaimBench({ others: 1, slots: 2, config: { slotFilters } });
 	for (let i = 0; i < 2; i++) {
@@ -163,7 +163,7 @@ test('no copy is begun for a slot that is busy with what another one could prove
 	assert.equal(bench.msUntil('hedge', 60_000, held(bench, itemOf(0))), null);
 });
 
-test('members who hold leases and do nothing keep nobody from the item, however many they are', () => {
+test('no number of idle lease holders can block a partition', () => {
 	const bench = new ClaimBench({ others: 4 });
 	const item = itemOf(0);
 	const lazy = OTHERS.slice(0, 3);
@@ -176,7 +176,7 @@ test('members who hold leases and do nothing keep nobody from the item, however 
 	assert.ok(waited !== null && waited > SLOW_MS && waited <= SLOW_MS + 2 * limits.tickMs, `${waited}`);
 });
 
-test('a holder that tells of ever new terms and phases is hedged once its lease is as old as all of them may take', () => {
+test('a holder cannot avoid a hedge by changing its term or phase', () => {
 	const bench = new ClaimBench({ others: 1 });
 	let term = 0;
 	const renew = held(bench, itemOf(0), () => ({ term: ++term, phase: term % 2 === 0 ? 'gather' : 'prove' }));
@@ -184,9 +184,9 @@ test('a holder that tells of ever new terms and phases is hedged once its lease 
 	assert.ok(waited !== null && waited > 4 * P95_MS && waited <= 4 * P95_MS + 2 * limits.tickMs, `${waited}`);
 });
 
-test('a holder that lets go of its lease for a moment now and then gains no time by it', () => {
+test('a holder cannot avoid a hedge by briefly releasing its lease', () => {
 	const bench = new ClaimBench({ others: 2 });
-	// Another one ranks before this node, and would take it up first.
+	// Another prover ranks before this node and would claim first.
 	const item = bench.itemOfRank(2);
 	const renew = held(bench, item);
 	let ticks = 0;
@@ -198,7 +198,7 @@ test('a holder that lets go of its lease for a moment now and then gains no time
 	assert.ok(waited !== null && waited <= mostMs, `${waited}`);
 });
 
-/** Four of eight provers, one of them with a lease on the item, have fallen silent together, and their probes as well. */
+/** Four of eight provers, including the lease holder, go silent together and fail their probes. */
 function splitOff(bench: ClaimBench, item: WorkItem): () => void {
 	const rest = bench.others.slice(4);
 	const lost = bench.others.slice(0, 4);
@@ -208,13 +208,13 @@ function splitOff(bench: ClaimBench, item: WorkItem): () => void {
 	for (const name of lost) bench.beacon(name, name === 'p' ? [leaseOf(item)] : [leaseOf(itemOf(99))]);
 	bench.announce(item);
 	bench.msUntil('hedge', limits.leaseMs, beacon);
-	// The holder's last: until three are known to be silent, the first ones look like single deaths.
+	// Fail the holder's probe last, because the first two failures look like individual deaths.
 	for (const name of lost.toReversed()) bench.give({ type: 'probed', peer: bench.id(name), alive: false });
 	for (const name of lost) assert.equal(bench.state.peers.get(bench.id(name))?.splitOff, true);
 	return beacon;
 }
 
-test('of members that fell silent together no lease is slow until no short split can be the cause', () => {
+test('leases across a split do not count as slow until the split timeout', () => {
 	const bench = new ClaimBench({ others: 8 });
 	const item = itemOfIdleRank(bench, 0);
 	const beacon = splitOff(bench, item);
@@ -223,7 +223,7 @@ test('of members that fell silent together no lease is slow until no short split
 	assert.ok(waited !== null && Math.abs(waited - expected) <= 2 * limits.tickMs, `${waited}`);
 });
 
-test('their leases are hedged once all that waits here would no longer fit in', () => {
+test('leases across a split are hedged at the latest start', () => {
 	const bench = new ClaimBench({ others: 8 });
 	const item = itemOfIdleRank(bench, 0);
 	splitOff(bench, item);
@@ -239,14 +239,14 @@ test('their leases are hedged once all that waits here would no longer fit in', 
 		}
 	};
 	beacon();
-	// Six items with the one of the split: two rounds for the five members that are left.
+	// Six partitions in total take the remaining five provers two rounds.
 	for (const known of held) bench.announce(known);
 	setEpoch(bench, item.close - limits.marginEpochs - 1);
 	const waited = bench.msUntil('hedge', 30_000, beacon);
 	assert.ok(waited !== null && Math.abs(waited - (30_000 - 2 * P95_MS)) <= 2 * limits.tickMs, `${waited}`);
 });
 
-test('members that prove for other miners only are not counted on for that', () => {
+test('during a split, provers for other miners do not count as capacity', () => {
 	const bench = new ClaimBench({ others: 8 });
 	const { roster } = bench.state.roster;
 	const elsewhere = bench.others.slice(4).map((name) => bench.id(name));
@@ -254,7 +254,7 @@ test('members that prove for other miners only are not counted on for that', () 
 	bench.give({ type: 'roster', roster: { ...roster, version: 2, peers }, hash: hex32('14'.repeat(32)) });
 	const item = itemOf(0);
 	const beacon = splitOff(bench, item);
-	// The lost ones hold it as well: two items, and one member that is left to prove them.
+	// This one is leased across the split too, which leaves two partitions for one prover.
 	bench.announce(itemOf(99));
 	setEpoch(bench, item.close - limits.marginEpochs - 1);
 	beacon();
@@ -262,7 +262,7 @@ test('members that prove for other miners only are not counted on for that', () 
 	assert.ok(waited !== null && Math.abs(waited - (30_000 - 2 * P95_MS)) <= 2 * limits.tickMs, `${waited}`);
 });
 
-test('past the point of no return an idle slot makes a copy, however many items of another miner wait for the slot beside it', () => {
+test('past the point of no return an idle slot runs a backup, even if another slot has a queue', () => {
 	const slotFilters = [slotFor('slot0', MINER), slotFor('slot1', OTHER_MINER)];
 	const bench = new ClaimBench({ others: 1, slots: 2, config: { slotFilters } });
 	for (let i = 0; i < 2; i++) bench.announce(bench.itemOfRank(0, { close: epoch(300) }));
@@ -278,7 +278,7 @@ test('past the point of no return an idle slot makes a copy, however many items 
 	assert.ok(bench.now - since <= 5_000, `after ${bench.now - since} ms`);
 });
 
-/** `p` makes an item past its point of no return, and this node a copy of it. */
+/** `p` proves a partition past its point of no return, and this node runs a backup. */
 function copying(bench: ClaimBench, more: () => void = () => undefined) {
 	const item = itemOf(3, { close: epoch(185) });
 	bench.give({ type: 'measured', proofType: 10, sectors: 4, ms: 300_000 });
@@ -296,7 +296,7 @@ function copying(bench: ClaimBench, more: () => void = () => undefined) {
 	return item;
 }
 
-test('a copy does not give way to an item that its slot does not take', () => {
+test('a backup is not displaced by a partition that its slot does not accept', () => {
 	const slotFilters = [slotFor('slot0', MINER), slotFor('slot1', OTHER_MINER)];
 	const bench = new ClaimBench({ slots: 2, others: 1, config: { slotFilters } });
 	const copy = copying(bench);
@@ -308,7 +308,7 @@ test('a copy does not give way to an item that its slot does not take', () => {
 	assert.equal(bench.state.jobs.get(copy.id), before);
 });
 
-test('of two members with copies one gives way to an item, the better-ranked one first', () => {
+test('of two provers with backups, the better-ranked one drops its backup first', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const copy = copying(bench, () =>
 		bench.beacon('q', [leaseOf(itemOf(3, { close: epoch(185) }), { backup: true, term: 2 })]),

@@ -1,4 +1,4 @@
-/** Which slots are counted on for an item, and what competes with it for them. */
+/** Which slots count as capacity for a partition, and what competes for them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect } from '../../../../src/core/api.ts';
@@ -10,12 +10,12 @@ import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, type ClaimBenchOptions, itemOf, slotFor } from '../../../support/claim-bench.ts';
 import { idleRecord, MINER, OTHER_MINER } from '../../../support/core.ts';
 
-/** What a small proof is taken to last before one was measured. */
+/** The default estimate for a small proof. */
 const PROOF_MS = 10_000;
 
 type Provers = Readonly<Record<string, { readonly slots: number; readonly miners: readonly ActorId[] }>>;
 
-/** Provers with so many slots, for these miners only. */
+/** Provers with the given slots and miners. */
 function meshOf(provers: Provers, options: ClaimBenchOptions = {}): ClaimBench {
 	const others = Object.keys(provers).filter((name) => name !== 'self');
 	const bench = new ClaimBench({ ...options, others: others.length });
@@ -28,7 +28,7 @@ function meshOf(provers: Provers, options: ClaimBenchOptions = {}): ClaimBench {
 	return bench;
 }
 
-/** So many items of the miner wait; one of them. */
+/** Makes several partitions of the miner due, and returns one. */
 function due(bench: ClaimBench, count: number, miner: ActorId = MINER): WorkItem {
 	const items = Array.from({ length: count }, (_, partition) => itemOf(partition, { miner }));
 	for (const item of items) bench.announce(item);
@@ -43,7 +43,7 @@ function rounds({ state }: ClaimBench, { id }: WorkItem): number {
 	return neededMs(state, work, currentLoad(state)) / PROOF_MS;
 }
 
-/** The chain members tell that the margin before the close of the item begins in so many milliseconds. */
+/** Sets the time left until the partition's safety margin begins. */
 function setLeft(bench: ClaimBench, item: WorkItem, ms: number): readonly Effect[] {
 	const epochs = Math.ceil(ms / 30_000);
 	const body = idleRecord({ chain: true, slots: 0 });
@@ -53,7 +53,7 @@ function setLeft(bench: ClaimBench, item: WorkItem, ms: number): readonly Effect
 	return bench.second();
 }
 
-test('slots that serve other miners only leave no more time, however many they are', () => {
+test('slots reserved for other miners add no capacity', () => {
 	const bench = meshOf({ self: { slots: 8, miners: [MINER] }, p: { slots: 96, miners: [OTHER_MINER] } });
 	const item = due(bench, 24);
 	assert.equal(rounds(bench, item), 3);
@@ -67,21 +67,21 @@ test('slots that serve other miners only leave no more time, however many they a
 	assert.equal(isLate(), true);
 });
 
-test('items that other slots prove leave no less time', () => {
+test('partitions that use other slots add no load', () => {
 	const bench = meshOf({ self: { slots: 8, miners: [MINER] }, p: { slots: 2, miners: [OTHER_MINER] } });
 	const item = due(bench, 8);
 	assert.equal(rounds(bench, due(bench, 20, OTHER_MINER)), 10);
 	assert.equal(rounds(bench, item), 1);
 });
 
-test('items of several miners that need the same slots are counted together', () => {
+test('partitions of several miners that share slots are counted together', () => {
 	const all = [MINER, OTHER_MINER];
 	for (const [self, p, q, items, expected] of [
 		[all, all, all, [4, 5], [3, 3]],
-		// What only one of them takes, and what all take.
+		// Only one prover accepts the first miner, and all accept the second.
 		[all, [OTHER_MINER], [OTHER_MINER], [1, 9], [4, 4]],
 		[all, [OTHER_MINER], [OTHER_MINER], [5, 1], [5, 2]],
-		// Each has a slot of its own and needs the one between them as well.
+		// Each miner has a dedicated slot and also needs the shared one.
 		[[MINER], all, [OTHER_MINER], [4, 4], [3, 3]],
 	] as const) {
 		const one = (miners: readonly ActorId[]) => ({ slots: 1, miners });
@@ -95,7 +95,7 @@ test('items of several miners that need the same slots are counted together', ()
 	}
 });
 
-test('a prover that is not heard any more is not counted on, one that starts is', () => {
+test('a silent prover does not count as capacity, and a starting one does', () => {
 	const bench = meshOf({ self: { slots: 1, miners: [] }, p: { slots: 1, miners: [] }, q: { slots: 2, miners: [] } });
 	const item = due(bench, 4);
 	assert.equal(rounds(bench, item), 1);
@@ -107,14 +107,14 @@ test('a prover that is not heard any more is not counted on, one that starts is'
 	assert.equal(rounds(bench, item), 2);
 });
 
-test('of this node the slots count that take the item', () => {
+test('only local slots that accept the partition count', () => {
 	const slotFilters = [slotFor('slot0', MINER), slotFor('slot1', OTHER_MINER), slotFor('slot2', OTHER_MINER)];
 	const bench = meshOf({ self: { slots: 3, miners: [] } }, { config: { slotFilters } });
 	assert.equal(rounds(bench, due(bench, 3)), 3);
 	assert.equal(rounds(bench, due(bench, 4, OTHER_MINER)), 2);
 });
 
-test('of this node each slot counts with its own time: a slow one hurries nothing that the fast one proves meanwhile', () => {
+test('each local slot counts with its own speed', () => {
 	const bench = meshOf({ self: { slots: 2, miners: [] } });
 	for (const [slot, ms] of [
 		['slot0', 4 * PROOF_MS],
@@ -127,14 +127,14 @@ test('of this node each slot counts with its own time: a slow one hurries nothin
 	assert.equal(rounds(bench, due(bench, 5)), 4);
 });
 
-test('what nobody present proves hurries nobody else', () => {
+test('partitions that no present prover accepts do not rush others', () => {
 	const bench = meshOf({ self: { slots: 1, miners: [MINER] }, p: { slots: 1, miners: [MINER] } });
 	const item = due(bench, 2);
 	assert.equal(rounds(bench, due(bench, 5, OTHER_MINER)), 5);
 	assert.equal(rounds(bench, item), 1);
 });
 
-test('more than the slots of its miner can prove is an alarm, whatever slots others have', () => {
+test("infeasible is raised when a miner's own slots are overloaded", () => {
 	for (const [leftMs, raised] of [
 		[3 * PROOF_MS + 5_000, false],
 		[3 * PROOF_MS - 1_000, true],

@@ -1,4 +1,4 @@
-/** One slot and one child: whose answer counts, and when a proof that stands still is given up. */
+/** Answers from the prover, and the detection of hung proofs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
@@ -14,7 +14,7 @@ function proofs(effects: readonly Effect[]): readonly EffectOf<'prove'>[] {
 	return effects.flatMap((effect) => (effect.type === 'prove' ? [effect] : []));
 }
 
-/** Lets the node claim the item and gather all of it; what it decided meanwhile. */
+/** Claims and gathers the partition, and returns the effects. */
 function begin(bench: ClaimBench): EffectOf<'prove'> {
 	for (let i = 0; i < 600; i++) {
 		const effects = [
@@ -36,7 +36,7 @@ function measured(bench: ClaimBench): void {
 	bench.give({ type: 'measured', proofType: item.proofType, sectors: 4, ms: P95_MS });
 }
 
-test('the answer of a proof that was given up neither ends the next one of its item nor frees its slot', () => {
+test('the answer of a cancelled proof does not affect the next attempt or its slot', () => {
 	const bench = new ClaimBench({ slots: 2 });
 	bench.announce(item);
 	const first = begin(bench);
@@ -57,7 +57,7 @@ test('the answer of a proof that was given up neither ends the next one of its i
 	assert.equal(bench.state.jobs.has(item.id), false);
 });
 
-test('what waits for a slot is given back when none is left that takes it, and a proof runs on', () => {
+test('when a slot goes out of service, its queued job is released and a running proof continues', () => {
 	const bench = new ClaimBench();
 	bench.announce(item);
 	begin(bench);
@@ -74,7 +74,7 @@ test('what waits for a slot is given back when none is left that takes it, and a
 	assert.deepEqual(decided(seconds(bench, 10), 'claim'), []);
 });
 
-test('a proof that stands still for twice its usual time is given up, the next attempt is given twice as long', () => {
+test('a proof stalled for twice its usual time is cancelled, and the next attempt gets twice as long', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
@@ -82,7 +82,7 @@ test('a proof that stands still for twice its usual time is given up, the next a
 	for (let attempt = 0; attempt < 3; attempt++, limitMs *= 2) {
 		const { slot } = begin(bench);
 		assert.deepEqual(decided(seconds(bench, limitMs / 1_000 - 5), 'release'), []);
-		// Any sign of progress begins the wait anew.
+		// Any progress restarts the timer.
 		bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'groth16', permille: 500 });
 		assert.deepEqual(decided(seconds(bench, limitMs / 1_000 - 5), 'release'), []);
 		const effects = seconds(bench, 10);
@@ -94,7 +94,7 @@ test('a proof that stands still for twice its usual time is given up, the next a
 	}
 });
 
-test('a proof in a slower slot is judged by what that one takes, and more patiently before one of its proofs has ended', () => {
+test("the hang timeout uses the slot's own estimate, and is longer for an untimed slot", () => {
 	const bench = new ClaimBench({ slots: 2 });
 	measured(bench);
 	bench.timeSlot('slot0', P95_MS);
@@ -107,7 +107,7 @@ test('a proof in a slower slot is judged by what that one takes, and more patien
 	assert.equal(decided(seconds(bench, (2 * P95_MS) / 1_000), 'release')[0]?.reason, 'prover-hung');
 });
 
-test('an item that another member has proven for long and gave up may be slow everywhere: the first attempt here has twice the time', () => {
+test("a peer's long failed attempt doubles the local hang timeout", () => {
 	for (const [heldMs, limitMs] of [
 		[P95_MS / 2, 2 * P95_MS],
 		[P95_MS + 5_000, 4 * P95_MS],
@@ -124,7 +124,7 @@ test('an item that another member has proven for long and gave up may be slow ev
 	}
 });
 
-test('from the point of no return on a proof that stands still is left to run: another one would come too late', () => {
+test('a stalled proof keeps running past the point of no return', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
@@ -138,7 +138,7 @@ test('from the point of no return on a proof that stands still is left to run: a
 	assert.equal(bench.state.jobs.get(item.id)?.phase, 'prove');
 });
 
-test('before any proof of this node has ended nobody knows how long one takes: none is given up', () => {
+test('no proof counts as hung before one has been timed', () => {
 	const bench = new ClaimBench({ others: 1 });
 	bench.beacon('p', [], { estimates: [{ proofType: item.proofType, device: 'cpu', p50Ms: 1, p95Ms: 1, p99Ms: 1 }] });
 	bench.announce(item);
@@ -146,7 +146,7 @@ test('before any proof of this node has ended nobody knows how long one takes: n
 	assert.deepEqual(decided(seconds(bench, (10 * limits.hedgeLeastMs) / 1_000), 'release'), []);
 });
 
-test('a proof that the library begins anew after our own prover failed is not given up: nobody knows what it takes', () => {
+test('a proof that fell back to the stock engine does not count as hung', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
@@ -158,7 +158,7 @@ test('a proof that the library begins anew after our own prover failed is not gi
 	assert.equal(decided(seconds(bench, (5 * P95_MS) / 1_000), 'release')[0]?.reason, 'prover-hung', 'the next one is');
 });
 
-test('a proof that does not verify says nothing of what a proof takes', () => {
+test('the duration of an invalid proof is not learned', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
@@ -175,7 +175,7 @@ test('a proof that does not verify says nothing of what a proof takes', () => {
 	}
 });
 
-test('a proof with a failed attempt of our own prover before it is no measure', () => {
+test('a duration that includes a failed attempt is not learned', () => {
 	const bench = new ClaimBench();
 	bench.announce(item);
 	const { slot } = begin(bench);
@@ -187,7 +187,7 @@ test('a proof with a failed attempt of our own prover before it is no measure', 
 	assert.equal(bench.state.durations.get(item.proofType), undefined);
 });
 
-test('the first proof of the library makes the times of our own prover forgotten', () => {
+test('the first proof after a fallback resets the learned durations', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);

@@ -1,4 +1,4 @@
-/** Deadlines as one prover lives them, second by second, while a holder of sectors is slow, flaky or dead. */
+/** One prover runs whole deadlines, second by second, with a slow, flaky or dead holder. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { epoch } from '../../../../src/domain/ids.ts';
@@ -21,18 +21,18 @@ for (const [what, far] of Object.entries({
 	'whose stream breaks after each sector': { far: () => 9_000, breaks: true },
 	'that is dead, beside slots that never take the miner': { far: () => null, beside: true },
 })) {
-	test(`a holder ${what} costs its sectors, and no partition`, () => {
+	test(`a holder ${what} loses only its own sectors`, () => {
 		const miners = [{ miner: MINER, due: { 160: 6 }, near: 600 }];
 		assert.deepEqual(missedIn({ miners, proofMs: 240_000, ...far }), []);
 	});
 }
 
-test('a slow gather spoils no estimate: a proof that hangs in the next deadline is given up in time to be made anew', () => {
+test('a slow gather does not inflate the hang timeout of the next deadline', () => {
 	const miners = [{ miner: MINER, due: { 160: 1, 260: 2 }, near: 600 }];
 	assert.deepEqual(missedIn({ miners, far: (at) => (at < 250 ? 8_000 : 0), proofMs: 180_000, hangs: 1 }), []);
 });
 
-test('what waits for a slow holder keeps no slot from what is at hand', () => {
+test('a job waiting for a slow holder does not block partitions whose sectors are available', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 2 }, near: 600 },
 		{ miner: OTHER_MINER, due: { 164: 6 }, near: SECTORS },
@@ -44,12 +44,12 @@ test('what waits for a slow holder keeps no slot from what is at hand', () => {
 	assert.deepEqual(world.missed(), []);
 });
 
-test('what has no proof yet goes before what is to have a better one', () => {
+test('an unproven partition goes before improving a result', () => {
 	const miners = [{ miner: MINER, due: { 160: 10 }, near: 900 }];
 	assert.deepEqual(missedIn({ miners, far: (at) => (at < 195 ? null : 0), proofMs: 200_000 }), []);
 });
 
-test('a takeover near the latest start waits for no holder until it is too late', () => {
+test('a takeover near the latest start stops waiting for holders in time', () => {
 	const miners = [{ miner: MINER, due: { 160: 1 }, near: 900 }];
 	for (const from of [211, 212, 213, 214]) {
 		for (const everyMs of [2_000, 3_000]) {
@@ -59,7 +59,7 @@ test('a takeover near the latest start waits for no holder until it is too late'
 	}
 });
 
-test('what waited for an absent holder waits for no proof behind which it comes too late', () => {
+test('a job delayed by an absent holder preempts a proof that would make it late', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: 990 },
 		{ miner: OTHER_MINER, due: { 210: 2 }, near: SECTORS },
@@ -67,7 +67,7 @@ test('what waited for an absent holder waits for no proof behind which it comes 
 	assert.deepEqual(missedIn({ miners, far: () => null, proofMs: 420_000 }), []);
 });
 
-test('a dry run pushes no due proof aside', () => {
+test('a dry run never preempts a real proof', () => {
 	const miners = [
 		{ miner: MINER, due: { 460: 2 }, near: SECTORS },
 		{ miner: OTHER_MINER, due: {}, near: SECTORS - 1 },
@@ -86,7 +86,7 @@ test('a dry run pushes no due proof aside', () => {
 	assert.equal(world.begun, 3, 'one proof each');
 });
 
-test('a copy ends that leaves out as much as a result that is there', () => {
+test('a job stops when a known result skips no more sectors than it would', () => {
 	const miners = [{ miner: MINER, due: { 160: 1 }, near: 900 }];
 	const world = new ProverWorld({ miners, far: () => null, proofMs: 600_000, beside: true });
 	// Past the latest start.
@@ -104,7 +104,7 @@ for (const [first, later, shift, proofMs] of [
 	[2, 10, 4, 120_000],
 	[2, 5, 12, 180_000],
 ] as const) {
-	test(`what closes later and needs the same slot hurries what closes first: ${later} of them, ${shift} epochs later`, () => {
+	test(`later partitions on the same slot move the latest start forward: ${later} of them, ${shift} epochs later`, () => {
 		const miners = [
 			{ miner: MINER, due: { 160: first }, near: 600 },
 			{ miner: OTHER_MINER, due: { [160 + shift]: later }, near: 600 },
@@ -118,7 +118,7 @@ for (const [later, shift, back, everyMs, proofMs] of [
 	[4, 20, 185, 10_000, 300_000],
 	[6, 5, 182, 8_000, 200_000],
 ] as const) {
-	test(`a better proof that waits for sectors keeps none from ${later} partitions that have no proof yet`, () => {
+	test(`an improvement that waits for sectors does not block ${later} unproven partitions`, () => {
 		const miners = [
 			{ miner: MINER, due: { 160: 2 }, near: 900 },
 			{ miner: OTHER_MINER, due: { [160 + shift]: later }, near: 900 },
@@ -128,7 +128,7 @@ for (const [later, shift, back, everyMs, proofMs] of [
 	});
 }
 
-test('a partition that is being proven keeps no other slot from a better proof', () => {
+test('a running proof does not stop another slot from improving a result', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
 		{ miner: OTHER_MINER, due: { 150: 1 }, near: 900 },
@@ -139,7 +139,7 @@ test('a partition that is being proven keeps no other slot from a better proof',
 	assert.deepEqual(world.leftOut(), [0, 100]);
 });
 
-test('what has just begun and closes much later begins anew behind a better proof', () => {
+test('an improvement preempts a fresh proof that closes much later', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
 		{ miner: OTHER_MINER, due: { 207: 1 }, near: SECTORS },
@@ -149,7 +149,7 @@ test('what has just begun and closes much later begins anew behind a better proo
 	assert.deepEqual(world.leftOut(), [0, 0]);
 });
 
-test('a better proof that would come too late keeps no slot from one that comes in time', () => {
+test('an improvement that would be late does not block one that is in time', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: SECTORS },
 		{ miner: OTHER_MINER, due: { 165: 2 }, near: SECTORS },
@@ -159,7 +159,7 @@ test('a better proof that would come too late keeps no slot from one that comes 
 	assert.deepEqual(world.leftOut(), [100, 0, 100]);
 });
 
-test('of two partitions that are begun at the same moment the first to close goes first', () => {
+test('of two jobs started together, the earlier close is proven first', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: 600 },
 		{ miner: OTHER_MINER, due: { 162: 1 }, near: 600 },
@@ -167,7 +167,7 @@ test('of two partitions that are begun at the same moment the first to close goe
 	assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs: 150_000 }), []);
 });
 
-test('a free slot is kept for what must begin before a less urgent proof would end', () => {
+test('a free slot is reserved for a job that cannot wait for a less urgent proof', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 3 }, near: 600 },
 		{ miner: OTHER_MINER, due: { 184: 6 }, near: SECTORS },
@@ -175,7 +175,7 @@ test('a free slot is kept for what must begin before a less urgent proof would e
 	assert.deepEqual(missedIn({ miners, far: () => 8_000, proofMs: 180_000 }), []);
 });
 
-test('what waits for a slot that is kept hurries what it is kept for', () => {
+test('a job waiting behind a reserved slot shortens the gather that it is reserved for', () => {
 	const miners = [
 		{ miner: MINER, due: { 160: 1 }, near: 600 },
 		{ miner: OTHER_MINER, due: { 176: 2 }, near: SECTORS },

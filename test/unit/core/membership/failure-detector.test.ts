@@ -1,4 +1,4 @@
-/** Who counts as alive: silence is probed before it ends a lease, and silence of many is a split. */
+/** Probes, lease expiry and split detection. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
@@ -10,7 +10,7 @@ import { idleRecord } from '../../../support/core.ts';
 const probes = (effects: readonly Effect[]): readonly EffectOf<'probe'>[] =>
 	effects.flatMap((effect) => (effect.type === 'probe' ? [effect] : []));
 
-/** An item that p holds; p and nobody else has gone silent. */
+/** A partition leased by p, which is the only silent peer. */
 function heldBySilent(): ClaimBench {
 	const bench = new ClaimBench({ others: 1 });
 	bench.beacon('p', [leaseOf(itemOf(0))]);
@@ -18,7 +18,7 @@ function heldBySilent(): ClaimBench {
 	return bench;
 }
 
-/** Lets time pass without records of the provers; what was asked and decided meanwhile. */
+/** Advances time without records from the provers, and returns the effects. */
 function silence(bench: ClaimBench, ms: number): readonly Effect[] {
 	const effects: Effect[] = [];
 	for (let i = 0; i < ms / limits.tickMs; i++) {
@@ -28,7 +28,7 @@ function silence(bench: ClaimBench, ms: number): readonly Effect[] {
 	return effects;
 }
 
-test('silence alone ends no lease: the holder is probed first, and one that answers keeps it', () => {
+test('silence alone does not expire a lease: a holder that answers the probe keeps it', () => {
 	const bench = heldBySilent();
 	const before = silence(bench, limits.leaseMs - limits.probeMs - limits.tickMs);
 	assert.deepEqual(probes(before), []);
@@ -36,14 +36,14 @@ test('silence alone ends no lease: the holder is probed first, and one that answ
 		probes(silence(bench, 2 * limits.tickMs)).map(({ peer }) => peer),
 		[bench.id('p')],
 	);
-	// The answer is late: while it is awaited nothing is decided.
+	// Nothing is decided while the probe is in flight.
 	assert.deepEqual(decided(silence(bench, 5_000), 'takeover'), []);
 	const alive = [...bench.give({ type: 'probed', peer: bench.id('p'), alive: true }), ...silence(bench, 9_000)];
 	assert.deepEqual(decided(alive, 'takeover'), []);
 	assert.equal(probes(silence(bench, 3_000)).length, 1, 'it is probed again when it stays silent');
 });
 
-test('a holder that no probe reaches is dead, and whoever is next takes over', () => {
+test('a holder that fails all probes is presumed dead, and the next in rank takes over', () => {
 	const bench = heldBySilent();
 	silence(bench, limits.leaseMs);
 	const effects = [...bench.give({ type: 'probed', peer: bench.id('p'), alive: false }), ...silence(bench, 3_000)];
@@ -51,7 +51,7 @@ test('a holder that no probe reaches is dead, and whoever is next takes over', (
 	assert.equal(decided(effects, 'takeover').length, 1);
 });
 
-test('a holder that speaks while it is probed is alive, whatever the probes say', () => {
+test("a record that arrives during a probe outweighs the probe's failure", () => {
 	const bench = heldBySilent();
 	assert.equal(probes(silence(bench, limits.leaseMs - limits.probeMs + limits.tickMs)).length, 1);
 	bench.now += 100;
@@ -62,7 +62,7 @@ test('a holder that speaks while it is probed is alive, whatever the probes say'
 	assert.deepEqual(decided(effects, 'takeover'), []);
 });
 
-test('a reset connection asks for the probe at once and is told to others, who probe for themselves', () => {
+test('a connection reset triggers a probe and is reported to peers, which probe too', () => {
 	const bench = heldBySilent();
 	const seen = bench.give({ type: 'disconnected', peer: bench.id('p'), cause: 'reset' });
 	assert.equal(probes([...seen, ...silence(bench, limits.tickMs)]).length, 1);
@@ -77,7 +77,7 @@ test('a reset connection asks for the probe at once and is told to others, who p
 	assert.deepEqual(probes([...effects, ...silence(closed, limits.tickMs)]), []);
 });
 
-test('when many fall silent together their leases are honoured: the network is split rather than they dead', () => {
+test('when many peers go silent together, it counts as a split and their leases stay live', () => {
 	for (const [cause, vanished] of [
 		['silence', true],
 		['reset', false],
@@ -96,13 +96,13 @@ test('when many fall silent together their leases are honoured: the network is s
 			for (const name of bench.others.slice(4)) bench.beacon(name);
 			effects.push(...silence(bench, 1_000));
 		}
-		// Until three of them are known to be silent, the first ones look like single deaths.
+		// The first two failures look like individual deaths.
 		const taken = decided(effects, 'takeover').length + decided(effects, 'claim').length;
 		assert.equal(taken <= 2, vanished, `${cause}: ${taken} taken over`);
 	}
 });
 
-test('when a holder is found silent the idle are asked, too, so that a split shows before the next lease has lapsed', () => {
+test('a silent holder triggers probes of idle peers, so that a split is detected early', () => {
 	const bench = new ClaimBench({ others: 8, slots: 4 });
 	const items = [itemOf(0), itemOf(1)] as const;
 	const [first = '', second = '', ...rest] = bench.others;
@@ -129,7 +129,7 @@ test('when a holder is found silent the idle are asked, too, so that a split sho
 	);
 });
 
-test('what a relay tells is no sign of life beyond its age there', () => {
+test('a relayed record is dated by its age at the relay', () => {
 	const bench = heldBySilent();
 	silence(bench, 9_000);
 	const body = idleRecord({ leases: [leaseOf(itemOf(0), { permille: 10 })] });
@@ -146,7 +146,7 @@ test('what a relay tells is no sign of life beyond its age there', () => {
 	assert.equal(probes(silence(bench, limits.leaseMs - limits.probeMs - 8_000 + limits.tickMs)).length, 1);
 });
 
-test('a node whose own ticks come late is patient with others', () => {
+test('late local ticks lengthen the timeouts for peers', () => {
 	const bench = heldBySilent();
 	const peer = peerOf(bench.state, bench.id('p'));
 	const before = leaseTimeoutMs(bench.state, peer);

@@ -1,4 +1,4 @@
-/** The place of a statement among those of its author: it only ever rises, whatever is lost, and nobody else may say it. */
+/** Statement versions strictly increase across crashes, and a cloned key is detected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -15,7 +15,7 @@ import { runs } from '../../../support/runs.ts';
 const sent = (effects: readonly Effect[]): readonly Envelope[] =>
 	effects.flatMap((effect) => (effect.type === 'publish' ? [effect.envelope] : []));
 
-test('no (incarnation, sequence) is used twice, wherever a node dies and whatever its disk had not synced', () => {
+test('no (incarnation, sequence) is used twice, whenever the node crashes and whatever writes it loses', () => {
 	const { config } = new CoreBench({ self: ['prover'], a: ['chain'] }).state;
 	const lives = fc.array(fc.record({ statements: fc.nat({ max: 2_300 }), torn: fc.boolean() }), {
 		minLength: 2,
@@ -36,10 +36,10 @@ test('no (incarnation, sequence) is used twice, wherever a node dies and whateve
 				let now = 0;
 				for (let made = 0; made <= statements; ) {
 					now += 250;
-					// A record whenever something changed: the sequence is what is looked at here.
+					// Force a record, to use up a sequence number.
 					state.recordChanged = true;
 					const { persist, after } = step(state, { type: 'tick' }, now);
-					// Power is lost before the last batch of a life is on disk: nothing of it has left.
+					// Power fails before the last batch is synced, so none of its statements were sent.
 					if (torn && made === statements) break;
 					write(persist);
 					const envelopes = sent(after);
@@ -58,7 +58,7 @@ test('no (incarnation, sequence) is used twice, wherever a node dies and whateve
 	);
 });
 
-test('a statement of the own identity from its own future is a cloned key: an alarm, and no further claim', () => {
+test('an own statement with a future version raises key-cloned and stops claims', () => {
 	const bench = new ClaimBench();
 	bench.state.catchUp.completed = 1;
 	const { incarnation, sequence } = bench.state.identity;
@@ -74,7 +74,7 @@ test('a statement of the own identity from its own future is a cloned key: an al
 	assert.deepEqual(decided([...bench.announce(itemOf(0)), ...bench.second()], 'claim'), []);
 });
 
-test('a node that remembers nothing begins with the time, so that it repeats nothing of a former life', () => {
+test('a node with an empty store uses the time as its incarnation', () => {
 	const { config } = new CoreBench({ self: ['prover'], a: ['chain'] }).state;
 	const life = (firstIncarnation: number, disk: [string, Uint8Array][]): number =>
 		createState({ ...config, firstIncarnation }, disk).identity.incarnation;
@@ -83,7 +83,7 @@ test('a node that remembers nothing begins with the time, so that it repeats not
 	assert.equal(life(1_790_000_100, [...bench.disk]), 1_790_000_001, 'a disk counts on');
 });
 
-test('a node that lost its disk, or got back an older one, goes on after its former life', () => {
+test('a node with a lost or rolled-back store continues after its previous incarnation', () => {
 	for (const lead of [8, 0]) {
 		const bench = new CoreBench({ self: ['prover'], a: ['chain'] });
 		const { incarnation: begun, sequence } = bench.state.identity;

@@ -39,7 +39,7 @@ test('a member that leaves moves only its own share', () => {
 	);
 });
 
-test('a member that joins, or whose weight grows, takes items and moves none between the others', () => {
+test('a new or heavier member moves keys only to itself', () => {
 	fc.assert(
 		fc.property(members, fc.nat(), fc.integer({ min: 0, max: 8 }), fc.string(), (nodes, index, more, key) => {
 			const grown = nodes[index % nodes.length]?.id;

@@ -9,7 +9,7 @@ import { CoreBench, published } from '../../../support/core.ts';
 const LIVES = 25;
 const BLOCK_AND_MORE = 1_200;
 
-/** One life after another on one disk; each ends without a word. */
+/** Successive runs on one store, each ended by a kill. */
 class Lives {
 	readonly bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
 	readonly #disk = this.bench.disk;
@@ -33,13 +33,13 @@ class Lives {
 	}
 }
 
-test('a life after a kill repeats no incarnation and sequence, however far the ones before it spoke', () => {
+test('a restarted node never repeats an incarnation and sequence', () => {
 	const lives = new Lives();
 	const said = new Set<string>();
 	for (let life = 0; life < LIVES; life++) {
 		lives.begin();
 		const effects = [...lives.give({ type: 'tick' })];
-		// Changes of slots are told at once: a few, or more than one block of reserved sequences.
+		// Each slot change publishes a record. Publish a few, or more than one reserved block.
 		const changes = life % 5 === 0 ? BLOCK_AND_MORE : life;
 		for (let i = 0; i < changes; i++) {
 			lives.now += limits.recordPauseMs;
@@ -55,7 +55,7 @@ test('a life after a kill repeats no incarnation and sequence, however far the o
 	}
 });
 
-test('a node killed with a lease tells that it holds none within a second of connecting, however long it was alone', () => {
+test('a node killed with a lease publishes its release within a second of reconnecting', () => {
 	const bench = new ClaimBench();
 	bench.announce(itemOf(0));
 	for (let i = 0; i < 4; i++) bench.second();

@@ -1,4 +1,4 @@
-/** What a storage member says of sectors that results leave out: when it objects, for how long, and when it takes a refusal back. */
+/** When a storage node objects to skips and retracts refusals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash } from '../../../../src/codec/work-id.ts';
@@ -13,7 +13,7 @@ import { CoreBench, DUE_CHALLENGE as challenge, MINER, published } from '../../.
 const NOW = 190;
 const all = Bitfield.of([0, 1, 2, 3]);
 
-/** A storage node that holds four sectors of each of these items and has opened them. */
+/** A storage node that has read four sectors of each partition. */
 function storage(partitions: number, open = all): CoreBench {
 	const made = new CoreBench({ self: ['storage', 'chain'], p: ['prover'], other: ['storage'] });
 	for (let i = 0; i < 24; i++) made.second();
@@ -35,7 +35,7 @@ function see(made: CoreBench, at: number, partitions: number): readonly Effect[]
 	return [...made.give({ type: 'head', epoch: epoch(at) }), ...made.give({ type: 'chain-view', view })];
 }
 
-/** A verified result of the prover that leaves these out. */
+/** Delivers a verified result that skips these sectors. */
 function prove(made: CoreBench, partition: number, skipped: Bitfield): readonly Effect[] {
 	const { id } = itemOf(partition);
 	const body = { work: id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
@@ -51,7 +51,7 @@ function told(effects: readonly Effect[]): readonly NodeRecord[] {
 	return published(effects, 'rec').flatMap((envelope) => (envelope.kind === 'rec' ? [envelope.body] : []));
 }
 
-test('each skipped sector is objected to once, however many items leave some out', () => {
+test('each skipped sector gets one objection, however many partitions have skips', () => {
 	const items = limits.recordObjections;
 	const made = storage(items);
 	const effects = Array.from({ length: items }, (_, i) => prove(made, i, all.subtract(Bitfield.of([3])))).flat();
@@ -62,7 +62,7 @@ test('each skipped sector is objected to once, however many items leave some out
 	assert.ok(told(later).length <= 3, 'nothing new is told');
 });
 
-test('of more objections than a record can tell each is told in turn', () => {
+test('objections that do not fit in one record are published in rotation', () => {
 	const items = limits.recordObjections;
 	const made = storage(items);
 	for (let i = 0; i < items; i++) prove(made, i, all.subtract(Bitfield.of([3])));
@@ -76,7 +76,7 @@ test('of more objections than a record can tell each is told in turn', () => {
 	assert.equal(seen.size, items);
 });
 
-test('what a better result includes is no longer told, what the next one leaves out is', () => {
+test('published objections follow the skips of the best result', () => {
 	const made = storage(1);
 	const sectors = (effects: readonly Effect[]): readonly SectorNumber[] | undefined =>
 		told(effects)
@@ -95,7 +95,7 @@ test('what a better result includes is no longer told, what the next one leaves 
 	assert.deepEqual(sectors(moved), [sectorNumber(3)]);
 });
 
-test('a refused sector that opens again is refused no more, here and elsewhere', () => {
+test('a refusal is retracted when the sector becomes readable', () => {
 	const made = storage(1, Bitfield.empty);
 	const { id } = itemOf(0);
 	const failed = [1, 2].map((sector) => ({ sector: sectorNumber(sector), code: 'unreadable' }));
@@ -111,7 +111,7 @@ test('a refused sector that opens again is refused no more, here and elsewhere',
 		assert.ok(newer !== undefined && newer.kind === 'ref' && refusal?.kind === 'ref');
 		const left = [...refusal.body.sectors.subtract(ok).intersect(newer.body.sectors)];
 		assert.deepEqual(refusals(), left);
-		// The same word by another member counts here as this node's does elsewhere.
+		// A peer's retraction has the same effect here.
 		made.hear('other', { kind: 'ref', body: refusal.body }, NOW + 1);
 		made.hear('other', { kind: 'ref', body: newer.body }, NOW + 1);
 		const theirs = made.state.refusals.get(id)?.get(made.id('other'));

@@ -1,4 +1,4 @@
-/** Until when a prover offers its result. */
+/** How long a prover republishes its result. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
@@ -44,17 +44,17 @@ function prover(skipped = Bitfield.empty): CoreBench {
 	return bench;
 }
 
-/** Offers made within so many of their pauses. */
+/** Counts the offers made in the given number of intervals. */
 function offers(bench: CoreBench, pauses: number): number {
 	let count = 0;
 	for (let ms = 0; ms < pauses * limits.offerMs; ms += 1_000) count += published(bench.second(), 'res').length;
 	return count;
 }
 
-test('a result is offered until three disks have it, a submitter’s among them', () => {
+test('a result is offered until three nodes store it, including a submitter', () => {
 	const bench = prover();
 	assert.equal(offers(bench, 2), 2);
-	// One of them may lie: two are not enough, and three without a submitter neither.
+	// Neither two replicas nor three without a submitter are enough.
 	bench.hear('p1', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 2);
 	bench.hear('p2', { kind: 'rec', body: telling }, NOW);
@@ -64,13 +64,13 @@ test('a result is offered until three disks have it, a submitter’s among them'
 	assert.equal(bench.state.results.get(item.id)?.acknowledged, true);
 });
 
-test('two disks are enough for none, although one of them is a submitter’s', () => {
+test('two replicas are not enough, even with a submitter', () => {
 	const bench = prover();
 	bench.hear('sub', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 2);
 });
 
-test('what nobody acknowledges is not offered for ever: sync finds it', () => {
+test('offers of an unacknowledged result eventually stop', () => {
 	const bench = prover();
 	let told = 0;
 	for (let i = 0; i < limits.offers + 5; i++) {
@@ -80,7 +80,7 @@ test('what nobody acknowledges is not offered for ever: sync finds it', () => {
 	assert.equal(told, limits.offers);
 });
 
-test('alarms about a proof that leaves sectors out name the first of them', () => {
+test('skip alarms list the first skipped sectors', () => {
 	const { state } = prover(Bitfield.of([2, 4]));
 	for (const code of ['many-skips', 'unbacked-skip']) {
 		const facts = state.alarms.get(`${code}/${item.id}`)?.alarm.facts;
@@ -88,7 +88,7 @@ test('alarms about a proof that leaves sectors out name the first of them', () =
 	}
 });
 
-test('a proof that an earlier life of this node stored is told as recovered, not as a new one', () => {
+test('a result from a previous run is logged as recovered', () => {
 	const bench = prover();
 	bench.restart();
 	const hash = resultHash(new Uint8Array(192), Bitfield.empty);

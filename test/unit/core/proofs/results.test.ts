@@ -1,4 +1,4 @@
-/** Results count once they were verified here; of two the better one; the lease ends with the result, not before it. */
+/** Verification and ordering of results. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -39,7 +39,7 @@ test('the order of results is total: fewest skips, then the lower hash', () => {
 	);
 });
 
-test('what is not verified yet is neither stored nor counted nor served; what does not verify silences its author', () => {
+test('an unverified result is not stored, counted or served, and an invalid one gets its author distrusted', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const item = itemOf(0);
 	bench.give({ type: 'slots', slots: [] });
@@ -60,7 +60,7 @@ test('what is not verified yet is neither stored nor counted nor served; what do
 		bench.hear('p', { kind: 'res', body: resultOf(item.id, 2) }, 165).filter(({ type }) => type === 'verify'),
 		[],
 	);
-	// Another member's word is judged by itself.
+	// Other authors are not affected.
 	bench.hear('q', { kind: 'res', body: resultOf(item.id, 3) }, 165);
 	const good = resultHash(new Uint8Array(192).fill(3), Bitfield.empty);
 	const effects = bench.give({ type: 'verified', work: item.id, hash: good, verdict: 'good' });
@@ -68,7 +68,7 @@ test('what is not verified yet is neither stored nor counted nor served; what do
 	assert.ok(bench.disk.has(`r/${item.id}`));
 });
 
-test('a better result takes the place of a worse one, never the other way round', () => {
+test('a better result replaces a worse one, and never the reverse', () => {
 	const bench = new ClaimBench({ others: 2 });
 	const item = itemOf(0);
 	bench.give({ type: 'slots', slots: [] });
@@ -85,7 +85,7 @@ test('a better result takes the place of a worse one, never the other way round'
 	assert.equal(bench.state.results.get(item.id)?.best?.result.skipped.size, 1);
 });
 
-test('until a proof was verified here its lease stands; then the lease ends in the step in which the result leaves', () => {
+test('a lease lasts until its proof is verified, and ends in the step that publishes the result', () => {
 	const bench = new ClaimBench({ others: 1, roles: ['storage'] });
 	const item = bench.itemOfRank(0);
 	bench.give({ type: 'holdings', miner: MINER, sectors: four });
@@ -109,7 +109,7 @@ test('until a proof was verified here its lease stands; then the lease ends in t
 	assert.ok(bench.disk.has(`r/${id}`));
 });
 
-test('of results that wait for the verifier that of the deadline which closes first goes first, one of a closed one last', () => {
+test('results are verified by earliest close, with closed deadlines last', () => {
 	const deadlines = [180, 181, 100].map((open, i) => ({
 		deadline: deadlineIndex([3, 4, 2][i] ?? 0),
 		challenge: epoch(open - 20),
@@ -118,7 +118,7 @@ test('of results that wait for the verifier that of the deadline which closes fi
 	}));
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
-	// Their ids have them the other way round.
+	// Their ids sort in the opposite order.
 	const items: WorkItem[] = [];
 	for (let partition = 0; items.length < deadlines.length; partition++) {
 		const item = itemOf(partition, deadlines[items.length]);

@@ -1,4 +1,4 @@
-/** Leaving a sector out declares it faulty: whose word backs that, and who may have the item opened again. */
+/** What backs a skip, and who may reopen a partition. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -17,7 +17,7 @@ const all = Bitfield.of([0, 1, 2, 3]);
 const item = itemOf(0);
 const NOW = 190;
 
-/** A prover with one slot, two storage members, a liar that may prove, and the item of four sectors. */
+/** A prover with one slot, two storage nodes, a dishonest prover, and a partition of four sectors. */
 function bench(): CoreBench {
 	const made = new CoreBench({
 		self: ['prover', 'chain'],
@@ -31,7 +31,7 @@ function bench(): CoreBench {
 	return made;
 }
 
-/** The item comes into the own view, with nobody to prove it yet. */
+/** Adds the partition to the local view. */
 function see(made: CoreBench): void {
 	made.give({ type: 'head', epoch: epoch(NOW) });
 	const { partition, sectorCount, sectorRoot } = item;
@@ -55,7 +55,7 @@ const backed = (made: CoreBench, sectors: Bitfield = all): readonly number[] => 
 	return [...backedSkips(made.state, work, sectors)];
 };
 
-test('a skip is backed when every member that lists the sector has refused it, and by nothing else', () => {
+test('a skip is backed only when every holder has refused the sector', () => {
 	const subset = fc.subarray([0, 1, 2, 3]).map((numbers) => Bitfield.of(numbers));
 	fc.assert(
 		fc.property(subset, subset, subset, subset, (store, other, storeRefuses, otherRefuses) => {
@@ -64,7 +64,7 @@ test('a skip is backed when every member that lists the sector has refused it, a
 			if (other.size > 0) hold(made, 'other', other);
 			if (storeRefuses.size > 0) refuse(made, 'store', storeRefuses);
 			if (otherRefuses.size > 0) refuse(made, 'other', otherRefuses);
-			// Whether they are connected or were heard lately changes nothing.
+			// It does not matter whether the holders are connected or present.
 			made.give({ type: 'connected', peer: made.id('store') });
 			const expected = [0, 1, 2, 3].filter((sector) => {
 				const holders = [
@@ -79,7 +79,7 @@ test('a skip is backed when every member that lists the sector has refused it, a
 	);
 });
 
-test('a holder that is gone backs nothing, however long it is gone', () => {
+test('an absent holder never backs a skip', () => {
 	const made = bench();
 	hold(made, 'store', all);
 	hold(made, 'other', all);
@@ -91,7 +91,7 @@ test('a holder that is gone backs nothing, however long it is gone', () => {
 	assert.deepEqual(backed(made), []);
 });
 
-test('two refusals within one epoch, or by somebody without the role, are no refusal', () => {
+test('a refusal needs the storage role and failures in two epochs', () => {
 	const made = bench();
 	hold(made, 'store', all);
 	refuse(made, 'store', all, NOW, NOW);
@@ -103,7 +103,7 @@ test('two refusals within one epoch, or by somebody without the role, are no ref
 	assert.deepEqual(backed(made), [0, 1, 2, 3]);
 });
 
-/** A verified result that leaves out sector 1, and an objection by this member in the name of this holder. */
+/** Delivers a result that skips sector 1, then a member's objection that names the holder. */
 function reopened(made: CoreBench, by: string, holder: string): readonly Effect[] {
 	const skipped = Bitfield.of([1]);
 	const body = { work: item.id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
@@ -118,14 +118,14 @@ function objectTo(made: CoreBench, by: string, holder: string): readonly Effect[
 	return [...made.hear(by, { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW), ...made.second()];
 }
 
-test('an objection counts from the holder itself and from a submitter, not from just anybody', () => {
+test('only the holder or a submitter may object', () => {
 	assert.equal(decided(reopened(bench(), 'store', 'store'), 'reopen').length, 1);
 	assert.equal(decided(reopened(bench(), 'sub', 'store'), 'reopen').length, 1);
 	assert.deepEqual(decided(reopened(bench(), 'liar', 'store'), 'reopen'), []);
 	assert.deepEqual(decided(reopened(bench(), 'sub', 'liar'), 'reopen'), []);
 });
 
-/** The item is opened again for a sector that does not come. */
+/** Reopens the partition for a sector that is never delivered. */
 function inVain(made: CoreBench): readonly Effect[] {
 	hold(made, 'store', all);
 	made.give({ type: 'connected', peer: made.id('store') });
@@ -146,7 +146,7 @@ function inVain(made: CoreBench): readonly Effect[] {
 	return effects;
 }
 
-test('an objection that brought nothing is not heeded again', () => {
+test('a spent objection does not reopen the partition again', () => {
 	const made = bench();
 	assert.equal(decided(inVain(made), 'release')[0]?.reason, 'objection-unfounded');
 	const again = [...objectTo(made, 'store', 'store'), ...made.second(), ...hold(made, 'store', all), ...made.second()];
@@ -154,7 +154,7 @@ test('an objection that brought nothing is not heeded again', () => {
 	assert.deepEqual(decided(again, 'reopen'), []);
 });
 
-test('nor after a restart, while one of another holder is; it goes from the disk with its item', () => {
+test('an objection stays spent after a restart, and another holder can still object', () => {
 	const made = bench();
 	inVain(made);
 	const kept = `o/${item.id}`;
@@ -172,7 +172,7 @@ test('nor after a restart, while one of another holder is; it goes from the disk
 	assert.equal(made.disk.has(kept), false, 'what names no item is deleted');
 });
 
-test('a stored objection that cannot be read is named', () => {
+test('a damaged stored objection is reported with its key', () => {
 	const made = bench();
 	inVain(made);
 	made.disk.set(`o/${item.id}`, Uint8Array.of(0xff));
@@ -182,7 +182,7 @@ test('a stored objection that cannot be read is named', () => {
 	);
 });
 
-test('an item that is forgotten takes its objections along', () => {
+test('retiring a partition deletes its objections', () => {
 	const made = bench();
 	inVain(made);
 	made.now += 80 * 30_000;
@@ -195,7 +195,7 @@ test('an item that is forgotten takes its objections along', () => {
 	);
 });
 
-test('what a storage node refused before it was started again is taken back when it opens', () => {
+test('a refusal from a previous run is retracted when the sector becomes readable', () => {
 	const made = new CoreBench({ self: ['storage', 'chain'], p: ['prover'] });
 	const begin = (): void => {
 		for (let i = 0; i < 24; i++) made.second();

@@ -41,7 +41,7 @@ function packed(...values: readonly unknown[]): Uint8Array {
 	return packer.take();
 }
 
-/** The same with every object's fields set in opposite order. */
+/** A copy with every object's fields in reverse order. */
 function turned(value: unknown): unknown {
 	if (Array.isArray(value)) return value.map(turned);
 	if (typeof value !== 'object' || value === null || Object.getPrototypeOf(value) !== Object.prototype) return value;
@@ -52,7 +52,7 @@ function turned(value: unknown): unknown {
 	);
 }
 
-test('plain data of every kind come back as they were, over several takes of one packer', () => {
+test('all kinds of plain data round-trip across several chunks', () => {
 	fc.assert(
 		fc.property(fc.array(fc.array(anyValue, { maxLength: 4 }), { maxLength: 4 }), (parts) => {
 			const packer = new Packer();
@@ -67,7 +67,7 @@ test('plain data of every kind come back as they were, over several takes of one
 	);
 });
 
-/** JSON of what JSON does not know. */
+/** JSON, extended to the core's other value types. */
 function shown(_name: string, value: unknown): unknown {
 	if (typeof value === 'bigint') return `${value}n`;
 	if (value === undefined) return 'undefined';
@@ -81,7 +81,7 @@ test('equal data have equal bytes, whatever the order in which fields were set',
 	fc.assert(fc.property(anyValue, (value) => assert.deepEqual(packed(turned(value)), packed(value))));
 });
 
-test('a statement is its raw bytes, and its envelope comes back from them', () => {
+test('a statement is stored as its raw bytes, and its envelope is decoded from them', () => {
 	fc.assert(
 		fc.property(anyEnvelope, (envelope) => {
 			const raw = sealEnvelope(envelope, () => new Uint8Array(64));
@@ -92,7 +92,7 @@ test('a statement is its raw bytes, and its envelope comes back from them', () =
 	);
 });
 
-test('a packer that was reset needs nothing that came before', () => {
+test('output after a reset can be read on its own', () => {
 	const packer = new Packer();
 	packer.put({ name: 'value' });
 	packer.reset();
@@ -100,12 +100,12 @@ test('a packer that was reset needs nothing that came before', () => {
 	assert.deepEqual(packer.take(), packed({ name: 'value' }));
 });
 
-test('a float, a function or an object of a class is refused: the core holds none', () => {
+test('floats, functions and class instances are rejected', () => {
 	for (const value of [0.5, Number.NaN, () => 1, new Date(), new Map()])
 		assert.throws(() => packed(value), /the core holds/);
 });
 
-test('any bytes are read or refused as malformed, and make no more than they are', () => {
+test('arbitrary bytes decode to bounded output or are rejected as malformed', () => {
 	const valid = fc.tuple(anyValue, fc.nat(), fc.nat(255)).map(([value, at, byte]) => {
 		const bytes = packed(value);
 		bytes[at % bytes.length] = byte;
@@ -123,7 +123,7 @@ test('any bytes are read or refused as malformed, and make no more than they are
 	);
 });
 
-test('a count beyond the bytes, a number of nothing and a depth without end are refused', () => {
+test('oversized counts, undefined references and excessive nesting are rejected', () => {
 	const huge = [0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x0f];
 	for (const tag of [7, 10, 11, 12, 13, 14]) {
 		assert.throws(() => [...new Unpacker().read(Uint8Array.of(tag, ...huge))], { code: 'bad-packed' }, `tag ${tag}`);

@@ -7,7 +7,7 @@ import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/id
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
 
-test('alarms of one kind hide no other: one of theirs is cleared for it, and they do not come and go', () => {
+test('a flood of one alarm code neither hides other alarms nor flaps', () => {
 	const { state } = new CoreBench({ self: ['prover'] });
 	raiseAlarm(state, 'bad-result', 'liar');
 	for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, 'submission-refused', `item ${i}`);
@@ -26,7 +26,7 @@ test('alarms of one kind hide no other: one of theirs is cleared for it, and the
 	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
 });
 
-test('alarms about an item go with it, and a missed deadline is shown for as long', () => {
+test("a partition's alarms, including deadline-missed, last until it is retired", () => {
 	const { bench, id } = due();
 	raiseAlarm(bench.state, 'deadline-missed', id);
 	raiseAlarm(bench.state, 'many-skips', id);
@@ -38,7 +38,7 @@ test('alarms about an item go with it, and a missed deadline is shown for as lon
 	assert.equal(bench.state.alarms.size, 0);
 });
 
-test('an alarm about a partition says where it is, whatever its subject', () => {
+test('a partition alarm names the miner, deadline and partition, whatever its subject', () => {
 	const { bench, id } = due();
 	raisePartitionAlarm(bench.state, 'many-skips', id, { skipped: 2 });
 	raisePartitionAlarm(bench.state, 'bad-result', 'liar', { work: id });
@@ -50,7 +50,7 @@ test('an alarm about a partition says where it is, whatever its subject', () => 
 	);
 });
 
-test('an alarm about what a member did is cleared when it was not done again for a day; a state stays', () => {
+test('an alarm about a past action expires after a day, and one about a condition stays', () => {
 	const { bench } = due();
 	raiseAlarm(bench.state, 'bad-result', 'liar');
 	raiseAlarm(bench.state, 'keys-differ', 'other');
@@ -67,7 +67,7 @@ test('an alarm about what a member did is cleared when it was not done again for
 
 const CLOSE = DUE_CHALLENGE.close;
 
-/** A chain node that knows of one item. */
+/** A chain node with one due partition. */
 function due() {
 	const bench = new (class extends CoreBench {
 		head(at: number): void {

@@ -18,7 +18,7 @@ function heads(clock: EpochClock, intervals: readonly number[]): void {
 	}
 }
 
-test('the guess holds until five heads came, a configured length for ever', () => {
+test('the guessed epoch duration applies for five heads, and a configured one always', () => {
 	const clock = createEpochClock(null, 30_000);
 	heads(clock, [500, 500, 500, 500]);
 	assert.equal(longEpochMs(clock), 30_000);
@@ -29,27 +29,27 @@ test('the guess holds until five heads came, a configured length for ever', () =
 	assert.equal(longEpochMs(fixed), 30_000);
 });
 
-test('what gives up work takes the longer of the two medians, what adds work the shorter', () => {
+test('the long and short estimates are the higher and lower median', () => {
 	const clock = createEpochClock(null, 30_000);
 	heads(clock, [...Array<number>(40).fill(1_000), ...Array<number>(5).fill(4_000)]);
 	assert.equal(longEpochMs(clock), 4_000);
 	assert.equal(shortEpochMs(clock), 1_000);
 });
 
-test('heads that waited while this node stood still shorten no epoch', () => {
+test('a burst of heads after a pause does not shorten the estimate', () => {
 	const clock = createEpochClock(null, 30_000);
 	heads(clock, [...Array<number>(5).fill(30_000), 200_000, ...Array<number>(7).fill(0), 30_000]);
 	assert.deepEqual([longEpochMs(clock), shortEpochMs(clock)], [30_000, 30_000]);
 });
 
-test('null rounds stretch a head over its epochs', () => {
+test('null rounds do not lengthen the estimate', () => {
 	const clock = createEpochClock(null, 30_000);
 	for (let i = 0; i < 5; i++)
 		learnInterval(clock, { epoch: i * 4, at: i * 4_000 }, { epoch: i * 4 + 4, at: i * 4_000 + 4_000 });
 	assert.equal(longEpochMs(clock), 1_000);
 });
 
-test('time until an epoch counts from the head that this node saw, and never stops with the full node', () => {
+test('the time until an epoch keeps running when the full node stalls', () => {
 	const clock = createEpochClock(1_000, 1_000);
 	assert.equal(msUntil(clock, 10, 0, 1_000), null);
 	clock.own = { epoch: 100, at: 5_000 };
@@ -58,7 +58,7 @@ test('time until an epoch counts from the head that this node saw, and never sto
 	assert.equal(msUntil(clock, 103, 15_000, 1_000), -7_000);
 });
 
-test('a full node that stands still gives way to what the other chain nodes say', () => {
+test('peer reports replace a stalled local head', () => {
 	const clock = createEpochClock(1_000, 1_000);
 	clock.own = { epoch: 100, at: 0 };
 	clock.others = { epoch: 150, at: 100_000 };
@@ -66,7 +66,7 @@ test('a full node that stands still gives way to what the other chain nodes say'
 	assert.equal(currentEpoch(clock, 101_500), 151);
 });
 
-test('of two chain nodes that differ the lower epoch ends a deadline, and the later one hurries its work', () => {
+test('if two chain nodes disagree, the lower epoch decides the close and the higher one the urgency', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const item = itemOf(0);
 	bench.beacon('p', [leaseOf(item)]);

@@ -1,4 +1,4 @@
-/** What a node makes of its disk after a crash. */
+/** Restoring the state after a crash. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash } from '../../../../src/codec/work-id.ts';
@@ -15,7 +15,7 @@ const item = itemOf(0);
 const proof = new Uint8Array(192).fill(3);
 const hash = resultHash(proof, Bitfield.empty);
 
-/** A node that holds a verified result of p and is gone; what its disk has. */
+/** The store of a node that had a verified result from p. */
 function diskWithResult() {
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
@@ -38,7 +38,7 @@ function start(): { readonly state: State; readonly effects: readonly Effect[] }
 	return { state, effects: [...after, ...held.after] };
 }
 
-test('a stored result is verified again before it counts: a disk may lie', () => {
+test('a stored result is verified again before it is used', () => {
 	for (const verdict of ['good', 'bad'] as const) {
 		const { state, effects } = start();
 		const best = () => state.results.get(item.id)?.best ?? null;
@@ -51,7 +51,7 @@ test('a stored result is verified again before it counts: a disk may lie', () =>
 	}
 });
 
-test('the first record after a crash has no lease, so that what this node held is free at once', () => {
+test('the first record after a crash releases all leases', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const own = bench.itemOfRank(0);
 	assert.equal(decided(bench.announce(own), 'claim').length, 1);
@@ -59,12 +59,12 @@ test('the first record after a crash has no lease, so that what this node held i
 	const records = published(step(state, { type: 'tick' }, 250).after, 'rec');
 	assert.equal(records.length, 1);
 	for (const record of records) assert.ok(record.kind === 'rec' && record.body.leases.length === 0);
-	// Whoever heard the lease sees it go: what was claimed under term 1 is claimed under a higher one.
+	// The next claim must use a higher term than the lease that peers saw.
 	assert.equal(state.claims.get(own.id)?.term, 1);
 	assert.equal(leaseOf(own).term, 1);
 });
 
-test('an entry that cannot be read is named, and nothing is guessed', () => {
+test('a damaged entry is reported with its key', () => {
 	const { bench, disk } = diskWithResult();
 	for (const prefix of ['a/', 'r/', 'q', 'i']) {
 		const torn = disk.map(([key, value]): [string, Uint8Array] => [
@@ -79,7 +79,7 @@ test('an entry that cannot be read is named, and nothing is guessed', () => {
 	}
 });
 
-test('what was said on another network is not recovered: its numbers mean other partitions', () => {
+test('statements from another network are not restored', () => {
 	const { bench, disk } = diskWithResult();
 	const { config } = bench.state;
 	const moved = { ...config, network: 'elsewhere', roster: { ...config.roster, network: 'elsewhere' } };
@@ -89,7 +89,7 @@ test('what was said on another network is not recovered: its numbers mean other 
 	assert.ok(state.identity.incarnation > bench.state.identity.incarnation, 'but the identity goes on');
 });
 
-/** The node starts on the disk and ticks on; what is deleted from it and which manifests are forgotten. */
+/** Runs a node on the store, and reports the keys and manifests that it deletes. */
 function livesOn(disk: ReadonlyMap<string, Uint8Array>, seconds: number, roots: readonly Hex32[] = []) {
 	const { config } = new ClaimBench().state;
 	const state = createState(
@@ -110,7 +110,7 @@ function livesOn(disk: ReadonlyMap<string, Uint8Array>, seconds: number, roots: 
 	return { state, deleted, forgotten };
 }
 
-test('what a crash between two deletions left on the disk is deleted, and nothing else', () => {
+test('orphaned entries are deleted, and no others', () => {
 	const { bench } = diskWithResult();
 	const { id } = item;
 	bench.give({ type: 'holdings', miner: item.miner, sectors: Bitfield.of([1]) });
@@ -122,7 +122,7 @@ test('what a crash between two deletions left on the disk is deleted, and nothin
 	assert.deepEqual(deleted, [`r/${id}`]);
 });
 
-test('manifests that no item names are forgotten, those of items never', () => {
+test('only manifests without a partition are deleted', () => {
 	const nameless = hex32('44'.repeat(32));
 	const { bench } = diskWithResult();
 	const seconds = limits.namelessManifestMs / 1_000 + 5;
@@ -131,12 +131,12 @@ test('manifests that no item names are forgotten, those of items never', () => {
 	assert.deepEqual(state.manifests.keys(), [item.sectorRoot]);
 });
 
-test('the manifests of a large deadline stay for the minutes in which its view is read', () => {
+test("manifests are kept while a large deadline's view is still being read", () => {
 	const { bench } = diskWithResult();
 	assert.deepEqual(livesOn(bench.disk, 600, [hex32('44'.repeat(32))]).forgotten, []);
 });
 
-test('distrust outlives a restart, but not the keys that judged', () => {
+test('distrust survives a restart, but not a change of verifying keys', () => {
 	const { bench } = diskWithResult();
 	const second = new Uint8Array(192).fill(4);
 	const body = { work: itemOf(1).id, proof: second, skipped: Bitfield.empty, refusals: [], proveMs: 1 };

@@ -12,7 +12,7 @@ import { CoreBench, DUE_CHALLENGE as challenge, MINER, OTHER_MINER, published } 
 
 const sectors = Bitfield.of([1, 2, 3, 4]);
 
-test('holdings that never change are said again before they grow too old to count', () => {
+test('unchanged holdings are republished before they expire', () => {
 	const bench = new CoreBench({ store: ['storage', 'chain'], other: ['prover'] });
 	bench.give({ type: 'head', epoch: epoch(100) });
 	assert.equal(published(bench.give({ type: 'holdings', miner: MINER, sectors }), 'hold').length, 1);
@@ -25,7 +25,7 @@ test('holdings that never change are said again before they grow too old to coun
 	assert.equal(published(bench.second(), 'hold').length, 0);
 });
 
-test('what was said before any epoch was known is said again with the first one', () => {
+test('holdings published without an epoch are republished once it is known', () => {
 	const bench = new CoreBench({ store: ['storage', 'chain'], other: ['prover'] });
 	assert.equal(published(bench.give({ type: 'holdings', miner: MINER, sectors }), 'hold')[0]?.epoch, -1);
 	assert.equal(published(bench.second(), 'hold').length, 0);
@@ -34,7 +34,7 @@ test('what was said before any epoch was known is said again with the first one'
 	assert.equal(published(bench.second(), 'hold').length, 0);
 });
 
-test('holdings of others count for seven days, those of no known epoch from the first one that is known', () => {
+test('peer holdings last seven days, counted from the first known epoch if they are undated', () => {
 	const bench = new CoreBench({ self: ['chain'], dated: ['storage'], undated: ['storage'] });
 	bench.hear('dated', { kind: 'hold', body: { miner: MINER, sectors } }, 100);
 	bench.hear('undated', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
@@ -59,7 +59,7 @@ test('holdings of miners that the roster does not name are not kept', () => {
 	assert.deepEqual(kept(bench), [`h/${bench.id('liar')}/${MINER}`]);
 });
 
-test('the holdings of one member take up no more memory than its share, however scattered they are', () => {
+test("one member's holdings cannot exceed its memory quota", () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['storage'], store: ['storage'] });
 	const miners = Array.from({ length: 10 }, (_, i) => ({ miner: actorId(5000 + i), sender: `f1${i}` }));
 	const roster = { ...bench.state.roster.roster, version: 2, miners };
@@ -67,14 +67,14 @@ test('the holdings of one member take up no more memory than its share, however 
 	const scattered = Bitfield.of(Array.from({ length: limits.bitfieldRuns }, (_, i) => 2 * i));
 	for (const { miner } of miners) bench.hear('liar', { kind: 'hold', body: { miner, sectors: scattered } }, 100);
 	assert.equal(kept(bench).length, limits.holdingsRuns / limits.bitfieldRuns);
-	// What it says anew of a miner takes the place of what it said before, and others have a share of their own.
+	// New holdings for a miner replace the old ones, and each member has its own quota.
 	bench.hear('liar', { kind: 'hold', body: { miner: actorId(5000), sectors } }, 100);
 	for (const name of ['liar', 'store'])
 		bench.hear(name, { kind: 'hold', body: { miner: actorId(5009), sectors } }, 100);
 	assert.equal(kept(bench).length, limits.holdingsRuns / limits.bitfieldRuns + 2);
 });
 
-test('with its role, or the miner, the holdings of a member go, on disk too', () => {
+test('holdings are deleted when their member loses the role or the miner', () => {
 	const members = { self: ['prover'], store: ['storage'], other: ['storage'] } as const;
 	const bench = new CoreBench(members);
 	for (const name of ['store', 'other']) {
@@ -110,7 +110,7 @@ function storageWithItem(more: Readonly<Record<string, readonly Role[]>> = {}): 
 	return bench;
 }
 
-test('what is open already, and what failed, stays in the list of what is to be open', () => {
+test('sectors stay on the prefetch list after they were read or failed', () => {
 	const bench = storageWithItem();
 	const [order] = bench
 		.give({ type: 'manifest-held', root: due.sectorRoot, sectors })
@@ -123,7 +123,7 @@ test('what is open already, and what failed, stays in the list of what is to be 
 	);
 });
 
-test('for what the own full node denies no disk is troubled, whoever announces it', () => {
+test('nothing is prefetched for a partition that the local full node contradicts', () => {
 	const bench = storageWithItem({ liar: ['chain'] });
 	const truly = bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors });
 	assert.equal(truly.filter(({ type }) => type === 'open-ahead').length, 1);

@@ -8,7 +8,7 @@ import { drawPlan } from '../../../sim/plan.ts';
 import { World } from '../../../sim/world.ts';
 import { ClaimBench } from '../../../support/claim-bench.ts';
 
-test('what a proof takes survives a restart, the newest durations of each type', () => {
+test('the latest durations of each proof type survive a restart', () => {
 	const [{ config }] = new World(drawPlan({ seed: 1, nodes: 1, kind: 'short', classes: [] })).nodes as [SimNode];
 	const state = createState(config, []);
 	const store = new Map<string, Uint8Array>();
@@ -30,7 +30,7 @@ test('what a proof takes survives a restart, the newest durations of each type',
 	);
 });
 
-test('before its own proofs a node believes the median of what members tell: one liar decides nothing', () => {
+test("without local timings, a node uses the median of its peers' estimates", () => {
 	const bench = new ClaimBench({ others: 5 });
 	for (const [i, ms] of [0, 0, 60_000, 70_000, 80_000].entries()) {
 		const estimates = [{ proofType: 10, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms }];
@@ -41,7 +41,7 @@ test('before its own proofs a node believes the median of what members tell: one
 	assert.equal(proofEstimate(bench.state, 10).p99Ms, 90_000);
 });
 
-test('others are told what proofs take by size and device, of equal devices the slowest', () => {
+test('estimates are published by proof type and device, using the slowest of identical devices', () => {
 	const bench = new ClaimBench();
 	bench.give({ type: 'measured', proofType: 11, sectors: 2, ms: 50 });
 	const give = (slot: string, device: string, ms: number): unknown =>

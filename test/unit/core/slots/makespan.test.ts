@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { makespanMs } from '../../../../src/core/slots/index.ts';
 
-test('slots that are alike take as many rounds as it needs', () => {
+test('equal slots finish in whole rounds', () => {
 	const slots = [{ slots: 8, proofMs: 10 }];
 	assert.deepEqual(
 		[1, 8, 9, 24, 25].map((proofs) => makespanMs(slots, proofs)),
@@ -11,7 +11,7 @@ test('slots that are alike take as many rounds as it needs', () => {
 	);
 });
 
-test('a slow slot beside a fast one makes one proof while that makes many', () => {
+test('a fast slot finishes many proofs while a slow one finishes one', () => {
 	const slots = [
 		{ slots: 1, proofMs: 44 },
 		{ slots: 1, proofMs: 15 },

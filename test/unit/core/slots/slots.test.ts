@@ -35,7 +35,7 @@ function whyNot(on: ClaimBench, item: WorkItem): string | null {
 	return whyNotClaim(on.state, work, currentLoad(on.state));
 }
 
-test('an item that no slot takes is left to others, and said so', () => {
+test('a partition that no slot accepts is not claimed, and the view says why', () => {
 	for (const refusing of [filter({ proofTypes: [13] }), filter({ miners: [NOT_OURS] })]) {
 		const on = bench([refusing]);
 		const item = itemOf(0);
@@ -46,7 +46,7 @@ test('an item that no slot takes is left to others, and said so', () => {
 	}
 });
 
-test('an item that one of the slots takes is claimed, and proven in that one', () => {
+test('a partition is proven in the slot that accepts it', () => {
 	const on = bench([filter({ miners: [NOT_OURS] }), filter({ slot: 'slot1', proofTypes: [10], miners: [MINER] })], 2);
 	const item = itemOf(0);
 	on.announce(item);
@@ -62,7 +62,7 @@ test('an item that one of the slots takes is claimed, and proven in that one', (
 	assert.deepEqual(proofs, ['slot1']);
 });
 
-test('a prover that reads the sectors itself gets an item only if all of them lie here', () => {
+test('a slot that reads sectors itself accepts only partitions stored entirely on this node', () => {
 	const on = bench([filter({ readsOwnStorage: true })]);
 	const item = itemOf(0);
 	on.announce(item);
@@ -73,16 +73,16 @@ test('a prover that reads the sectors itself gets an item only if all of them li
 	assert.ok(on.state.jobs.has(item.id), 'claimed at once');
 });
 
-test('no more items are taken for one slot because another one is free for others', () => {
+test('a free slot does not allow extra claims for a different slot', () => {
 	const on = bench([filter({ miners: [NOT_OURS] })], 3);
 	const items = [0, 1, 2, 3, 4].map((partition) => itemOf(partition));
 	for (const item of items) on.announce(item);
 	for (let i = 0; i < 60; i++) on.second();
-	// Two slots take them, and one item is gathered ahead.
+	// Two run in slots and one is queued.
 	assert.equal(on.state.jobs.size, 3);
 });
 
-/** Lets the item be gathered and its proof end in this way. */
+/** Gathers the partition and fails its proof with this code. */
 function fail(on: ClaimBench, item: WorkItem, code: string, ownEngine = false): string | null {
 	const wait = on.state.jobs.has(item.id) ? 0 : on.msUntil('claim', 60_000);
 	if (wait === null) return null;
@@ -92,7 +92,7 @@ function fail(on: ClaimBench, item: WorkItem, code: string, ownEngine = false): 
 	return slot;
 }
 
-/** Lets the item be gathered and proven; in which slot. */
+/** Gathers and proves the partition, and returns the slot. */
 function prove(on: ClaimBench, item: WorkItem, verdict: 'good' | 'bad' = 'good'): string {
 	if (!on.state.jobs.has(item.id)) on.msUntil('claim', 60_000);
 	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
@@ -104,7 +104,7 @@ function prove(on: ClaimBench, item: WorkItem, verdict: 'good' | 'bad' = 'good')
 	return slot;
 }
 
-/** What the next proof of the item is told: true if the library is to make it. */
+/** True if the partition's next proof uses the stock engine. */
 function nextIsForStock(on: ClaimBench, item: WorkItem): boolean | null {
 	if (!on.state.jobs.has(item.id) && on.msUntil('claim', 60_000) === null) return null;
 	const sectors = Bitfield.of([0, 1, 2, 3]);
@@ -123,7 +123,7 @@ function restarted(on: ClaimBench, item: WorkItem): State {
 	return state;
 }
 
-test('an item that killed a prover is tried in another one; after two it is in quarantine, with an alarm', () => {
+test('a partition that crashed a prover is tried in another, and is quarantined with an alarm after two crashes', () => {
 	const on = bench([], 3);
 	const item = itemOf(0);
 	on.announce(item);
@@ -139,7 +139,7 @@ test('an item that killed a prover is tried in another one; after two it is in q
 	assert.notEqual(whyNot(on, other), 'quarantined', 'other items are proven as ever');
 });
 
-test('what failed in one slot goes to the other one next, also if that is still busy', () => {
+test('a failed proof is retried in the other slot, even if that is busy', () => {
 	const on = bench([], 2);
 	const item = itemOf(0);
 	on.announce(item);
@@ -151,7 +151,7 @@ test('what failed in one slot goes to the other one next, also if that is still 
 	assert.equal(on.state.jobs.get(item.id)?.slot, 'slot1');
 });
 
-test('what came out wrong in one slot goes to the other one next', () => {
+test('an invalid proof is retried in the other slot', () => {
 	const on = bench([], 2);
 	const item = itemOf(0);
 	on.announce(item);
@@ -159,7 +159,7 @@ test('what came out wrong in one slot goes to the other one next', () => {
 	assert.equal(prove(on, item), 'slot1');
 });
 
-test('a slot in which proofs fail one after the other raises an alarm and comes last, until it makes a good one', () => {
+test('a repeatedly failing slot raises an alarm and is used last until it succeeds', () => {
 	const on = bench([], 2);
 	const names = (): readonly string[] => [...on.state.alarms.keys()];
 	for (const partition of [0, 1]) {
@@ -183,7 +183,7 @@ for (const [when, ms] of [
 	['before the close', 24 * 3_600_000],
 	['before its last epochs', (itemOf(0).close - 165 - 1) * 30_000],
 ] as const)
-	test(`a slot that would not be done ${when} gets no item that another one could still make`, () => {
+	test(`a slot that would not finish ${when} is not used while another one would`, () => {
 		const on = bench([], 2);
 		const [first, second] = [itemOf(0), itemOf(1)];
 		const estimate = { proofType: first.proofType, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
@@ -200,7 +200,7 @@ for (const [when, ms] of [
 		assert.equal(slotOf(second), 'slot1', 'it is better than none');
 	});
 
-test('an item that no slot here can prove in time is left to a member that can, and taken where none can', () => {
+test('a node that is too slow claims a partition only if no peer is fast enough', () => {
 	for (const theirs of [10_000, 24 * 3_600_000, null]) {
 		const on = new ClaimBench({ others: 1 });
 		const item = on.itemOfRank(0);
@@ -215,7 +215,7 @@ test('an item that no slot here can prove in time is left to a member that can, 
 	}
 });
 
-test('nobody waits for a faster member that gave the item up, or takes nothing of the miner', () => {
+test('a faster peer is not waited for if it released the partition or does not serve the miner', () => {
 	const ms = 24 * 3_600_000;
 	const slow = { proofType: 10, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
 	const estimates = [{ ...slow, p50Ms: 10_000, p95Ms: 10_000, p99Ms: 10_000 }];
@@ -237,7 +237,7 @@ test('nobody waits for a faster member that gave the item up, or takes nothing o
 	assert.equal(claimed(false, limits.takersMs + 5_000), true);
 });
 
-test('what is no fault of a slot is not held against it: a spool that is gone', () => {
+test('a lost spool does not count as a slot failure', () => {
 	const on = bench([], 2);
 	const item = itemOf(0);
 	on.announce(item);
@@ -245,7 +245,7 @@ test('what is no fault of a slot is not held against it: a spool that is gone', 
 	assert.deepEqual([...on.state.alarms.keys()], []);
 });
 
-test('a slot that fails when it is measured raises the same alarm at once', () => {
+test('a slot that fails its startup proof raises slot-fails at once', () => {
 	const on = bench([], 2);
 	on.give({ type: 'measure-failed', slot: 'slot0', reason: 'not on curve', advice: 'Check it.' });
 	const [raised] = on.state.alarms.values();
@@ -259,7 +259,7 @@ test('a slot that fails when it is measured raises the same alarm at once', () =
 	assert.equal(prove(on, item), 'slot1');
 });
 
-test('with one slot two deaths are enough; what merely failed is tried again', () => {
+test('two crashes in the only slot cause quarantine, and ordinary failures do not', () => {
 	const on = bench([]);
 	const [crashing, failing] = [itemOf(0), itemOf(1)];
 	on.announce(crashing);
@@ -269,7 +269,7 @@ test('with one slot two deaths are enough; what merely failed is tried again', (
 	for (let i = 0; i < 3; i++) assert.equal(fail(on, failing, 'prover-failed'), 'slot0');
 });
 
-test('an item that killed our own prover twice is proven by the library next, in a slot that it killed, with an alarm', () => {
+test('after two crashes of the built-in prover, the stock engine is used and an alarm is raised', () => {
 	const on = bench([]);
 	const item = itemOf(0);
 	on.announce(item);
@@ -284,7 +284,7 @@ test('an item that killed our own prover twice is proven by the library next, in
 	assert.equal(nextIsForStock(on, other), false, 'other items are proven as ever');
 });
 
-test('a restart forgets neither the deaths nor the alarm, and a retired item leaves nothing of them behind', () => {
+test('crash counts and their alarm survive a restart, and are deleted with the partition', () => {
 	const on = bench([]);
 	const item = itemOf(0);
 	on.announce(item);
@@ -305,7 +305,7 @@ test('a restart forgets neither the deaths nor the alarm, and a retired item lea
 	assert.deepEqual([...on.state.alarms.keys()], []);
 });
 
-test('our own prover given up raises an alarm and makes its times forgotten; a good proof of it clears the alarm', () => {
+test('an engine fallback raises an alarm and resets the durations, and a valid built-in proof clears the alarm', () => {
 	const on = bench([]);
 	on.give({ type: 'measured', proofType: 10, sectors: 2, ms: 1_000 });
 	const say = (failure: string | null) => on.give({ type: 'own-prover', slot: 'slot0', proofType: 10, failure });
@@ -339,7 +339,7 @@ test('a slot out of service raises an alarm with its reason, once, until it is b
 	assert.equal(on.state.alarms.size, 0);
 });
 
-test('past the point of no return quarantine ends: a try costs less than the deadline', () => {
+test('quarantine ends at the point of no return', () => {
 	const on = bench([]);
 	const item = itemOf(0);
 	on.announce(item);
@@ -350,7 +350,7 @@ test('past the point of no return quarantine ends: a try costs less than the dea
 	assert.equal(fail(on, item, 'prover-crashed'), 'slot0');
 });
 
-test('what no proof of this node could still make is left alone, once it has made some', () => {
+test('a partition is not claimed with less time left than the fastest timed proof', () => {
 	const on = bench([]);
 	const item = itemOf(0);
 	for (let i = 0; i < 3; i++) on.give({ type: 'measured', proofType: 10, sectors: 2, ms: 3_600_000 * 3 });
@@ -369,7 +369,7 @@ for (const [what, slotFilters] of [
 		[{ slot: 'slot0', proofTypes: null, miners: [MINER], readsOwnStorage: false }],
 	],
 ] as const) {
-	test(`what closes first pushes aside what is gathered ahead, ${what}`, () => {
+	test(`an earlier close displaces a queued job, ${what}`, () => {
 		const on = bench(slotFilters);
 		const later = { deadline: deadlineIndex(4), challenge: epoch(161), close: epoch(300) };
 		const first = on.itemOfRank(0, later);
@@ -380,13 +380,13 @@ for (const [what, slotFilters] of [
 		assert.equal(on.state.jobs.size, 2, 'one is gathered ahead');
 		const urgent = on.itemOfRank(0);
 		on.announce(urgent);
-		// Later what waits for sectors takes no place anyway.
+		// Any later, and the stuck gathers would no longer count against capacity.
 		for (let i = 0; i < 5; i++) on.second();
 		assert.ok(on.state.jobs.has(urgent.id));
 	});
 }
 
-test('what is gathered ahead for a busy slot gives way to an item whose slot stands idle', () => {
+test('a job queued for a busy slot is displaced by a partition whose slot is idle', () => {
 	const proofTypes = [10, 11, 12] as const;
 	const slotFilters = proofTypes.map((type, i) => filter({ slot: `slot${i}`, proofTypes: [type] }));
 	const on = new ClaimBench({ slots: 3, config: { slotFilters, proofTypes } });
@@ -412,7 +412,7 @@ const gathered = (on: ClaimBench, item: WorkItem): void => {
 	on.second();
 };
 
-test('an item takes the slot that takes least beside it: the other one may be all that another miner has', () => {
+test('the most restricted eligible slot is used first', () => {
 	const on = new ClaimBench({ slots: 2, config: { slotFilters: NARROW } });
 	for (const item of [itemOf(0), itemOf(0, { miner: NOT_OURS })]) {
 		on.announce(item);
@@ -421,7 +421,7 @@ test('an item takes the slot that takes least beside it: the other one may be al
 	assert.equal(on.state.slots.busy.size, 2);
 });
 
-test('of equal slots an item takes the fastest one', () => {
+test('the fastest of otherwise equal slots is used first', () => {
 	const on = bench([], 3);
 	for (const [slot, p95Ms] of [
 		['slot1', 25_000],
@@ -435,7 +435,7 @@ test('of equal slots an item takes the fastest one', () => {
 	assert.deepEqual(on.state.slots.busy.keys(), ['slot2']);
 });
 
-test('a slot that is busy with what others could prove as well is no room for an item that has only this one', () => {
+test('a slot busy with a job that could run elsewhere does not count as free', () => {
 	const on = new ClaimBench({ slots: 2, others: 1, config: { slotFilters: NARROW } });
 	on.beacon('p', [], { slots: 0 });
 	for (const item of [itemOf(0), itemOf(1)]) {
@@ -449,7 +449,7 @@ test('a slot that is busy with what others could prove as well is no room for an
 	assert.ok(!on.state.jobs.has(wanted.id), 'the idle member has a second to take it');
 });
 
-test('a proof in a slot of which nobody knows how long it takes moves to an idle one of which that is known, while there is time', () => {
+test('a proof moves from an untimed slot to an idle timed one while there is still time', () => {
 	const on = bench([], 2);
 	const estimate = { proofType: 10, device: 'gpu', p50Ms: 20_000, p95Ms: 25_000, p99Ms: 25_000 } as const;
 	on.give({ type: 'slot-time', slot: 'slot0', estimate });

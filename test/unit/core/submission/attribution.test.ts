@@ -1,4 +1,4 @@
-/** A message that a member tells for an item that it does not answer, before others tell the true one. */
+/** Messages that a peer attributes to the wrong work id. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { submissionOf } from '../../../../src/codec/submission.ts';
@@ -13,8 +13,8 @@ import { Story } from '../../../stories/story.ts';
 const FALSE_ROOT = hex32('ab'.repeat(32));
 
 /**
- * A submitter whose partition is not answered by any message yet, a second item of that partition that somebody
- * announced, and the message of another submitter that answers the first.
+ * A submitter with no message for its partition, a second work id for the same partition, and a peer's message that is
+ * valid for the first.
  */
 function bench({ manifestComes = true, verdicts = 'at once' } = {}) {
 	const story = new Story();
@@ -29,12 +29,12 @@ function bench({ manifestComes = true, verdicts = 'at once' } = {}) {
 	const [own] = state.messages.values();
 	const work = state.partitions.get(own?.submission.work ?? ('' as WorkId));
 	assert.ok(own !== undefined && work !== undefined);
-	// As if this node had heard of none.
+	// Forget this node's own message.
 	state.messages.delete(own.submission.cid);
 	const { cid, signed } = own.submission;
 	const judged: WorkId[] = [];
 	const waiting: Event[] = [];
-	/** What is asked is answered: the proof holds for the one item alone. */
+	/** Answers all checks. The proof is valid for only one work id. */
 	const feed = (...events: Event[]): void => {
 		for (const event of events) {
 			for (const effect of step(state, event, state.now).after) {
@@ -72,7 +72,7 @@ function bench({ manifestComes = true, verdicts = 'at once' } = {}) {
 		wrong: other.id,
 		tell: (name: string, id: WorkId): void => say(name, { kind: 'sub', body: submissionOf(id, signed) }),
 		taken: (): Message | undefined => state.messages.get(cid),
-		/** Items that the proof was verified for. */
+		/** The work ids that the proof was verified against. */
 		judged: (): readonly WorkId[] => judged,
 		judge: (): void => feed(...waiting.splice(0)),
 	};
@@ -88,7 +88,7 @@ function assertTaken({ taken, right }: Bench): void {
 	assert.equal(message.statement?.envelope.body.work, right, 'and told on as such');
 }
 
-test('a message that was told for a wrong item first is taken for the right one', () => {
+test('a misattributed message is accepted once the right attribution arrives', () => {
 	const mesh = bench();
 	mesh.tell('beta', mesh.wrong);
 	assert.equal(mesh.taken()?.dead, 'bad-proof');
@@ -100,7 +100,7 @@ test('a message that was told for a wrong item first is taken for the right one'
 	assertTaken(mesh);
 });
 
-test('what comes while the wrong item is being judged is judged next', () => {
+test('an attribution that arrives during a verification is checked next', () => {
 	const mesh = bench({ verdicts: 'later' });
 	mesh.tell('beta', mesh.wrong);
 	mesh.tell('gamma', mesh.right);
@@ -109,7 +109,7 @@ test('what comes while the wrong item is being judged is judged next', () => {
 	assertTaken(mesh);
 });
 
-test('an item whose sector list nobody has hides nothing', () => {
+test('an attribution without a manifest does not block the right one', () => {
 	const mesh = bench({ manifestComes: false });
 	mesh.tell('beta', mesh.wrong);
 	assert.equal(mesh.taken()?.dead, null, 'it cannot be judged');
@@ -117,14 +117,14 @@ test('an item whose sector list nobody has hides nothing', () => {
 	assertTaken(mesh);
 });
 
-test('a member that erred may correct itself', () => {
+test('a peer may correct its own attribution', () => {
 	const mesh = bench();
 	mesh.tell('gamma', mesh.wrong);
 	mesh.tell('gamma', mesh.right);
 	assertTaken(mesh);
 });
 
-test('a wrong item is judged once, however often it is told, and changes nothing any more', () => {
+test('a wrong attribution is verified only once', () => {
 	const mesh = bench();
 	for (let i = 0; i < 3; i++) mesh.tell('beta', mesh.wrong);
 	assert.deepEqual(mesh.judged(), [mesh.wrong]);
@@ -134,7 +134,7 @@ test('a wrong item is judged once, however often it is told, and changes nothing
 	assert.ok(!mesh.judged().slice(1).includes(mesh.wrong));
 });
 
-test('a message of the pool is taken for what the own view shows, whatever it was told for', () => {
+test('an mpool message is attributed by the local view', () => {
 	const mesh = bench();
 	mesh.tell('beta', mesh.wrong);
 	const view = mesh.world.chain.view();
@@ -146,7 +146,7 @@ test('a message of the pool is taken for what the own view shows, whatever it wa
 	assertTaken(mesh);
 });
 
-test('a message that this node signs is its own, whatever the same bytes were told for', () => {
+test("signing a message locally overrides a peer's attribution of the same bytes", () => {
 	const mesh = bench();
 	mesh.tell('beta', mesh.wrong);
 	const sender = mesh.state.senders.get(mesh.own.signed.message.from);

@@ -6,7 +6,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import { decided } from '../../../support/claim-bench.ts';
 import { NOW, of, signedOnce } from '../../../support/submit-bench.ts';
 
-test('a message that landed is looked for with each head until the state behind it shows its partition, however deep it is', () => {
+test('an included message is looked up at every head until the state shows its partition as posted', () => {
 	const { bench, submission } = signedOnce();
 	const { cid } = submission;
 	const lookup = { message: cid, exitCode: 0, height: epoch(NOW + 1), tipSet: [], gasUsed: 0 };

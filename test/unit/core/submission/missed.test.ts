@@ -1,4 +1,4 @@
-/** When a deadline counts as missed: whenever the first view after it comes, and only where nothing landed. */
+/** When a partition counts as missed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minerAddress } from '../../../../src/codec/address.ts';
@@ -28,7 +28,7 @@ class MissBench extends CoreBench {
 		for (let i = 0; i < 24; i++) this.second();
 	}
 
-	/** How the full node tells that the deadline ended; null where it cannot tell. */
+	/** The full node's answer to `look-back`; null if the query fails. */
 	ended: Bitfield | null = Bitfield.empty;
 
 	override give(event: Event): readonly Effect[] {
@@ -37,7 +37,7 @@ class MissBench extends CoreBench {
 		return [...effects, ...asked.flatMap((key) => this.give({ type: 'looked-back', key, posted: this.ended }))];
 	}
 
-	/** The own full node's view; it shows the deadline until it closes. */
+	/** Delivers a local view, which includes the deadline until it closes. */
 	see(at: number, posted: readonly number[] = []): readonly Effect[] {
 		const seen = { challenge, due, posted: at < challenge.open ? null : Bitfield.of(posted) };
 		const view = {
@@ -67,7 +67,7 @@ class MissBench extends CoreBench {
 			.sort((a, b) => Number(a) - Number(b));
 	}
 
-	/** Another member tells a message for the first partition. */
+	/** A peer publishes a message for the first partition. */
 	tell(): Submission {
 		const commit = { commitEpoch: challenge.open, commitRandomness: hex32('00'.repeat(32)) };
 		const params = {
@@ -96,7 +96,7 @@ class MissBench extends CoreBench {
 	}
 }
 
-test('a missed deadline is alarmed at the first view after it, however long the full node was away', () => {
+test('deadline-missed is raised at the first view after the close, however long the outage', () => {
 	const bench = new MissBench(['chain', 'submitter']);
 	bench.see(challenge.open);
 	bench.see(challenge.close - 2, [1]);
@@ -115,7 +115,7 @@ test('a partition is shown as missed from the close on, and only where it did no
 	assert.deepEqual(shown(), [true, false]);
 });
 
-test('a message that may have landed in the last tipset keeps its partition from being shown as missed for a while', () => {
+test('a message that may be in the last tipset delays showing a miss', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
@@ -129,7 +129,7 @@ test('a message that may have landed in the last tipset keeps its partition from
 	assert.equal(isMissed(), true);
 });
 
-test('a missed deadline is alarmed by a node that was started anew since, and again after the next start', () => {
+test('deadline-missed is raised again after each restart', () => {
 	const bench = new MissBench(['chain', 'submitter']);
 	bench.see(challenge.open);
 	bench.see(challenge.close - 2, [1]);
@@ -141,11 +141,11 @@ test('a missed deadline is alarmed by a node that was started anew since, and ag
 	}
 });
 
-test('what was landed in the last tipset before the close is looked for before it counts as missed', () => {
+test('messages are searched for before a miss is reported', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
-	// No view shows it as posted, and this node may not sign, so that it follows no message.
+	// No view shows it as posted, and this node tracks no messages because it is not a submitter.
 	bench.see(challenge.close - 1, [1]);
 	const searched = bench.see(JUDGED).filter(({ type }) => type === 'search');
 	assert.equal(searched.length, 1);
@@ -159,7 +159,7 @@ test('what was landed in the last tipset before the close is looked for before i
 	assert.deepEqual(bench.missed, [], 'nor by the next life');
 });
 
-test('a message that no tipset holds saves nothing; a search that failed is made again first', () => {
+test('a failed search is retried, and a message that is not on chain does not prevent the alarm', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
@@ -171,7 +171,7 @@ test('a message that no tipset holds saves nothing; a search that failed is made
 	assert.deepEqual(bench.missed, [0, 1]);
 });
 
-test('a search that fails for ever silences no alarm, and one that is answered late takes it back', () => {
+test('failing searches do not suppress the alarm, and a late success clears it', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
@@ -191,7 +191,7 @@ test('a search that fails for ever silences no alarm, and one that is answered l
 	assert.deepEqual(bench.missed, []);
 });
 
-test('a node that comes back long after the close looks for what it knows before it tells of a miss', () => {
+test('a node that returns long after the close searches before it reports a miss', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
@@ -206,7 +206,7 @@ test('a node that comes back long after the close looks for what it knows before
 	assert.deepEqual(bench.missed, [0]);
 });
 
-test('a node that was off while others proved tells of no miss that the chain knows nothing of', () => {
+test('a node that was down while peers posted reports no miss', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	bench.restart();
@@ -215,7 +215,7 @@ test('a node that was off while others proved tells of no miss that the chain kn
 	assert.deepEqual(bench.missed, [1]);
 });
 
-test('where the chain cannot tell how a deadline ended, a miss is told once messages are looked for no more', () => {
+test('if look-back keeps failing, the miss is reported when the search period ends', () => {
 	const bench = new MissBench(['chain']);
 	bench.see(challenge.open);
 	bench.ended = null;

@@ -1,4 +1,4 @@
-/** Which nonce a message gets, when the next one may be used, and when a message is signed anew for more. */
+/** Nonce allocation, nonce gaps and replace-by-fee. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shortHash } from '../../../../src/codec/work-id.ts';
@@ -21,7 +21,7 @@ import {
 	workOf,
 } from '../../../support/submit-bench.ts';
 
-test('the next nonce waits until another node stored the last message, a pool has it, or an epoch passed', () => {
+test('the next nonce waits until a peer or the mpool has the last message, or an epoch has passed', () => {
 	const waits = signedOnce();
 	assert.deepEqual(of(waits.effects, 'prepare'), []);
 	assert.deepEqual(
@@ -46,7 +46,7 @@ test('the next nonce waits until another node stored the last message, a pool ha
 	assert.equal(of(old.bench.see(NOW + 1), 'prepare').length, 1);
 });
 
-test('once others may sign as well the next nonce waits until they stored the last message: theirs are heard by then', () => {
+test('the next nonce waits until every submitter on turn has stored the last message', () => {
 	const bench = new SubmitBench();
 	bench.hearEpoch(0, NOW);
 	bench.prove(0);
@@ -65,14 +65,14 @@ test('once others may sign as well the next nonce waits until they stored the la
 	assert.equal(stores([last]).length, 1);
 });
 
-test('the record tells of no message that nobody can ask for any more: others would wait to hear of it', () => {
+test('the record omits messages that peers can no longer pull', () => {
 	const { bench } = signedOnce();
 	assert.equal(buildRecord(bench.state).submissions.length, 1);
 	bench.see(challenge.close + limits.announcementGraceEpochs + 1);
 	assert.deepEqual(buildRecord(bench.state).submissions, []);
 });
 
-test('in the last epochs, or with nobody connected, the next nonce waits for nothing', () => {
+test('the next nonce does not wait in the last epochs or without connections', () => {
 	assert.equal(of(signedOnce({ connected: false }).effects, 'prepare').length, 1);
 	const begunAt = (at: number): number => {
 		const bench = new SubmitBench();
@@ -89,7 +89,7 @@ test('in the last epochs, or with nobody connected, the next nonce waits for not
 	assert.equal(begunAt(last - 2), 0, 'several may have their turn by then');
 });
 
-test('a nonce that nobody holds is left to a proof that is signed for soon; without one the next item is signed again', () => {
+test('a gap is left for an upcoming message, or else filled by signing a blocked proof again', () => {
 	for (const proven of [true, false]) {
 		const bench = new SubmitBench();
 		const behind = messageOf(bench, paramsOf(1), { nonce: 1 });
@@ -112,7 +112,7 @@ test('a nonce that nobody holds is left to a proof that is signed for soon; with
 	}
 });
 
-test('a message of somebody else that does not land gives its nonce to a proof near the close, and not before', () => {
+test('a stuck external message is replaced near the close, and not before', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const foreign = { ...messageOf(bench, paramsOf(1), { to: bench.sender, gasPremium: attoFil(400n) }), call: null };
@@ -129,7 +129,7 @@ test('a message of somebody else that does not land gives its nonce to a proof n
 	assert.ok((sign?.gas.premium ?? 0n) > 500n, 'the pool takes it instead');
 });
 
-test('a message of the mesh that is still looked at keeps its nonce, however near the close is', () => {
+test('a mesh message under validation keeps its nonce, even near the close', () => {
 	const bench = new SubmitBench();
 	bench.prove(1);
 	const unjudged = messageOf(bench, paramsOf(0, { proof: new Uint8Array(192).fill(99) }));
@@ -141,7 +141,7 @@ test('a message of the mesh that is still looked at keeps its nonce, however nea
 	}
 });
 
-test('a message that the wallet does not sign anew, over its fee cap for one, is left alone for two epochs', () => {
+test('a replacement that the wallet refuses is retried after two epochs', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const [prepare] = of(bench.see(NOW), 'prepare');
@@ -158,7 +158,7 @@ test('a message that the wallet does not sign anew, over its fee cap for one, is
 	assert.equal(of([...dear(stuck + 2), ...bench.second()], 'sign')[0]?.nonce, message.nonce);
 });
 
-/** Answers every wish to sign and push in this epoch; the nonces that were signed. */
+/** Answers every sign and push effect in this epoch, and returns the signed nonces. */
 function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submission[] {
 	const signed: Submission[] = [];
 	const effects = [...seen, ...bench.second()];
@@ -177,7 +177,7 @@ function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submiss
 	return signed;
 }
 
-/** A message of the other submitter for the second partition, found good. */
+/** Delivers a peer's valid message for the second partition. */
 function heardAt(bench: SubmitBench, nonce: number, change: Partial<Message> = {}): Submission {
 	const submission = messageOf(bench, paramsOf(1), { nonce, ...change });
 	bench.hear('other', { kind: 'sub', body: submission }, challenge.open);
@@ -188,7 +188,7 @@ function heardAt(bench: SubmitBench, nonce: number, change: Partial<Message> = {
 	return submission;
 }
 
-test('an item with messages at two nonces has each signed anew once when fees rise, and keeps nothing else waiting', () => {
+test('when fees rise, both messages of a partition are replaced once and block no others', () => {
 	const bench = new SubmitBench();
 	const pool = [0, 1].map((nonce) => heardAt(bench, nonce));
 	bench.prove(0);
@@ -208,7 +208,7 @@ test('an item with messages at two nonces has each signed anew once when fees ri
 	);
 });
 
-test('a message that the base fee does not outgrow soon is left as it is', () => {
+test('a message with a sufficient fee cap is not replaced', () => {
 	const { bench, submission } = signedOnce();
 	const { gasFeeCap } = submission.signed.message;
 	for (const [baseFee, anew] of [
@@ -220,7 +220,7 @@ test('a message that the base fee does not outgrow soon is left as it is', () =>
 	}
 });
 
-test('a message that the pool has and no block takes is outbid: it pays twice the premium, again and again', () => {
+test('a message stuck in the mpool has its premium doubled repeatedly', () => {
 	const { bench, submission } = signedOnce();
 	const premiums = [submission.signed.message.gasPremium as bigint];
 	let pool = [submission];
@@ -232,7 +232,7 @@ test('a message that the pool has and no block takes is outbid: it pays twice th
 	assert.deepEqual(premiums, [100n, 200n, 400n]);
 });
 
-test('a message that may cost no more is signed anew once and left as it is, and keeps none behind it from more', () => {
+test('a message at the fee limit is replaced once and does not block later replacements', () => {
 	const { bench, submission, effects } = signedOnce({ connected: false });
 	const [prepare] = of(effects, 'prepare');
 	assert.ok(prepare !== undefined);
@@ -256,7 +256,7 @@ test('a message that may cost no more is signed anew once and left as it is, and
 	assert.deepEqual(pushed, []);
 });
 
-test('a message of a submitter who may pay more is signed anew here once an epoch at most, and never displaced by one that pays less', () => {
+test("a peer's message above the local fee limit is tried at most once an epoch, and never replaced by a cheaper one", () => {
 	const bench = new SubmitBench();
 	bench.see(NOW);
 	const theirs = heardAt(bench, 0, { gasFeeCap: attoFil(10_000n) });
@@ -289,7 +289,7 @@ for (const [what, failed] of [
 			submission !== undefined && bench.give({ type: 'pushed', cid: submission.cid, code: 'chain-timeout' }),
 	],
 ] as const) {
-	test(`what could not be ${what} while the full node hung is tried again with its next head, whatever epoch others told`, () => {
+	test(`a message that could not be ${what} is retried at the next local head, whatever epoch peers report`, () => {
 		const bench = new SubmitBench();
 		bench.prove(0);
 		const [prepare] = of(bench.see(NOW), 'prepare');
@@ -303,7 +303,7 @@ for (const [what, failed] of [
 	});
 }
 
-test('a message for a deadline that is over, which nobody here knows, gives its nonce to the next one for a higher premium', () => {
+test('an unknown message for a closed deadline is replaced with a higher premium', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const old = messageOf(bench, paramsOf(0, { deadline: deadlineIndex(2) }), { gasPremium: attoFil(1_000n) });
@@ -318,7 +318,7 @@ test('a message for a deadline that is over, which nobody here knows, gives its 
 	assert.ok((sign?.gas.premium ?? 0n) >= 1_250n, 'else no pool takes it');
 });
 
-/** The chain takes what the pool has at its next nonce, if that pays enough; answers the node until it is quiet. */
+/** A chain that includes the next mpool message if it pays enough, and answers all of the node's effects. */
 class Market {
 	readonly bench = new SubmitBench({ connected: false });
 	readonly posted: number[] = [];
@@ -330,7 +330,7 @@ class Market {
 		this.bench.prove(1);
 	}
 
-	/** `most`: the fee cap that the operator allows; `isRead`: the full node shows its pool. */
+	/** `most` is the operator's fee limit. `isRead` says whether the mpool is readable. */
 	epoch(at: number, { baseFee = 100n, premium = 0n, most = 10_000_000n, isRead = true } = {}): void {
 		for (let next = this.#next(); next !== undefined; next = this.#next()) {
 			const { gasFeeCap, gasPremium } = next.signed.message;
@@ -368,7 +368,7 @@ class Market {
 	}
 }
 
-test('two nonces side by side that nobody holds any more are filled with one message each', () => {
+test('two adjacent gaps are filled with one message each', () => {
 	const market = new Market();
 	const foreign = [0, 1].map((nonce): PoolMessage => {
 		const { signed, cid, bytes } = messageOf(market.bench, paramsOf(0), { nonce });
@@ -383,7 +383,7 @@ test('two nonces side by side that nobody holds any more are filled with one mes
 	assert.deepEqual(market.posted.slice(0, 2), [0, 1], 'what is at the later nonces lands in vain');
 });
 
-test('a message at the operator’s cap is outbid like others when the base fee has fallen again', () => {
+test('a message at the fee limit gets a higher premium once the base fee falls', () => {
 	const market = new Market();
 	const most = 100_000n;
 	market.epoch(NOW, { most });
@@ -392,7 +392,7 @@ test('a message at the operator’s cap is outbid like others when the base fee 
 	assert.deepEqual(market.posted, [0, 1]);
 });
 
-test('a queue that moves is not outbid, however long a message waits in it', () => {
+test('premiums do not rise while the queue is moving', () => {
 	const market = new Market();
 	market.epoch(NOW);
 	market.epoch(NOW + 1, { premium: 1_000n });
@@ -409,21 +409,21 @@ test('a queue that moves is not outbid, however long a message waits in it', () 
 	assert.notDeepEqual(market.pool, waiting.slice(1));
 });
 
-test('what was in the pool is outbid also while that cannot be read: a busy network has both', () => {
+test('premiums rise even while the mpool is unreadable', () => {
 	const market = new Market();
 	const until = challenge.close - limits.hurryEpochs;
 	for (let at = until - 2; at < challenge.close; at++) market.epoch(at, { premium: 300n, isRead: at < until });
 	assert.deepEqual(market.posted, [0, 1]);
 });
 
-test('a premium rises so often and no more: a full node that passes nothing on would drive it to the operator’s cap', () => {
+test('the number of premium increases is bounded', () => {
 	const market = new Market();
 	for (let at = NOW; at < challenge.close; at++) market.epoch(at, { premium: 10_000_000n });
 	const premiums = market.pool.map(({ signed }) => signed.message.gasPremium as bigint);
 	assert.ok(premiums.every((premium) => premium <= 100n * 2n ** BigInt(limits.premiumRises)));
 });
 
-test('what a dead message paid that no pool shows makes its nonce no dearer', () => {
+test('a dead message outside the mpool does not raise the price of its nonce', () => {
 	const { bench, submission } = signedOnce();
 	const message = bench.state.messages.get(submission.cid);
 	assert.ok(message !== undefined);
@@ -438,7 +438,7 @@ test('what a dead message paid that no pool shows makes its nonce no dearer', ()
 	assert.ok(price() > dearer);
 });
 
-test('while the pool cannot be read a dead message that was there makes its nonce dearer', () => {
+test('while the mpool is unreadable, a dead message last seen there must be outbid', () => {
 	const { bench, submission } = signedOnce();
 	const message = bench.state.messages.get(submission.cid);
 	assert.ok(message !== undefined);
@@ -452,7 +452,7 @@ test('while the pool cannot be read a dead message that was there makes its nonc
 	assert.ok(price() > (gasPremium * 5n) / 4n);
 });
 
-test('a missing nonce before two messages of one partition is filled with a third, if there is no other', () => {
+test('a gap before two messages of one partition is filled with a third as a last resort', () => {
 	const bench = new SubmitBench();
 	const pool = [1, 2].map((nonce) => heardAt(bench, nonce));
 	const nonces: number[] = [];

@@ -1,4 +1,4 @@
-/** Which messages of others count: those that answer the item in every part, for the sender of the roster. */
+/** Which messages from peers are accepted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { blsAddress, minerAddress } from '../../../../src/codec/address.ts';
@@ -23,7 +23,7 @@ import {
 	workOf,
 } from '../../../support/submit-bench.ts';
 
-test('the message of another submitter is pushed again as it is, and nothing is signed beside it', () => {
+test("another submitter's message is pushed unchanged, and no second one is signed", () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const params = paramsOf(0);
@@ -43,7 +43,7 @@ function changeSender(bench: SubmitBench): void {
 	bench.give({ type: 'roster', roster: { ...roster, version: 2, miners }, hash: hex32('44'.repeat(32)) });
 }
 
-test('after a change of the sender a message of the old one keeps no partition from the chain, held back or not', () => {
+test("after a sender change, the old sender's messages do not block a partition, even if withheld", () => {
 	for (const begin of [signedOnce, heldOnce]) {
 		const { bench, submission } = begin();
 		bench.prove(0);
@@ -58,7 +58,7 @@ test('after a change of the sender a message of the old one keeps no partition f
 	}
 });
 
-test('what was signed for a sender that the roster has just replaced never leaves the node', () => {
+test('a message signed for a sender that was just replaced is discarded', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const [prepare] = of(bench.see(NOW), 'prepare');
@@ -70,7 +70,7 @@ test('what was signed for a sender that the roster has just replaced never leave
 	assert.equal(of([...bench.see(NOW + 1), ...bench.second()], 'prepare').length, 1);
 });
 
-test('a message of another sender than the roster names here is not heeded, and is no fault of who tells it', () => {
+test('a message from the wrong sender is ignored without an alarm', () => {
 	const bench = new SubmitBench();
 	const submission = messageOf(bench, paramsOf(0));
 	changeSender(bench);
@@ -79,7 +79,7 @@ test('a message of another sender than the roster names here is not heeded, and 
 	assert.equal(bench.state.alarms.size, 0);
 });
 
-test('a message that does not answer the item in every part is refused before anything of it is checked', () => {
+test('a message that does not match its partition is rejected before any verification', () => {
 	const lies: Readonly<Record<string, (bench: SubmitBench) => Submission>> = {
 		sender: (bench) => messageOf(bench, paramsOf(0), { from: blsAddress(new Uint8Array(48)) }),
 		receiver: (bench) => messageOf(bench, paramsOf(0), { to: minerAddress(actorId(1_001)) }),
@@ -98,13 +98,13 @@ test('a message that does not answer the item in every part is refused before an
 		assert.equal(decided(effects, 'submission-refused')[0]?.reason, reason);
 		assert.deepEqual(of(effects, 'check-message'), [], what);
 		assert.equal(bench.state.messages.size, 0, what);
-		// It silences nobody.
+		// It does not stop this node from signing.
 		bench.prove(0);
 		assert.equal(of(bench.see(NOW), 'prepare').length, 1, what);
 	}
 });
 
-test('a message counts only after its signature and its proof were found good here', () => {
+test('a message is accepted only after its signature and proof are verified', () => {
 	for (const [signature, proof] of [
 		['bad', 'good'],
 		['good', 'bad'],
@@ -123,7 +123,7 @@ test('a message counts only after its signature and its proof were found good he
 	}
 });
 
-test('a message whose failure is known before its signature is checked all the same: digests name what landed', () => {
+test('a message that already failed on chain is still validated, so that digests converge', () => {
 	const bench = new SubmitBench();
 	const message = messageOf(bench, paramsOf(0));
 	bench.hear('other', { kind: 'sub', body: message }, NOW);
@@ -136,7 +136,7 @@ test('a message whose failure is known before its signature is checked all the s
 	assert.equal(of(bench.second(), 'check-message').length, 1);
 });
 
-test('a message that skips numbers which the partition does not have silences nobody', () => {
+test('a message that skips sectors outside the partition does not prevent signing', () => {
 	const bench = new SubmitBench();
 	const lie = messageOf(bench, paramsOf(0, { skipped: Bitfield.of([9]) }));
 	bench.hear('other', { kind: 'sub', body: lie }, NOW);
@@ -147,7 +147,7 @@ test('a message that skips numbers which the partition does not have silences no
 	assert.equal(of(bench.see(NOW), 'prepare').length, 1);
 });
 
-test('a foreign message is told once, stays told while the pool shows it, and none hides later ones for ever', () => {
+test('an external message raises one alarm, which lasts while it is in the mpool and does not hide later ones', () => {
 	const { bench, submission } = signedOnce();
 	const foreign = (name: string): PoolMessage => ({ ...submission, cid: `baf${name}` as CidText, call: null });
 	const told = (effects: readonly Effect[]) =>

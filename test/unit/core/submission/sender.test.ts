@@ -8,7 +8,7 @@ import { CoreBench, MINER } from '../../../support/core.ts';
 const stranger: SenderFault = { reason: 'f1a is no address of the miner', advice: 'name another one' };
 const poor: SenderFault = { reason: 'f1a has 0 FIL', advice: 'send funds' };
 
-test('a sender whose messages the chain would refuse is an alarm for as long as that is so', () => {
+test("sender-refused is raised while the chain would reject the sender's messages", () => {
 	const bench = new CoreBench({ self: ['chain', 'submitter'] });
 	const seen = (fault: SenderFault | null): readonly Alarm[] => {
 		const sender = { address: 'f1a', nonce: 0, pool: [], fault };

@@ -1,4 +1,4 @@
-/** When a submitter signs, and what keeps it from it. */
+/** When a submitter signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash } from '../../../../src/codec/work-id.ts';
@@ -40,7 +40,7 @@ test('nothing is signed before the delay after open, and nothing for a partition
 	assert.deepEqual(of(other.see(NOW), 'prepare'), []);
 });
 
-test('nothing is signed in good time while the pool is unknown, which may hold the nonce or the very partition', () => {
+test('signing waits while the mpool is unreadable and there is time', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	assert.deepEqual(of(bench.see(NOW, { pool: null }), 'prepare'), []);
@@ -62,7 +62,7 @@ test('nothing is signed in good time while the pool is unknown, which may hold t
 	assert.equal(of(bench.see(NOW), 'prepare').length, 1, 'it is prepared anew once the pool is read');
 });
 
-test('a pool that cannot be read keeps no partition from the chain: from 8 epochs before the close on it is signed for', () => {
+test('an unreadable mpool stops delaying messages 8 epochs before the close', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const hurry = challenge.close - limits.hurryEpochs;
@@ -71,7 +71,7 @@ test('a pool that cannot be read keeps no partition from the chain: from 8 epoch
 	assert.equal(of(bench.see(hurry, { pool: null }), 'prepare').length, 1);
 });
 
-test('a full node that is late with its views by more than two epochs is signed on in the last epochs alone', () => {
+test('a view more than two epochs old is used only near the close', () => {
 	const { close } = challenge;
 	const signedAt = (late: number, skipped = Bitfield.empty): number | undefined => {
 		const bench = new SubmitBench({ connected: false });
@@ -96,7 +96,7 @@ test('a full node that is late with its views by more than two epochs is signed 
 	};
 	assert.equal(signedAt(limits.staleViewEpochs), NOW + limits.staleViewEpochs);
 	assert.equal(signedAt(limits.staleViewEpochs + 1), close - limits.hurryEpochs);
-	// A doubtful proof waits for the last epochs by the heads as well.
+	// The delay for doubtful skips also follows the head epoch.
 	assert.equal(signedAt(limits.doubtfulEpochs, Bitfield.of([1])), close - limits.hurryEpochs);
 });
 
@@ -107,7 +107,7 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 		bench.prove(0);
 		for (const [i, at] of epochs.entries()) bench.hearEpoch(i, at);
 		change?.(bench);
-		// It may take its own full node to have stood still, and leave the others a turn.
+		// The node may consider its full node stalled and give the others a turn.
 		const effects = [
 			...bench.see(NOW),
 			...bench.second(),
@@ -118,11 +118,11 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 	};
 	assert.equal(signs([close, close]), false);
 	assert.equal(signs([close, close, close + 1]), false);
-	// One that is wrong, or lies, keeps nobody from signing: not alone, nor beside others, nor when they fell silent.
+	// One wrong peer cannot prevent signing, whether the others are absent, present or silent.
 	assert.equal(signs([close]), true);
 	assert.equal(signs([NOW, close]), true);
 	assert.equal(signs([NOW, close, NOW]), true);
-	// Two liars of four chain nodes: this one and the honest one are as many.
+	// Two of four chain nodes are not a majority.
 	assert.equal(signs([NOW, close, close]), true);
 	const fallSilent = (bench: SubmitBench): void => {
 		for (const end = bench.now + limits.rankMs + 1; bench.now < end; ) bench.second();
@@ -132,7 +132,7 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 	assert.equal(signs([NOW, close], fallSilent), true);
 });
 
-test('a better-ranked submitter that is absent keeps one step of its turn, since it may sign on the far side of a split', () => {
+test('an absent better-ranked submitter keeps its step, because it may be signing across a split', () => {
 	const bench = new SubmitBench({ first: 'other' });
 	bench.prove(0);
 	for (let at = NOW; at < NOW + limits.fallbackEpochs; at++) assert.deepEqual(of(bench.see(at), 'prepare'), []);
@@ -142,7 +142,7 @@ test('a better-ranked submitter that is absent keeps one step of its turn, since
 	assert.equal(of(late.see(challenge.close - limits.lastEpochs), 'prepare').length, 1, 'nobody waits at the end');
 });
 
-test('of several absent ones each keeps its step: the first ones of three parts of a mesh must not sign together', () => {
+test('each absent submitter keeps its step, so that three sides of a split do not sign together', () => {
 	const roles = ['chain', 'submitter'] as const;
 	const bench = new CoreBench({ self: roles, a: roles, b: roles, c: roles });
 	const { periodStart, deadline, miner } = challenge;
@@ -155,11 +155,11 @@ test('of several absent ones each keeps its step: the first ones of three parts 
 	assert.ok(rank > 1, 'there are some before it');
 });
 
-test('a site that is off costs three steps at most, and healthy members without a full node none', () => {
+test('an offline site delays signing by at most three steps, and submitters without a full node by none', () => {
 	const roles = ['chain', 'submitter'] as const;
 	const names = 'abcdefgh'.split('');
 	const bench = new CoreBench({ self: roles, ...Object.fromEntries(names.map((name) => [name, roles])) });
-	/** This node has one place in the order for each deadline. */
+	/** This node's rank differs for each deadline. */
 	const isFirstAfter = (steps: number): boolean =>
 		Array.from({ length: 48 }, (_, i) => ({ item: { ...workOf(0), deadline: deadlineIndex(i) } }) as Partition).every(
 			(work) => submittersOnTurn(bench.state, work, steps)[0] === bench.id('self'),
@@ -170,7 +170,7 @@ test('a site that is off costs three steps at most, and healthy members without 
 	assert.equal(isFirstAfter(0), true);
 });
 
-test('a nonce that somebody else took since the view is theirs, after a look whether it was for this very partition', () => {
+test('a nonce taken since the view is passed over, after checking that it is not for this partition', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	bench.hearEpoch(0, NOW);
@@ -182,7 +182,7 @@ test('a nonce that somebody else took since the view is theirs, after a look whe
 	assert.equal(sign?.nonce, 1);
 });
 
-test('what came into the pool since the view is looked at before each message: a submitter beyond a split may have its turn too', () => {
+test('the mpool is reread before each message while a submitter is unavailable', () => {
 	const signs = (at: number, partition: number): boolean => {
 		const bench = new SubmitBench();
 		bench.prove(0);
@@ -209,7 +209,7 @@ function adopt(bench: SubmitBench, partition: number, nonce = 0): Submission {
 	return submission;
 }
 
-test('what was signed for a nonce that the message of another partition took meanwhile never leaves the node', () => {
+test('a signed message is discarded if another partition took its nonce meanwhile', () => {
 	for (const isTaken of [false, true]) {
 		const bench = new SubmitBench();
 		bench.prove(0);
@@ -224,7 +224,7 @@ test('what was signed for a nonce that the message of another partition took mea
 	}
 });
 
-test('a message in the pool whose proof is still looked at keeps this node from signing, until the close is near', () => {
+test('an mpool message under validation delays signing until the last epochs', () => {
 	for (const at of [NOW, challenge.close - limits.lastEpochs]) {
 		const bench = new SubmitBench();
 		bench.prove(0);
@@ -233,7 +233,7 @@ test('a message in the pool whose proof is still looked at keeps this node from 
 	}
 });
 
-test('what was signed while the roster took the role away never leaves the node', () => {
+test('a signed message is discarded if the node lost the submitter role meanwhile', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const [prepare] = of(bench.see(NOW), 'prepare');
@@ -246,7 +246,7 @@ test('what was signed while the roster took the role away never leaves the node'
 	assert.deepEqual(of(effects, 'push'), []);
 });
 
-test('after a message that failed on the chain the next one waits until no reorg takes that back, if there is time, and the ranks begin anew', () => {
+test('a retry waits until the failure is confirmed if there is time, and the turns restart', () => {
 	const late = challenge.close - limits.doubtfulEpochs;
 	for (const [failedAt, pause] of [
 		[NOW + 2 * limits.fallbackEpochs, limits.confirmationEpochs],
@@ -266,7 +266,7 @@ test('after a message that failed on the chain the next one waits until no reorg
 	}
 });
 
-test('after a second failure the submitters go on one after another, the next in rank first', () => {
+test('after a second failure the submitters retry one at a time, starting with the next in rank', () => {
 	for (const first of ['other', 'self']) {
 		const bench = new SubmitBench({ first });
 		bench.hearEpoch(0, NOW);
@@ -286,7 +286,7 @@ test('after a second failure the submitters go on one after another, the next in
 	}
 });
 
-test('a turn that has begun when steps get shorter does not end at once: two submitters would sign together', () => {
+test('the switch to shorter steps does not make two turns coincide', () => {
 	const bench = new SubmitBench({ first: 'other' });
 	const hurry = challenge.close - limits.hurryEpochs;
 	bench.prove(0);
@@ -294,7 +294,7 @@ test('a turn that has begun when steps get shorter does not end at once: two sub
 	assert.equal(of(bench.see(hurry + 1), 'prepare').length, 1);
 });
 
-test('a submitter that goes on with the queue keeps its turn, unless it passed a partition over', () => {
+test('a submitter that works through the queue keeps its turn, unless it omits a partition', () => {
 	for (const [sent, turn] of [
 		[0, NOW + 1 + limits.fallbackEpochs],
 		[1, NOW + limits.fallbackEpochs],
@@ -313,7 +313,7 @@ test('a submitter that goes on with the queue keeps its turn, unless it passed a
 	}
 });
 
-test('a submitter whose queue takes long is helped after a quarter of the time', () => {
+test('other submitters join a slow one after a quarter of the time', () => {
 	const bench = new SubmitBench({ first: 'other' });
 	bench.prove(0);
 	bench.prove(1);
@@ -328,14 +328,14 @@ test('a submitter whose queue takes long is helped after a quarter of the time',
 	assert.equal(at, NOW + quarter + limits.fallbackEpochs);
 });
 
-test('a message is on disk before it is told and pushed, with its bytes', () => {
+test('a message is stored before it is published and pushed', () => {
 	const { bench, submission, effects } = signedOnce();
 	assert.ok([...bench.disk.keys()].some((key) => key.startsWith('s/') && key.endsWith(submission.cid)));
 	const order = effects.map((effect) => (effect.type === 'publish' ? effect.envelope.kind : effect.type));
 	assert.ok(order.indexOf('sub') < order.indexOf('push'), order.join());
 });
 
-test('who stood still for long signs nothing before it has heard what the others did meanwhile', () => {
+test('after a long pause a node syncs before it signs', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	bench.now += limits.leaseMs + limits.tickMs;
@@ -345,7 +345,7 @@ test('who stood still for long signs nothing before it has heard what the others
 	assert.equal(of(asked, 'prepare').length, 1, 'nobody answers');
 });
 
-test('what was prepared on another randomness is prepared again when the own view has moved on', () => {
+test('if the randomness has changed, prepare is retried at the next view', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const [prepare] = of([...bench.see(NOW), ...bench.second()], 'prepare');
@@ -358,7 +358,7 @@ test('what was prepared on another randomness is prepared again when the own vie
 	assert.equal(of([...bench.see(NOW + 1), ...bench.second()], 'prepare').length, 1);
 });
 
-test('a message that the full node refuses a second time is an alarm with its reason, until a pool takes it', () => {
+test('a second rejected push raises an alarm with the reason, until the mpool accepts the message', () => {
 	const { bench, submission } = signedOnce();
 	const detail = 'not enough funds (required: 2, balance: 1)';
 	const refuse = (): readonly Effect[] =>
@@ -375,7 +375,7 @@ test('a message that the full node refuses a second time is an alarm with its re
 	assert.equal(of(bench.give({ type: 'pushed', cid: submission.cid, code: null }), 'alarm-cleared').length, 1);
 });
 
-test('a sender whose work was forgotten while its message was made signs the next one', () => {
+test('a sender is freed if its partition is retired during signing', () => {
 	for (const until of ['prepared', 'signed'] as const) {
 		const bench = new SubmitBench();
 		bench.prove(0);
@@ -396,7 +396,7 @@ test('a sender whose work was forgotten while its message was made signs the nex
 	}
 });
 
-test('a doubtful skip is signed for late; one that a holder objects to when every proof must be done', () => {
+test('doubtful skips delay signing, and an objection delays it until the safety margin', () => {
 	const skipped = Bitfield.of([1]);
 	const epochOf = (objected: boolean): number => {
 		const bench = new SubmitBench();
@@ -411,7 +411,7 @@ test('a doubtful skip is signed for late; one that a holder objects to when ever
 	assert.equal(epochOf(true), challenge.close - limits.marginEpochs);
 });
 
-test('a result with fewer skips that comes while another is prepared is prepared anew; another proof of it is signed', () => {
+test('prepare is repeated for a result with fewer skips, but not for an equivalent proof', () => {
 	const bench = new SubmitBench();
 	const late = challenge.close - limits.doubtfulEpochs;
 	bench.prove(0, Bitfield.of([1, 2]));
@@ -433,7 +433,7 @@ test('a result with fewer skips that comes while another is prepared is prepared
 	assert.equal(sign?.params.proof[0], lower, 'the best one of now');
 });
 
-test('a submitter whose key is in use elsewhere signs nothing: its twin has the same rank', () => {
+test('a submitter with a cloned key signs nothing', () => {
 	const stages: readonly ((bench: SubmitBench) => readonly Effect[])[] = [
 		(bench) => [...bench.see(NOW), ...bench.second()],
 		(bench) => bench.give(preparedFor({ type: 'prepare', work: workOf(0) } as EffectOf<'prepare'>)),
@@ -451,7 +451,7 @@ test('a submitter whose key is in use elsewhere signs nothing: its twin has the 
 	}
 });
 
-test('a message that cannot be prepared is told each time, and an alarm from the second time on, until it can', () => {
+test('every prepare failure is logged, and the second raises an alarm until one succeeds', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const fail = (at: number): readonly Effect[] => {
@@ -471,7 +471,7 @@ test('a message that cannot be prepared is told each time, and an alarm from the
 	assert.equal(of(bench.give(preparedFor(prepare)), 'alarm-cleared').length, 1);
 });
 
-test('a refusal is no trouble any more once the partition is on the chain, whoever sent the message that landed', () => {
+test('submission-refused clears once the partition is on chain, whoever sent the message', () => {
 	const refusedTwice = () => {
 		const { bench, submission } = signedOnce();
 		const refusal = { type: 'pushed', cid: submission.cid, code: 'chain-rpc', detail: 'not enough funds' } as const;
@@ -495,7 +495,7 @@ test('a refusal is no trouble any more once the partition is on the chain, whoev
 	assert.deepEqual(refused(bench), []);
 });
 
-test('a result on the own disk is verified again after a restart, although its prover was found out since', () => {
+test('a stored result is verified after a restart even if its prover is now distrusted', () => {
 	const bench = new SubmitBench();
 	bench.hear('other', { kind: 'ann', body: { challenge, items: [dueOf(0), dueOf(1)] } }, NOW);
 	bench.prove(0);
@@ -512,7 +512,7 @@ test('a result on the own disk is verified again after a restart, although its p
 	);
 });
 
-test('what a prover said before it was found out takes no place of a good result', () => {
+test("a distrusted prover's queued results are dropped", () => {
 	const bench = new SubmitBench({ first: 'self' });
 	const tell = (partition: number, byte: number): readonly EffectOf<'verify'>[] => {
 		const proof = new Uint8Array(192).fill(byte);

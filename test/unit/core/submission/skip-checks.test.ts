@@ -1,4 +1,4 @@
-/** What a submitter asks holders before it signs without their sectors, and what it says of the answers. */
+/** A submitter requests skipped sectors from their holders before it signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
@@ -32,7 +32,7 @@ const item = workOf(0);
 const questions = (effects: readonly Effect[]): readonly EffectOf<'ask-holder'>[] =>
 	effects.flatMap((effect) => (effect.type === 'ask-holder' ? [effect] : []));
 
-/** A submitter that is in sync and sees the items on its chain; both storages list every sector. */
+/** A synced submitter with due partitions. Both storage nodes list every sector. */
 function submitter({ partitions = 1, connected = ['store', 'other'], self = 'agrees' } = {}): CoreBench {
 	const bench = new CoreBench({
 		self: ['chain', 'submitter'],
@@ -77,7 +77,7 @@ function wait(bench: CoreBench): readonly Effect[] {
 	return bench.give({ type: 'tick' });
 }
 
-test('a holder is asked for what an unbacked skip leaves out; what it brings is objected to in the record', () => {
+test('sectors of an unbacked skip are requested, and delivered ones are objected to', () => {
 	const bench = submitter();
 	const [question, ...more] = questions(prove(bench, Bitfield.of([7, 9])));
 	assert.deepEqual(more, [], 'one holder at a time');
@@ -92,7 +92,7 @@ test('a holder is asked for what an unbacked skip leaves out; what it brings is 
 	]);
 });
 
-test('only what the holder that was asked brings and is still left out makes an objection', () => {
+test('an objection needs a sector that the requested holder delivered and that is still skipped', () => {
 	const bench = submitter({ connected: ['store'] });
 	prove(bench, Bitfield.of([7]));
 	answer(bench, 'other', Bitfield.of([7]));
@@ -104,7 +104,7 @@ test('only what the holder that was asked brings and is still left out makes an 
 	assert.deepEqual(ownObjections(bench.state), []);
 });
 
-test('a holder is asked for few sectors at a time, once an epoch, and for each of them twice at most', () => {
+test('requests to a holder are small, an epoch apart, and made at most twice per sector', () => {
 	const bench = submitter({ connected: ['store'] });
 	const skipped = range(100, 100 + limits.questionSectors + 4);
 	const asked: number[][] = [];
@@ -126,7 +126,7 @@ test('after one holder the next is asked at once', () => {
 	assert.equal(questions(answer(bench, first as string, Bitfield.empty))[0]?.peer, bench.id(then as string));
 });
 
-test('what this node could not ask is not held against the holder', () => {
+test('a local failure does not count as an attempt', () => {
 	const bench = submitter({ connected: ['store'] });
 	let count = questions(prove(bench, Bitfield.of([7]))).length;
 	for (let i = 0; i < 5; i++) {
@@ -136,7 +136,7 @@ test('what this node could not ask is not held against the holder', () => {
 	assert.equal(count, 6);
 });
 
-test('a skip that every holder has refused is no question; one whose word is missing is', () => {
+test('only unbacked skips are checked', () => {
 	const bench = submitter();
 	const refuse = (name: string): readonly Effect[] =>
 		bench.hear(name, { kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } }, NOW);
@@ -147,7 +147,7 @@ test('a skip that every holder has refused is no question; one whose word is mis
 	assert.equal(questions(prove(silent, Bitfield.of([7]))).length, 1);
 });
 
-test('nobody is asked about an item that the own chain does not show, or by a node that signs nothing', () => {
+test('skips are checked only by submitters, for partitions in the local view', () => {
 	const blind = submitter({ self: 'unknown' });
 	assert.deepEqual(questions(prove(blind, Bitfield.of([7]))), []);
 	assert.ok(blind.state.results.get(item.id)?.best, 'it has the result');
@@ -156,14 +156,14 @@ test('nobody is asked about an item that the own chain does not show, or by a no
 	assert.deepEqual(questions(prove(bench, Bitfield.of([7]))), []);
 });
 
-test('few items are asked about at a time', () => {
+test('concurrent checks are bounded', () => {
 	const partitions = limits.questions + 3;
 	const bench = submitter({ partitions });
 	const asked = Array.from({ length: partitions }, (_, i) => questions(prove(bench, Bitfield.of([7]), i))).flat();
 	assert.equal(asked.length, limits.questions);
 });
 
-test('the submitter behind another one waits for it to ask first', () => {
+test('a submitter waits for better-ranked ones to check first', () => {
 	const bench = submitter({ connected: ['store'] });
 	bench.hear('second', { kind: 'rec', body: idleRecord({ chain: true }) }, NOW);
 	const work = bench.state.partitions.get(item.id);
@@ -178,7 +178,7 @@ test('the submitter behind another one waits for it to ask first', () => {
 	assert.ok(rank > 0, 'the roster of the test ranks this node second');
 });
 
-test('once a message for the item is signed nothing is asked: it is not exchanged any more', () => {
+test('skips are not checked once a message is signed', () => {
 	const bench = submitter({ connected: ['store'] });
 	prove(bench, Bitfield.of([7]));
 	const work = bench.state.partitions.get(item.id);
@@ -194,7 +194,7 @@ test('once a message for the item is signed nothing is asked: it is not exchange
 	assert.deepEqual(questions(wait(bench)), []);
 });
 
-test('a liar names many sectors: the objection of another holder is heeded all the same', () => {
+test("a flood of objections from one member does not block another's", () => {
 	const bench = submitter({ connected: [] });
 	prove(bench, Bitfield.of([7]));
 	const object = (name: string, sectors: readonly number[]): void => {
@@ -212,7 +212,7 @@ test('a liar names many sectors: the objection of another holder is heeded all t
 	assert.deepEqual([...objectedSectors(bench.state, work)], [7]);
 });
 
-test('what the holder has objected to itself meanwhile is not said a second time', () => {
+test("the submitter does not repeat the holder's own objection", () => {
 	const bench = submitter({ connected: ['store'] });
 	assert.equal(questions(prove(bench, Bitfield.of([7]))).length, 1);
 	const objections = [{ work: item.id, sector: sectorNumber(7), holder: bench.id('store') }];

@@ -1,4 +1,4 @@
-/** Messages that members forge, and what of the pool holds a nonce. */
+/** Forged messages, mpool nonces and reorgs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { submissionOf } from '../../../../src/codec/submission.ts';
@@ -18,10 +18,10 @@ import type { Submission } from '../../../../src/domain/submission.ts';
 import type { World } from '../../../sim/world.ts';
 import { Story } from '../../../stories/story.ts';
 
-/** builtin-actors: what a partition that is proven already is refused with. */
+/** The exit code of builtin-actors for a partition that is already proven. */
 const USR_ILLEGAL_ARGUMENT = 16;
 
-/** A submitter with one message of its own on the chain's doorstep, and a second submitter. */
+/** A submitter with one pending message, and a second submitter. */
 function bench() {
 	const story = new Story();
 	story.tell(`
@@ -36,7 +36,7 @@ function bench() {
 	const work = state.partitions.get(own?.submission.work ?? ('' as never));
 	assert.ok(own !== undefined && work !== undefined);
 	let sequence = 2 ** 40;
-	/** Gives it to the core; every question for its signature is answered at once. */
+	/** Delivers a message and answers its signature check at once. */
 	const hear = (submission: Submission, verdict: 'good' | 'bad' | null): number => {
 		const envelope: Envelope = {
 			network: state.config.network,
@@ -71,7 +71,7 @@ function forged({ submission }: { submission: Submission }, i: number, premium =
 	return submissionOf(submission.work, signed);
 }
 
-test('forged messages take no room, and a repeat costs no second look', () => {
+test('forged messages are dropped, and a repeat is not checked again', () => {
 	const { state, own, hear } = bench();
 	const before = state.messages.size;
 	for (let i = 0; i < limits.forgedSubmissions * 2; i++) assert.equal(hear(forged(own, i), 'bad'), 1);
@@ -80,7 +80,7 @@ test('forged messages take no room, and a repeat costs no second look', () => {
 	assert.equal(hear(forged(own, limits.forgedSubmissions * 2 - 1), 'bad'), 0);
 });
 
-test('messages of one author that nobody can check leave room for the others and for the own ones', () => {
+test("one author's unvalidated messages cannot fill the table", () => {
 	const { state, own, work, hear } = bench();
 	const before = state.messages.size;
 	fill(state, own, work, limits.challengeSubmissions, hear);
@@ -91,7 +91,7 @@ test('messages of one author that nobody can check leave room for the others and
 	assert.equal(addMessage(state, work, mine).submission.cid, mine.cid);
 });
 
-/** As if the author had said so many: without stepping through each. */
+/** Inserts the messages directly, which is faster than one step each. */
 function fill(
 	state: State,
 	own: { submission: Submission },
@@ -106,7 +106,7 @@ function fill(
 	}
 }
 
-test('the CID of a BLS message does not cover its signature: a forged copy does not take the place of the own one', () => {
+test('a forged copy of a BLS message does not replace the real one with the same CID', () => {
 	const { state, own, work, hear } = bench();
 	const copy = forged(own, 1, 7n, 2);
 	const real = forged(own, 2, 7n, 2);
@@ -120,14 +120,14 @@ test('the CID of a BLS message does not cover its signature: a forged copy does 
 	assert.equal(state.messages.get(real.cid)?.dead, null);
 });
 
-test('a forged premium raises no price', () => {
+test('a forged premium does not raise the price', () => {
 	const { state, own, hear } = bench();
 	hear(forged(own, 1, 10n ** 30n), null);
 	const wanted = { limit: 1, feeCap: attoFil(1000n), premium: attoFil(100n) };
 	assert.ok(priceAtNonce(state, own.sender, own.nonce, wanted, attoFil(0n)).premium < 1000n);
 });
 
-test('a dead message in the pool holds no nonce; others there do', () => {
+test('mpool messages reserve their nonces unless they are dead', () => {
 	const { state, world, own } = bench();
 	const view = world.chain.view();
 	assert.deepEqual(
@@ -141,7 +141,7 @@ test('a dead message in the pool holds no nonce; others there do', () => {
 	assert.equal(nextNonce(state, view, 0), own.nonce + 1, 'an unknown message may land');
 });
 
-test('a late message in the pool that pays too little is replaced for those that wait behind it', () => {
+test('an underpriced late message is replaced to unblock later ones', () => {
 	const { state, world, own, work } = bench();
 	markDead(state, own, 'closed');
 	const next = addMessage(state, work, withNonce(own.submission, own.nonce + 1));
@@ -165,7 +165,7 @@ function withNonce({ work, signed }: Submission, nonce: number): Submission {
 	return submissionOf(work, { ...signed, message: { ...signed.message, nonce } });
 }
 
-/** What the full node answers about a message that is in a tipset. */
+/** Answers a search with an included message. */
 function landed(state: State, { cid }: Submission, height: number, exitCode: number): readonly string[] {
 	const lookup = { message: cid, exitCode, gasUsed: 1, tipSet: [], height: epoch(height) };
 	const at = epoch(height + 1);
@@ -173,7 +173,7 @@ function landed(state: State, { cid }: Submission, height: number, exitCode: num
 	return after.flatMap((effect) => (effect.type === 'alarm' ? [effect.alarm.code] : []));
 }
 
-test('a second copy that the chain refuses was paid for twice: an alarm, whichever is found first', () => {
+test('a duplicate that fails on chain raises double-submission, whichever message is found first', () => {
 	for (const refusedFirst of [false, true]) {
 		const { state, world, own, work } = bench();
 		show(state, world, own, true);
@@ -187,7 +187,7 @@ test('a second copy that the chain refuses was paid for twice: an alarm, whichev
 	}
 });
 
-test('a message that lands after another one failed is no double', () => {
+test('a retry after a failure is not a double submission', () => {
 	const { state, world, own, work } = bench();
 	show(state, world, own, false);
 	const next = addMessage(state, work, withNonce(own.submission, own.nonce + 1));
@@ -196,7 +196,7 @@ test('a message that lands after another one failed is no double', () => {
 	assert.deepEqual(landed(state, next.submission, work.item.open + 2, 0), []);
 });
 
-test('signatures are checked a few at a time, of one author fewer; the others get their turn', () => {
+test('concurrent signature checks are bounded overall and per author', () => {
 	const { state, own, hear } = bench();
 	let asked = 0;
 	for (let i = 0; i < 20; i++) asked += hear(forged(own, i), null);
@@ -220,7 +220,7 @@ test('signatures are checked a few at a time, of one author fewer; the others ge
 	assert.equal(all, limits.messageChecks);
 });
 
-/** The chain as it stands, with the partition of the message proven or not, and its nonce used unless another is named. */
+/** Delivers a view with the partition posted or not. By default the message's nonce is used up. */
 function show(
 	state: State,
 	world: World,
@@ -237,7 +237,7 @@ function show(
 	return [...head, ...step(state, { type: 'chain-view', view }, now).after];
 }
 
-test('a confirmed message that its open deadline does not show any more is looked for again', () => {
+test('a confirmed message is searched for again if its partition is no longer posted', () => {
 	const { state, world, own, work } = bench();
 	world.chain.epoch = work.item.open;
 	show(state, world, own, true);
@@ -252,7 +252,7 @@ test('a confirmed message that its open deadline does not show any more is looke
 	assert.equal(own.done, false);
 });
 
-test('a reorg brings a displaced message back only where nothing was signed in its stead', () => {
+test('a reorg revives a displaced message only if no other was signed', () => {
 	for (const answered of [false, true]) {
 		const { state, world, own, work } = bench();
 		world.chain.epoch = work.item.open;

@@ -1,4 +1,4 @@
-/** What a node signed in an earlier life and told nobody. */
+/** Messages signed in a previous run that peers may not know. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shortHash } from '../../../../src/codec/work-id.ts';
@@ -9,7 +9,7 @@ import type { Message } from '../../../../src/domain/message.ts';
 import { decided } from '../../../support/claim-bench.ts';
 import { heldOnce, messageOf, NOW, of, paramsOf, type SubmitBench, secondsOf } from '../../../support/submit-bench.ts';
 
-/** SUB of the other submitter, found good in every part. */
+/** Delivers a valid message from the other submitter. */
 function hearRival(bench: SubmitBench, change: Partial<Message>): readonly Effect[] {
 	const rival = messageOf(bench, paramsOf(0), { gasPremium: attoFil(1n), ...change });
 	const effects = [...bench.hear('other', { kind: 'sub', body: rival }, NOW)];
@@ -20,7 +20,7 @@ function hearRival(bench: SubmitBench, change: Partial<Message>): readonly Effec
 	return effects;
 }
 
-test('a message that was signed before a crash is neither told nor pushed before the first sync', () => {
+test('a message signed before a crash is neither published nor pushed before the first sync', () => {
 	const { bench, submission, effects } = heldOnce();
 	const early = [...effects, ...secondsOf(bench, 2)];
 	assert.deepEqual(of(early, 'push'), []);
@@ -35,7 +35,7 @@ test('a message that was signed before a crash is neither told nor pushed before
 	assert.deepEqual(of(late, 'sign'), []);
 });
 
-test('of two answers that the mesh signed while one of them was unknown, the unknown one never leaves the node', () => {
+test('a withheld message is never sent if a peer signed the partition meanwhile', () => {
 	for (const nonce of [0, 1]) {
 		const { bench, submission } = heldOnce();
 		const effects = [
@@ -51,14 +51,14 @@ test('of two answers that the mesh signed while one of them was unknown, the unk
 	}
 });
 
-test('a partition that was posted meanwhile needs no message that nobody heard of', () => {
+test('a withheld message is dropped if its partition is posted', () => {
 	const { bench, submission } = heldOnce();
 	const effects = [...bench.see(NOW + 1, { posted: [0] }), ...secondsOf(bench, 6)];
 	assert.deepEqual(of(effects, 'push'), []);
 	assert.equal(bench.state.messages.get(submission.cid)?.dead, 'superseded');
 });
 
-test('one that a pool shows counts at once: others have it', () => {
+test('a withheld message found in the mpool is released at once', () => {
 	const { bench, submission } = heldOnce();
 	bench.see(NOW + 1, { pool: [submission] });
 	assert.equal(bench.state.messages.get(submission.cid)?.withheld, false);
@@ -66,7 +66,7 @@ test('one that a pool shows counts at once: others have it', () => {
 	assert.equal(bench.state.messages.get(submission.cid)?.dead, null);
 });
 
-test('the nonce behind one that was found again waits until it is known elsewhere', () => {
+test('the next nonce waits until a released message is known elsewhere', () => {
 	const { bench } = heldOnce();
 	bench.prove(0);
 	bench.prove(1);

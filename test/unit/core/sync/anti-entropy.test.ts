@@ -1,4 +1,4 @@
-/** What anti-entropy asks for: nothing that waits here already, nothing again and again. */
+/** What anti-entropy pulls, and from whom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodePull } from '../../../../src/codec/sync.ts';
@@ -23,7 +23,7 @@ import { Story } from '../../../stories/story.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
 
-/** Alpha has an announcement, a result and a message; a node that starts anew asks it. */
+/** Alpha has an announcement, a result and a message. A fresh node syncs with it. */
 function bench(keys: 'as-all' | null) {
 	const story = new Story();
 	story.tell(`
@@ -81,7 +81,7 @@ function answerOf(state: State, pull: Pull): readonly Statement[] {
 	return answer.statements.map(({ statement }) => statement);
 }
 
-test('a node that cannot verify converges: what it will never count is asked for once', () => {
+test('a node that cannot verify does not keep pulling results and messages', () => {
 	const { exchange, wait } = bench(null);
 	const first = exchange(false);
 	assert.ok((first?.challenges.length ?? 0) > 0);
@@ -89,7 +89,7 @@ test('a node that cannot verify converges: what it will never count is asked for
 	assert.deepEqual(exchange(false)?.challenges ?? [], []);
 });
 
-test('what waits to be judged is named as known', () => {
+test('statements awaiting validation are listed as known', () => {
 	const { exchange, wait, state } = bench('as-all');
 	exchange(false);
 	const [message] = state.messages.values();
@@ -100,10 +100,10 @@ test('what waits to be judged is named as known', () => {
 	assert.equal(challenge?.results.length, 1);
 });
 
-test('an answer that is full and brings nothing new is not asked for again at once', () => {
+test('a pull whose truncated answer added nothing is not repeated at once', () => {
 	const { exchange, wait, begun } = bench('as-all');
 	assert.notEqual(exchange(true), null);
-	// The first full answer changed what is known, the second one nothing.
+	// The first truncated answer added statements, and the second added none.
 	assert.notEqual(exchange(true), null);
 	const before = begun.length;
 	assert.equal(exchange(true), null);
@@ -113,7 +113,7 @@ test('an answer that is full and brings nothing new is not asked for again at on
 	assert.equal(begun.length, before + 1, 'until the next round');
 });
 
-/** A miner's deadlines with so many results, and so many holdings, that naming them all takes more than one question. */
+/** A node with too many results and holdings to list in one pull. */
 function crowded(): { readonly bench: CoreBench; readonly theirs: Digest } {
 	const bench = new CoreBench({ self: ['chain'], other: ['chain'] });
 	const challenges = Array.from({ length: 48 }, (_, i) => ({
@@ -148,7 +148,7 @@ function crowded(): { readonly bench: CoreBench; readonly theirs: Digest } {
 	};
 }
 
-test('a question fits its bound; the rest is asked for in turn, other challenges first each time', () => {
+test('an oversized pull is truncated, starting at a different challenge each time', () => {
 	const { bench, theirs } = crowded();
 	const peer = bench.id('other');
 	const named = new Set<string>();
@@ -172,7 +172,7 @@ test('a question fits its bound; the rest is asked for in turn, other challenges
 	assert.ok(rounds > 1);
 });
 
-test('what one member alone announces pushes no challenge out that others announce as well', () => {
+test('unconfirmed challenges do not displace confirmed ones from the digest', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const randomness = (of: number): Hex32 => hex32(`${of.toString(16).padStart(62, '0')}1b`);
 	const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('33'.repeat(32)) };
@@ -187,7 +187,7 @@ test('what one member alone announces pushes no challenge out that others announ
 	assert.ok(agreed.every(({ key }) => listed.includes(key)));
 });
 
-test('an exchange goes on with each answer at once, and the rules are not looked at for it', () => {
+test('an exchange continues immediately after each answer, without running the rules', () => {
 	const { bench, theirs } = crowded();
 	const peer = bench.id('other');
 	bench.give({ type: 'connected', peer });
@@ -203,7 +203,7 @@ test('an exchange goes on with each answer at once, and the rules are not looked
 	assert.equal(bench.state.decidedAt, decidedAt);
 });
 
-test('a member that always shows something newer and never answers the question keeps nobody from the others', () => {
+test('a peer that advertises new data and never answers cannot monopolize sync', () => {
 	const bench = new CoreBench({ self: ['prover'], honest: ['prover'], other: ['prover'], silent: ['prover'] });
 	const silent = bench.id('silent');
 	for (const name of ['silent', 'honest', 'other']) bench.give({ type: 'connected', peer: bench.id(name) });
@@ -219,7 +219,7 @@ test('a member that always shows something newer and never answers the question 
 				effect.type === 'sync'
 					? { type: 'sync-answered', peer, digest }
 					: { type: 'pulled', peer, ok: peer !== silent, more: false };
-			// The silent one holds each call until its time limit.
+			// Every call to the silent peer times out.
 			open.push({ event: answer, due: bench.now + (peer === silent ? limits.syncTimeoutMs : 0) });
 		}
 	};
@@ -239,14 +239,14 @@ test('a member that always shows something newer and never answers the question 
 		}
 	}
 	for (const name of ['honest', 'other']) {
-		// Alone they would be asked in turn, each two rounds apart.
+		// Without it, each of the others would be asked every two rounds.
 		const least = (SECONDS * 1_000) / limits.syncMs / 4;
 		assert.ok((begun.get(bench.id(name)) ?? 0) >= least, `${name} was asked ${begun.get(bench.id(name)) ?? 0} times`);
 	}
 	assert.ok((begun.get(silent) ?? 0) > 0, 'it may be busy only: it is asked again');
 });
 
-test('of several wanted members the one whose last exchange is the longest ago is asked first', () => {
+test('the wanted peer with the oldest exchange is asked first', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['prover'], b: ['prover'], c: ['prover'] });
 	const names = ['a', 'b', 'c'];
 	const asked: string[] = [];

@@ -11,7 +11,7 @@ import { drawPlan } from '../../../sim/plan.ts';
 import { Random } from '../../../sim/random.ts';
 import { World } from '../../../sim/world.ts';
 
-/** Everything that was said in a short run, and a member that heard none of it. */
+/** All statements of a short run, and a member that received none of them. */
 function saidIn(seed: number) {
 	const world = new World(drawPlan({ seed, nodes: 7, kind: 'short', classes: ['crash'] }));
 	const said: { envelope: Envelope; raw: Uint8Array }[] = [];
@@ -33,7 +33,7 @@ function hear(
 	world: World,
 ): State {
 	const state = createState({ ...listener.config, keys: listener.config.keys }, []);
-	/** Everything that is asked about proofs and messages is answered, and what is asked then. */
+	/** Delivers an event and answers all resulting checks. */
 	const give = (event: Event): void => {
 		for (const effect of step(state, event, 1_000).after) {
 			if (effect.type === 'verify') {
@@ -47,7 +47,7 @@ function hear(
 	for (const [root, sectors] of world.chain.manifests) give({ type: 'manifest-held', root, sectors });
 	for (let i = 0; i < 2; i++) {
 		for (const { envelope, raw } of said) give({ type: 'statement', envelope, raw, relay: envelope.from, ageMs: 0 });
-		// What waited for one of its fellows is asked for once more, as sync does.
+		// Redeliver statements that arrived before their dependencies, as sync would.
 		for (let round = 0; round < 20; round++) give({ type: 'tick' });
 	}
 	return state;

@@ -22,7 +22,7 @@ const due = { partition: partitionIndex(0), sectorCount: 4, sectorRoot: hex32('3
 const item = workItem('corenet', challenge, due);
 const TOP = 2 ** 32 - 1;
 
-test('a lease of the highest term there is makes no record that others cannot read', () => {
+test('taking over a lease with the maximum term still gives a valid record', () => {
 	const bench = new CoreBench({ self: ['prover', 'storage'], liar: ['prover'], a: ['chain'], b: ['chain'] });
 	for (let i = 0; i < 6; i++) bench.second();
 	for (const name of ['a', 'b']) bench.hear(name, { kind: 'ann', body: { challenge, items: [due] } }, 165);
@@ -40,7 +40,7 @@ test('a lease of the highest term there is makes no record that others cannot re
 	assert.ok(leases.length > 0, 'it was claimed');
 });
 
-test('of the records of a member the newest counts, and a replay of an older one is no sign of life', () => {
+test('the newest record wins, and replaying an older one is not a sign of life', () => {
 	fc.assert(
 		fc.property(fc.array(fc.nat({ max: 9 }), { minLength: 1, maxLength: 20 }), (sequences) => {
 			const bench = new CoreBench({ self: ['prover'], other: ['prover'] });
@@ -60,7 +60,7 @@ test('of the records of a member the newest counts, and a replay of an older one
 	);
 });
 
-test('two rosters of one version are an alarm on every node that hears of it', () => {
+test('two rosters with one version raise an alarm on every node', () => {
 	const bench = new CoreBench({ self: ['prover'], other: ['prover'] });
 	const effects = bench.hear('other', { kind: 'rec', body: record({ rosterHash: hex32('99'.repeat(32)) }) }, 1);
 	assert.deepEqual(
@@ -72,7 +72,7 @@ test('two rosters of one version are an alarm on every node that hears of it', (
 	assert.ok(other.hear('other', { kind: 'rec', body: newer }, 1).every(({ type }) => type !== 'alarm'));
 });
 
-test('slots that fall out while they are busy leave no negative number of idle ones', () => {
+test('the idle count stays non-negative when busy slots go out of service', () => {
 	const bench = new CoreBench({ self: ['prover'], other: ['prover'] });
 	bench.state.slots.busy.set('slot0', item.id);
 	bench.give({ type: 'slots', slots: [] });
@@ -96,7 +96,7 @@ test('every set of partitions of a deadline fits a record', () => {
 	}
 });
 
-test('a node without a chain learns the length of an epoch from eight epochs of what one chain node says', () => {
+test("a node without a full node learns the epoch duration from eight epochs of one chain node's records", () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'] });
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 	const lengths = [];
@@ -108,7 +108,7 @@ test('a node without a chain learns the length of an epoch from eight epochs of 
 	assert.deepEqual(lengths, [...Array<number>(8).fill(30_000), 4_000, 4_000]);
 });
 
-test('chain nodes that are dead, or heard through others alone, keep nobody from learning the length of an epoch', () => {
+test('dead or relayed chain nodes do not prevent learning the epoch duration', () => {
 	for (const relayed of [false, true]) {
 		const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], c: ['chain'] });
 		Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
@@ -125,7 +125,7 @@ test('chain nodes that are dead, or heard through others alone, keep nobody from
 	}
 });
 
-test('while some sizes are not measured yet a node tells of none: nobody would count on it for them', () => {
+test('a node publishes no estimates until all its proof types are measured', () => {
 	const bench = new CoreBench({ self: ['prover'] }, { proofTypes: [13, 10] });
 	const told = (): readonly number[] => buildRecord(bench.state).estimates.map(({ proofType }) => proofType);
 	bench.give({ type: 'measured', proofType: 13, sectors: 2, ms: 1_000 });
@@ -134,11 +134,11 @@ test('while some sizes are not measured yet a node tells of none: nobody would c
 	assert.deepEqual(new Set(told()), new Set([13, 10]));
 });
 
-test('old words of a chain node, whoever hands them on, say nothing of the length of an epoch', () => {
+test('old statements do not affect the epoch duration', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['storage'] });
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 	for (const at of [0, 8, 40]) bench.hearBy('liar', 'a', { kind: 'rec', body: record({ chain: true }) }, at);
-	// As an answer to a question for what is due: it may lie there for long.
+	// A pulled announcement may have been stored for a long time.
 	bench.hear('a', { kind: 'ann', body: { challenge, items: [due] } }, 60);
 	bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, 100);
 	assert.equal(longEpochMs(bench.state.clock), 30_000);
@@ -148,14 +148,14 @@ test('old words of a chain node, whoever hands them on, say nothing of the lengt
 	assert.equal(longEpochMs(bench.state.clock), 4_000);
 });
 
-test('an old statement of a chain node, handed on by others or kept from an earlier start, does not pull the epoch back', () => {
+test('a relayed statement or one from a previous run does not move the epoch back', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], c: ['chain', 'storage'], q: ['storage'] });
 	const hold = { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } } as const;
 	const NOW = 300;
 	bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, NOW);
 	bench.hearBy('q', 'c', hold, NOW - 120);
 	assert.equal(currentEpoch(bench.state.clock, bench.now), NOW);
-	// It is back, and its full node not yet.
+	// The node is back, but its full node is not.
 	const from = bench.id('c');
 	const said = { network: 'corenet', from, sequence: 0 };
 	const back = { ...said, incarnation: 2, epoch: epoch(-1), kind: 'rec', body: record() } as const;
@@ -163,13 +163,13 @@ test('an old statement of a chain node, handed on by others or kept from an earl
 	const raw = new Uint8Array(1);
 	for (const envelope of [back, kept]) bench.give({ type: 'statement', envelope, raw, relay: from, ageMs: 0 });
 	assert.equal(currentEpoch(bench.state.clock, bench.now), NOW);
-	// Once its full node goes on, what it says counts: of two the lower one.
+	// Its reports count again once it has a head. The lower of two epochs wins.
 	const envelope = { ...back, sequence: 1, epoch: epoch(NOW - 1), body: record({ chain: true }) };
 	bench.give({ type: 'statement', envelope, raw, relay: from, ageMs: 0 });
 	assert.equal(currentEpoch(bench.state.clock, bench.now), NOW - 1);
 });
 
-test('a chain node that told a false epoch is believed again with its next record, and one without a head repeats nobody', () => {
+test("a chain node's next record corrects a false epoch, and a node without a head does not count", () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['chain'] });
 	const tell = (name: string, at: number, chain = true): number => {
 		bench.hear(name, { kind: 'rec', body: record({ chain }) }, at);
@@ -182,7 +182,7 @@ test('a chain node that told a false epoch is believed again with its next recor
 	assert.equal(tell('a', 101), 101);
 });
 
-test('whoever hands on a record as very old moves no epoch', () => {
+test("a relay cannot move the epoch by overstating a record's age", () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['storage'] });
 	const said = { network: 'corenet', from: bench.id('a'), incarnation: 1, sequence: 1 };
 	const envelope = { ...said, epoch: epoch(165), kind: 'rec', body: record({ chain: true }) } as const;
@@ -193,7 +193,7 @@ test('whoever hands on a record as very old moves no epoch', () => {
 	assert.equal(currentEpoch(bench.state.clock, bench.now), 165);
 });
 
-test('the own record is handed over with its age, like those of others', () => {
+test("this node's record is served with its age", () => {
 	const bench = new CoreBench({ self: ['chain'], a: ['prover'] });
 	for (let i = 0; i < 3; i++) bench.second();
 	const pull = { roster: false, records: [bench.id('self')], holdings: null, challenges: [] };
@@ -206,7 +206,7 @@ test('the own record is handed over with its age, like those of others', () => {
 	assert.ok(bench.now > bench.state.heartbeat.sentAt);
 });
 
-test('one chain member that hurries does not change the length of an epoch, not even before the others have told theirs', () => {
+test('one fast chain node cannot change the epoch duration, even if it reports first', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], liar: ['chain'] });
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 	let lie = 1_000;
@@ -222,7 +222,7 @@ test('one chain member that hurries does not change the length of an epoch, not 
 	assert.ok(bench.state.clock.intervals.length <= limits.headsLong);
 });
 
-test('a record of many large deadlines still fits one message: it tells of those that close last', () => {
+test('a record with many large deadlines fits one message by listing the latest closes', () => {
 	const bench = new CoreBench({ self: ['prover'] });
 	const keys = 48;
 	// The costliest set of 3,000 partitions: every second pair.
@@ -248,7 +248,7 @@ test('a record of many large deadlines still fits one message: it tells of those
 	assert.ok(limits.recordHavesBytes + 20 * 1_024 < limits.gossipBytes);
 });
 
-test('people are told the release that a member told of last, not the one of the lowest item', () => {
+test("the view shows a peer's most recent release", () => {
 	const bench = new CoreBench({ self: ['prover'], p: ['prover'] });
 	const first = { work: workIdOf('11'.repeat(32)), reason: 'failed' as const };
 	const second = { work: workIdOf('22'.repeat(32)), reason: 'lost' as const };

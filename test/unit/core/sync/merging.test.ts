@@ -1,4 +1,4 @@
-/** Statements of every kind: whatever their order and however often they come, all members end up knowing the same. */
+/** Nodes converge on the same state, whatever the order and repetition of statements. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -37,7 +37,7 @@ const members = { ...Object.fromEntries(LISTENERS.map((name) => [name, []])), ..
 const ROOT = hex32('33'.repeat(32));
 const SECTORS = Bitfield.of([1, 2, 3, 4]);
 const NOW = 190;
-/** Three members, some of whose statements need others first. */
+/** Enough rounds for three members and statements that depend on each other. */
 const ROUNDS = 8;
 const SENDER = new CoreBench(members).state.roster.roster.miners[0]?.sender ?? '';
 
@@ -132,7 +132,7 @@ interface Sub {
 	readonly premium: bigint;
 }
 
-/** No message answers both sides of the fork: its proof would hold on one of them. */
+/** A message's proof is valid on only one side of the fork. */
 function submission({ item: one, proof: bytes, skipped, nonce, premium }: Sub): EnvelopeBody {
 	const { id, partition, deadline } = one;
 	const params = {
@@ -158,7 +158,7 @@ function submission({ item: one, proof: bytes, skipped, nonce, premium }: Sub): 
 	return { kind: 'sub', body: submissionOf(id, { message, signatureType: 1, signature: new Uint8Array(65) }) };
 }
 
-/** A member that only listens, verifies everything, and answers what others ask. */
+/** A passive member that verifies everything and answers sync requests. */
 class Listener {
 	readonly bench: CoreBench;
 
@@ -173,7 +173,7 @@ class Listener {
 		this.#settle(this.bench.give({ type: 'statement', envelope, raw, relay: envelope.from, ageMs: 0 }));
 	}
 
-	/** What it does itself, with what it verifies answered. */
+	/** Delivers an event, answers the verifications and returns the effects. */
 	give(event: Parameters<CoreBench['give']>[0]): readonly Effect[] {
 		return this.#settle(this.bench.give(event));
 	}
@@ -190,7 +190,7 @@ class Listener {
 	}
 }
 
-/** In order of utterance; a sequence tells the order, whatever comes first. */
+/** Numbers the statements in order of creation, independent of delivery order. */
 function envelopes(bench: CoreBench, speeches: readonly Speech[]): readonly Envelope[] {
 	return speeches.map(([name, body], sequence): Envelope => {
 		return { network: 'corenet', from: bench.id(name), incarnation: 1, sequence, epoch: epoch(NOW), ...body };
@@ -219,7 +219,7 @@ function knowledge({ bench: { state } }: Listener, listeners: ReadonlySet<NodeId
 	};
 }
 
-test('every kind of statement merges in any order and any number of times to the same knowledge', () => {
+test('statements of every kind merge to the same state in any order and with duplicates', () => {
 	const shuffled = (of: readonly Envelope[], order: readonly number[]): readonly Envelope[] =>
 		of
 			.map((envelope, i) => ({ envelope, at: order[i] ?? 0 }))
@@ -234,7 +234,7 @@ test('every kind of statement merges in any order and any number of times to the
 				const [one, other] = [new Listener('x'), new Listener('x')];
 				const all = envelopes(one.bench, speeches);
 				for (const { kind } of all) kinds.add(kind);
-				// What came before its fellows is brought again by sync.
+				// Sync redelivers statements that arrived before their dependencies.
 				for (let round = 0; round < 3; round++) for (const envelope of all) one.hear(envelope);
 				for (let round = 0; round < 3; round++) for (const envelope of shuffled(all, order)) other.hear(envelope);
 				assert.deepEqual(knowledge(other), knowledge(one));
@@ -248,7 +248,7 @@ test('every kind of statement merges in any order and any number of times to the
 	assert.deepEqual([...kinds].sort(), [...BODY_KINDS].sort(), 'all kinds were drawn');
 });
 
-/** Three members that heard different parts, with the newest record of each speaker on one of them at least. */
+/** Three members with different subsets of the statements. At least one has each author's newest record. */
 class Circle {
 	readonly listeners = LISTENERS.map((name) => new Listener(name));
 	#now = 1_000;
@@ -261,7 +261,7 @@ class Circle {
 		}
 	}
 
-	/** Lets time pass, in which everybody exchanges digests with somebody once. */
+	/** Advances time until each member has exchanged digests once. */
 	round(): void {
 		this.#now += limits.syncMs;
 		for (const one of this.listeners) {
@@ -270,7 +270,7 @@ class Circle {
 		}
 	}
 
-	/** Exchanges that are asked for, as the streams carry them. */
+	/** Delivers the requested exchanges as the streams would. */
 	#carry(one: Listener, effects: readonly Effect[]): void {
 		for (const effect of effects) {
 			if (effect.type !== 'sync' && effect.type !== 'pull') continue;
@@ -294,7 +294,7 @@ class Circle {
 	}
 }
 
-test('members that heard different parts of what was said know the same after some rounds of digests', () => {
+test('members with different subsets of the statements converge after a few rounds', () => {
 	fc.assert(
 		fc.property(
 			fc.array(fc.tuple(speech, fc.subarray([0, 1, 2], { minLength: 1 })), { minLength: 1, maxLength: 24 }),

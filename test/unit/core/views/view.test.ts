@@ -1,4 +1,4 @@
-/** What people see of a node, and what it costs to look. */
+/** The content and cost of views. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minerAddress } from '../../../../src/codec/address.ts';
@@ -18,7 +18,7 @@ const PROOF = {
 	hash: hex32('ef'.repeat(32)),
 };
 
-/** A chain node on whose disk each of so many due partitions has a message. */
+/** A chain node with one message for each due partition. */
 function benchWith(partitions: number, self: readonly Role[] = ['chain', 'submitter']): CoreBench {
 	const bench = new CoreBench({ self });
 	const due = Array.from({ length: partitions }, (_, partition) => ({
@@ -54,7 +54,7 @@ function benchWith(partitions: number, self: readonly Role[] = ['chain', 'submit
 	return bench;
 }
 
-test('a look at the node costs as much as there are items, not items times messages', () => {
+test('the cost of a view is linear in the number of partitions', () => {
 	const partitions = 200;
 	const bench = benchWith(partitions);
 	let reads = 0;
@@ -75,7 +75,7 @@ test('a look at the node costs as much as there are items, not items times messa
 	assert.ok(reads > 0 && reads <= 5 * partitions, `${reads} reads of ${partitions} messages`);
 });
 
-test('a view has the items that are asked for, by what they are and by the epochs left', () => {
+test('a view filters by work item and epochs left', () => {
 	const bench = benchWith(3);
 	const left = challenge.close - challenge.open;
 	const asked = (shows: Parameters<typeof view>[2]): readonly number[] =>
@@ -94,7 +94,7 @@ test('a view has the items that are asked for, by what they are and by the epoch
 	);
 });
 
-test('why a proof was not sent: for want of the role, of a view, or of its turn; never for want of a proof', () => {
+test('an unsent proof shows a missing role, view or turn as its reason', () => {
 	const reasonOf = (bench: CoreBench): string | undefined => {
 		for (const work of bench.state.partitions.values()) Object.assign(resultsOf(bench.state, work), { best: PROOF });
 		for (const cid of [...bench.state.messages.keys()]) bench.state.messages.delete(cid);
@@ -109,7 +109,7 @@ test('why a proof was not sent: for want of the role, of a view, or of its turn;
 	assert.equal(reasonOf(submitter), 'no-full-node');
 });
 
-test('an item whose message is being made shows that', () => {
+test('a view shows a message that is being prepared or signed', () => {
 	const bench = benchWith(2);
 	const [work] = bench.state.partitions.values();
 	const [sender] = bench.state.senders.values();
