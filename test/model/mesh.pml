@@ -6,7 +6,7 @@
    budgets: "at every end state all partitions are posted, if a node is up" is liveness as freedom from deadlock.
    Messages are bits of a byte in the order in which they were signed. Time is left out: what the protocol does "2 epochs
    later", by when gossip or a pool brought the message, is the guard `CAUGHT_UP`, which only a budgeted SPLIT may break.
-   Left out too: replacement by fee, the rush before the close, skips (see docs/coordination.md).
+   Left out too: replacement by fee, the rush before the close, skips (see docs/testing.md).
 
    Run by `npm run model` (test/model/run.ts), which names the configurations. */
 
@@ -66,7 +66,7 @@
 #define HOLD 1           /* 0: a message that nobody had heard of is pushed after a restart beside what was signed since */
 #endif
 #ifndef REVIVE
-#define REVIVE 1         /* 0: a reorg brings a displaced message back beside the one that was signed in its stead */
+#define REVIVE 1         /* 0: a reorg brings a displaced message back beside the one that was signed to replace it */
 #endif
 #ifndef KEEP
 #define KEEP 1           /* 0: a message is forgotten when it is seen on the chain, not 5 epochs deep */
@@ -76,18 +76,18 @@
 #define ALL ((1 << P) - 1)
 #define BIT(x) (1 << (x))
 
-/* Claims and results. rec: 0 nothing, 1 lease, 2 result, as the node's own record says; view: as others heard it. */
+/* Claims and results. rec: 0 nothing, 1 lease, 2 result, in the node's own record; view: as peers received it. */
 byte rec[N * P]; byte view[N * N * P];
 #define R(i, p) rec[(i) * P + (p)]
 #define V(i, j, p) view[((i) * N + (j)) * P + (p)]
-byte disk[N];            /* partitions whose result lies on the disk */
+byte disk[N];            /* partitions whose result is stored */
 byte badp[N];            /* those of them whose proof is wrong */
 bool up[N];
 
 /* Submission. */
 byte known[N];           /* messages on the disk of a node */
 byte pool[N];            /* messages in the pool of its full node */
-byte last[N];            /* 1 + the message it signed last in this life, 0 none */
+byte last[N];            /* 1 + the message it signed last in this run, 0 none */
 byte made;               /* messages signed so far: 0 .. made - 1 exist */
 byte ofp[P];             /* messages of a partition */
 byte ofn[M];             /* messages with a nonce */
@@ -217,7 +217,7 @@ end: do
   od
 }
 
-/* Of two messages for a partition neither was signed at a risk. */
+/* Neither of two messages for a partition is in `risked`. */
 #define BARE(a, b) ((risked & (BIT(a) | BIT(b))) == 0)
 
 /* A block takes the message of the next nonce out of any pool. */
@@ -262,7 +262,7 @@ end: do
          k = (ofp[0] & BIT(m) -> 0 : P - 1);
          /* What it refused as already proven was not paid for on this chain. */
          if :: did[k] == m + 1 -> did[k] = 0 :: did[k] != 0 && did[k] != m + 1 -> doubles--; bare = bare - BARE(m, did[k] - 1) :: else fi;
-         /* Those that it had displaced come back, unless their partition has been answered anew. */
+         /* Those that it had displaced come back, unless their partition has been signed again. */
          n = 0;
          do :: n < made ->
            if :: (ofn[cn] & BIT(n)) && n != m && (!REVIVE || !(live & ofp[(ofp[0] & BIT(n) -> 0 : P - 1)])) -> live = live | BIT(n) :: else fi;
@@ -286,7 +286,7 @@ end: do
 #define LOADED(j) if :: disk[j] & 1 -> R(j, 0) = 2 :: else fi
 #endif
 #define CRASH(j) atomic { up[j] && crashes < CRASHES && !ALLPOSTED -> up[j] = false; crashes++; last[j] = 0; SILENT(j); printf("node %d crashes\n", j) }
-/* What was signed and never told (held.ts) is dropped where its partition is posted, or another message of it or of the nonce lives. */
+/* A withheld message (withheld.ts) is dropped if its partition is posted, or its partition or nonce has a live message. */
 #define BACK(j) atomic { !up[j] && restarts < RESTARTS -> restarts++; \
     if :: HOLD -> d_step { n = known[j] & PENDINGS & ~VISIBLE; m = 0; \
       do :: m < made -> \

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const MODEL = fileURLToPath(new URL('mesh.pml', import.meta.url));
-/** Room for the largest configuration (about 1 GB) several times over, and none to take a machine down. */
+/** Several times what the largest configuration needs (about 1 GB). */
 const MEMORY_MB = 6_000;
 const TIMEOUT_MS = 900_000;
 /** The longest path has some 110 steps. */
@@ -20,7 +20,7 @@ const TRACE_LINES = 60;
 
 interface Configuration {
 	readonly name: string;
-	/** What it asks, or which error it seeds. */
+	/** The property checked or the error seeded. */
 	readonly about: string;
 	readonly defines: Readonly<Record<string, number>>;
 }
@@ -154,7 +154,7 @@ function check({ defines }: Configuration): Outcome {
 	}
 }
 
-/** The steps in words, up to the assertion that failed; the values of all variables stay out. */
+/** The steps up to the failed assertion, without variable dumps. */
 function traceOf(replay: string): string {
 	const lines = replay.split('\n').map((line) => line.trim());
 	const end = lines.findIndex((line) => line.startsWith('spin: trail ends'));

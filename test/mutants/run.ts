@@ -1,10 +1,9 @@
 /**
- * `npm run sim:mutants [NAME …]`: does the suite notice when a rule is broken? Each patch beside this file breaks one,
- * on a copy of src and test; the commands that its header names are run in order until one fails, and a patch that none
- * of them notices, or that does not apply any more, is a failure here. All of them must pass on the unbroken copy.
+ * `npm run sim:mutants [NAME …]`: checks that the tests detect broken invariants. Each patch in this folder breaks one
+ * in a copy of the sources. Its tests must pass without the patch, and one must fail with it.
  *
- * Header of a patch, before the diff (made with `git diff -U1`):
- *     Breaks: the rule in a sentence
+ * A patch is made with `git diff -U1` and starts with this header:
+ *     Breaks: the bug, in one sentence
  *     Catch: story NAME | unit FILE [TEST NAME …] | sim ARGUMENT …      one or more lines, cheapest first
  */
 import { spawnSync } from 'node:child_process';
@@ -15,7 +14,7 @@ import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 const HERE = fileURLToPath(new URL('.', import.meta.url));
-/** Far above what a story takes on a busy machine. A command that hangs has caught nothing. */
+/** A generous timeout. A command that hangs does not count as a catch. */
 const COMMAND_MS = 180_000;
 
 interface Mutant {
@@ -29,7 +28,7 @@ interface Run {
 	readonly failed: boolean;
 	/** What made it fail, in a line. */
 	readonly why: string;
-	/** The command could not judge: it hung, found no such test, or the patched source is no program. */
+	/** The run is inconclusive: it hung, matched no test, or failed to load. */
 	readonly useless: boolean;
 }
 
@@ -76,15 +75,15 @@ function patch(folder: string, mutant: Mutant, back: boolean): string | null {
 	return status === 0 ? null : stderr.trim();
 }
 
-/** Null when it was caught as it should be. */
+/** Returns null if the mutant was caught, or else the problem. */
 function judge(folder: string, mutant: Mutant): string | null {
 	const since = performance.now();
 	const refusal = patch(folder, mutant, false);
-	if (refusal !== null) return `${mutant.path} does not apply any more, make it anew: ${refusal}`;
-	let fault: string | null = 'nothing noticed it';
+	if (refusal !== null) return `${mutant.path} no longer applies; regenerate it: ${refusal}`;
+	let fault: string | null = 'no test failed';
 	for (const catcher of mutant.catchers) {
 		const { failed, why, useless } = run(folder, catcher);
-		if (useless) fault = `"${catcher}" cannot judge it: ${why}`;
+		if (useless) fault = `"${catcher}" is inconclusive: ${why}`;
 		if (useless || !failed) continue;
 		const seconds = ((performance.now() - since) / 1_000).toFixed(1);
 		console.log(`caught  ${mutant.name.padEnd(34)} ${seconds.padStart(5)} s  ${catcher}: ${why}`);
@@ -92,7 +91,7 @@ function judge(folder: string, mutant: Mutant): string | null {
 		break;
 	}
 	const stuck = patch(folder, mutant, true);
-	if (stuck !== null) throw new Error(`the copy cannot be mended: ${stuck}`);
+	if (stuck !== null) throw new Error(`the patch cannot be reverted: ${stuck}`);
 	return fault;
 }
 

@@ -9,7 +9,7 @@ export const USAGE = `npm run sim -- [options]
   --first-seed S     the first of them (default 1)
   --kind short|full  400 virtual seconds, or a whole window of 40 minutes (default short)
   --faults LIST      all, none, or some of ${FAULT_CLASSES.join(', ')} (default all)
-  --only LIST        with one seed: places in its schedule of the faults to keep
+  --only LIST        with one seed: indexes of the faults to keep
   --jobs J           processes (default 1)
   --trace            with one seed: print everything that was decided
   --json             print the JSON object alone`;
@@ -20,7 +20,7 @@ export interface Arguments {
 	readonly firstSeed: number;
 	readonly kind: Kind;
 	readonly classes: readonly FaultClass[];
-	/** As it was given, for the command that repeats a seed. */
+	/** The original argument, for printing the command that repeats a seed. */
 	readonly faults: string;
 	readonly only: readonly number[] | null;
 	readonly jobs: number;
@@ -32,7 +32,7 @@ const NODES_MOST = 1_000;
 const SEED_MOST = 2 ** 32 - 1;
 const JOBS_MOST = 64;
 
-/** Throws an error that says what is wrong and how it is right. */
+/** Throws an error that names the valid values. */
 export function readArguments(argv: readonly string[]): Arguments {
 	const { values } = parseArgs({
 		args: [...argv],

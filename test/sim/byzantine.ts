@@ -1,6 +1,6 @@
 /**
- * Members that lie. Each runs the production core and says something else than it decided: what a thief of one key could
- * do, signed like anything true. Lies of the wallet are left out: whoever may sign for a miner is trusted with it.
+ * Byzantine members. Each runs the production core and alters what it publishes, as someone with a stolen node key
+ * could. Wallet misuse is out of scope, because submitters are trusted with the sender's key.
  */
 import { minerAddress } from '../../src/codec/address.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
@@ -29,20 +29,20 @@ const FORGED_SEQUENCE = 2 ** 40;
 const REPLAYS = 3;
 const HEARD_MOST = 200;
 const FALSE_ITEMS = 3;
-/** Partitions that no deadline has are counted from here to there: more statements than one announcer may have kept. */
+/** The index range of fake partitions. It is large enough to exceed an announcer's statement quota. */
 const FALSE_PARTITIONS = 100;
 const FALSE_PARTITIONS_MOST = 400;
 const NEEDLESS_SKIPS = 2;
-/** Four statements each time: what a quota of 100 a second lets through for the first moments, for as long as the run takes. */
+/** Interval between bursts of four statements. The quota of 100 a second would let them through. */
 const FLOOD_MS = 1_000;
-/** What it says last has some rounds of digests to come to everybody: in the end all are to know the same. */
+/** Lies stop this long before the end, so that the nodes can converge. */
 const LAST_WORDS_MS = 20_000;
 /** Shorter than the step that the second in rank waits before it claims. */
 const FLAP_MS = 900;
-/** Epochs that pass in one, by a clock that hurries and by one that lags. */
+/** Speed factors of a fast and a slow epoch clock. */
 const HURRIED = 50;
 const LAGGED = 0.5;
-/** Before the question that it left unanswered is given up. */
+/** Shorter than the timeout of the pull that it leaves unanswered. */
 const STALL_MS = 2_000;
 
 export class Byzantine {
@@ -57,7 +57,7 @@ export class Byzantine {
 		this.lie = lie;
 	}
 
-	/** Says something else, or something more, in place of what the core published. */
+	/** Replaces or adds to a statement that the core published. */
 	publish(envelope: Envelope): void {
 		const { network } = this.#node.world;
 		switch (this.lie) {
@@ -104,14 +104,14 @@ export class Byzantine {
 			case 'false-announcer':
 				this.#say(envelope);
 				this.#eachItem('announced', (item) => {
-					// Also for what it has made up itself, but not for ever.
+					// This includes its own fake partitions, up to a limit.
 					if (item.partition < FALSE_PARTITIONS_MOST) this.#announce(item);
 				});
 				return;
 		}
 	}
 
-	/** Says what nobody needs, of every kind, until shortly before the end. */
+	/** Publishes useless statements of every kind until shortly before the end. */
 	flood(): void {
 		const { heap, plan, random } = this.#node.world;
 		if (heap.now < plan.endMs - LAST_WORDS_MS) heap.after(FLOOD_MS, () => this.flood());
@@ -128,7 +128,7 @@ export class Byzantine {
 		this.#announce(item, random.between(1, FALSE_PARTITIONS_MOST / FALSE_PARTITIONS));
 	}
 
-	/** Takes up all that is open and lets go of it again, over and over, each time under a higher term. */
+	/** Repeatedly claims and releases every open partition, with rising terms. */
 	flap(): void {
 		this.#node.world.heap.after(FLAP_MS, () => this.flap());
 		const { state } = this.#node;
@@ -141,7 +141,7 @@ export class Byzantine {
 		this.#sayMore({ kind: 'rec', body: { ...state.heartbeat.own.envelope.body, leases } });
 	}
 
-	/** Shows everybody that it has something newer, over and over; what they then ask for it never tells. */
+	/** Repeatedly advertises new data and never serves it. */
 	stall(): void {
 		const { heap, nodes } = this.#node.world;
 		heap.after(STALL_MS, () => this.stall());
@@ -152,12 +152,12 @@ export class Byzantine {
 		for (const peer of nodes) if (peer !== this.#node) sync(this.#node, { type: 'sync', peer: peer.id, digest });
 	}
 
-	/** What others said, for later. */
+	/** Keeps peers' statements for replay. */
 	hear(statement: Sealed): void {
 		if (this.lie === 'replayer' && this.#heard.length < HEARD_MOST) this.#heard.push(statement);
 	}
 
-	/** Keeps results to itself, and its lies consistent, when others ask. */
+	/** Filters a pull answer to hide results and keep the lies consistent. */
 	answer(answer: EffectOf<'answer-pull'>): EffectOf<'answer-pull'> {
 		const { statements } = answer;
 		const own = this.#node.id;
@@ -168,12 +168,12 @@ export class Byzantine {
 		return { ...answer, statements: honest };
 	}
 
-	/** It answers no question of anti-entropy. */
+	/** True if it never answers anti-entropy requests. */
 	get isMute(): boolean {
 		return this.lie === 'staller';
 	}
 
-	/** It only says that it works. */
+	/** True if it holds leases without proving. */
 	get isIdle(): boolean {
 		return this.lie === 'hoarder' || this.lie === 'flapper';
 	}
@@ -187,7 +187,7 @@ export class Byzantine {
 		this.#say(forgedEnvelope(this.#node, body, FORGED_SEQUENCE + this.#made++));
 	}
 
-	/** Once for each item that the core knows. */
+	/** Runs once for each known partition. */
 	#eachItem(about: string, run: (item: WorkItem) => void): void {
 		for (const { item } of this.#node.state?.partitions.values() ?? []) {
 			const key = `${about}/${item.id}`;
@@ -197,7 +197,7 @@ export class Byzantine {
 		}
 	}
 
-	/** Claims all that is due, as nearly done; a liar also has every result. */
+	/** Claims every due partition as nearly done. A liar also advertises every result. */
 	#boast(body: NodeRecord): NodeRecord {
 		const works = [...(this.#node.state?.partitions.values() ?? [])].filter(({ item }) => item.kind === 'post');
 		if (this.lie === 'hoarder') {
@@ -212,16 +212,16 @@ export class Byzantine {
 		return { ...body, leases, have };
 	}
 
-	/** A good proof of fewer sectors than there are. */
+	/** Publishes a valid proof with needless skips. */
 	#skimp<B extends Extract<EnvelopeBody, { kind: 'res' }>['body']>(body: B): B {
 		const manifest = this.#node.state?.partitions.get(body.work)?.item.sectorRoot as Hex32;
 		const sectors = [...(this.#node.world.chain.manifests.get(manifest) ?? [])];
-		// What nobody gave it, it cannot prove either.
+		// It cannot prove sectors that it never received.
 		const skipped = Bitfield.of(sectors.slice(0, NEEDLESS_SKIPS)).union(body.skipped);
 		return { ...body, skipped, proof: makeProof(body.work, skipped, this.#node.id) };
 	}
 
-	/** Items that no chain has. */
+	/** Announces fake partitions. */
 	#announce(item: WorkItem, from = 1): void {
 		const items = Array.from({ length: FALSE_ITEMS }, (_, i) => ({
 			partition: (item.partition + FALSE_PARTITIONS * (i + from)) as typeof item.partition,
@@ -232,14 +232,14 @@ export class Byzantine {
 	}
 }
 
-/** Partitions of the item's deadline, as its challenge is announced. */
+/** An announcement of partitions under the item's challenge. */
 export function announced(item: WorkItem, items: readonly DuePartition[]): EnvelopeBody {
 	const { kind, nonce, miner, periodStart, deadline, challenge, open, close, randomness, proofType } = item;
 	const of = { kind, nonce, miner, periodStart, deadline, challenge, open, close, randomness, proofType };
 	return { kind: 'ann', body: { challenge: of, items } };
 }
 
-/** Something said out of turn. */
+/** An envelope that the machine's core did not produce. */
 export function forgedEnvelope(node: SimNode, body: EnvelopeBody, sequence: number): Envelope {
 	return {
 		network: node.config.network,
@@ -251,18 +251,18 @@ export function forgedEnvelope(node: SimNode, body: EnvelopeBody, sequence: numb
 	};
 }
 
-/** Tells of a proof that was just begun. */
+/** A lease for a proof that has just started. */
 export function begunLease({ id }: WorkItem): Lease {
 	return { work: id, term: 1, backup: false, phase: 'prove', permille: 0, workSeconds: 0, replaces: null };
 }
 
-/** A proof that nobody made. */
+/** A result with an invalid proof. */
 export function forgedResult(item: WorkItem, variant = 1): Extract<EnvelopeBody, { kind: 'res' }>['body'] {
 	const proof = new Uint8Array(PROOF_BYTES).fill(variant & 0xff);
 	return { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
 }
 
-/** A message that pays well and that no key has signed. */
+/** A high-priced message with an invalid signature. */
 export function forgedSubmission(node: SimNode, item: WorkItem): Extract<EnvelopeBody, { kind: 'sub' }>['body'] {
 	const proof = new Uint8Array(PROOF_BYTES).fill(2);
 	const gas = { limit: 1, feeCap: attoFil(9_000n), premium: attoFil(9_000n) };
@@ -270,7 +270,7 @@ export function forgedSubmission(node: SimNode, item: WorkItem): Extract<Envelop
 	return submissionOf(item.id, { message, signatureType: 1, signature: new Uint8Array(65).fill(1) });
 }
 
-/** What could be sent for an item now: a proof without skips, at the nonce that the chain expects. */
+/** A message for the partition without skips, at the actor's next nonce. */
 export function nextMessage(
 	{ chain }: World,
 	item: WorkItem,

@@ -1,4 +1,4 @@
-/** Runs many seeds, in this process or side by side in several; every outcome is handed on as it comes. */
+/** Runs many seeds in one or several processes, and reports each outcome as it arrives. */
 import { fork } from 'node:child_process';
 import type { Arguments } from './arguments.ts';
 import { drawPlan } from './plan.ts';

@@ -1,6 +1,6 @@
 /**
- * The chain: tipsets with the state after each, the rules that decide whether a partition counts as proven, null rounds
- * and branches that lose. Proofs are recorded without a look at them, as the real actor does.
+ * The simulated chain: tipsets, their state, null rounds and forks. Like the miner actor, it accepts proofs without
+ * verifying them.
  */
 import { secpAddress } from '../../src/codec/address.ts';
 import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
@@ -37,7 +37,7 @@ export interface Receipt {
 	readonly exitCode: number;
 }
 
-/** The chain up to a height, and the state right after it. Never changed. */
+/** An immutable tipset and the state after it. */
 export interface Tipset {
 	readonly height: number;
 	readonly parent: Tipset | null;
@@ -47,11 +47,11 @@ export interface Tipset {
 	readonly posted: ReadonlyMap<number, Bitfield>;
 	/** By sender and nonce. */
 	readonly receipts: ReadonlyMap<string, Receipt>;
-	/** Of the challenges so far, by slot. */
+	/** Challenge randomness by slot. */
 	readonly randomness: ReadonlyMap<number, Hex32>;
 }
 
-/** One deadline of one miner: what is due there whatever its randomness turns out to be. */
+/** One deadline of one miner, independent of its randomness. */
 export interface Slot {
 	readonly index: number;
 	readonly miner: ActorId;
@@ -64,7 +64,7 @@ export interface Slot {
 	readonly due: ChallengeView['due'];
 }
 
-/** A branch that loses when the epoch has come; `idle`: the winner takes in no message until then. */
+/** A branch that loses at a given epoch. With `idle`, the winning branch includes no messages until then. */
 interface Fork {
 	tip: Tipset;
 	readonly label: string;
@@ -83,14 +83,14 @@ export class SimChain {
 	readonly slots: readonly Slot[];
 	/** Sectors of each manifest by its root. */
 	readonly manifests = new Map<Hex32, Bitfield>();
-	/** What block producers know. */
+	/** The block producers' mpool. */
 	readonly pool = new Pool();
 	epoch = 0;
 	tip: Tipset;
 	baseFee = BASE_FEE;
-	/** What others pay: blocks are full of it. */
+	/** The market premium. Blocks have no room for cheaper messages. */
 	premium = 0n;
-	/** Most messages that one tipset takes. */
+	/** Maximum messages per tipset. */
 	blockMessages: number;
 	/** Messages that will run out of gas, and rounds without a block. */
 	outOfGas = 0;
@@ -176,7 +176,7 @@ export class SimChain {
 		let { randomness } = parent;
 		for (const { index, challenge } of this.slots) {
 			if (challenge > height || randomness.has(index)) continue;
-			// Drawn from the tipset at the challenge: another branch has another one.
+			// The randomness depends on the tipset at the challenge, so it differs between branches.
 			const hash = sha256Hex(new TextEncoder().encode(`randomness/${this.#seed}/${index}${branch}`));
 			randomness = new Map(randomness).set(index, hex32(`${hash.slice(0, 62)}00`));
 		}
@@ -193,7 +193,7 @@ export class SimChain {
 		return block.tipset();
 	}
 
-	/** A message lands at the next nonce, whatever waited for it. */
+	/** Includes a message at the next nonce, displacing any pending one. */
 	land(message: PoolMessage): void {
 		const block = new Block(this.tip);
 		this.#include(block, message);
@@ -249,7 +249,7 @@ export class SimChain {
 		return challenge;
 	}
 
-	/** What a full node at this head shows of the miner; of the first miner at the epoch itself when nothing is said. */
+	/** A full node's view of the miner. Defaults to the first miner and the current epoch. */
 	view(
 		{ miner, sender }: SimMiner = this.miners[0] as SimMiner,
 		head: Tipset = { ...this.tip, height: this.epoch, baseFee: this.baseFee },
@@ -264,7 +264,7 @@ export class SimChain {
 		};
 	}
 
-	/** One for all full nodes that follow the tipset. */
+	/** Shared by all full nodes that follow the tipset. */
 	#challengesAt(tip: Tipset, sender: string): readonly ChallengeView[] {
 		const bySender = this.#shown.get(tip) ?? new Map<string, readonly ChallengeView[]>();
 		this.#shown.set(tip, bySender);
@@ -274,7 +274,7 @@ export class SimChain {
 			const due = slot.sender === sender && slot.challenge < tip.height && tip.height < slot.close;
 			const challenge = due ? this.challengeOf(slot, tip) : null;
 			if (challenge === null) return [];
-			// State at a head is that before its messages.
+			// A head's state does not include its own messages.
 			const before = (tip.parent ?? tip).posted.get(slot.index) ?? Bitfield.empty;
 			const posted = slot.open <= tip.height ? before : null;
 			return [{ challenge, due: slot.due, posted }];
@@ -283,7 +283,7 @@ export class SimChain {
 		return views;
 	}
 
-	/** The last epochs' tipsets give way to one without a message. */
+	/** Replaces the latest tipsets with an empty one. */
 	rewind(epochs: number): void {
 		let base = this.tip;
 		while (base.parent !== null && base.height > this.epoch - epochs) base = base.parent;
@@ -313,7 +313,7 @@ export function receiptKey(sender: string, nonce: number): string {
 	return `${sender}/${nonce}`;
 }
 
-/** A tipset in the making: copies of the parent's state are made when they change. */
+/** A tipset under construction. It copies the parent's state on write. */
 class Block {
 	readonly #parent: Tipset;
 	#nonces: Map<string, number> | null = null;

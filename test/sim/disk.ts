@@ -1,4 +1,4 @@
-/** A machine's store: a batch takes a few milliseconds to sync, and a crash before that loses it whole or keeps it whole. */
+/** A machine's store. Batches are atomic and take a few milliseconds to sync. */
 import type { Write } from '../../src/domain/write.ts';
 import type { Random } from './random.ts';
 
@@ -17,14 +17,14 @@ export class Disk {
 		this.#random = random;
 	}
 
-	/** Sends a batch off; returns how long it takes. One at a time. */
+	/** Starts writing a batch and returns its latency. Only one batch is in flight. */
 	write(batch: readonly Write[], now: number): number {
 		this.#unsynced = batch;
 		const ms = this.#random.between(SYNC_LEAST_MS, SYNC_MOST_MS);
 		return Math.max(ms, this.stalledUntil - now + ms);
 	}
 
-	/** The batch is safe. */
+	/** Marks the batch as durable. */
 	synced(): readonly Write[] {
 		const batch = this.#unsynced;
 		for (const write of batch) this.#apply(write);
@@ -32,7 +32,7 @@ export class Disk {
 		return batch;
 	}
 
-	/** Power loss: what was under way is there or not, never in part. Returns what is there. */
+	/** Power loss: the batch in flight is kept or lost as a whole. Returns the writes that were kept. */
 	crash(now: number): readonly Write[] {
 		const kept = this.stalledUntil <= now && this.#random.chance(500) ? this.#unsynced : [];
 		for (const write of kept) this.#apply(write);
@@ -40,7 +40,7 @@ export class Disk {
 		return kept;
 	}
 
-	/** Another disk stands in its place. */
+	/** Replaces the disk with an empty one. */
 	wipe(): void {
 		this.#kept.clear();
 	}

@@ -1,8 +1,11 @@
 /**
- * Messages that the chain took for a partition that was proven already, by the case of docs/coordination.md that allows it:
- * `split` (signed while mesh and chain view were both cut), `late` (within 3 epochs of the close), `reverted` (a failure that
- * a reorg took back, with no time to wait for that), `gap` (a nonce that nobody held was filled on purpose). By rights never `at-once` (signed on both sides
- * of a cut mesh before any pool could show the other one) or `other`.
+ * Classifies messages that were paid for an already proven partition. docs/adr/0013 allows four causes:
+ * - `split`: signed while both the mesh and the chain view were split
+ * - `late`: signed within 3 epochs of the close
+ * - `reverted`: a reorg undid a failure, and there was no time to wait for confirmation
+ * - `gap`: signed again to fill a nonce gap
+ *
+ * `at-once` (signed on both sides of a mesh split before either reached an mpool) and `other` are violations.
  */
 import type { Effect } from '../../src/core/api.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -17,16 +20,16 @@ export const FORBIDDEN_DOUBLES: readonly Double[] = ['at-once', 'other'];
 const MESH_CUTS: readonly FaultKind[] = ['split', 'flap', 'cut'];
 const OUT_OF_GAS = 'exit-7';
 const CHAIN_CUTS: readonly FaultKind[] = ['outage', 'stale', 'pool-loss', 'pool-wipe', 'reorg'];
-/** After a cut: connections and heads come back, and what they bring is taken in. */
+/** Time to reconnect and catch up after a split. */
 const HEAL_MS = 15_000;
 
 export class Doubles {
 	readonly #world: World;
 	/** World time at which messages were signed, by CID. */
 	readonly #signedAt = new Map<string, number>();
-	/** Works that were signed a second time for the sake of a nonce. */
+	/** Partitions that were signed again to fill a nonce gap. */
 	readonly #fillers = new Set<string>();
-	/** World time at which a message of a work was first seen to fail. */
+	/** World time at which a partition's message first failed. */
 	readonly #failedAt = new Map<string, number>();
 
 	constructor(world: World) {
@@ -42,7 +45,7 @@ export class Doubles {
 		if (name === 'replace' && reason === 'fills-gap' && work !== undefined) this.#fillers.add(work);
 	}
 
-	/** In the end. */
+	/** Call at the end of the run. */
 	count(): Partial<Record<Double, number>> {
 		const { chain } = this.#world;
 		const proven = new Map<string, Receipt>();
@@ -74,10 +77,10 @@ export class Doubles {
 			plan.faults.some(
 				(fault) => kinds.includes(fault.kind) && fault.at <= ms && ms <= endOf(fault, plan.epochMs) + HEAL_MS,
 			);
-		// Whichever was signed unseen by the other side: a pool that holds another message at its nonce never shows it.
+		// Either message may have been invisible to the other side, because an mpool keeps only one per nonce.
 		if (signed.some((ms) => cut(MESH_CUTS, ms) && cut(CHAIN_CUTS, ms))) return 'split';
 		if (cut(MESH_CUTS, at) && apartMs < plan.epochMs) return 'at-once';
-		// Earlier the second one waits until no reorg takes the failure back.
+		// With more time, the retry would have waited for the failure to be confirmed.
 		const waits = slot.close - limits.doubtfulEpochs - limits.confirmationEpochs;
 		if (at < waits * plan.epochMs) return 'other';
 		const failedAt = this.#failedAt.get(item?.id ?? '') ?? Number.POSITIVE_INFINITY;

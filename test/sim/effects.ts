@@ -1,4 +1,4 @@
-/** What a simulated machine does when its core asks for it. Every effect that names an answer gets exactly one. */
+/** Executes the core's effects on a simulated machine. Every effect that names an answer gets exactly one. */
 
 import { minerAddress } from '../../src/codec/address.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
@@ -19,11 +19,11 @@ const PUSH_MS = 20;
 const DIRECTORY_MS = 200;
 const MANIFEST_MS = [10, 80] as const;
 const PROBE_MS = [2, 100] as const;
-/** Of a message that pays twice the base fee, at least this. */
+/** The fee cap is twice the base fee, but at least this. */
 const FEE_CAP_LEAST = 1_000n;
 const GAS_LIMIT = 1_000;
 const PREMIUM = 100n;
-/** Bytes of a digest: those of each record and each challenge (docs/protocol.md), and a frame. */
+/** Encoded sizes of the parts of a digest (docs/protocol.md). */
 const DIGEST_RECORD_BYTES = 60;
 const DIGEST_CHALLENGE_BYTES = 150;
 const FRAME_BYTES = 100;
@@ -123,7 +123,7 @@ function fetchManifest(node: SimNode, { root, from }: EffectOf<'fetch-manifest'>
 	});
 }
 
-/** Directly and through others; a machine that is gone refuses at once, one that is cut off says nothing. */
+/** Probes directly and indirectly. A dead process refuses at once, and an unreachable one times out. */
 function probe(node: SimNode, { peer: id, via, timeoutMs }: EffectOf<'probe'>): void {
 	const { network, random } = node.world;
 	const peer = node.world.node(id);
@@ -142,7 +142,7 @@ function digestBytes({ digest }: Pick<EffectOf<'sync'>, 'digest'>): number {
 	return FRAME_BYTES + records.length * DIGEST_RECORD_BYTES + challenges.length * DIGEST_CHALLENGE_BYTES;
 }
 
-/** Shows the peer a digest and takes in what it answers. */
+/** Exchanges digests with the peer. */
 export function sync(node: SimNode, { peer: id, digest }: EffectOf<'sync'>): void {
 	const { network } = node.world;
 	const peer = node.world.node(id);
@@ -201,7 +201,8 @@ function sealAged(peer: SimNode, { statement, ageMs }: AgedStatement) {
 	return raw === null ? { ...sealOwn(peer, envelope), ageMs } : { envelope, raw, ageMs };
 }
 
-// ---------------------------------------------------------------------------------------------------------------- chain
+// ----------------------------------------------------------------------------------------------------------------
+// chain
 
 function slotOf(node: SimNode, { miner, deadline }: { readonly miner: number; readonly deadline: number }): Slot {
 	const slot = node.world.chain.slots.find((other) => other.miner === miner && other.deadline === deadline);

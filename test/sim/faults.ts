@@ -1,6 +1,6 @@
 /**
- * What can go wrong, as a list of timed faults. Each names machines by their place in the plan; times are ms of world
- * time. Nothing here knows what the core decides.
+ * The fault schedule. Machines are identified by their index in the plan, and times are milliseconds of world time.
+ * Faults do not depend on the core's decisions.
  */
 import type { Role } from '../../src/domain/roster.ts';
 import type { Machine, Plan } from './plan.ts';
@@ -35,15 +35,15 @@ export type Lie = (typeof LIES)[number];
 export type Fault =
 	/** The process dies; with `silent` no connection is reset (power, cable). `until` null: it never comes back. */
 	| ({ readonly kind: 'crash' | 'power'; readonly at: number; readonly until: number | null } & OfNode)
-	/** The process stands still with open connections. */
+	/** The process pauses with its connections open. */
 	| ({ readonly kind: 'pause' } & Span & OfNode)
 	/** Nothing passes between these machines and the others. */
 	| ({ readonly kind: 'split'; readonly side: readonly number[] } & Span)
 	/** Split and healed over and over, `periodMs` each. */
 	| ({ readonly kind: 'flap'; readonly side: readonly number[]; readonly periodMs: number } & Span)
-	/** What `from` say does not reach `to`; the other way round it does. */
+	/** A one-way cut: messages from `from` do not reach `to`. */
 	| ({ readonly kind: 'cut'; readonly from: readonly number[]; readonly to: readonly number[] } & Span)
-	/** Everywhere: per mille lost, per mille twice, delays times `delayFactor`. */
+	/** Loss and duplication per mille on all links, with delays multiplied by `delayFactor`. */
 	| ({
 			readonly kind: 'weather';
 			readonly lossPermille: number;
@@ -52,14 +52,14 @@ export type Fault =
 	  } & Span)
 	/** From the start: the machine's clock runs at this rate and began at another time. */
 	| ({ readonly kind: 'clock'; readonly at: 0; readonly ratePermille: number; readonly offsetMs: number } & OfNode)
-	/** The process dies with all that its disk held, and comes back with nothing but its key and its sectors. */
+	/** The process loses its store and restarts with only its key and sectors. */
 	| ({ readonly kind: 'disk-loss' } & Span & OfNode)
 	/** Nothing can be written. */
 	| ({ readonly kind: 'disk' } & Span & OfNode)
 	| { readonly kind: 'null-rounds'; readonly at: number; readonly count: number }
-	/** The full node answers nobody, or answers with a head that stands still. */
+	/** The full node is down, or its head stalls. */
 	| ({ readonly kind: 'outage' | 'stale' } & Span & OfNode)
-	/** These full nodes follow a branch that loses after `depth` epochs; `idle`: the winner takes in no message meanwhile. */
+	/** These full nodes follow a branch that loses after `depth` epochs. With `idle`, the winning branch is empty. */
 	| {
 			readonly kind: 'reorg';
 			readonly at: number;
@@ -67,11 +67,11 @@ export type Fault =
 			readonly nodes: readonly number[];
 			readonly idle: boolean;
 	  }
-	/** Per mille of messages that every pool drops in each epoch, and of those lost between pools. */
+	/** Per mille of messages dropped from each mpool per epoch, and lost between mpools. */
 	| ({ readonly kind: 'pool-loss'; readonly permille: number } & Span)
-	/** The full node forgets its pool. */
+	/** The full node loses its mpool. */
 	| ({ readonly kind: 'pool-wipe'; readonly at: number } & OfNode)
-	/** Somebody else sends a message from each miner's address, through this full node. */
+	/** An external message is sent from each sender through this full node. */
 	| ({ readonly kind: 'foreign'; readonly at: number } & OfNode)
 	| ({ readonly kind: 'base-fee'; readonly factor: number } & Span)
 	/** The next messages that would succeed run out of gas. */
@@ -82,9 +82,9 @@ export type Fault =
 	| ({ readonly kind: 'hang' } & Span & OfNode)
 	/** Finished proofs do not verify. */
 	| ({ readonly kind: 'wrong-proof' } & Span & OfNode)
-	/** Running proofs end with their child. */
+	/** The prover processes crash. */
 	| ({ readonly kind: 'child-crash'; readonly at: number } & OfNode)
-	/** One slot less. */
+	/** A slot goes out of service. */
 	| ({ readonly kind: 'slot-loss' } & Span & OfNode)
 	| ({ readonly kind: 'storage-slow' | 'storage-refuse' | 'storage-lie' | 'storage-offline' } & Span & OfNode)
 	/** The member lies in this way from start to end. */
@@ -112,13 +112,13 @@ export const FAULT_CLASSES = [
 ] as const;
 export type FaultClass = (typeof FAULT_CLASSES)[number];
 
-/** Classes that one seed of `all` has at most. */
+/** Maximum fault classes per seed with `--faults all`. */
 const CLASSES_MOST = 5;
 const STRAGGLER_PERMILLE = 50;
-/** Members beside a flooder that can do without it. */
+/** Minimum number of other members for a flooder to be drawn. */
 const FLOODED_LEAST = 6;
 
-/** Faults of the classes, and the time from which on there are none. */
+/** Draws faults of the given classes, and the time at which they have all ended. */
 export function drawFaults(
 	plan: Pick<Plan, 'seed' | 'epochMs' | 'machines' | 'firstChallenge' | 'miners' | 'deadlines'>,
 	classes: readonly FaultClass[],
@@ -138,7 +138,7 @@ class Draw {
 	readonly machines: readonly Machine[];
 	readonly epochMs: number;
 	readonly random: Random;
-	/** Of its own, so that what a seed draws else stays as it is. */
+	/** A separate stream, so that it does not shift the seed's other draws. */
 	readonly rareLies: Random;
 	readonly calmMs: number;
 	readonly #from: number;
@@ -160,7 +160,7 @@ class Draw {
 		this.rareLies = Random.of(seed, 'rare lies');
 	}
 
-	/** One to `most` faults; with several classes at once fewer of each, so that what is asked for stays possible. */
+	/** Draws 1 to `most` faults. With several classes there are fewer of each, to keep the plan feasible. */
 	times<T>(most: number, one: () => T | readonly T[]): readonly T[] {
 		const count = this.random.between(1, Math.max(1, Math.ceil(most / this.#classes)));
 		return Array.from({ length: count }, one).flat() as readonly T[];
@@ -300,14 +300,17 @@ const LIES_OF: Readonly<Partial<Record<Role, readonly Lie[]>>> = {
 	chain: ['false-announcer'],
 };
 const LIES_OF_ALL: readonly Lie[] = ['equivocator', 'replayer', 'liar'];
-/** Told in place of one of those now and then. */
+/** Lies that occasionally replace the common ones. */
 const RARE_LIES_OF: Readonly<Partial<Record<Role, readonly Lie[]>>> = {
 	prover: ['flapper'],
 	chain: ['false-timekeeper'],
 };
 const RARE_PERMILLE = 300;
 
-/** At most a third of the members, and never all of a role. Of the time most chain nodes tell the truth, or one of two. */
+/**
+ * At most a third of the members lie, and never all of one role. Most chain nodes, or one of two, report the true
+ * epoch.
+ */
 function liars(draw: Draw): readonly Fault[] {
 	const { machines, random, rareLies } = draw;
 	const honest = new Set(draw.nodes());

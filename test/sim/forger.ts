@@ -1,4 +1,4 @@
-/** Single lies for stories: each is signed by its author like anything true. */
+/** Individual false statements for stories, validly signed by their author. */
 
 import { submissionOf } from '../../src/codec/submission.ts';
 import { sha256Hex } from '../../src/codec/work-id.ts';
@@ -29,7 +29,7 @@ export function forge(world: World, kind: string, name: string): void {
 		node,
 		forgedEnvelope(node, body(world, kind, name, [item, ...others]), FORGED_SEQUENCE + made++),
 	);
-	// What another process says with its key reaches the machine itself through others.
+	// A clone's statement reaches the original through a peer.
 	const teller = kind === 'clone' ? world.nodes.find((other) => other !== node) : node;
 	world.network.gossip(teller ?? node, envelope, raw);
 }
@@ -68,7 +68,7 @@ function lastRecord(world: World, name: string): NodeRecord {
 	return own.envelope.body;
 }
 
-/** Root of a list of the same sectors of which one is said to be updated; the liar serves it. */
+/** The root of a manifest that falsely marks one sector as updated. The liar serves it. */
 function otherFlags(world: World, name: string, { sectorRoot }: WorkItem): Hex32 {
 	const { manifests } = world.chain;
 	const root = sha256Hex(new TextEncoder().encode(`updated/${sectorRoot}`));
@@ -77,7 +77,7 @@ function otherFlags(world: World, name: string, { sectorRoot }: WorkItem): Hex32
 	return root;
 }
 
-/** What a submitter beyond a split sent: a good message for the item, at the nonce of the one that waits here. */
+/** Lands a valid message from across a split, at the nonce of the pending local one. */
 function takeNonce(world: World, item: WorkItem): void {
 	const proof = makeProof(item.id, Bitfield.empty, 'beyond');
 	const gas = { limit: 1000, feeCap: attoFil(1000n), premium: attoFil(100n) };

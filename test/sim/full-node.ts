@@ -1,7 +1,4 @@
-/**
- * A machine's full node: the head it follows, the pool it keeps, and its answers to the poster node. It outlives the
- * poster node's process and has troubles of its own.
- */
+/** A machine's full node, with its head and mpool. It outlives the poster-node process and has its own faults. */
 import { bytesToHex } from '@noble/hashes/utils.js';
 import type { ChainView, PoolMessage } from '../../src/core/api.ts';
 import type { MessageLookup } from '../../src/domain/chain.ts';
@@ -15,12 +12,12 @@ import { messageSignature } from './proofs.ts';
 import type { Random } from './random.ts';
 
 const NO_MESSAGES: readonly PoolMessage[] = [];
-/** A pool sends its own messages out again this often (Lotus: 10 epochs). */
+/** How often an mpool republishes its local messages (Lotus: 10 epochs). */
 const REPUBLISH_EPOCHS = 10;
 const GOSSIP_LEAST_MS = 20;
 const GOSSIP_MOST_MS = 300;
 
-/** The pools of all full nodes and of the block producers, and what is lost on the way between them. */
+/** Lossy gossip between the mpools of full nodes and block producers. */
 export class PoolGossip {
 	readonly fullNodes: FullNode[] = [];
 	/** Per mille lost on the way, and dropped from each pool in an epoch. */
@@ -49,7 +46,7 @@ export class PoolGossip {
 		}
 	}
 
-	/** Once in an epoch. */
+	/** Call once per epoch. */
 	drop(): void {
 		this.#chain.pool.lose(this.lossPermille, this.#random);
 		for (const { pool } of this.fullNodes) pool.lose(this.lossPermille, this.#random);
@@ -65,10 +62,10 @@ export class FullNode {
 	readonly node: number;
 	readonly pool = new Pool();
 	head: Tipset;
-	/** Troubles at the moment: it answers nobody, or its head stands still. */
+	/** Active faults. */
 	down = 0;
 	stale = 0;
-	/** Messages that came in by this full node itself. */
+	/** Messages pushed to this full node. */
 	readonly #own = new Set<CidText>();
 	readonly #chain: SimChain;
 	readonly #gossip: PoolGossip;
@@ -99,7 +96,7 @@ export class FullNode {
 		return true;
 	}
 
-	/** What only the branch before had included waits in the pool again. */
+	/** Returns reverted messages to the mpool. */
 	#takeBack(before: Tipset, after: Tipset): void {
 		for (const [key, { message }] of before.receipts) {
 			if (after.receipts.get(key)?.message.cid === message.cid) continue;
@@ -108,7 +105,7 @@ export class FullNode {
 		}
 	}
 
-	/** The branch it followed is gone, with all that its pool could have kept of it. */
+	/** Abandons the current branch without returning its messages to the mpool. */
 	forget(): void {
 		this.head = this.#chain.tip;
 	}
@@ -124,7 +121,7 @@ export class FullNode {
 		return null;
 	}
 
-	/** What somebody else sends from the address, with the nonce after all that is known here. */
+	/** Sends an external message at the address's next nonce. */
 	send(from: string): void {
 		const nonce = this.nextNonce(from);
 		const gas = { gasLimit: 1_000, gasFeeCap: attoFil(1_000_000n), gasPremium: attoFil(1_000n) };
@@ -146,7 +143,7 @@ export class FullNode {
 		return this.#chain.view(miner, this.head, withPool ? this.pool.of(miner.sender) : NO_MESSAGES);
 	}
 
-	/** After the messages of the head and those that wait. */
+	/** The nonce after all included and pending messages. */
 	nextNonce(sender: string): number {
 		let nonce = this.head.nonces.get(sender) ?? 0;
 		while (this.pool.next(sender, nonce) !== undefined) nonce++;
@@ -159,10 +156,10 @@ export class FullNode {
 		return [posted, parent?.posted].some((sets) => sets?.get(slot.index)?.has(partition) === true);
 	}
 
-	/** As full nodes answer: the message, or one with the same call that replaced it; of others at its nonce nothing. */
+	/** Like StateSearchMsg, finds the message or a replacement with the same call, and no other message at its nonce. */
 	search(cid: CidText, { from, nonce, params }: Message): { lookup: MessageLookup | null; posted: boolean } {
 		const found = this.head.receipts.get(receiptKey(from, nonce));
-		// One more tipset must stand on the including one.
+		// The receipt appears one tipset after inclusion.
 		if (found === undefined || found.height >= this.head.height) return { lookup: null, posted: false };
 		if (bytesToHex(found.message.signed.message.params) !== bytesToHex(params)) return { lookup: null, posted: false };
 		return {

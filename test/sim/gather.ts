@@ -8,7 +8,7 @@ import type { SimNode } from './node.ts';
 export class SimGather {
 	readonly #node: SimNode;
 	readonly #spools = new Map<WorkId, Bitfield>();
-	/** Gathers in progress: what arrives for an older one of the same work is late. */
+	/** Gathers in progress. Data for an earlier gather of the same partition is dropped. */
 	readonly #open = new Map<WorkId, number>();
 	#count = 0;
 
@@ -49,7 +49,7 @@ export class SimGather {
 		node.give({ type: 'gather-ended', work, peer, code: null });
 	}
 
-	/** A submitter's question: does the sector come, and is it good? */
+	/** Runs a submitter's skip check. */
 	ask({ work, peer: id, sectors }: EffectOf<'ask-holder'>): void {
 		const node = this.#node;
 		const peer = node.world.node(id);

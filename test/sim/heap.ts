@@ -1,6 +1,6 @@
 /**
- * The one queue of a simulated world: events by time, then in the order in which they were scheduled. What arrives most
- * often, a message or a tick for a machine, is posted as plain data, so that a delivery costs no closure.
+ * The simulator's event queue, ordered by time and then by insertion. Messages and ticks are posted as plain data, to
+ * avoid a closure for each.
  */
 export interface Actor {
 	act(payload: unknown): void;
@@ -34,7 +34,7 @@ export class Heap {
 		while (child > 0) {
 			const parent = (child - 1) >>> 1;
 			const above = entries[parent] as Entry;
-			// The newcomer has the highest order: at equal times it comes last.
+			// A new event goes last among those with the same time.
 			if (above.at <= entry.at) break;
 			entries[child] = above;
 			child = parent;

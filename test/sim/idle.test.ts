@@ -15,7 +15,7 @@ for (const [name, classes] of [
 	...FAULT_CLASSES.map((one) => [one, [one]] as const),
 	['all', FAULT_CLASSES] as const,
 ]) {
-	test(`ticks at which the core does not look at its rules would decide nothing, faults: ${name}`, () => {
+	test(`running the rules on an idle tick would change nothing, faults: ${name}`, () => {
 		const seed = 40;
 		assert.deepEqual(runOf(seed, classes, true), runOf(seed, classes, false));
 	});

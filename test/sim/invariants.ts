@@ -1,4 +1,4 @@
-/** The safety rules S1 to S5, checked where something changes, and what must still hold in the end. S6 and S7 have tests of their own. */
+/** Checks the safety invariants S1 to S5 on every change and at the end. S6 and S7 have their own tests. */
 
 import { resultHash } from '../../src/codec/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
@@ -30,13 +30,13 @@ export class Invariants {
 	readonly #violate: Violate;
 	/** Last (incarnation, sequence) of each machine. */
 	readonly #said = new Map<SimNode, readonly [number, number]>();
-	/** Results that were written lately, as bytes and as what they say. */
+	/** Cache of recently decoded results. */
 	readonly #kept: { readonly value: Uint8Array; readonly envelope: Envelope }[] = [];
 	/** Best result on each disk. */
 	readonly #results = new Map<SimNode, Map<WorkId, Kept>>();
-	/** How many machines one saw when it took a result for safe. */
+	/** How many machines a prover could see when it considered its result replicated. */
 	readonly #seen = new Map<SimNode, Map<WorkId, number>>();
-	/** When a disk with a copy was lost: who has not heard of it yet may still count that. */
+	/** When a replica's disk was lost. Peers may count that replica until they notice. */
 	readonly #lost = new Map<WorkId, number>();
 
 	constructor(world: World, violate: Violate) {
@@ -44,7 +44,7 @@ export class Invariants {
 		this.#violate = violate;
 	}
 
-	/** S1, S5: what an honest machine says. */
+	/** S1, S5: checks an honest machine's statements. */
 	published(node: SimNode, envelope: Envelope): void {
 		const { incarnation, sequence } = envelope;
 		const [lastIncarnation, lastSequence] = this.#said.get(node) ?? [0, -1];
@@ -55,14 +55,14 @@ export class Invariants {
 		if (envelope.kind === 'res') this.#judge(node, envelope.body, 'tells');
 	}
 
-	/** Nothing on it binds the machine any more; but others may not have heard yet that it is gone. */
+	/** Resets the expectations for a machine that lost its disk. */
 	lostDisk(node: SimNode): void {
 		const { now } = this.#world.heap;
 		for (const work of this.#results.get(node)?.keys() ?? []) this.#lost.set(work, now);
 		this.#results.delete(node);
 	}
 
-	/** S1, S5: what it signs for, what it serves, and for whom it takes itself. */
+	/** S1, S5: checks what a machine signs and serves, and that it reports no false clone. */
 	effect(node: SimNode, effect: Effect): void {
 		if (effect.type === 'sign') {
 			const { proof, skipped } = effect.params;
@@ -74,7 +74,7 @@ export class Invariants {
 		} else if (effect.type === 'decision' && effect.decision.name === 'result-acknowledged') {
 			this.#acknowledged(node, effect.decision.work as WorkId);
 		} else if (effect.type === 'alarm' && effect.alarm.code === 'key-cloned') {
-			this.#violate(`S5 ${this.#name(node)} takes its own former life for a clone`);
+			this.#violate(`S5 ${this.#name(node)} mistakes its previous run for a clone`);
 		}
 	}
 
@@ -83,8 +83,8 @@ export class Invariants {
 	}
 
 	/**
-	 * S1, S2, S3: what lies on its disk. Retention is longer than any run, so nothing of these is ever deleted but by a machine
-	 * that hears no chain node but a liar, whose epochs are far ahead: what others keep it fetches again.
+	 * S1, S2, S3: checks store writes. Retention exceeds any run, so results and messages are never deleted. The
+	 * exception is a machine whose only chain node reports far-future epochs; it fetches them again later.
 	 */
 	wrote(node: SimNode, batch: readonly Write[]): void {
 		const { chain } = this.#world;
@@ -117,7 +117,7 @@ export class Invariants {
 		mine.set(envelope.body.work, kept);
 	}
 
-	/** What the bytes say: most disks hold the same ones. */
+	/** Decodes with a cache, since most disks hold the same bytes. */
 	#read(value: Uint8Array): Envelope {
 		const known = this.#kept.find((other) => Buffer.compare(other.value, value) === 0);
 		if (known !== undefined) return known.envelope;
@@ -131,7 +131,7 @@ export class Invariants {
 		return this.#world.chain.slots.some((slot) => this.#world.itemsOf(slot).some(({ id }) => id === work));
 	}
 
-	/** Who is cut off asks for no more than it sees; by the time the decision leaves it may see others. */
+	/** Records the visible peers at decision time. More may be visible by the time the effect runs. */
 	decided(node: SimNode, effects: readonly Effect[]): void {
 		const { state } = node;
 		for (const effect of effects) {
@@ -142,7 +142,7 @@ export class Invariants {
 		}
 	}
 
-	/** S2: a result counts as safe only on three disks, or on all there are; liars may claim to be among them. */
+	/** S2: a result counts as replicated only on three disks, or on all visible ones. Liars may claim a replica. */
 	#acknowledged(node: SimNode, work: WorkId): void {
 		const { nodes, liars } = this.#world;
 		const copies = nodes.filter((other) => this.#results.get(other)?.has(work)).length;

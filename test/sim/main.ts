@@ -1,6 +1,6 @@
 /**
- * `npm run sim -- --help`: runs deadlines in virtual time under the production core and prints one JSON object last. A
- * seed that fails is told with the command that repeats it and with the faults that it takes.
+ * `npm run sim -- --help`: runs the production core through deadlines in virtual time and prints a JSON summary. A
+ * failing seed is reported with its command line and a minimal set of faults.
  */
 import { type Arguments, readArguments, USAGE } from './arguments.ts';
 import { runSeeds } from './campaign.ts';
@@ -9,7 +9,7 @@ import { Report } from './report.ts';
 import { shrink, withFaults } from './shrink.ts';
 import { type Outcome, simulate } from './simulate.ts';
 
-/** Seeds that are shrunk and explained; of further ones the command is printed. */
+/** Failing seeds that are shrunk and traced. Further ones get only a command line. */
 const EXPLAINED_MOST = 5;
 const TRACE_LINES = 80;
 
@@ -33,7 +33,7 @@ async function main(argv: readonly string[]): Promise<void> {
 	});
 	if (given.trace) for (const line of seeds) console.log(line);
 	const { user, system } = process.cpuUsage(used);
-	// What other processes of a campaign used is not known here.
+	// The CPU time of worker processes is unknown here.
 	const cpuMs = given.jobs === 1 ? (user + system) / 1_000 : null;
 	console.log(JSON.stringify(report.json(given.kind, given.nodes, performance.now() - begun, cpuMs)));
 	if (report.failed) process.exitCode = 1;
@@ -43,14 +43,14 @@ function hasFailed({ missed, violations }: Outcome): boolean {
 	return missed.length + violations.length > 0;
 }
 
-/** What is allowed, and looked at all the same: a rule that allows too much hides a fault of the protocol. */
+/** Allowed outcomes worth reviewing, because a lenient check could hide a protocol bug. */
 function remarks({ paidTwiceBy, excusedBy }: Outcome): readonly string[] {
 	const named = (what: string, by: object): readonly string[] =>
 		Object.keys(by).length > 0 ? [`${what} (${Object.keys(by).join(', ')})`] : [];
 	return [...named('paid twice', paidTwiceBy), ...named('missed with an excuse', excusedBy)];
 }
 
-/** The command that repeats the seed, the faults without which it would not fail, and what led to it. */
+/** Prints the seed's command line, its minimal faults and the end of its trace. */
 function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (line: string) => void): void {
 	const { seed, missed, violations } = outcome;
 	for (const problem of [...missed.map((item) => `missed ${item}`), ...violations]) say(`seed ${seed}: ${problem}`);

@@ -1,4 +1,4 @@
-/** Figures of a run: how soon work is claimed and taken over, and what was proven more than once. */
+/** Measures claim latency, takeover latency and duplicate work. */
 import type { Effect } from '../../src/core/api.ts';
 import { manifestOf } from '../../src/core/deadlines/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -18,31 +18,31 @@ interface Attempt {
 interface Orphan {
 	readonly at: number;
 	readonly silent: boolean;
-	/** A slot was free for it, its sectors were to be had, and the loss was none that counts as a split. */
+	/** A slot was free, the sectors were available, and the failure did not look like a split. */
 	readonly free: boolean;
 }
 
 export class Metrics {
-	/** Ms from when a node with a free slot may claim an item to its first claim, and from the challenge to that time. */
+	/** Time from claimable to claimed, and from the challenge to claimable. */
 	readonly claimMs: number[] = [];
 	readonly claimableMs: number[] = [];
 	readonly takeoverResetMs: number[] = [];
 	readonly takeoverSilentMs: number[] = [];
-	/** Where no slot was free, a sector was out of reach, or too many died at once. */
+	/** Takeovers delayed by busy slots, unreachable sectors or a suspected split. */
 	readonly takeoverBusyMs: number[] = [];
 	proofsStarted = 0;
-	/** Begun while another proof of the item ran or was done, backups not counted. */
+	/** Proofs other than backups that started while another was running or finished. */
 	duplicateStarts = 0;
 	readonly #world: World;
 	readonly #attempts = new Map<WorkId, Attempt[]>();
-	/** Backups for slowness begun while an item had never been taken. */
+	/** Backups of slow leases that started while a partition was still unclaimed. */
 	earlyBackups = 0;
 	/** World time of the first claim and of the first proof of each item. */
 	readonly claimedAt = new Map<WorkId, number>();
 	readonly madeAt = new Map<WorkId, number>();
-	/** Items of the chain that nobody has claimed, by the time of their challenge. */
+	/** The challenge time of each unclaimed partition. */
 	readonly #unclaimed = new Map<WorkId, number>();
-	/** Since when each machine may claim which of them. */
+	/** Since when each machine could have claimed each partition. */
 	readonly #mayClaim = new Map<SimNode, Map<WorkId, number>>();
 	readonly #orphans = new Map<WorkId, Orphan>();
 	readonly #deaths: number[] = [];
@@ -51,7 +51,7 @@ export class Metrics {
 		this.#world = world;
 	}
 
-	/** A new challenge brings new items. */
+	/** Adds the partitions of new challenges. */
 	epoch(): void {
 		const { chain, heap } = this.#world;
 		for (const slot of chain.slots) {
@@ -60,7 +60,7 @@ export class Metrics {
 		}
 	}
 
-	/** A machine with a free slot may claim what nothing stands in the way of. */
+	/** Records the partitions that a machine with a free slot could claim. */
 	stepped(node: SimNode): void {
 		if (this.#unclaimed.size === 0 || node.state === null || node.config.slots.length === 0) return;
 		if (!this.#world.isHonest(node)) return;
@@ -97,7 +97,7 @@ export class Metrics {
 		list.push(now - orphan.at);
 	}
 
-	/** An item of the chain that nobody has ever taken. */
+	/** True if a due partition has never been claimed. */
 	#someWaits(): boolean {
 		const { chain } = this.#world;
 		const known = chain.slots.filter(({ challenge, close }) => challenge < chain.epoch - 1 && chain.epoch < close);
@@ -115,7 +115,7 @@ export class Metrics {
 			if (at !== undefined && (since === undefined || at < since)) since = at;
 			times.delete(work);
 		}
-		// Fetched ahead of a slot: no slot was free for it.
+		// The job was queued, so no slot was free.
 		const { state } = node;
 		if (since === undefined && state !== null && state.jobs.size > state.slots.names.length) return;
 		this.claimMs.push(now - (since ?? now));
@@ -165,7 +165,7 @@ export class Metrics {
 		if (!this.madeAt.has(id)) this.madeAt.set(id, this.#world.heap.now);
 	}
 
-	/** GPU time in all, and what of it went into an item that another proof covered at the time or before. */
+	/** Total GPU time, and the part spent on partitions that another proof already covered. */
 	gpuMs(): { readonly total: number; readonly duplicate: number } {
 		let total = 0;
 		let useful = 0;
@@ -175,7 +175,7 @@ export class Metrics {
 			for (const { from, to } of attempts) {
 				const end = to ?? this.#world.heap.now;
 				total += end - from;
-				// In order of their begin: what goes beyond all before it, until the first is done.
+				// In start order, count the time that no earlier proof covers, until the first one finishes.
 				useful += Math.max(0, Math.min(end, made) - Math.max(from, covered));
 				covered = Math.max(covered, end);
 			}

@@ -1,6 +1,6 @@
 /**
- * Ordinary meshes: fast and slow slots, some of them for some miners alone, and as many partitions as a plain scheduler that
- * knows everything proves with ease on the same slots. Whatever of them the mesh misses is a fault of its rules.
+ * Plans with fast, slow and restricted slots. The load is one that a simple central scheduler handles easily, so any
+ * miss is a bug in the rules.
  */
 import { limits } from '../../src/domain/limits.ts';
 import type { Role } from '../../src/domain/roster.ts';
@@ -19,13 +19,13 @@ import { Random } from './random.ts';
 
 const EPOCH_MS = 30_000;
 const SPAN_MS = (LOOKBACK + WINDOW) * EPOCH_MS;
-/** Part of what the slots can do, in percent at most. */
+/** Maximum load as a percentage of capacity. */
 const LOAD_PERCENT = 60;
 const ITEMS_MOST = 24;
-/** A proof of the scheduler takes a quarter longer, and some time for its claim, its sectors and what went wrong before. */
+/** The reference scheduler's slack: 25% per proof, plus time for claiming, gathering and recovery. */
 const EASE_PERCENT = 125;
 const EASE_MS = 15_000;
-/** After a machine is back, or found dead. */
+/** Recovery time after a machine returns or is found dead. */
 const RETURN_MS = limits.gatherPauseMs + limits.leaseMs + limits.probeMs;
 
 const BESIDE: readonly (readonly Role[])[] = [['chain', 'submitter'], ['storage'], ['storage'], ['chain', 'submitter']];
@@ -82,7 +82,7 @@ function drawTrouble(machines: readonly Machine[], endMs: number, random: Random
 	return random.chance(150) ? [{ kind: 'crash', node: of('prover'), at, until: null }] : [];
 }
 
-/** Partitions of each miner, one after another while the scheduler proves them all. */
+/** Adds partitions to each miner for as long as the reference scheduler can prove them all. */
 function drawDue(plan: Plan, random: Random): readonly number[] {
 	const able = plan.machines
 		.flatMap(({ kinds = [] }) => kinds)
@@ -104,7 +104,7 @@ interface Slot {
 	freeMs: number;
 }
 
-/** The earliest close first, each on the slot that is done with it first: all of it is there in time to be sent. */
+/** The reference scheduler: earliest close first, on the slot that finishes first. True if every proof is in time. */
 function isEasy(plan: Plan, due: readonly number[]): boolean {
 	const slots = slotsOf(plan);
 	const items = due
@@ -121,7 +121,7 @@ function isEasy(plan: Plan, due: readonly number[]): boolean {
 	});
 }
 
-/** Those of a machine that dies are not counted on. */
+/** Excludes the slots of machines that die. */
 function slotsOf({ machines, faults }: Plan): readonly Slot[] {
 	return machines.flatMap(({ kinds = [], miners: bound }, node) => {
 		const dies = faults.some((fault) => fault.kind === 'crash' && fault.node === node);
@@ -133,7 +133,7 @@ function slotsOf({ machines, faults }: Plan): readonly Slot[] {
 	});
 }
 
-/** When nothing stands in the way of the partition any more: whatever a dead machine had of it is lost. */
+/** The time after which no fault blocks the partition. Work on a dead machine is lost. */
 function possibleFrom(plan: Plan, miner: number, partition: number): number {
 	const fromMs = (challengeEpoch(plan, miner, 0) + 2) * plan.epochMs;
 	const [fault] = plan.faults;

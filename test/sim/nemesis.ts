@@ -1,4 +1,4 @@
-/** Does to a world what its plan says, when it says so. */
+/** Injects the plan's faults on schedule. */
 import { Byzantine } from './byzantine.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import type { SimNode } from './node.ts';
@@ -30,7 +30,7 @@ export class Nemesis {
 		return this.#world.nodes[node] as SimNode;
 	}
 
-	/** The fault begins, and ends when its time is over. */
+	/** Starts a fault and schedules its end. */
 	#strike(fault: Fault): void {
 		const world = this.#world;
 		world.trace.line(`FAULT ${JSON.stringify(fault)}`);

@@ -1,6 +1,5 @@
 /**
- * What lies between the machines: delays, losses, repeats, cuts in one direction, and connections that are given up when
- * nothing comes back and dialled again when it does. Everything posted is shared by all who receive it.
+ * The simulated network: delay, loss, duplication, one-way cuts, timeouts and redials. Receivers share message objects.
  */
 import type { Envelope } from '../../src/domain/envelope.ts';
 import type { NodeId } from '../../src/domain/ids.ts';
@@ -8,16 +7,16 @@ import type { Heap } from './heap.ts';
 import type { SimNode } from './node.ts';
 import type { Random } from './random.ts';
 
-/** A silent connection is given up within this (ping every 2.5 s, timeout 6 s), a healed one is dialled again within that. */
+/** Time to drop a silent connection (ping every 2.5 s, timeout 6 s), and to redial a healed one. */
 const HANG_UP_MS = [6_000, 8_500] as const;
 const DIAL_MS = [20, 300] as const;
 const REDIAL_MS = [250, 5_000] as const;
 const RESET_MS = [1, 30] as const;
 const CALL_TIMEOUT_MS = 5_000;
-/** Up to so many machines everyone dials everyone; beyond, each has so many neighbours. */
+/** Meshes up to this size are fully connected. Larger ones use a fixed number of neighbours. */
 const FULL_MESH = 30;
 const NEIGHBOURS = 24;
-/** One-way delays in per mille of their 99th percentile, equally likely, and how many times that a rare one takes. */
+/** Equally likely one-way delays in per mille of the 99th percentile, and the factor for outliers. */
 const DELAYS = [120, 150, 180, 200, 220, 250, 270, 300, 330, 360, 400, 440, 490, 550, 620, 720, 850, 990];
 const RARE_PERMILLE = 10;
 const RARE_FACTOR = 3;
@@ -34,13 +33,13 @@ export class Network {
 	readonly #delayMs: number;
 	readonly #nodes: readonly SimNode[];
 	readonly #size: number;
-	/** By ordered pair: how many cuts lie between, and whether the first sees a connection to the second. */
+	/** For each ordered pair: the active cuts, and whether the first machine sees a connection. */
 	readonly #cuts: Uint8Array;
 	readonly #connected: Uint8Array;
 	readonly #watched: Uint8Array;
 	readonly #weathers = new Set<Weather>();
 	#weather: Weather = { lossPermille: 0, duplicatePermille: 0, delayFactor: 1 };
-	/** Messages and bytes sent, each counted once however many hear it. */
+	/** Messages and bytes sent. A broadcast counts once. */
 	messages = 0;
 	bytes = 0;
 
@@ -81,7 +80,7 @@ export class Network {
 		}
 	}
 
-	/** Gossip goes round a cut when somebody hears the one and is heard by the other. */
+	/** Gossip bypasses a cut if a third machine can relay it. */
 	#relay(from: SimNode, to: SimNode): boolean {
 		const start = this.#random.next() % this.#size;
 		for (let i = 0; i < this.#size; i++) {
@@ -118,19 +117,20 @@ export class Network {
 		});
 	}
 
-	/** Messages pass from the one to the other. */
+	/** True if messages pass in this direction. */
 	carries(from: SimNode, to: SimNode): boolean {
 		return this.#cuts[from.index * this.#size + to.index] === 0;
 	}
 
-	/** Both are up and hear each other. */
+	/** True if both machines are up and messages pass both ways. */
 	reaches(a: SimNode, b: SimNode): boolean {
 		return a === b || (a.isAwake && b.isAwake && this.carries(a, b) && this.carries(b, a));
 	}
 
-	// ------------------------------------------------------------------------------------------------------------- faults
+	// -------------------------------------------------------------------------------------------------------------
+	// faults
 
-	/** Messages of these do not reach those any more, or reach them again. */
+	/** Cuts or restores the links in one direction. */
 	cut(from: Iterable<number>, to: readonly number[], by: 1 | -1): void {
 		for (const a of from) {
 			for (const b of to) {
@@ -141,7 +141,7 @@ export class Network {
 		}
 	}
 
-	/** Nothing passes between these machines and the others any more, or it passes again. */
+	/** Cuts or restores all links between these machines and the rest. */
 	split(side: readonly number[], by: 1 | -1): void {
 		const others = this.#nodes.flatMap(({ index }) => (side.includes(index) ? [] : [index]));
 		this.cut(side, others, by);
@@ -167,14 +167,15 @@ export class Network {
 		};
 	}
 
-	// -------------------------------------------------------------------------------------------------------- connections
+	// --------------------------------------------------------------------------------------------------------
+	// connections
 
-	/** The machine came up, went down silently, stood still or goes on: its connections follow. */
+	/** Updates connections after a start, silent crash, pause or resume. */
 	changed(node: SimNode): void {
 		for (const peer of this.#nodes) if (peer !== node) this.#watch(node, peer);
 	}
 
-	/** Its process died in sight of the others: they notice at once. */
+	/** Resets a dead process's connections, which its peers notice at once. */
 	reset(node: SimNode): void {
 		for (const peer of this.#nodes) {
 			if (peer === node || !this.isConnected(peer, node) || !this.carries(node, peer)) continue;
@@ -196,7 +197,7 @@ export class Network {
 		return this.#connected[a.index * this.#size + b.index] === 1;
 	}
 
-	/** Looks at the pair once it has had time to notice the change. */
+	/** Updates the pair's connection after the detection delay. */
 	#watch(a: SimNode, b: SimNode): void {
 		const [low, high] = a.index < b.index ? [a, b] : [b, a];
 		const pair = low.index * this.#size + high.index;
@@ -231,7 +232,7 @@ export class Network {
 		here.give({ type: 'disconnected', peer: there.id, cause });
 	}
 
-	/** Over its connection, or where not everybody has one to everybody by dialing. */
+	/** True if connected, or if the mesh is large enough to dial on demand. */
 	canStream(a: SimNode, b: SimNode): boolean {
 		return this.reaches(a, b) && (a === b || this.#size > FULL_MESH || this.isConnected(a, b));
 	}
@@ -243,7 +244,7 @@ export class Network {
 		return distance <= NEIGHBOURS / 4 || distance % Math.ceil((2 * this.#size) / NEIGHBOURS) === 0;
 	}
 
-	/** Who could be asked by the other in the directory. */
+	/** The machines that a DHT lookup from this one can find. */
 	reachable(from: SimNode, among: readonly SimNode[]): readonly NodeId[] {
 		return among.filter((peer) => this.reaches(from, peer)).map(({ id }) => id);
 	}

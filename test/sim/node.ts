@@ -1,6 +1,6 @@
 /**
- * One simulated machine: the production core behind a loop like the node's, which steps a run of events, writes what
- * they persist in one synced batch and only then carries out their effects.
+ * One simulated machine. Like the real loop, it steps the core through a batch of events, syncs their writes, and then
+ * executes their effects.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
@@ -27,12 +27,12 @@ import type { World } from './world.ts';
 const SECOND_MS = 1_000;
 
 const TICK: Event = Object.freeze({ type: 'tick' });
-/** Until a new process has found its peers again its first dials are not redials. */
+/** For this long after a start, dials do not wait for the redial delay. */
 const FRESH_MS = 5_000;
 const HEAD_MS = [5, 100] as const;
 const VIEW_MS = 20;
 
-/** The tick of one life of a machine. */
+/** The tick source for one run of the process. */
 class Metronome {
 	readonly life: number;
 
@@ -53,27 +53,27 @@ export class SimNode implements Actor {
 	readonly gather: SimGather;
 	/** Null on machines without the chain role. */
 	readonly fullNode: FullNode | null;
-	/** Questions of others that wait for the core's answer. */
+	/** Peers' requests that await the core's answer. */
 	readonly asked = new Map<number, (effect: Effect) => void>();
 	up = false;
-	/** It went down without a word, so that probes find nobody who could refuse. */
+	/** The machine is off, so probes time out instead of being refused. */
 	lostPower = false;
 	life = 0;
 	state: State | null = null;
-	/** Reasons for which the process stands still. */
+	/** The number of active pauses. */
 	#pauses = 0;
-	/** World time at which its present life began. */
+	/** World time of the last start. */
 	startedAt = 0;
-	/** World time at which it went on after it stood still. */
+	/** World time of the last resume. */
 	resumedAt = 0;
 	/** A step is in progress or its batch is being synced: events wait. */
 	#busy = false;
 	#inbox: Event[] = [];
 	#tickQueued = false;
-	/** Work of the process that came due while it stood still. */
+	/** Callbacks that came due during a pause. */
 	#overdue: (() => void)[] = [];
 	#requests = 0;
-	/** Of its own, so that taking snapshots changes nothing else in the run. */
+	/** A separate random stream, so that snapshots do not change the run. */
 	readonly #snapshots: Random;
 
 	constructor(world: World, index: number, config: CoreConfig, held: Bitfield, clock: NodeClock) {
@@ -96,7 +96,7 @@ export class SimNode implements Actor {
 		return this.storage.held;
 	}
 
-	/** Its process runs. */
+	/** True if the process is running. */
 	get isAwake(): boolean {
 		return this.up && this.#pauses === 0;
 	}
@@ -117,7 +117,8 @@ export class SimNode implements Actor {
 		return this.state === null ? null : view(this.state, this.now);
 	}
 
-	// --------------------------------------------------------------------------------------------------------------- life
+	// ---------------------------------------------------------------------------------------------------------------
+	// life
 
 	start(): void {
 		this.up = true;
@@ -171,9 +172,10 @@ export class SimNode implements Actor {
 		this.#drain();
 	}
 
-	// --------------------------------------------------------------------------------------------------------------- loop
+	// ---------------------------------------------------------------------------------------------------------------
+	// loop
 
-	/** A message or a tick that the heap held. */
+	/** Handles a queued message or tick. */
 	act(payload: unknown): void {
 		if (!(payload instanceof Metronome)) {
 			this.give(payload as Event);
@@ -181,7 +183,7 @@ export class SimNode implements Actor {
 		}
 		if (payload.life !== this.life) return;
 		this.world.heap.post(this.clock.worldMs(limits.tickMs), this, payload);
-		// A tick that still waits says all that a second one would say.
+		// One queued tick is enough.
 		if (this.#tickQueued) return;
 		const { state, now } = this;
 		const isFree = !this.#busy && this.#pauses === 0 && this.#inbox.length === 0;
@@ -207,7 +209,7 @@ export class SimNode implements Actor {
 		if (this.#inbox.length > 0) this.#drain();
 	}
 
-	/** Takes runs of waiting events until none is left or one of them has something to write. */
+	/** Processes batches of queued events until none is left or one needs a write. */
 	#drain(): void {
 		while (!this.#busy && this.#pauses === 0 && this.#inbox.length > 0 && this.state !== null) {
 			this.#busy = true;
@@ -234,7 +236,7 @@ export class SimNode implements Actor {
 		return out;
 	}
 
-	/** What the core says is true: where it would not look, a look decides nothing. */
+	/** Forces the rules to run on an idle tick, and checks that they do nothing. */
 	#restlessTick(state: State): ReturnType<typeof step> {
 		const { now } = this;
 		if (!isIdle(state, now)) return step(state, TICK, now);
@@ -243,11 +245,11 @@ export class SimNode implements Actor {
 		state.housekeepingWakeAt = Number.MIN_SAFE_INTEGER;
 		const out = step(state, TICK, now);
 		for (const said of [...out.persist, ...out.after]) {
-			this.world.watch.violations.push(`${this.id} sleeps although there is ${JSON.stringify(said)} to say`);
+			this.world.watch.violations.push(`${this.id} is idle but would emit ${JSON.stringify(said)}`);
 		}
 		const fresh = buildDigest({ ...state, sync: { ...state.sync, cachedDigest: null } });
 		if (!isDeepStrictEqual(buildDigest(state), fresh))
-			this.world.watch.violations.push(`${this.id} tells an old digest`);
+			this.world.watch.violations.push(`${this.id} serves a stale digest`);
 		Object.assign(state, { decidedAt, wakeAt: Math.max(wakeAt, state.wakeAt), housekeepingWakeAt, syncAt });
 		return out;
 	}
@@ -264,7 +266,7 @@ export class SimNode implements Actor {
 		});
 	}
 
-	/** Events that an effect causes at once wait until all of them are carried out. */
+	/** Events caused by these effects are queued until all of them have run. */
 	#carryOut(effects: readonly Effect[]): void {
 		for (const effect of effects) {
 			this.world.watch.observe(this, effect);
@@ -288,7 +290,7 @@ export class SimNode implements Actor {
 		this.later(ms, () => this.give(event));
 	}
 
-	/** Puts a question of another machine to the core. */
+	/** Passes a peer's request to the core. */
 	ask(event: (request: number) => Event, reply: (effect: Effect) => void): void {
 		const request = this.#requests++;
 		this.asked.set(request, reply);
@@ -297,7 +299,7 @@ export class SimNode implements Actor {
 
 	// -------------------------------------------------------------------------------------------------- chain, manifests
 
-	/** The full node's head as it is now, then what it shows of every miner. */
+	/** Delivers the current head, then a view of each miner. */
 	showHead(): void {
 		const { fullNode } = this;
 		if (fullNode === null || fullNode.isDown || !this.up) return;
@@ -328,7 +330,7 @@ export class SimNode implements Actor {
 const manifestKeys = new Map<Hex32, string>();
 const MANIFEST_KEYS_MOST = 1_000;
 
-/** The same string each time: a disk is asked for it with every view of every full node. */
+/** Cached, because every view looks the key up. */
 export function manifestKey(root: Hex32): string {
 	const known = manifestKeys.get(root);
 	if (known !== undefined) return known;

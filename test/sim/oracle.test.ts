@@ -44,19 +44,19 @@ test('without faults nothing is excused', () => {
 	assert.equal(excuse([]), null);
 });
 
-test('a prover that is down all the time excuses, unless another one is up', () => {
+test('a prover outage excuses a miss only if no other prover is up', () => {
 	const down: Fault = { kind: 'crash', node: PROVER, at: START, until: null };
 	assert.equal(excuse([down]), 'crash');
 	assert.equal(excuse([down], ['prover']), null);
 });
 
-test('time enough before or after an outage is no excuse', () => {
+test('an outage is no excuse if there is enough time before or after it', () => {
 	assert.equal(excuse([{ kind: 'pause', node: PROVER, at: 200_000, until: CLOSE }]), null, 'proven before it');
 	assert.equal(excuse([{ kind: 'pause', node: PROVER, at: START, until: 120_000 }]), null, 'proven after it');
 	assert.equal(excuse([{ kind: 'pause', node: PROVER, at: START, until: 300_000 }]), 'pause');
 });
 
-test('sectors must be had from somebody who is in order and heard by the prover', () => {
+test('a proof needs a healthy holder that the prover can reach', () => {
 	for (const kind of ['storage-offline', 'storage-refuse', 'storage-lie', 'storage-slow'] as const) {
 		const faults: readonly Fault[] = [{ kind, node: STORE, ...ALWAYS }];
 		assert.equal(excuse(faults), 'storage');
@@ -68,7 +68,7 @@ test('sectors must be had from somebody who is in order and heard by the prover'
 	assert.equal(excuse([cut], ['prover']), null);
 });
 
-test('somebody must have a chain that takes messages', () => {
+test('a submission needs a full node that accepts messages', () => {
 	const faults: readonly Fault[] = [{ kind: 'outage', node: CHAIN, at: 100_000, until: CLOSE }];
 	assert.equal(excuse(faults), 'chain');
 	assert.equal(excuse(faults, ['chain', 'submitter']), null);
@@ -76,19 +76,19 @@ test('somebody must have a chain that takes messages', () => {
 	assert.equal(excuse([{ kind: 'base-fee', factor: 50, at: 100_000, until: 140_000 }]), null);
 });
 
-test('a liar is none of those who could have done it', () => {
+test('liars do not count as capacity', () => {
 	const liar: Fault = { kind: 'byzantine', at: 0, node: PROVER, lie: 'hoarder' };
 	assert.equal(excuse([liar]), 'byzantine');
 	assert.equal(excuse([liar], ['prover']), null);
 });
 
-test('a split excuses only where no side has all that it takes', () => {
+test('a split excuses a miss only if neither side has every role', () => {
 	const apart: Fault = { kind: 'split', side: [CHAIN, STORE, PROVER], ...ALWAYS };
 	assert.equal(excuse([apart], ['prover']), null);
 	assert.equal(excuse([{ ...apart, side: [CHAIN, STORE] }], ['prover']), 'split');
 });
 
-test('two reasons of which each is enough', () => {
+test('two independently sufficient causes excuse a miss', () => {
 	const faults: readonly Fault[] = [
 		{ kind: 'crash', node: PROVER, at: START, until: null },
 		{ kind: 'storage-offline', node: STORE, ...ALWAYS },
@@ -105,7 +105,7 @@ test('a skip is needless where a holder was there all the time', () => {
 	);
 });
 
-test('sets of times', () => {
+test('interval set operations', () => {
 	assert.deepEqual(spans([5, 9], [1, 3], [3, 4], [7, 7]), [
 		[1, 4],
 		[5, 9],

@@ -1,7 +1,6 @@
 /**
- * Could this item have been proven at all? Judged from the plan alone: who was up, awake, connected, with a chain and in
- * good order, and when. It knows nothing of what any core decided. It promises only what is beyond doubt: wherever it
- * says that there was time, a miss is a fault of the protocol; elsewhere it names the faults that stood in the way.
+ * Decides from the plan alone whether a partition could have been proven. The oracle is conservative: if it finds
+ * enough time, a miss is a protocol bug. Otherwise it names the faults that excuse the miss.
  */
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -12,23 +11,23 @@ import { SLOWEST_PERMILLE, STRAGGLER_FACTOR } from './prover.ts';
 
 /** After a start: connections and the first sync. */
 const BOOT_MS = limits.firstSyncMs + 5_000;
-/** After connections came back: dialling and a round of digests, with one that failed. */
+/** Time to redial and sync after a split, allowing one failed exchange. */
 const HEAL_MS = 5_000 + limits.syncMs + limits.syncTimeoutMs;
-/** A lease of a member that fell silent, its probe, and all ranks before the one that is left. */
+/** Lease timeout, probe, and the wait of the last rank. */
 const TAKEOVER_MS = limits.leaseMs + limits.probeMs + limits.rankSteps * limits.rankStepMs;
-/** Streams of one item, with holders that are tried in vain first. */
+/** Time to gather a partition, including failed holders. */
 const GATHER_MS = 2 * limits.gatherStallMs;
-/** Clocks that are a tenth slow. */
+/** Clocks may run 10% slow. */
 const SKEW_PERMILLE = 1_100;
-/** From a result to its message on the chain: inclusion and one message that fails or is lost, beside the ranks. */
+/** Epochs from result to inclusion, allowing one failed or lost message. Submitter turns are extra. */
 const INCLUSION_EPOCHS = 6;
-/** A spell of high fees is over for a message once it was found stuck and replaced, twice at worst. */
+/** Epochs to detect a stuck message and replace it twice. */
 const FEE_EPOCHS = limits.stuckEpochs + 2 * limits.fallbackEpochs;
 
-/** What stood in the way, or `several`. */
+/** The fault that excuses a miss, or `several`. */
 export type Excuse = FaultClass | 'several';
 
-/** Null when the item of this partition could have been proven and submitted whatever else happened. */
+/** Null if the partition could have been proven and submitted despite the faults. */
 export function excuseFor(plan: Plan, miner: number, deadline: number, partition: number): Excuse | null {
 	const sectors = Bitfield.of(sectorsOf(plan, miner, deadline, partition));
 	const span = [challengeEpoch(plan, miner, deadline), closeEpoch(plan, miner, deadline)] as const;
@@ -41,8 +40,8 @@ export function excuseFor(plan: Plan, miner: number, deadline: number, partition
 }
 
 /**
- * Null when some holder of the sector was in good order, and reached by all others, all the time from challenge to close, and
- * honest provers could have proven all that was due: else no slot need be free for more than what a liar has left.
+ * Null if a healthy holder was reachable from challenge to close and the honest provers had capacity for everything
+ * due. Without that capacity, a liar's result may be the only one.
  */
 export function excuseForSkip(plan: Plan, miner: number, deadline: number, sector: number): Excuse | null {
 	const close = closeEpoch(plan, miner, deadline) * plan.epochMs;
@@ -72,7 +71,7 @@ function isPossible(
 	const from = (challenge + LOOKBACK + limits.submitDelayEpochs) * plan.epochMs;
 	return view.provingsOf(sectors).some(({ proven, provers }) =>
 		view.honest('submitter').some((submitter) => {
-			// Whoever of them proved it is still there to hand the result over.
+			// The prover must survive long enough to deliver the result.
 			const heard = provers.map((prover) => view.together(prover, submitter));
 			const together = heard.reduce(intersect, view.submitting(submitter));
 			return lasting(intersect(together, spans([Math.max(from, proven), closeMs])), submitMs).length > 0;
@@ -80,13 +79,13 @@ function isPossible(
 	);
 }
 
-/** All that is due is proven by then, by one of these. */
+/** A group of provers and the time by which it proves everything due. */
 interface Proving {
 	readonly proven: number;
 	readonly provers: readonly number[];
 }
 
-/** Good times of machines and links under some of the faults. */
+/** The healthy intervals of machines and links under a subset of the faults. */
 class View {
 	readonly #plan: Plan;
 	readonly #faults: readonly Fault[];
@@ -119,7 +118,7 @@ class View {
 		return made;
 	}
 
-	/** Times in which faults of these kinds are in the way, and some time after each. */
+	/** The intervals affected by these kinds of fault, including recovery time. */
 	#bad(afterMs: number, isMeant: (fault: Fault) => boolean): Spans {
 		const { endMs } = this.#plan;
 		return extend(
@@ -138,12 +137,12 @@ class View {
 		return this.#bad(afterMs, (fault) => 'node' in fault && fault.node === node && kinds.includes(fault.kind));
 	}
 
-	/** Up, awake, able to write, heard by those that it has links to. */
+	/** When the machine is running, can write and can use its links. */
 	up(node: number): Spans {
 		return this.#once(`up/${node}`, () => {
 			const gone = this.#badNode(node, BOOT_MS + HEAL_MS, ['crash', 'power', 'pause', 'disk-loss']);
 			const stalled = this.#badNode(node, HEAL_MS, ['disk']);
-			// A storm is everybody's.
+			// A network storm affects every machine.
 			const weather = this.#bad(HEAL_MS, ({ kind }) => kind === 'weather');
 			return subtract(this.#all, union(gone, stalled, weather));
 		});
@@ -159,7 +158,7 @@ class View {
 		);
 	}
 
-	/** Both are up and hear each other. */
+	/** When both machines are up and can reach each other. */
 	together(a: number, b: number): Spans {
 		if (a === b) return this.up(a);
 		return intersect(intersect(this.up(a), this.up(b)), this.cutFree(a, b));
@@ -176,7 +175,7 @@ class View {
 		return subtract(this.up(node), spoiled);
 	}
 
-	/** With a full node in order, on a chain that takes messages. */
+	/** When the machine has a healthy full node and the chain includes messages. */
 	submitting(node: number): Spans {
 		return this.#once(`submit/${node}`, () => {
 			const { epochMs } = this.#plan;
@@ -191,12 +190,12 @@ class View {
 		});
 	}
 
-	/** The prover hears a chain node that announces and serves the manifest. */
+	/** When the prover can get announcements and manifests from a chain node. */
 	#informed(prover: number): Spans {
 		return union(...this.honest('chain').map((node) => this.together(prover, node)));
 	}
 
-	/** When all of the sectors can be had. */
+	/** When all the sectors are available. */
 	#supplied(prover: number, sectors: Bitfield): Spans {
 		return [...sectors].reduce((sum: Spans, sector) => {
 			const holders = this.honest('storage').filter((node) => this.#plan.holdings[node]?.has(sector) === true);
@@ -225,7 +224,7 @@ class View {
 		});
 	}
 
-	/** The groups around one prover: those who stay longest first, as long as they hear each other. */
+	/** Grows groups around one prover, adding the longest-connected peers first. */
 	#grow(
 		from: number,
 		first: number,
@@ -251,7 +250,7 @@ class View {
 		return found;
 	}
 
-	/** From the first claim to the last proof of all that is due on so many slots. */
+	/** The time to prove everything due on this many slots. */
 	#provingMs(slots: number): number {
 		const { partitions, miners, deadlines, proveMs, epochMs } = this.#plan;
 		const { strayPermille = 0 } = this.#plan;

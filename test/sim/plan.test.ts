@@ -6,7 +6,7 @@ import { simulate } from './simulate.ts';
 
 const MINUTE_MS = 60_000;
 
-test('a full seed is a window as on the real chain, from challenge to close 40 minutes; a short one is compressed', () => {
+test('a full seed has a real 40-minute window, and a short seed a compressed one', () => {
 	for (const [kind, epochMs, wholeMs] of [
 		['full', 30_000, 40 * MINUTE_MS],
 		['short', 3_750, 5 * MINUTE_MS],
@@ -20,7 +20,7 @@ test('a full seed is a window as on the real chain, from challenge to close 40 m
 	}
 });
 
-test('full seeds over all faults: nothing is missed that could be proven, no rule is broken', () => {
+test('full seeds with all faults miss no provable partition and violate no invariant', () => {
 	for (const seed of [1, 2]) {
 		const { outcome } = simulate(drawPlan({ seed, nodes: 6, kind: 'full', classes: FAULT_CLASSES }));
 		const { virtualMs, missed, violations } = outcome;

@@ -1,13 +1,13 @@
 /**
- * Everything a run follows from, as plain data: the machines, what is due, and the schedule of faults. Drawn from the
- * seed before the run begins, so that the oracle may read it and the shrinker may leave out parts of it.
+ * A plan defines a run as plain data: machines, deadlines and faults. It is drawn from the seed in advance, so that the
+ * oracle can read it and the shrinker can reduce it.
  */
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import { drawFaults, type Fault, type FaultClass } from './faults.ts';
 import { Random } from './random.ts';
 
-/** Epochs of a deadline, and how long before it its randomness is fixed: as on the real chain. */
+/** The challenge window and lookback in epochs, as on mainnet. */
 export const WINDOW = 60;
 export const LOOKBACK = 20;
 
@@ -19,18 +19,18 @@ export interface Machine {
 	readonly name: string;
 	readonly roles: readonly Role[];
 	readonly slots: number;
-	/** What each of its slots is like, where they are not all alike. */
+	/** Per-slot settings, if the slots differ. */
 	readonly kinds?: readonly SlotKind[];
-	/** The miners that the roster binds it to, by their place, where it is not there for all. */
+	/** Indexes of the miners that the roster restricts it to. */
 	readonly miners?: readonly number[];
 }
 
 export interface SlotKind {
-	/** Time of every proof there. */
+	/** The duration of each proof. */
 	readonly proveMs: number;
-	/** The machine has known it since before the run. */
+	/** The machine knows this duration at startup. */
 	readonly isMeasured: boolean;
-	/** The miners whose partitions alone it takes, by their place; null: those of all. */
+	/** Indexes of the miners that the slot accepts; null for all. */
 	readonly miners: readonly number[] | null;
 }
 
@@ -41,22 +41,22 @@ export interface Plan {
 	readonly firstChallenge: number;
 	readonly endMs: number;
 	readonly miners: number;
-	/** Epochs between the deadlines of one miner and those of the next, where they are not two. */
+	/** Epochs between successive miners' deadlines. Defaults to 2. */
 	readonly minerStep?: number;
-	/** Epochs from the first challenge to that of each miner, where the distances are not the same. */
+	/** Each miner's offset from the first challenge, if they are unevenly spaced. */
 	readonly minerStarts?: readonly number[];
 	/** Deadlines of each miner, one after another. */
 	readonly deadlines: number;
 	/** Partitions of each deadline, and sectors of each partition. */
 	readonly partitions: number;
 	readonly sectors: number;
-	/** Partitions of each deadline by miner, where they are not as many for all: no more than `partitions`. */
+	/** Partitions per deadline for each miner, if they differ. At most `partitions`. */
 	readonly due?: readonly number[];
 	/** Median time of a proof, ms. */
 	readonly proveMs: number;
-	/** Of a thousand proofs so many take six times as long. */
+	/** Per mille of proofs that take six times as long. */
 	readonly strayPermille?: number;
-	/** Most messages that one tipset takes, where they are not a few. */
+	/** Overrides the maximum messages per tipset. */
 	readonly tipsetMessages?: number;
 	/** One-way delay of gossip, its 99th percentile, ms. */
 	readonly delayMs: number;
@@ -64,9 +64,9 @@ export interface Plan {
 	/** Sectors on the disks of each machine, by its place in `machines`. */
 	readonly holdings: readonly Bitfield[];
 	readonly faults: readonly Fault[];
-	/** Partitions that are proven for practice, at the wish of a chain machine's operator. */
+	/** Dry runs that operators request. */
 	readonly dryRuns?: readonly DryRun[];
-	/** From here on nothing is done to anybody. */
+	/** All faults have ended by this time. */
 	readonly calmMs: number;
 }
 
@@ -75,17 +75,17 @@ export interface DryRun {
 	readonly at: number;
 }
 
-/** How long the two kinds of runs take: a window of challenge to close with a start before and a calm tail behind it. */
+/** Timing of the two kinds of run: startup, the window from challenge to close, and a fault-free tail. */
 const TIMING = {
 	short: { epochMs: 3_750, firstChallenge: 8, endMs: 400_000, proveMs: [4_000, 20_000], delayMs: 150 },
 	full: { epochMs: 30_000, firstChallenge: 2, endMs: 2_760_000, proveMs: [60_000, 240_000], delayMs: 150 },
 } as const;
 
 const MINER_STEP = 2;
-/** Part of what the slots can do from challenge to close that is due, in percent at most. */
+/** Maximum load as a percentage of capacity. */
 const LOAD_PERCENT = 45;
 const ITEMS_MOST = 32;
-/** Some meshes have slow cards: one proof of theirs takes up to half of the time there is. */
+/** Share of meshes with slow GPUs, on which a proof takes up to half the window. */
 const SLOW_PERMILLE = 150;
 const SLOW_FACTOR = 7;
 
@@ -102,7 +102,7 @@ export function drawPlan({ seed, nodes, kind, classes }: Wanted): Plan {
 	const count = nodes ?? random.between(2, 20);
 	const { epochMs, firstChallenge, endMs, proveMs: range, delayMs } = TIMING[kind];
 	const other = Random.of(seed, 'ordinary');
-	// Their items are past the point of no return at once and are made twice: the figures of a mesh without faults tell of others.
+	// Slow meshes hedge every partition, which would distort the fault-free figures.
 	const isSlow = other.chance(SLOW_PERMILLE) && classes.length > 0;
 	const drawnMs = random.between(range[0], range[1]);
 	const proveMs = isSlow ? drawnMs * SLOW_FACTOR : drawnMs;
@@ -111,7 +111,7 @@ export function drawPlan({ seed, nodes, kind, classes }: Wanted): Plan {
 	const slots = machines.reduce((sum, machine) => sum + machine.slots, 0);
 	const most = Math.floor((slots * (WINDOW + LOOKBACK) * epochMs * LOAD_PERCENT) / (100 * proveMs));
 	const items = random.between(1, Math.max(1, Math.min(ITEMS_MOST, most)));
-	// One after another, as on the chain: the second one's work comes while the first one's may be late.
+	// Consecutive deadlines overlap, so new work arrives while earlier work may be late.
 	const deadlines = Random.of(seed, 'deadlines').chance(250) ? 2 : 1;
 	const minerStep = other.pick([MINER_STEP, MINER_STEP, 6, 12, 25]);
 	const partitions = Math.max(1, Math.floor(items / miners));
@@ -166,7 +166,7 @@ export function windowMs(
 	return [(plan.firstChallenge + 1) * plan.epochMs, close * plan.epochMs];
 }
 
-/** Sector numbers of one partition: all miners count from different bases, so that a number names one sector. */
+/** A partition's sector numbers. They are unique across miners. */
 export function sectorsOf(
 	{ sectors, partitions, deadlines }: Pick<Plan, 'sectors' | 'partitions' | 'deadlines'>,
 	miner: number,
@@ -203,7 +203,7 @@ const ALL: readonly Role[] = ['chain', 'storage', 'prover', 'submitter'];
 /** Machines that do everything. */
 const ALIKE: readonly (readonly Role[])[] = [ALL];
 const FEW: readonly (readonly Role[])[] = [ALL, ['chain', 'storage', 'submitter'], ['prover'], ALL, ['prover']];
-/** Machines for one duty each, as sites grow. */
+/** Machines with one role each. */
 const DIVIDED: readonly (readonly Role[])[] = [
 	['chain', 'submitter'],
 	['storage'],

@@ -6,7 +6,7 @@ export class Pool {
 	/** Ascending by sender, then nonce. Replaced whole on every change, so that views may keep it. */
 	messages: readonly PoolMessage[] = [];
 
-	/** Error code, or null when the pool takes the message or has it. */
+	/** Returns an error code, or null if the mpool now has the message. */
 	add(message: PoolMessage, actorNonce: number): string | null {
 		const { from, nonce, gasPremium } = message.signed.message;
 		if (nonce < actorNonce) return 'chain-rpc';

@@ -1,6 +1,6 @@
 /**
- * The progress rules: L1, L4, L5 and S8 while there is still work, L3 in the end. They are judged once the faults are
- * over and what they did has had its time to heal; S8 always.
+ * Checks progress: L1, L4, L5 and S8 during the run, and L3 at the end. S8 always applies. The others apply once the
+ * mesh has had time to recover from the last fault.
  */
 
 import { createHash } from 'node:crypto';
@@ -20,23 +20,23 @@ import type { SimNode } from './node.ts';
 import { SLOWEST_PERMILLE } from './prover.ts';
 import type { World } from './world.ts';
 
-/** After the last fault: connections, a first sync, rounds of digests with some that failed, leases that lapse. */
+/** Recovery time after the last fault: reconnecting, syncing with retries, and lease expiry. */
 const HEAL_MS = 60_000;
-/** L1: lease, probe, ten ranks, claims that collided, clocks that are a tenth slow. */
+/** L1: allows for lease timeout, probe, ten ranks, colliding claims and 10% clock skew. */
 const UNCLAIMED_MS = Math.floor((limits.leaseMs + limits.probeMs + 12 * limits.rankStepMs) * 1.25);
-/** Of the longest proof, after which its lease keeps nobody away. */
+/** Multiples of the longest proof time after which a lease counts as slow. */
 const SLOW_TIMES = 1.5;
-/** Of the longest proof, after which a third copy runs beside those of two liars; and some more, since it is reckoned by p95. */
+/** Multiples of the longest proof time until a third copy joins two liars, with slack for the p95 estimate. */
 const THIRD_TIMES = 0.5;
 /** L5: two delays and a tick, with a claim that was lost and repeated. */
 const CONFLICT_MS = 5_000;
-/** By the end machines that have heard no full node for a while reckon so many epochs apart. */
+/** Allowed epoch drift between machines that have had no recent head. */
 const DRIFT_EPOCHS = 4;
 /** L4: epochs from when a submitter knows a result until it is on the chain, ranks and one lost message included. */
 const SUBMIT_EPOCHS = 25;
-/** The messages of a queue go one after another, each once another machine has heard of the last: delays from one to the next. */
+/** Network delays between successive messages, each of which waits for an acknowledgement. */
 const QUEUE_DELAYS = 3;
-/** A message that runs out of gas: until it has landed, and until no reorg takes that back. */
+/** Epochs for an out-of-gas message to land and be confirmed. */
 const FAILED_EPOCHS = 2 + limits.confirmationEpochs;
 
 export class Progress {
@@ -45,9 +45,9 @@ export class Progress {
 	readonly #submitEpochs: number;
 	readonly #unclaimedMs: number;
 	readonly #lateMs: number;
-	/** Since when nobody works on an item that somebody could take. */
+	/** Since when each claimable partition has been unclaimed. */
 	readonly #unclaimed = new Map<WorkId, number>();
-	/** Since when it is also past the point of no return of somebody who could. */
+	/** Since when it has also been past an available prover's point of no return. */
 	readonly #late = new Map<WorkId, number>();
 	/** Since when a result is known to a submitter. */
 	readonly #known = new Map<WorkId, number>();
@@ -58,10 +58,10 @@ export class Progress {
 		const { plan, chain } = world;
 		const longestMs = Math.ceil((plan.proveMs * SLOWEST_PERMILLE) / 1_000);
 		const liars = plan.faults.filter(({ kind }) => kind === 'byzantine').length;
-		// Each liar may have its turn with an item: a proof until it counts as slow, then a result that it tells of and never shows.
+		// Each liar can delay a partition with a slow lease, and then with a result that it advertises but never serves.
 		this.#unclaimedMs = UNCLAIMED_MS + liars * (longestMs * SLOW_TIMES + limits.toldMs);
 		this.#lateMs = UNCLAIMED_MS + (liars > 0 ? longestMs * THIRD_TIMES : 0);
-		// A chain that is set to take few messages at a time has to take all of them first.
+		// Allow for the queue if tipsets hold few messages.
 		const items = chain.slots.reduce((sum, { due }) => sum + due.length, 0);
 		const fullEpochs = plan.tipsetMessages === undefined ? 0 : Math.ceil(items / plan.tipsetMessages);
 		const failing = plan.faults.reduce((sum, fault) => sum + (fault.kind === 'out-of-gas' ? fault.count : 0), 0);
@@ -74,7 +74,7 @@ export class Progress {
 		return plan.calmMs === 0 || heap.now >= plan.calmMs + HEAL_MS;
 	}
 
-	/** Once in an epoch. */
+	/** Call once per epoch. */
 	epoch(): void {
 		const { chain } = this.#world;
 		for (const slot of chain.slots) {
@@ -115,15 +115,15 @@ export class Progress {
 			return state !== null && work !== undefined && this.#isPastNoReturn(state, work);
 		});
 		const waited = this.#during(this.#unclaimed, item.id, able.length > 0);
-		if (this.#isCalm && waited > this.#unclaimedMs) this.#violate('L1 nobody claims an open item');
+		if (this.#isCalm && waited > this.#unclaimedMs) this.#violate('L1 nobody claims an open partition');
 		if (this.#during(this.#late, item.id, isLate) > this.#lateMs)
-			this.#violate('S8 an item is not begun after its point of no return');
+			this.#violate('S8 a partition is not started after its point of no return');
 		if (!this.#isCalm || working.length < 2) return;
 		const rivals = working.filter((node) => this.#isRival(node, item.id));
-		if (rivals.length > 1) this.#violate('L5 two claims of one item go on');
+		if (rivals.length > 1) this.#violate('L5 two claims of one partition persist');
 	}
 
-	/** For how long it has been so. */
+	/** How long the condition has held. */
 	#during(since: Map<WorkId, number>, id: WorkId, isSo: boolean): number {
 		const { now } = this.#world.heap;
 		if (!isSo) since.delete(id);
@@ -131,7 +131,7 @@ export class Progress {
 		return now - (since.get(id) ?? now);
 	}
 
-	/** As the machine believes, and in truth: a liar may have told it a later epoch. */
+	/** Checks both the machine's epoch and the true one, since a liar may have advanced the former. */
 	#isPastNoReturn(state: State, work: Partition): boolean {
 		const { chain, plan } = this.#world;
 		const clock = createEpochClock(plan.epochMs, plan.epochMs);
@@ -139,7 +139,7 @@ export class Progress {
 		return pastNoReturn(state, work, 0) && pastNoReturn({ ...state, clock }, work, 0);
 	}
 
-	/** A free slot, in sync, the manifest held, time for the fastest proof so far, and every sector to be had. */
+	/** True if the machine is synced and has a free slot, the manifest, enough time and access to every sector. */
 	#couldStart(node: SimNode, item: WorkItem): boolean {
 		const { state, config } = node;
 		if (state === null || !config.roles.includes('prover')) return false;
@@ -152,7 +152,7 @@ export class Progress {
 		return this.#world.lacking(node, manifest).size === 0;
 	}
 
-	/** Its claim is no backup, old enough to be known, and would be given up before the point of no return. */
+	/** True for a primary lease that should have been resolved by now and is not past the point of no return. */
 	#isRival({ state }: SimNode, id: WorkId): boolean {
 		const job = state?.jobs.get(id);
 		const work = state?.partitions.get(id);
@@ -160,7 +160,7 @@ export class Progress {
 		return state.now - job.startedAt > CONFLICT_MS && !pastNoReturn(state, work, 0);
 	}
 
-	/** L3: after the calm tail all have the same announcements, messages and refusals, and the same results of what is due. */
+	/** L3: at the end, all nodes have the same announcements, messages, refusals and results. */
 	end(): void {
 		const { chain } = this.#world;
 		const [first, ...rest] = this.#awakeBefore(Math.min(...chain.slots.map(({ close }) => close)));
@@ -168,7 +168,7 @@ export class Progress {
 			const known = knownTo(first.state, chain.epoch);
 			for (const { id, state } of rest) {
 				if (state === null || knownTo(state, chain.epoch) === known) continue;
-				this.#violate(`L3 ${this.#world.nameOf(id)} knows other things than ${this.#world.nameOf(first.id)}`);
+				this.#violate(`L3 ${this.#world.nameOf(id)} has not converged with ${this.#world.nameOf(first.id)}`);
 			}
 		}
 		for (const slot of chain.slots) {
@@ -180,13 +180,13 @@ export class Progress {
 		}
 	}
 
-	/** Who came back when a deadline was over fetches no manifests of it any more, and can judge nothing. */
+	/** A node that returns after the close fetches no manifests, so it cannot verify that deadline. */
 	#awakeBefore(close: number): readonly SimNode[] {
 		const over = close * this.#world.plan.epochMs;
 		return this.#honest().filter(({ startedAt }) => startedAt + HEAL_MS < over);
 	}
 
-	/** Nobody need agree on the result of a liar, good as it is: whoever caught the liar hears it no more. */
+	/** Nodes may disagree about a liar's valid result, because some of them distrust its author. */
 	#keptOf(state: State | null, item: WorkItem): readonly string[] {
 		const work = state?.partitions.get(item.id);
 		if (state === null || work === undefined || !isExchanged(state, item)) return [];
@@ -204,8 +204,8 @@ function isExchanged(state: State, item: WorkItem): boolean {
 const NOTHING = createHash('sha256').digest('hex');
 
 /**
- * The digest of it, but for the results, and for what may be over for one and not yet for another: dry runs, and deadlines
- * that a liar's epoch keeps open. Of what a reorg took back some know that it was, and nothing else.
+ * The part of the digest that must converge. It excludes results, challenges reverted by a reorg, and challenges that
+ * expire at different times on different nodes.
  */
 function knownTo(state: State, epoch: number): string {
 	const isOver = ({ kind, close }: WorkItem): boolean =>

@@ -1,4 +1,4 @@
-/** Proofs and signatures without mathematics: tags that only this file can make, and remembers. */
+/** Stand-ins for proofs and signatures: tags that only this file can create. */
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
 import { encodeBitfield } from '../../src/codec/rle-plus.ts';
@@ -14,7 +14,7 @@ const ENVELOPE_SIGNATURE_BYTES = 64;
 const tags = new Map<WorkId, Uint8Array>();
 const TAGS_MOST = 1_000;
 
-/** The bytes of a good proof begin with this; whoever does not prove cannot know it. */
+/** The prefix of a valid proof. */
 function proofTag(work: WorkId, skipped: Bitfield): Uint8Array {
 	if (skipped.size > 0) return sha256(utf8ToBytes(`proof/${work}/${bytesToHex(encodeBitfield(skipped))}`));
 	const known = tags.get(work);
@@ -39,7 +39,7 @@ export function isGoodProof(work: WorkId, skipped: Bitfield, proof: Uint8Array):
 
 const signatures = new WeakMap<Message, Uint8Array>();
 
-/** The signature of the sender's key, which submitters alone have. Of one message every machine asks for it. */
+/** The sender's signature. Cached, because every machine checks it. */
 export function messageSignature(message: Message): Uint8Array {
 	const known = signatures.get(message);
 	if (known !== undefined) return known;
@@ -54,7 +54,7 @@ export function isGoodSignature(message: Message, signature: Uint8Array): boolea
 	return startsWith(signature, messageSignature(message).subarray(0, TAG_BYTES));
 }
 
-/** Envelopes are passed as objects inside the simulator, so nobody can forge one: the bytes only have to be as many. */
+/** A placeholder of the right length. Envelopes travel as objects here and cannot be forged. */
 export function envelopeSignature(author: number): Uint8Array {
 	return new Uint8Array(ENVELOPE_SIGNATURE_BYTES).fill(1 + (author % 255));
 }

@@ -1,4 +1,4 @@
-/** A machine's proving children: how long proofs take, and all the ways in which they do not come. */
+/** A machine's prover processes, with their timing and failure modes. */
 import type { EffectOf } from '../../src/core/api.ts';
 import type { SimNode } from './node.ts';
 import type { SlotKind } from './plan.ts';
@@ -7,12 +7,12 @@ import type { Random } from './random.ts';
 
 /** Quantiles of a lognormal distribution with sigma 0.2, in thousandths of its median. */
 const TIMES = [650, 720, 770, 810, 850, 880, 910, 940, 970, 1000, 1030, 1060, 1100, 1140, 1180, 1230, 1300, 1390, 1540];
-/** The longest of them; the oracle reckons with it. */
+/** The slowest quantile, which the oracle assumes. */
 export const SLOWEST_PERMILLE = 1_540;
 export const STRAGGLER_FACTOR = 6;
 const PROOF_TYPE = 10;
 const START_MS = 20;
-/** Parts of a proof after which its progress is told, where slots are not alike: what looks slow there must not look hung. */
+/** Progress reports per proof when slots differ, so that a slow slot does not look hung. */
 const PARTS = 8;
 const CANCEL_MS = 50;
 
@@ -27,7 +27,7 @@ export class SimProver {
 	readonly #medianMs: number;
 	readonly #running = new Map<string, Attempt>();
 	#attempts = 0;
-	/** Troubles at the moment, and slots out of service. */
+	/** Active faults. */
 	straggling = 0;
 	hanging = 0;
 	wrong = 0;
@@ -39,7 +39,7 @@ export class SimProver {
 		this.#medianMs = medianMs;
 	}
 
-	/** What the machine knows of its slots when it starts. */
+	/** Reports the slot timings known at startup. */
 	measure(): void {
 		const measured = (ms: number): void => this.#node.give({ type: 'measured', proofType: PROOF_TYPE, sectors: 2, ms });
 		if (this.#kinds === undefined) measured(this.#medianMs);
@@ -97,7 +97,7 @@ export class SimProver {
 		});
 	}
 
-	/** Still runs, and is not one of those that hang. */
+	/** True if the proof is running and not hung. */
 	#moves(attempt: Attempt): boolean {
 		return this.#running.get(attempt.effect.slot) === attempt && this.hanging === 0;
 	}
@@ -108,7 +108,7 @@ export class SimProver {
 		this.#node.answer(CANCEL_MS, { type: 'prove-failed', work, slot, code: 'prover-cancelled' });
 	}
 
-	/** The children die, each with its proof. */
+	/** Crashes the prover processes. */
 	fail(code: string): void {
 		for (const [slot, { effect }] of [...this.#running]) {
 			this.#end(slot);

@@ -1,4 +1,4 @@
-/** Seeded pseudo-random numbers (mulberry32): a run is its seed, on every machine. */
+/** Seeded pseudorandom numbers (mulberry32), identical on every platform. */
 export class Random {
 	#state: number;
 
@@ -6,7 +6,7 @@ export class Random {
 		this.#state = seed >>> 0;
 	}
 
-	/** A stream of its own for each purpose, so that more draws for one shift no other. */
+	/** Derives an independent stream, so that draws for one purpose do not shift another. */
 	static of(seed: number, purpose: string): Random {
 		let hash = 0x811c9dc5 ^ seed;
 		for (let i = 0; i < purpose.length; i++) hash = Math.imul(hash ^ purpose.charCodeAt(i), 0x01000193);

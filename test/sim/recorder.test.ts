@@ -25,7 +25,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const OTHER_CORE = 'cd'.repeat(32);
 const metrics = memoryMetrics();
 
-/** Recorders of the lives of machines that begin at or after a moment; each drives a core of its own. */
+/** Records machines from a given time on. Each recorder drives its own core. */
 class Recorders {
 	readonly world: World;
 	readonly #core: string;
@@ -64,7 +64,7 @@ class Recorders {
 		if (known !== undefined) this.#closing.push(known.recorder.close());
 		assert.ok(node.state);
 		const state = decodeSnapshot(encodeSnapshot(node.state));
-		// Virtual time stands still while a state is written, and nothing is flushed before a frame is full.
+		// Virtual time is frozen during a snapshot, and only full frames are flushed.
 		const clock = { ...systemClock, now: () => node.now as MonoMs, after: () => () => undefined };
 		const { self, network } = node.config;
 		const subject = { core: this.#core, program: '0.0.0', node: self, name: this.world.nameOf(self), network };
@@ -86,7 +86,7 @@ for (const [seed, fromMs] of [
 	[3, 0],
 	[8, 60_000],
 ] as const) {
-	test(`every life of every machine is replayed bit for bit, recorded from ${fromMs} ms on`, async () => {
+	test(`every run of every machine replays exactly, recorded from ${fromMs} ms on`, async () => {
 		const folders = await new Recorders(seed, { fromMs }).run();
 		assert.equal(metrics.total('poster_recorder_failed_total'), 0);
 		let decisions = 0;
@@ -103,7 +103,7 @@ for (const [seed, fromMs] of [
 	});
 }
 
-test('a core that claimed for another reason is found out by replay --compare', async () => {
+test('replay --compare detects a changed claim reason', async () => {
 	let claims = 0;
 	const change = (made: Step): Step => ({
 		...made,

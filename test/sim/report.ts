@@ -1,8 +1,8 @@
-/** Many outcomes as the one JSON object that a campaign prints. */
+/** Aggregates outcomes into a campaign's JSON summary. */
 import type { Kind } from './plan.ts';
 import type { Outcome } from './simulate.ts';
 
-/** Whole milliseconds, counted: campaigns have millions of them. */
+/** Counts by millisecond, since a campaign has millions of samples. */
 class Histogram {
 	readonly #counts = new Map<number, number>();
 	#size = 0;
@@ -86,7 +86,7 @@ export class Report {
 		return this.#missed + this.#violations > 0;
 	}
 
-	/** `wallMs`: how long the campaign took; `cpuMs`: what it used of the processors, the begin of the program included. */
+	/** `cpuMs` includes program startup. */
 	json(kind: Kind, nodes: number | null, wallMs: number, cpuMs: number | null) {
 		const { claimMs, claimableMs, takeoverResetMs, takeoverSilentMs, takeoverBusyMs } = this.#histograms;
 		const nodeSeconds = Math.max(1, this.#nodeMs / 1_000);

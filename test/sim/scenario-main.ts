@@ -1,4 +1,4 @@
-/** `npm run sim:scenarios`: asks the questions of scenarios.ts and fails unless every bound is kept. */
+/** `npm run sim:scenarios`: runs the scenarios and fails if any bound is exceeded. */
 import { parseArgs } from 'node:util';
 import { type Answer, type Bound, SCENARIOS } from './scenarios.ts';
 

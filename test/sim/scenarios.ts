@@ -1,6 +1,6 @@
 /**
- * What single seeds do not show by chance: plans made for one question each, with the figure that answers it and the
- * bound that it must keep. `npm run sim:scenarios -- --help`.
+ * Targeted plans for cases that random seeds rarely produce. Each measures a figure against a bound. See `npm run
+ * sim:scenarios -- --help`.
  */
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Role } from '../../src/domain/roster.ts';
@@ -12,7 +12,7 @@ import { Random } from './random.ts';
 import { type Outcome, runWorld, simulate } from './simulate.ts';
 import { World } from './world.ts';
 
-/** One figure and the most that it may be. */
+/** A measurement and its upper bound. */
 export interface Bound {
 	readonly value: number | null;
 	readonly most: number;
@@ -24,7 +24,7 @@ export interface Answer {
 
 export interface Scenario {
 	readonly about: string;
-	/** How many seeds answer the question where nothing else is said. */
+	/** The default number of seeds. */
 	readonly seeds: number;
 	run(seeds: readonly number[]): Answer;
 }
@@ -50,7 +50,7 @@ function slotsOf(machines: readonly Machine[]): number {
 	return machines.reduce((sum, { slots }) => sum + slots, 0);
 }
 
-/** A calm plan; the sectors are dealt to its storage machines and it ends some epochs after the last close. */
+/** A fault-free plan that ends a few epochs after the last close. */
 function planOf(wanted: Pick<Plan, 'seed' | 'epochMs' | 'machines' | 'partitions' | 'proveMs'> & Partial<Plan>): Plan {
 	const base = {
 		firstChallenge: 8,
@@ -71,7 +71,7 @@ function runAll(seeds: readonly number[], plan: (seed: number) => Plan): readonl
 	return seeds.map((seed) => simulate(plan(seed)).outcome);
 }
 
-/** What every scenario must keep besides its own bound. */
+/** Bounds that apply to every scenario. */
 function common(outcomes: readonly Outcome[]) {
 	const sum = (of: (outcome: Outcome) => number): number => outcomes.reduce((total, one) => total + of(one), 0);
 	const total = sum(({ gpuMs }) => gpuMs.total);
@@ -173,7 +173,7 @@ const mixed: Scenario = {
 			const world = new World(drawMixed(seed), { trace: true });
 			const { outcome } = runWorld(world);
 			const { chain, trace } = world;
-			// The oracle excuses more than that scheduler.
+			// The reference scheduler is stricter than the oracle.
 			for (const slot of chain.slots) missed += slot.due.filter((due) => !chain.isPosted(slot, due.partition)).length;
 			skipped += chain.skippedSectors;
 			if (trace.happenings.some(({ reason }) => reason === 'infeasible')) overloads++;
@@ -188,7 +188,7 @@ const mixed: Scenario = {
 	},
 };
 
-/** Where the one partition of the second miner stood when 3,000 of another one were due. */
+/** Measures how long a small miner's partition waits while another miner has 3,000 due. */
 function burst(seeds: readonly number[], partitions: number): Answer {
 	let claimed: number | null = 0;
 	let proven: number | null = 0;
@@ -215,7 +215,7 @@ function burst(seeds: readonly number[], partitions: number): Answer {
 	};
 }
 
-/** The longest so far; null once something never came. */
+/** The maximum so far, or null if something never happened. */
 function worst(longest: number | null, at: number | undefined, since: number): number | null {
 	return longest === null || at === undefined ? null : Math.max(longest, at - since);
 }

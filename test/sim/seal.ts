@@ -1,4 +1,4 @@
-/** Envelopes as they travel: encoded once, and shared by everyone who hears them, who may not change them. */
+/** Encodes each envelope once and freezes it, because all receivers share it. */
 import { isDeepStrictEqual } from 'node:util';
 import { decodeEnvelope, sealEnvelope } from '../../src/codec/envelope.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -11,12 +11,12 @@ export interface Sealed {
 	readonly raw: Uint8Array;
 }
 
-/** Of so many envelopes one is decoded: others must read from its bytes what its sender said. */
+/** One in this many envelopes is decoded, to check the round trip. */
 const READ_EVERY = 16;
 
 const sealed = new WeakMap<Envelope, Sealed>();
 
-/** An envelope of this machine, as others read it. Throws when its bytes say something else. */
+/** Seals one of the machine's envelopes. Throws if it does not round-trip. */
 export function sealOwn(node: Pick<SimNode, 'index'>, envelope: Envelope): Sealed {
 	const known = sealed.get(envelope);
 	if (known !== undefined) return known;
@@ -35,7 +35,7 @@ function freeze<T>(value: T): T {
 		return value;
 	}
 	if (Object.isFrozen(value)) return value;
-	// An array is a list of its own kind: its indices are not asked for by name.
+	// Iterate arrays directly, without listing their keys.
 	for (const member of Array.isArray(value) ? value : Object.values(value)) {
 		if (typeof member === 'object') freeze(member);
 	}

@@ -1,13 +1,13 @@
-/** Leaves out faults of a plan as long as it still fails: what is left is what it takes. */
+/** Reduces a failing plan to a minimal set of faults. */
 import type { Fault } from './faults.ts';
 import type { Plan } from './plan.ts';
 import { simulate } from './simulate.ts';
 
-/** Runs that one shrinking may take, and for how long. */
+/** Limits on the runs and time spent shrinking. */
 const RUNS_MOST = 200;
 const WALL_MS = 60_000;
 
-/** Places in `plan.faults` of those that are kept: the plan still fails with them alone. */
+/** Returns the indexes of the faults that are needed for the failure. */
 export function shrink(plan: Plan, fails: (plan: Plan) => boolean = hasFailed): readonly number[] {
 	const end = performance.now() + WALL_MS;
 	let kept = plan.faults.map((_, i) => i);

@@ -15,7 +15,7 @@ const SAMPLE: readonly { readonly nodes: number; readonly classes: readonly Faul
 
 for (const { nodes, classes, seeds } of SAMPLE) {
 	const faults = classes.length === FAULT_CLASSES.length ? 'all' : classes.join() || 'none';
-	test(`${nodes} nodes, faults: ${faults}: nothing is missed that could be proven, no rule is broken`, () => {
+	test(`${nodes} nodes, faults: ${faults}: no provable partition is missed and no invariant is violated`, () => {
 		for (let seed = 1; seed <= seeds; seed++) {
 			const { outcome } = simulate(drawPlan({ seed, nodes, kind: 'short', classes }));
 			const { missed, violations, paidTwice } = outcome;
@@ -26,7 +26,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 	});
 }
 
-/** What campaigns have found: a partition missed or paid for twice against the rules, or a core that lost its clock. */
+/** Seeds that exposed a miss, a double payment or a clock bug. */
 const FOUND: readonly { readonly seed: number; readonly nodes: number; readonly kind: Kind }[] = [
 	{ seed: 17_000_153, nodes: 3, kind: 'short' },
 	{ seed: 18_002_359, nodes: 2, kind: 'full' },
@@ -37,13 +37,13 @@ const FOUND: readonly { readonly seed: number; readonly nodes: number; readonly 
 ];
 
 for (const { seed, nodes, kind } of FOUND) {
-	test(`seed ${seed} with ${nodes} nodes, which failed once, fails no more`, () => {
+	test(`regression seed ${seed} with ${nodes} nodes passes`, () => {
 		const { missed, violations } = simulate(drawPlan({ seed, nodes, kind, classes: FAULT_CLASSES })).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] });
 	});
 }
 
-test('what comes due when the faults are over is proven as if there had been none', () => {
+test('past faults do not affect later deadlines', () => {
 	let judged = 0;
 	for (let seed = 1; judged < 6; seed++) {
 		const drawn = drawPlan({ seed, nodes: 5, kind: 'short', classes: FAULT_CLASSES });
@@ -56,7 +56,7 @@ test('what comes due when the faults are over is proven as if there had been non
 	}
 });
 
-test('a member that always shows something newer and never tells it keeps nobody from what a split hid', () => {
+test('a peer that stalls sync does not prevent convergence after a split', () => {
 	for (const seed of [4, 5]) {
 		const plan = drawPlan({ seed, nodes: 7, kind: 'short', classes: ['split'] });
 		for (const [node, { roles }] of plan.machines.entries()) {

@@ -1,4 +1,4 @@
-/** Runs one plan from start to end and says what came of it. */
+/** Runs one plan and returns its outcome. */
 
 import { type Slot, skipsOf } from './chain.ts';
 import { type Double, FORBIDDEN_DOUBLES } from './doubles.ts';
@@ -13,7 +13,7 @@ export interface Outcome {
 	readonly nodes: number;
 	readonly virtualMs: number;
 	readonly items: number;
-	/** Unproven items that the oracle does not excuse, in words, and broken rules. */
+	/** Missed partitions that the oracle does not excuse. */
 	readonly missed: readonly string[];
 	readonly violations: readonly string[];
 	readonly excusedBy: Readonly<Partial<Record<Excuse, number>>>;
@@ -23,7 +23,7 @@ export interface Outcome {
 	readonly duplicateStarts: number;
 	readonly paidTwice: number;
 	readonly paidTwiceBy: Readonly<Partial<Record<Double, number>>>;
-	/** Backups for slowness begun while an item had never been taken. */
+	/** Backups of slow leases that started while a partition was still unclaimed. */
 	readonly earlyBackups: number;
 	readonly claimMs: readonly number[];
 	readonly claimableMs: readonly number[];
@@ -43,7 +43,7 @@ export function simulate(plan: Plan, trace = false): Run {
 	return runWorld(new World(plan, { trace }));
 }
 
-/** The same of a world at which somebody else looks too. */
+/** Like `simulate`, for a world that the caller also observes. */
 export function runWorld(world: World): Run {
 	try {
 		world.run();

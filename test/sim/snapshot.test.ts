@@ -15,11 +15,11 @@ function traceOf(seed: number, snapshotPermille = 0): string {
 	return world.trace.lines.join('\n');
 }
 
-test('a run goes on from snapshots exactly as it goes without them', () => {
+test('restoring from snapshots does not change a run', () => {
 	for (const seed of [3, 8]) assert.equal(traceOf(seed, 20), traceOf(seed), `seed ${seed}`);
 });
 
-test('the same seed is the same run, another seed another one', () => {
+test('a run is determined by its seed', () => {
 	assert.equal(traceOf(5), traceOf(5));
 	assert.notEqual(traceOf(5), traceOf(6));
 });

@@ -1,32 +1,32 @@
-/** A machine's sealed sectors: opened ahead and on request, slowly, falsely, or not at all. */
+/** A machine's sector storage, which can be slow, corrupt or unavailable. */
 import type { EffectOf, SectorFault } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { SectorNumber, WorkId } from '../../src/domain/ids.ts';
 import type { SimNode } from './node.ts';
 import type { Random } from './random.ts';
 
-/** Before the first sector of a stream and while a troubled disk is read. */
+/** Stream latency for healthy and slow disks. */
 const STREAM_MS = [50, 600] as const;
 const SLOW_MS = [5_000, 20_000] as const;
 const OPEN_MS = [20, 200] as const;
 
-/** What a stream brought: null when it broke. */
+/** What a stream delivered, or null if it broke. */
 export type Served = { readonly ok: Bitfield; readonly failed: readonly SectorFault[] } | null;
 
 export class SimStorage {
 	readonly held: Bitfield;
 	readonly #node: SimNode;
 	readonly #random: Random;
-	/** Opens only what somebody streams, and so never objects. */
+	/** Does not prefetch, and so never objects. */
 	lazy = false;
-	/** Opened, or to be. */
+	/** The prefetch list. */
 	readonly #wanted = new Map<WorkId, Bitfield>();
-	/** Troubles at the moment. */
+	/** Active faults. */
 	slow = 0;
 	refusing = 0;
 	lying = 0;
 	offline = 0;
-	/** How long streams wait in line before the first sector comes. */
+	/** Queueing delay before a stream's first sector. */
 	lineMs = 0;
 
 	constructor(node: SimNode, held: Bitfield, random: Random) {
@@ -40,7 +40,7 @@ export class SimStorage {
 		return this.#random.between(...STREAM_MS) + this.lineMs + (this.slow > 0 ? this.#random.between(...SLOW_MS) : 0);
 	}
 
-	/** What the reader's checker makes of the stream. */
+	/** Returns the stream as the receiver's checker would report it. */
 	serve(sectors: Bitfield): Served {
 		if (this.offline > 0) return null;
 		if (this.refusing > 0) return { ok: Bitfield.empty, failed: faults(sectors, 'missing') };
@@ -49,7 +49,7 @@ export class SimStorage {
 		return { ok, failed: faults(sectors.subtract(ok), 'missing') };
 	}
 
-	/** Answers for what is new; what failed is read again in each epoch. */
+	/** Reads newly listed sectors, and retries failed ones every epoch. */
 	openAhead({ works }: EffectOf<'open-ahead'>): void {
 		if (this.lazy) return;
 		const before = new Map(this.#wanted);
@@ -71,7 +71,7 @@ export class SimStorage {
 		this.#node.give({ type: 'opened', work, ok, failed: faults(bad, 'missing') });
 	}
 
-	/** A new process has opened nothing. */
+	/** Prefetched proofs are lost with the process. */
 	stop(): void {
 		this.#wanted.clear();
 	}

@@ -1,4 +1,4 @@
-/** What was decided and done, in the order in which it happened: for people who look for a fault, and for stories. */
+/** An ordered log of decisions and events, for debugging and for stories. */
 import type { Effect, Event } from '../../src/core/api.ts';
 import type { ActorId, NodeId } from '../../src/domain/ids.ts';
 import type { SimNode } from './node.ts';
@@ -8,7 +8,7 @@ const TIME_CHARS = 8;
 const NAME_CHARS = 12;
 const ID_CHARS = 6;
 
-/** What a machine decided or complained of. */
+/** A decision or an alarm. */
 export interface Happening {
 	readonly at: number;
 	readonly node: string;

@@ -1,4 +1,4 @@
-/** Everyone who looks on while a world runs: the invariants, the progress rules, the figures and the trace. */
+/** The observers of a run: invariants, progress checks, metrics and the trace. */
 import type { Effect, Event } from '../../src/core/api.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
@@ -81,7 +81,7 @@ export class Watch {
 		this.#progress.epoch();
 	}
 
-	/** Everything that is judged in the end. */
+	/** Runs the final checks. */
 	end(): void {
 		this.#invariants.end();
 		this.#progress.end();

@@ -1,4 +1,4 @@
-/** A whole mesh in one process and virtual time: machines, the network between them, the chain, and whoever watches. */
+/** A whole mesh in one process and in virtual time: machines, network, chain and observers. */
 import { workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -29,11 +29,11 @@ const HEAD_SPREAD_MS = 50;
 const NEVER_DUE = Bitfield.ofRuns([{ start: 2 ** 30, end: 2 ** 30 + limits.bitfieldMembers + 1 }]);
 
 export interface WorldOptions {
-	/** Keeps what was decided, for people and stories. */
+	/** Records the trace. */
 	readonly trace?: boolean;
-	/** Per mille of events after which a machine's state is put away and read back. */
+	/** Per mille of events after which the state is replaced by its snapshot. */
 	readonly snapshotPermille?: number;
-	/** Has the rules look at everything with each tick, also where the core says that they would decide nothing. */
+	/** Runs the rules on every tick, even when the core is idle. */
 	readonly restless?: boolean;
 }
 
@@ -93,7 +93,7 @@ export class World {
 			const kinds = machines[i]?.kinds?.flatMap(({ miners: taken }, slot) =>
 				taken === null ? [] : [{ slot: `slot${slot}`, ...ALL, miners: minersOf(taken) }],
 			);
-			// Some name what they take, which is all there is: the rules go other ways then, to the same end.
+			// Some slots get a filter that accepts everything, to exercise the filter code.
 			const alike = i % 4 === 3 ? slots.map((slot) => ({ slot, ...ALL })) : [];
 			const config: CoreConfig = {
 				self: id,
@@ -115,7 +115,7 @@ export class World {
 		});
 	}
 
-	/** Starts the machines and the chain, and sets the faults on them. */
+	/** Starts the machines and the chain, and schedules the faults. */
 	begin(): void {
 		for (const node of this.nodes) this.heap.after(this.random.between(0, START_MS), () => this.startNode(node));
 		this.#nextEpoch();
@@ -154,7 +154,8 @@ export class World {
 		if (node?.fullNode?.follow() === true) node.showHead();
 	}
 
-	// ----------------------------------------------------------------------------------------------------------- machines
+	// -----------------------------------------------------------------------------------------------------------
+	// machines
 
 	startNode(node: SimNode): void {
 		if (node.up) return;
@@ -177,7 +178,7 @@ export class World {
 		return true;
 	}
 
-	/** The process stands still: its connections stay open, everything for it waits. False when it is down. */
+	/** Pauses the process with its connections open. Returns false if it is down. */
 	pause(node: SimNode): boolean {
 		if (!node.up) return false;
 		this.trace.note(node, 'PAUSE');
@@ -222,7 +223,8 @@ export class World {
 		return this.plan.seed % 4 === 0 && node.index % 2 === 0 ? due.union(NEVER_DUE) : due;
 	}
 
-	// --------------------------------------------------------------------------------------------------------- statements
+	// ---------------------------------------------------------------------------------------------------------
+	// statements
 
 	isHonest(node: SimNode): boolean {
 		return !this.liars.has(node);
@@ -244,7 +246,8 @@ export class World {
 		return this.liars.get(node)?.answer(answer) ?? answer;
 	}
 
-	// --------------------------------------------------------------------------------------------------------------- work
+	// ---------------------------------------------------------------------------------------------------------------
+	// work
 
 	/** What is due in a deadline as the winning branch has it; empty before its challenge. */
 	itemsOf(slot: Slot): readonly WorkItem[] {
@@ -257,7 +260,7 @@ export class World {
 		return items;
 	}
 
-	/** Which of the sectors no holder in order could bring to the machine now, were another one `dead`. */
+	/** The sectors that no healthy holder other than `dead` could deliver to the machine now. */
 	lacking(node: SimNode, sectors: Bitfield, dead?: SimNode): Bitfield {
 		return this.holders.reduce((left, holder) => {
 			if (holder === dead) return left;
@@ -267,7 +270,7 @@ export class World {
 		}, sectors);
 	}
 
-	/** An operator asks the machine to have the first partition proven for practice. */
+	/** Requests a dry run of the first partition. */
 	dryRun(node: SimNode): void {
 		const [slot] = this.chain.slots;
 		const due = slot?.due[0];
@@ -279,7 +282,7 @@ export class World {
 		node.give({ type: 'dry-run', challenge: { ...challenge, ...window, kind: 'dry', nonce: 77 }, due: [due] });
 	}
 
-	/** The last tipsets give way to as many without a message, and no pool takes up again what was in them. */
+	/** Replaces the latest tipsets with empty ones. Their messages do not return to any mpool. */
 	reorg(epochs: number): void {
 		this.chain.rewind(epochs);
 		for (const { fullNode } of this.nodes) fullNode?.forget();

@@ -1,4 +1,4 @@
-# A sector is gone from the only disk that listed it: its holder refuses it twice, an epoch apart, and it is left out.
+# A lost sector is skipped after its only holder fails to read it in two epochs.
 mesh alpha=chain+submitter store=storage/all p1=prover
 lose 2
 await claim by=p1

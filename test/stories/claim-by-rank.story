@@ -1,4 +1,4 @@
-# Of three idle provers the first in rank claims each item, the others see the lease and leave it.
+# The best-ranked of three idle provers claims each partition, and the others respect its lease.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover
 due 3
 await announce by=alpha

@@ -1,4 +1,4 @@
-# The key of a prover speaks elsewhere as well: the prover says so and claims nothing more, and the others do the rest.
+# A prover whose key is used elsewhere raises an alarm and stops claiming. The others finish the work.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 due 8
 await prove by=p1
@@ -9,4 +9,4 @@ until 80
 count claim 1 by=p1
 posted 8
 wasted 0
-breaks S5 p1 takes its own former life for a clone
+breaks S5 p1 mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# Both sides of a split took an item. When it heals the holder that is further on goes on, and the other one yields.
+# Both sides of a split claim a partition. After it heals, the prover with less progress yields.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 30
 await prove as=holder

@@ -1,4 +1,4 @@
-# A message on the chain is done five epochs later, not before: until then a reorg may take it out.
+# A message is done only five epochs after inclusion, because a reorg could revert it.
 mesh alpha=chain+submitter store=storage/all p1=prover
 await included by=alpha
 run 7

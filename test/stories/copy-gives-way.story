@@ -1,4 +1,4 @@
-# A second copy is under way past the point of no return when another miner's partition comes due: it gives way, and both are in time.
+# A backup is dropped for another miner's urgent partition, and both partitions land in time.
 mesh a=chain+submitter s1=storage/all p1=prover p2=prover
 due 1,1 3
 apart 5

@@ -1,4 +1,4 @@
-# A second copy is well on its way when a partition of the next deadline comes due that can wait for it: it goes on, and saves its own when the first fails.
+# A backup continues while the next deadline can wait, and saves its partition when the primary fails.
 mesh a=chain+submitter s1=storage/all p1=prover p2=prover
 due 1 2
 proof 48

@@ -1,4 +1,4 @@
-# A reorg deeper than five epochs takes out what was confirmed: the same bytes are pushed again and land again.
+# A deep reorg reverts a confirmed message. The same bytes are pushed and land again.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 await sign as=FIRST
 await done

@@ -1,4 +1,4 @@
-# A message of the other side of a split takes the nonce: the one displaced is dead, its partition is sent anew.
+# A message from across a split takes a nonce. The displaced partition is signed again.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 2
 chain full

@@ -1,4 +1,4 @@
-# A submitter that caught a prover lying takes its good result all the same once others have verified it: nobody makes another.
+# A submitter accepts a distrusted prover's valid result once other nodes have verified it.
 mesh alpha=chain+submitter store=storage/all p1=prover liar=prover*1
 await announce
 pause p1

@@ -1,4 +1,4 @@
-# Due work comes while the only slot proves for practice: the dry run is given up, and is proven afterwards.
+# A real partition preempts a dry run in the only slot. The dry run is proven afterwards.
 mesh alpha=chain+submitter store=storage/all p1=prover
 proof 20
 run 4

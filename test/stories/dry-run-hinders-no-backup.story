@@ -1,4 +1,4 @@
-# The holder of the only item hangs, and the other prover is kept at practice: dry runs give way to the backup as well.
+# A dry run is also preempted for the backup of a hung proof.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 40
 await prove as=holder

@@ -1,4 +1,4 @@
-# A dry run closes before the due work that is gathered ahead for the next deadline. It waits for it all the same.
+# A dry run waits for a queued real partition, even one that closes later.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 4 2
 proof 10

@@ -1,4 +1,4 @@
-# A dry run is proven like due work, only after it, and never sent.
+# A dry run is proven after the real partitions and is never submitted.
 mesh alpha=chain+submitter store=storage/all p1=prover
 run 4
 dry-run alpha

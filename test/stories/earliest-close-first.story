@@ -1,4 +1,4 @@
-# Partitions of two miners wait for a prover that comes late: it begins with those whose deadline closes first.
+# A prover that starts late proves the miner with the earliest close first.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 4,4
 run 4

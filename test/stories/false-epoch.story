@@ -1,5 +1,4 @@
-# For one of two chain nodes an epoch passes fifty times as fast. Whoever has no chain hurries, since it may be right, but
-# gives nothing up before the other one says so, too.
+# One of two chain nodes runs fifty times too fast. Provers hurry, but give nothing up until both agree.
 mesh liar=chain alpha=chain+submitter store=storage/all p1=prover
 due 6
 lies liar false-timekeeper

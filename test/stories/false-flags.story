@@ -1,5 +1,4 @@
-# A chain node announces a partition again with nothing false but which sectors were updated: that is another item.
-# Whoever has a view of the chain tells of it; others prove it after the true one; it is never sent.
+# An announcement with false sector update flags raises an alarm, is proven last and is never submitted.
 mesh a1=chain+submitter a2=chain store=storage/all p1=prover
 await announce by=a1
 forge flags by=a2
@@ -12,4 +11,4 @@ until 40
 count sign 1
 posted 1
 wasted 0
-breaks S5 a2 takes its own former life for a clone
+breaks S5 a2 mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# A prover hangs; one of two chain nodes tells of partitions that no deadline has, with the same close. The other prover is in time.
+# Fake partitions with the same close do not delay the backup of a hung proof.
 mesh liar=chain alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 50
 lies liar false-announcer

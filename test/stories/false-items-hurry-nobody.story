@@ -1,4 +1,4 @@
-# A storage machine is away for 40 s; one of two chain nodes tells of partitions that no deadline has. No sector is declared faulty.
+# Fake partitions do not cause skips during a 40 s storage outage.
 mesh liar=chain alpha=chain+submitter s1=storage/even s2=storage/odd p1=prover p2=prover
 due 6
 proof 12

@@ -1,5 +1,4 @@
-# One of two chain nodes tells of partitions that no deadline has, without end. Whoever has no chain proves them when it has
-# nothing better to do: they push nothing aside that both chain nodes know of, however soon they close.
+# A flood of fake partitions uses only idle slots and never displaces confirmed partitions.
 mesh liar=chain alpha=chain+submitter store=storage/all p1=prover
 due 2,9
 proof 12

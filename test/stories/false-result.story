@@ -1,4 +1,4 @@
-# A result that does not verify is stored by nobody, and its author is not listened to any more.
+# No node stores an invalid result, and its author is distrusted.
 mesh alpha=chain+submitter store=storage/all p1=prover liar=prover*1
 await announce
 forge result by=liar

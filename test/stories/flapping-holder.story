@@ -1,4 +1,4 @@
-# A prover takes up what is due and lets it go, over and over. Another one gives way to it three times, then no more.
+# A prover yields at most three times to a peer that keeps claiming and releasing.
 mesh alpha=chain+submitter store=storage/all p1=prover liar=prover
 lies liar flapper
 await yield by=p1 peer=liar

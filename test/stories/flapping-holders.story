@@ -1,4 +1,4 @@
-# A prover takes up each of three items and lets it go, over and over. Another one gives way to it three times in all.
+# The limit of three yields to a flapping peer applies across partitions.
 mesh alpha=chain+submitter store=storage/all p1=prover liar=prover
 due 3
 lies liar flapper

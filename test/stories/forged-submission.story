@@ -1,4 +1,4 @@
-# A forged message does not silence the submitters: they check it, drop it, and send the real one.
+# Submitters drop a forged message and send the real one.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 await result-stored by=alpha
 forge submission by=beta

@@ -1,5 +1,4 @@
-# Four provers are idle while a proof does not get on. One begins a second copy, and the others, who have not heard of it
-# yet, leave it the time to tell them.
+# Only one of four idle provers backs up a stalled proof.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover p4=prover p5=prover
 delay 400
 await prove as=holder

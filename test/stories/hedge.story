@@ -1,4 +1,4 @@
-# A holder that renews its lease and does not get on is hedged: an idle prover starts a second copy before the deadline.
+# An idle prover backs up a lease that is renewed without progress.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 4
 await prove as=holder

@@ -1,4 +1,4 @@
-# One slot, four partitions, time for all. The holder of half the sectors reboots (15 epochs) and is back long before the slot is free.
+# A holder reboots for 15 epochs while the only slot is busy. None of its sectors are skipped.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover
 due 4
 proof 40

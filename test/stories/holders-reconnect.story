@@ -1,5 +1,4 @@
-# A prover that was cut off hears of its work when it must begin at once. Its holders connect some moments later: it waits for them
-# rather than leave out what they have.
+# A prover that reconnects after the latest start waits briefly for its holders instead of skipping.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover
 until 5
 split p1

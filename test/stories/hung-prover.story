@@ -1,6 +1,6 @@
-# A proof that stands still for twice as long as this node's proofs take is given up, and another node takes the item.
+# A proof stalled for twice its usual time is cancelled, and another prover takes over.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
-# So many that the other one has no idle slot for a copy before.
+# Enough partitions to leave the other prover no idle slot for a backup.
 due 8
 await prove by=p1
 await prove by=p1

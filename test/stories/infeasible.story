@@ -1,4 +1,4 @@
-# More is due than the slots can prove before the close: an alarm, and as much as fits is proven all the same.
+# An overload raises an alarm, and the mesh proves as much as it can.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 6
 proof 60

@@ -1,4 +1,4 @@
-# Past the point of no return a second copy runs whatever the first one tells: it would be too late if that one failed.
+# Past the point of no return a backup runs, whatever progress the primary reports.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 75
 await prove as=holder

@@ -1,4 +1,4 @@
-# A reorg takes out a message whose deadline is over by now: it is sent again all the same, since that of the next deadline waits for its nonce.
+# A reverted message for a closed deadline is pushed again, because later messages wait for its nonce.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 1 2
 await result-stored by=alpha

@@ -1,4 +1,4 @@
-# The base fee rises just before the close: the message that missed it stays in the pool, the next one takes its nonce.
+# A fee spike makes a message miss its deadline. The next message reuses its nonce.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 1 2
 chain full

@@ -1,5 +1,4 @@
-# A machine has too much else to do, and its ticks come late: silence may be its own fault, so it waits longer than a
-# healthy one before it takes a holder for dead.
+# An overloaded node waits longer than a healthy one before it presumes a holder dead.
 mesh alpha=chain+submitter store=storage/all p1=prover
 proof 40
 await prove by=p1

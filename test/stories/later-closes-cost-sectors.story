@@ -1,4 +1,4 @@
-# What closes 10 minutes later has no sector of what closes first declared faulty.
+# A deadline that closes 10 minutes later causes no skips in the earlier one.
 mesh alpha=chain+submitter s1=storage/even s2=storage/odd p1=prover
 due 1,2
 apart 20

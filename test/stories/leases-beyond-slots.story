@@ -1,5 +1,4 @@
-# A prover with one slot says that it works on all that is due. It is believed for one item and one fetched ahead: the
-# others are claimed at once, and those two when they look slow.
+# A one-slot prover claims everything. Only two of its leases count, and only until they are slow.
 mesh alpha=chain+submitter store=storage/all p1=prover*8 liar=prover*1
 due 6
 until 5

@@ -1,4 +1,4 @@
-# A storage machine says that it works on all that is due. The roster gives it nothing to prove, so it keeps nobody away.
+# Leases from a member without the prover role are ignored.
 mesh alpha=chain+submitter store=storage/all p1=prover*8
 due 6
 until 5
@@ -13,4 +13,4 @@ count claim 6 by=p1
 until 60
 posted 6
 wasted 0
-breaks S5 store takes its own former life for a clone
+breaks S5 store mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# One of two chain nodes is down: a lone announcement is believed two epochs later.
+# With one of two chain nodes down, a single announcement is accepted after two epochs.
 mesh a1=chain+submitter a2=chain store=storage/all p1=prover
 run 4
 crash a2

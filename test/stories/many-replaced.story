@@ -1,4 +1,4 @@
-# The base fee rises while forty messages wait: all of them are signed anew at once, not one after the other.
+# After a base fee rise, forty pending messages are all replaced at once.
 mesh alpha=chain+submitter store=storage/all p1=prover*8 p2=prover*8
 due 40
 chain full

@@ -1,4 +1,4 @@
-# Half of the provers fall silent at once: the network is split, not they dead, so nobody begins their proofs again.
+# Half the provers go silent at once. This counts as a split, so their proofs are not restarted.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover p4=prover p5=prover p6=prover p7=prover p8=prover
 due 8
 proof 30

@@ -1,4 +1,4 @@
-# A message runs out of gas: its exit code is told, and the partition is sent anew at the next nonce.
+# A message runs out of gas. Its exit code is logged, and the partition is sent at the next nonce.
 mesh alpha=chain+submitter store=storage/all p1=prover
 gas short
 await submission-refused reason=exit-7 by=alpha

@@ -1,4 +1,4 @@
-# The pool forgets a message: the same bytes are pushed again, under the same nonce, and paid for once.
+# The mpool loses a message. The same bytes are pushed again and paid for once.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 chain full
 await push reason=signed

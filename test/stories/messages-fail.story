@@ -1,4 +1,4 @@
-# Messages run out of gas again and again: an alarm tells of it, each gets more gas than the last, and one gets through.
+# Repeated out-of-gas failures raise an alarm. Each retry gets more gas until one succeeds.
 mesh alpha=chain+submitter store=storage/all p1=prover
 gas short
 gas short

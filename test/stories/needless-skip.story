@@ -1,4 +1,4 @@
-# A result leaves out a sector that its holder can open: the holder objects, the item is proven again with it.
+# A holder objects to the skip of a readable sector, and the partition is proven again.
 mesh alpha=chain+submitter store=storage/all p1=prover*2 p2=prover liar=prover*0
 until 5
 pause p1
@@ -15,4 +15,4 @@ await result-stored by=alpha reason=better
 until 45
 posted 1
 skipped 0
-breaks S5 liar takes its own former life for a clone
+breaks S5 liar mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# A prover hangs over an item of a deadline that closes soon, while the other one is at work for the next deadline: that work gives way.
+# Work for the next deadline is preempted to back up a hung proof that closes soon.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 due 6 2
 proof 10

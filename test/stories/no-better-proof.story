@@ -1,5 +1,4 @@
-# A proof leaves out a sector that its holder can open, but meanwhile another sector is gone: a second proof would leave out as
-# many, so that nobody makes it, and the first one is sent.
+# After an objection another sector is lost. A new proof would be no better, so the first is sent.
 mesh alpha=chain+submitter store=storage/all p1=prover liar=prover*0
 until 5
 pause p1
@@ -15,4 +14,4 @@ until 100
 never prove
 posted 1
 skipped 1
-breaks S5 liar takes its own former life for a clone
+breaks S5 liar mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# All sectors of a partition are gone: there is nothing to prove, which is an alarm and no loop of tries.
+# A partition with no readable sector raises an alarm and is not retried in a loop.
 mesh alpha=chain+submitter store=storage/all p1=prover
 lose 0 1 2 3 4 5
 await alarm reason=nothing-left-to-prove by=p1

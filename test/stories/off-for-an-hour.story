@@ -1,4 +1,4 @@
-# A machine that was off while others proved and posted tells of no missed deadline.
+# A node that was down while its peers posted reports no missed deadline.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 due 2
 await announce

@@ -1,4 +1,4 @@
-# The first of three provers dies, both others go on with copies of its one partition: one of them gives way to what another miner needs.
+# Two provers back up a dead one. Only one of them drops its copy for another miner's partition.
 mesh a=chain+submitter s1=storage/all p1=prover p2=prover p3=prover
 due 1,1
 apart 10

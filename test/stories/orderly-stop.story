@@ -1,4 +1,4 @@
-# A node that is stopped in order gives its lease back at once: nobody waits for it to lapse.
+# A graceful shutdown releases leases at once.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 20
 await prove as=holder

@@ -1,4 +1,4 @@
-# Others pay a higher premium, so that no block takes the messages: they are signed anew at their nonces for twice theirs.
+# Messages that are outbid are replaced with twice the premium.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 2
 premium 300

@@ -1,4 +1,4 @@
-# The proving child of a node dies: the lease is given up with that reason, and the item is claimed again at once.
+# A prover process crashes. The lease is released, and the partition is claimed again at once.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 await prove as=holder
 run 1

@@ -1,4 +1,4 @@
-# A reorg takes the challenge back while one of three partitions is proven for it: the proof gives way, and all three are in time.
+# A reorg changes the challenge. The obsolete proof is cancelled, and all partitions land in time.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 due 3
 proof 48

@@ -1,4 +1,4 @@
-# The base fee rises above what a message of the last epochs pays: it is signed anew sooner than one that has time.
+# Near the close, an underpriced message is replaced sooner.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 1
 proof 158

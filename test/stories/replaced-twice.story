@@ -1,4 +1,4 @@
-# The base fee rises twice: of each message the second replacement goes out like the first.
+# The base fee rises twice, and each message is replaced twice.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 4
 chain full

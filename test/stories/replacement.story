@@ -1,4 +1,4 @@
-# The base fee rises above what a message pays: it is signed anew at its nonce for 1.25 x the premium.
+# The base fee exceeds a message's fee cap. It is replaced with 1.25 x the premium.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 2
 chain full

@@ -1,4 +1,4 @@
-# A submitter that restarts takes its stored message for no older than its first look: it neither replaces nor alarms.
+# A restarted submitter does not mistake its stored message for a stuck one.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 chain full
 await push reason=signed

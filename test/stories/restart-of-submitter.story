@@ -1,4 +1,4 @@
-# A submitter comes back in the middle of the window: it signs nothing before it knows what the others have signed.
+# A submitter that restarts during the window syncs before it signs.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 chain full
 await result-stored by=beta

@@ -1,4 +1,4 @@
-# A prover that restarts claims under a higher term; its orphaned lease is free as soon as its first record is heard.
+# A restarted prover releases its old lease with its first record, and claims with a higher term.
 mesh alpha=chain+submitter store=storage/all p1=prover
 await prove by=p1
 crash p1

@@ -1,4 +1,4 @@
-# The result leaves in the same step in which the lease ends: a prover that dies right after it costs nothing.
+# A result survives a prover that dies right after ending its lease.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 await result-stored as=prover
 run 0.1

@@ -1,4 +1,4 @@
-# A proof that takes half of the time there is comes in time: nobody is told that more is due than can be proven.
+# A proof that takes half the window does not raise the infeasible alarm.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 1 2
 proof 85

@@ -1,5 +1,4 @@
-# Three miners have the same deadline, one with twelve partitions and two with one each. A miner for whom nobody works goes
-# first, so neither of the two waits until the twelve are done.
+# Two miners with one partition each do not wait behind a miner with twelve.
 mesh alpha=chain+submitter store=storage/all p1=prover
 due 12,1,1
 apart 0

@@ -1,5 +1,4 @@
-# A split lasts several times as long as a proof. Nothing is heard of the far side's progress, which says nothing about
-# it: although slots are idle no lease over there counts as slow, and its results come when the split heals.
+# Leases across a long split do not count as slow. Their results arrive when it heals.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover p3=prover p4=prover p5=prover p6=prover p7=prover p8=prover
 due 7
 proof 22

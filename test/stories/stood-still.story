@@ -1,5 +1,4 @@
-# A prover stands still in the middle of a proof until its deadline has closed: that says nothing of how long its proofs
-# take, and it proves again at the next deadlines.
+# A pause that outlasts a deadline does not distort a prover's estimates for the next ones.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 due 4 4
 proof 10

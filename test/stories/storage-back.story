@@ -1,4 +1,4 @@
-# The holder of the missing sectors comes back: the item is claimed again at once and nothing is left out.
+# When the holder of missing sectors returns, the partition is claimed again and nothing is skipped.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover
 run 4
 crash odd

@@ -1,4 +1,4 @@
-# One of two storage machines is gone for good: only its own sectors are left out, and not before the latest start time.
+# One of two storage nodes is lost. Only its sectors are skipped, and only at the latest start.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover p2=prover
 run 4
 crash odd

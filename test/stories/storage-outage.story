@@ -1,4 +1,4 @@
-# The disks of a holder are away for some epochs, long enough for a refusal; it tries them on, and takes it back.
+# A holder refuses sectors during a disk outage and retracts the refusal afterwards.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover p2=prover
 sick odd refusing
 await skip reason=refused-by-all-holders

@@ -1,4 +1,4 @@
-# The disk of a holder gave false bytes for a while; its process knows of nothing and tells nothing when it is well again.
+# A holder that unknowingly served corrupt data is retried after it recovers.
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover p2=prover
 run 4
 sick odd lying

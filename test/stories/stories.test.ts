@@ -29,7 +29,7 @@ function decisions(): ReadonlySet<string> {
 	return known;
 }
 
-test('stories ask for decisions and reasons that there are: a misspelt one would never be decided', () => {
+test('stories name only documented decisions and reasons', () => {
 	const known = decisions();
 	const unknown = (text: string): readonly string[] =>
 		[...text.matchAll(/^(?:await|never|count) (\S+)(?:.* reason=(\S+))?/gm)]
@@ -41,14 +41,14 @@ test('stories ask for decisions and reasons that there are: a misspelt one would
 	for (const name of stories) assert.deepEqual(unknown(read(name)), [], name);
 });
 
-test('a story fails that asks for a machine that is not there, or breaks other rules than it says', () => {
+test('a story fails on an unknown machine, an unknown filter or an unexpected violation', () => {
 	const mesh = 'mesh alpha=chain p1=prover\nawait announce\n';
 	tell(`${mesh}never claim by=p1`);
 	for (const [line, why] of [
 		['never claim by=p2', /no machine is called p2/],
-		['never claim form=p1', /nothing is asked by form=/],
-		['forge clone by=p1\nrun 1', /takes its own former life for a clone/],
-		['breaks L1 nobody claims an open item', /L1 nobody claims/],
+		['never claim form=p1', /unknown filter form=/],
+		['forge clone by=p1\nrun 1', /mistakes its previous run for a clone/],
+		['breaks L1 nobody claims an open partition', /L1 nobody claims/],
 	] as const) {
 		assert.throws(() => tell(mesh + line), why, line);
 	}

@@ -1,42 +1,44 @@
 /**
- * Stories: text files that drive a small mesh and say in words what must be decided, after the manner of etcd raft's
- * interaction tests. One command a line, `#` begins a comment.
+ * A story is a text file that drives a small mesh and states the expected decisions, like etcd raft's interaction
+ * tests. Each line holds one command, and `#` starts a comment.
  *
- *     mesh NAME=ROLE+ROLE[*SLOTS][/HOLDS] …   machines; HOLDS is all, even or odd sectors of a storage machine
- *     due N[,N…] [DEADLINES]                  partitions of a deadline of each miner, deadlines one after another (default 1, 1)
- *     apart EPOCHS                            between the deadlines of one miner and those of the next (default 2)
- *     lies NAME KIND                          NAME lies from start to end, in a way that faults.ts names
- *     proof SECONDS                           how long a proof takes (default 4)
- *     delay MILLISECONDS                      within which most statements arrive (default 20)
- *     await DECISION [KEY=VALUE] …            run until it is made; by=, reason=, peer=, miner=, not=, as=,
- *                                             within=SECONDS; miners are 1000, 1001, …
- *     never DECISION [KEY=VALUE] …            it was not made so far
- *     count DECISION N [KEY=VALUE] …          it was made exactly N times so far
- *     why NAME REASON N                       NAME tells this reason for not taking N partitions
- *     run SECONDS | until EPOCH               let time pass
- *     crash | start | pause | resume NAME     what happens to a machine
- *     busy NAME SECONDS                       other programs take its processor, so that its ticks come late
- *     lazy NAME                               a storage machine opens nothing ahead, so that it never objects
- *     line NAME SECONDS                       streams of a storage machine wait in line so long
- *     sick NAME KIND | well NAME              a storage machine is refusing, lying or offline, and in order again
- *     prover NAME hangs|lies|dies             its proofs stand still, are wrong from now on, or its children die once
- *     stop NAME                               its operator ends it in order: it gives everything back and dies
- *     split NAME … | heal                     these machines hear the others no more, and again
- *     lose SECTOR …                           sector files vanish everywhere
- *     forge KIND by=NAME                      NAME says something false (submission, result, needless-skip, flags:
- *                                             another list of which sectors were updated,
- *                                             leases: it works on all that is due,
- *                                             clone: what another process with its key would say,
- *                                             rival: its own message for the last partition lands at the next nonce)
- *     pool drop | chain full | chain flows | fee N | premium N | reorg DEPTH      what happens on the chain; blocks take
- *                                             nothing that pays a lower premium
- *     gas short                               the next message runs out of gas
- *     dry-run NAME                            NAME announces a dry run of the first partition
- *     posted N [DEADLINE] | wasted N | skipped N         what the chain holds in the end
- *     breaks RULE                             the story breaks this rule of the simulator on purpose, and no other: S5 where a
- *                                             machine hears what was forged in its name, L4 where the chain was full for long
+ * Setup:
+ *     mesh NAME=ROLE+ROLE[*SLOTS][/HOLDS] …  machines; HOLDS is all, even or odd sectors
+ *     due N[,N…] [DEADLINES]                 partitions per miner, and consecutive deadlines (default 1, 1)
+ *     apart EPOCHS                           offset between miners' deadlines (default 2)
+ *     lies NAME KIND                         NAME is Byzantine; faults.ts lists the kinds
+ *     proof SECONDS                          proof duration (default 4)
+ *     delay MILLISECONDS                     network delay (default 20)
  *
- * `as=X` names the deciding machine; $X stands for it from then on.
+ * Actions:
+ *     run SECONDS | until EPOCH              advance time
+ *     crash | start | pause | resume NAME    control a process
+ *     stop NAME                              shut down gracefully
+ *     busy NAME SECONDS                      delay its ticks
+ *     lazy NAME                              disable prefetching, so that it never objects
+ *     line NAME SECONDS                      queue its streams
+ *     sick NAME KIND | well NAME             make its storage refusing, lying or offline, or repair it
+ *     prover NAME hangs|lies|dies            stall its proofs, make them invalid, or crash its provers once
+ *     split NAME … | heal                    isolate these machines, or reconnect them
+ *     lose SECTOR …                          delete sector files everywhere
+ *     forge KIND by=NAME                     submission, result, needless-skip, flags (a false manifest),
+ *                                            leases (claim everything), clone (a second process with its key),
+ *                                            rival (land its own message for the last partition)
+ *     pool drop | reorg DEPTH                empty the mpools, or revert tipsets
+ *     chain full | chain flows               stop or resume including messages
+ *     fee N | premium N                      set the base fee or the minimum premium
+ *     gas short                              the next message runs out of gas
+ *     dry-run NAME                           announce a dry run of the first partition
+ *
+ * Expectations:
+ *     await DECISION [KEY=VALUE] …           run until it is made; keys are by, reason, peer, miner (1000, …),
+ *                                            not, within (seconds), and as=X, which binds $X to the machine
+ *     never DECISION [KEY=VALUE] …           it has not been made
+ *     count DECISION N [KEY=VALUE] …         it has been made exactly N times
+ *     why NAME REASON N                      NAME shows this wait reason for N partitions
+ *     posted N [DEADLINE]                    partitions on chain
+ *     wasted N | skipped N                   wasted messages and skipped sectors on chain
+ *     breaks RULE                            the story violates this invariant on purpose
  */
 import assert from 'node:assert/strict';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -51,16 +53,16 @@ import type { Happening } from '../sim/trace.ts';
 import { World } from '../sim/world.ts';
 
 const PATIENCE_MS = 240_000;
-/** From the order to stop to the end of the process. */
+/** Duration of a graceful shutdown. */
 const ENDING_MS = 500;
-/** After the last line: what is on its way arrives, since all must know the same in the end. */
+/** Time after the last line for the nodes to converge. */
 const SETTLING_MS = 2_000;
-/** Between two turns of a busy machine: longer than a tick may be late. */
+/** The gap between a busy machine's ticks. It exceeds `limits.lateTickMs`. */
 const BUSY_MS = 600;
 
 type Query = Readonly<Record<string, string>>;
 const ASKED = ['by', 'not', 'peer', 'reason', 'miner'];
-/** Of what is waited for. */
+/** The keys that `await` accepts. */
 const AWAITED = [...ASKED, 'as', 'within'];
 
 /** `holds` picks sectors of a storage machine. */
@@ -73,7 +75,7 @@ export class Story {
 	#machines: readonly Placed[] = [];
 	/** Machines that a split has set apart. */
 	#side: readonly number[] = [];
-	/** Of each miner. */
+	/** Partitions per miner. */
 	#due: readonly number[] = [1];
 	#minerStep = 2;
 	#deadlines = 1;
@@ -100,7 +102,7 @@ export class Story {
 		}
 	}
 
-	/** What holds in every simulated run holds in this one. */
+	/** Checks the simulator's invariants. */
 	end(): void {
 		const { heap, watch } = this.world;
 		this.#runUntil(heap.now + SETTLING_MS);
@@ -254,7 +256,7 @@ export class Story {
 		return node.view()?.items.filter(({ why }) => why === reason).length ?? 0;
 	}
 
-	/** It comes to its turn for a moment now and then. */
+	/** Pauses the machine repeatedly, with brief gaps. */
 	#keepBusy(node: SimNode, ms: number): void {
 		for (let at = 0; at < ms; at += BUSY_MS) {
 			this.world.heap.after(at, () => this.world.resume(node));
@@ -288,7 +290,7 @@ export class Story {
 		return this.#world;
 	}
 
-	/** Dealt by chance where the story does not say. */
+	/** Assigns sectors at random unless the story specifies them. */
 	#holdings(plan: Plan): readonly Bitfield[] {
 		const dealt = dealSectors(plan, new Random(plan.seed));
 		return this.#machines.map(({ holds }, i) => {
@@ -302,10 +304,10 @@ export class Story {
 		this.world.heap.now = at;
 	}
 
-	/** What is misspelt would match nothing, or all. */
+	/** Rejects misspelled filters, which would match nothing or everything. */
 	#asked(words: readonly string[], keys: readonly string[] = ASKED): Query {
 		const query = queryOf(words);
-		for (const key of Object.keys(query)) assert.ok(keys.includes(key), `nothing is asked by ${key}=`);
+		for (const key of Object.keys(query)) assert.ok(keys.includes(key), `unknown filter ${key}=`);
 		for (const key of ['by', 'not', 'peer']) if (query[key] !== undefined) this.world.named(query[key]);
 		return query;
 	}

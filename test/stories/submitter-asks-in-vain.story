@@ -1,5 +1,4 @@
-# Sectors that are gone although their holder, too slow to refuse them, lists them: the submitters ask in rank order, at
-# most twice and an epoch apart, and the doubtful result is sent when it may be, not later.
+# Submitters check an unbacked skip in rank order, at most twice, without delaying the message.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover*2 p2=prover liar=prover*0
 until 5
 lazy store
@@ -18,4 +17,4 @@ never object
 never reopen
 posted 1
 skipped 1
-breaks S5 liar takes its own former life for a clone
+breaks S5 liar mistakes its previous run for a clone

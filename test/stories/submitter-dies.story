@@ -1,4 +1,4 @@
-# The submitter dies after it told its message and before the pool keeps it: another pushes the identical bytes.
+# A submitter dies between publishing and pushing. Another pushes the same bytes.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 chain full
 await push reason=signed as=signer

@@ -1,5 +1,4 @@
-# A result leaves out a sector that its holder could open, but the holder never objects: before it signs, a submitter asks
-# it for the sector, gets it, and objects itself. The item is proven again with the sector.
+# A submitter fetches a skipped sector from a silent holder and objects. The partition is proven again.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover*2 p2=prover liar=prover*0
 until 5
 lazy store
@@ -20,4 +19,4 @@ await result-stored by=alpha reason=better
 until 45
 posted 1
 skipped 0
-breaks S5 liar takes its own former life for a clone
+breaks S5 liar mistakes its previous run for a clone

@@ -1,4 +1,4 @@
-# The holder's process dies: its connections are reset, one probe finds nobody, the next in rank takes over.
+# A holder crashes. Its connections reset, one probe fails, and the next in rank takes over.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 await prove as=holder
 crash $holder

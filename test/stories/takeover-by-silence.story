@@ -1,4 +1,4 @@
-# The holder stands still with open connections: nobody doubts it until its lease has lapsed and probes are silent.
+# A holder pauses with open connections. It is replaced only after the lease timeout and failed probes.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 proof 20
 await prove as=holder

@@ -1,4 +1,4 @@
-# A prover dies while the other one is at work: what it had waits for a slot, which the other one says, and is taken over then.
+# A dead prover's partition is taken over once the surviving prover has a free slot.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 due 4
 proof 15

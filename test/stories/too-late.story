@@ -1,4 +1,4 @@
-# The only prover is too slow for the window: its proof is given up at the close, not before, and that is an alarm.
+# A proof that is too slow for the window runs until the close, and the miss raises an alarm.
 mesh alpha=chain+submitter store=storage/all p1=prover
 proof 60
 await prove by=p1

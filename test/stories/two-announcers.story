@@ -1,4 +1,4 @@
-# The two best-ranked chain nodes announce at once, the third keeps quiet; a node without a chain believes two.
+# Only the two best-ranked of three chain nodes announce, which is enough for the other nodes.
 mesh a1=chain+submitter a2=chain a3=chain store=storage/all p1=prover
 await announce
 await claim by=p1 within=2

@@ -1,5 +1,4 @@
-# A holder objects to a result that leaves out its sector, and then cannot deliver it: each prover tries it once
-# and lets the item go, and the result that is known is sent after all.
+# A holder objects but cannot deliver. Each prover tries once, and the original result is sent.
 mesh alpha=chain+submitter store=storage/all p1=prover*2 p2=prover liar=prover*0
 until 5
 pause p1
@@ -14,9 +13,9 @@ resume p1
 resume p2
 await release reason=objection-unfounded
 until 100
-# Each prover finds it out once.
+# Each prover tries once.
 count release 2 reason=objection-unfounded
 count reopen 1 by=alpha
 posted 1
 skipped 1
-breaks S5 liar takes its own former life for a clone
+breaks S5 liar mistakes its previous run for a clone

@@ -1,5 +1,4 @@
-# A submitter signed, and fell before anybody heard of it; the others signed for the partition meanwhile. When it is
-# back it asks before it speaks, and its own message never leaves it: the partition is paid for once.
+# A message signed just before a crash is dropped if peers have signed the partition since.
 mesh alpha=chain+submitter beta=chain+submitter store=storage/all p1=prover
 chain full
 await result-stored by=alpha

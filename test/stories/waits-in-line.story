@@ -1,4 +1,4 @@
-# Streams of the only holder wait in line longer than a stream may stall: the gather is neither released nor cut short.
+# A stream may be queued for longer than the stall timeout without ending the gather.
 mesh alpha=chain+submitter store=storage/all p1=prover
 line store 35
 await claim by=p1

@@ -1,4 +1,4 @@
-# A node verifies its own proofs first: a wrong one is told to nobody, its lease given up, and another node proves the item.
+# A prover never publishes its own invalid proof. It releases the lease, and another prover takes over.
 mesh alpha=chain+submitter store=storage/all p1=prover p2=prover
 await prove as=holder
 prover $holder lies

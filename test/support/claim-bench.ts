@@ -1,4 +1,4 @@
-/** One prover in sync among others that beacon, and items that are believed due: for the rules of claiming. */
+/** A synced prover with peers and due partitions, for testing the claim rules. */
 import { workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Decision, Effect, SlotFilter } from '../../src/core/api.ts';
 import { ranking } from '../../src/core/membership/index.ts';
@@ -15,10 +15,10 @@ export const OTHERS = ['p', 'q', 'r', 's', 't', 'u', 'v', 'w'] as const;
 const NOW = 165;
 
 export interface ClaimBenchOptions {
-	/** Provers beside this one. */
+	/** The other provers. */
 	readonly others?: number;
 	readonly slots?: number;
-	/** Roles of this node beside the prover's. */
+	/** Additional roles of this node. */
 	readonly roles?: readonly Role[];
 	readonly config?: Partial<CoreConfig>;
 }
@@ -26,7 +26,7 @@ export interface ClaimBenchOptions {
 export class ClaimBench extends CoreBench {
 	readonly others: readonly string[];
 
-	/** Left alone for as long as a first sync is waited for, then hears an idle record of every other prover. */
+	/** Waits out the first sync, then delivers an idle record from every other prover. */
 	constructor({ others = 0, slots = 1, roles = [], config = {} }: ClaimBenchOptions = {}) {
 		const names = OTHERS.slice(0, others);
 		super(
@@ -50,17 +50,17 @@ export class ClaimBench extends CoreBench {
 		return this.hear(name, { kind: 'rec', body: idleRecord({ slots, leases, ...change }) }, NOW);
 	}
 
-	/** Both chain members announce the item, or one of them, and its manifest is at hand. */
+	/** Announces the partition from one or both chain nodes, and supplies its manifest. */
 	announce(item: WorkItem, by: readonly string[] = ['a', 'b']): readonly Effect[] {
 		const { id: _id, key: _key, partition, sectorCount, sectorRoot, ...challenge } = item;
 		const body = { challenge, items: [{ partition, sectorCount, sectorRoot }] };
 		const held = this.give({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of([0, 1, 2, 3]) });
 		const heard = by.map((name) => this.hear(name, { kind: 'ann', body }, NOW));
-		// The item is new with the announcement, and its manifest counts from then on.
+		// The announcement adds the partition that the manifest belongs to.
 		return [...held, ...heard.flat(), ...this.give({ type: 'manifest-held', root: sectorRoot, sectors: four })];
 	}
 
-	/** Place of this node among all provers for the item. */
+	/** This node's rank among all provers for the partition. */
 	rankOf(item: WorkItem): number {
 		return ranking(this.state, item.id, 'prover', item.miner).indexOf(this.state.config.self);
 	}
@@ -72,7 +72,7 @@ export class ClaimBench extends CoreBench {
 		return order.map((id) => names.find((name) => this.id(name) === id) ?? '');
 	}
 
-	/** An item for which this node has this place. */
+	/** A partition for which this node has the given rank. */
 	itemOfRank(rank: number, change: Partial<Challenge> = {}): WorkItem {
 		for (let partition = 0; partition < 1_000; partition++) {
 			const item = itemOf(partition, change);

@@ -1,4 +1,4 @@
-/** One core by itself: a roster of named members, and statements of theirs in order. */
+/** Drives a single core with events and with statements from named members. */
 import { secpAddress } from '../../src/codec/address.ts';
 import { sealEnvelope } from '../../src/codec/envelope.ts';
 import type { CoreConfig, Effect, Event } from '../../src/core/api.ts';
@@ -28,7 +28,7 @@ export const DUE_CHALLENGE: Challenge = {
 	proofType: 10,
 };
 
-/** One for each member: the end of its id. */
+/** The last character of each member's id. */
 const LETTERS = 'abcdefghijkmnopqrstuvwxyzABCDEFGHJ';
 
 export class CoreBench {
@@ -38,7 +38,9 @@ export class CoreBench {
 	now = 0;
 	#sequence = 0;
 
-	/** The member `self`, else the first one, is the node itself; the place of each in the list decides how it ranks. */
+	/**
+	 * The member named `self`, or else the first, is the node under test. List order determines ids and therefore ranks.
+	 */
 	constructor(members: Readonly<Record<string, readonly Role[]>>, change: Partial<CoreConfig> = {}) {
 		for (const [i, name] of Object.keys(members).entries()) this.ids.set(name, nodeId(`12Core${LETTERS[i]}`));
 		const roster = this.rosterOf(members, 1);
@@ -107,7 +109,7 @@ export class CoreBench {
 		return after;
 	}
 
-	/** Tells what proofs of 2 KiB take in a slot of this node. */
+	/** Reports a slot's proof time for 2 KiB sectors. */
 	timeSlot(slot: string, ms: number): void {
 		const estimate = { proofType: 10, device: slot, p50Ms: ms, p95Ms: ms, p99Ms: ms };
 		this.give({ type: 'slot-time', slot, estimate });
@@ -123,17 +125,17 @@ export class CoreBench {
 		return effects;
 	}
 
-	/** A statement of a member, newer than all before it. */
+	/** Delivers a member's statement with the next sequence number. */
 	hear(name: string, body: EnvelopeBody, at: number): readonly Effect[] {
 		return this.#deliver(name, body, at, this.#sequence++);
 	}
 
-	/** The same with a sequence of its own. */
+	/** Like `hear`, with an explicit sequence number. */
 	hearAs(name: string, body: EnvelopeBody, at: number, sequence: number): readonly Effect[] {
 		return this.#deliver(name, body, at, sequence);
 	}
 
-	/** The same, handed on by another member. */
+	/** Like `hear`, through a relay. */
 	hearBy(relay: string, name: string, body: EnvelopeBody, at: number): readonly Effect[] {
 		return this.#deliver(name, body, at, this.#sequence++, this.id(relay));
 	}
@@ -150,7 +152,7 @@ export class CoreBench {
 	}
 }
 
-/** Its bytes as they would lie on a disk; nobody here looks at signatures. */
+/** Encodes an envelope with a dummy signature. */
 export function seal(envelope: Envelope): Uint8Array {
 	return sealEnvelope(envelope, () => new Uint8Array(64));
 }
@@ -161,7 +163,7 @@ export function published(effects: readonly Effect[], kind: Envelope['kind']): r
 	);
 }
 
-/** Record of a prover in sync that does nothing. */
+/** The record of a synced, idle prover. */
 export function idleRecord(change: Partial<NodeRecord> = {}): NodeRecord {
 	return {
 		rosterVersion: 1,

@@ -1,4 +1,4 @@
-/** Deadlines as one prover lives them, second by second, while a holder of sectors is slow or away, or a proof hangs. */
+/** Runs one prover through deadlines second by second, with slow or absent holders and hung proofs. */
 import { workItem } from '../../src/codec/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -18,7 +18,7 @@ import type { Objection } from '../../src/domain/record.ts';
 import type { Challenge, DuePartition, WorkItem } from '../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER } from './core.ts';
 
-/** Of each partition. */
+/** Sectors per partition. */
 export const SECTORS = 1_000;
 const DISK_SECTORS = 100;
 const ROOT = hex32('33'.repeat(32));
@@ -45,7 +45,7 @@ export interface WorldOptions {
 	readonly slots?: number;
 	/** The proof that hangs, counted from 0. */
 	readonly hangs?: number;
-	/** Another prover is there, and takes no item. */
+	/** Adds another prover that never claims. */
 	readonly beside?: boolean;
 	/** Epoch in which the prover begins, if not with the first challenge. */
 	readonly from?: number;
@@ -79,14 +79,14 @@ export class ProverWorld {
 		this.#connect('near');
 	}
 
-	/** Goes on until all is closed. Names the partitions that had no proof when their last epochs began. */
+	/** Runs past the last close. Returns the partitions that had no proof when their last epochs began. */
 	missed(): readonly string[] {
 		this.runTo(Math.max(...this.#items.map(({ close }) => close)));
 		const missed = this.#items.filter(({ id }) => !this.#proven.has(id));
 		return missed.map(({ miner, challenge, partition }) => `${miner} ${challenge}/${partition}`);
 	}
 
-	/** Sectors that the best proof of each partition leaves out. */
+	/** The number of sectors skipped by each partition's best proof. */
 	leftOut(): readonly (number | undefined)[] {
 		return this.#items.map(({ id }) => this.bench.state.results.get(id)?.best?.result.skipped.size);
 	}
@@ -106,13 +106,13 @@ export class ProverWorld {
 		this.answer(this.bench.give(event));
 	}
 
-	/** Effects are carried out first, and what comes of them is told afterwards, as in a node. */
+	/** Executes all effects before delivering their answers, as a node does. */
 	answer(effects: readonly Effect[]): void {
 		const events = effects.flatMap((effect) => this.#carryOut(effect));
 		for (const event of events) events.push(...this.bench.give(event).flatMap((effect) => this.#carryOut(effect)));
 	}
 
-	/** What the members and the chain tell at the start of an epoch. */
+	/** Delivers the records and chain view of a new epoch. */
 	#see(): void {
 		const { bench } = this;
 		const at = this.#at;
@@ -156,7 +156,7 @@ export class ProverWorld {
 		this.give({ type: 'disconnected', peer, cause: 'closed' });
 	}
 
-	/** What `near` says of the sectors of its lost disk, and once more when that is back. */
+	/** `near` refuses the sectors of its lost disk, and retracts that when the disk returns. */
 	#refuse(): void {
 		const at = this.#at;
 		for (const { id, miner, challenge, close } of this.#items) {
@@ -172,7 +172,7 @@ export class ProverWorld {
 		return this.#at < refusesUntil ? range(near - DISK_SECTORS, near) : Bitfield.empty;
 	}
 
-	/** Whatever a result leaves out that the holder has. */
+	/** Objections to the skipped sectors that the holder has. */
 	#objections(name: 'near' | 'far'): readonly Objection[] {
 		return this.#options.miners.flatMap(({ miner, near }) => {
 			const here = heldBy(name, near).subtract(name === 'near' ? this.#refused(miner) : Bitfield.empty);
@@ -185,7 +185,7 @@ export class ProverWorld {
 		});
 	}
 
-	/** What `far` has to say by now. */
+	/** Delivers the sectors that `far` has sent by now. */
 	#deliver(): void {
 		const peer = this.bench.id('far');
 		const everyMs = this.#options.far(this.#at) ?? 0;
@@ -215,7 +215,7 @@ export class ProverWorld {
 		}
 	}
 
-	/** What a node would be told at once. */
+	/** Produces the immediate answers to an effect. */
 	#carryOut(effect: Effect): readonly Event[] {
 		const { bench } = this;
 		switch (effect.type) {

@@ -47,7 +47,7 @@ export class SubmitBench extends CoreBench {
 		return this.state.roster.roster.miners[0]?.sender ?? '';
 	}
 
-	/** The own full node's head and state. */
+	/** Delivers a local head and view. */
 	see(
 		at: number,
 		{ nonce = 0, pool = [] as readonly PoolMessage[] | null, posted = [] as number[], baseFee = attoFil(100n) } = {},
@@ -64,7 +64,7 @@ export class SubmitBench extends CoreBench {
 		return [...this.give({ type: 'head', epoch: epoch(at) }), ...this.give({ type: 'chain-view', view })];
 	}
 
-	/** One of three other chain nodes tells of its head. */
+	/** One of the three other chain nodes reports its epoch. */
 	hearEpoch(chainNode: number, at: number): void {
 		const name = ['other', 'c1', 'c2'][chainNode] ?? '';
 		this.hear(name, { kind: 'rec', body: idleRecord({ chain: true }) }, at);
@@ -137,7 +137,7 @@ export function paramsOf(partition: number, change: Partial<PostParams> = {}): P
 	};
 }
 
-/** The message of the first partition was signed and never told; the node is back, and so is its full node. */
+/** A submitter that restarted after signing, but before publishing, the first partition's message. */
 export function heldOnce() {
 	const { bench, submission } = signedOnce();
 	bench.restart();
@@ -155,7 +155,7 @@ export const workIn = (bench: CoreBench, partition: number): Partition => {
 	return work;
 };
 
-/** The chain's word on what is to be signed. */
+/** The answer to a `prepare` effect. */
 export function preparedFor({ work }: EffectOf<'prepare'>): EventOf<'prepared'> {
 	const gas = { limit: 1_000, feeCap: attoFil(1_000n), premium: attoFil(100n) };
 	const at = { epoch: epoch(NOW), commitEpoch: epoch(NOW - 1), commitRandomness: hex32('00'.repeat(32)) };
@@ -171,7 +171,7 @@ export function preparedFor({ work }: EffectOf<'prepare'>): EventOf<'prepared'> 
 	};
 }
 
-/** The node hears what another process has said with its key. */
+/** Delivers a statement from another process with this node's key. */
 export function clone(bench: SubmitBench): void {
 	bench.state.catchUp.completed = 1;
 	const { incarnation, sequence } = bench.state.identity;

@@ -1,212 +1,222 @@
-/** Times and counts of the rules of the core. */
+/** Timeouts and bounds of the core's rules. */
 import { KIB } from './units.ts';
 
 export const coreLimits = {
-	/** No backup copy for slowness alone before a lease is this old: small proofs vary by more than their length. */
+	/** Minimum lease age before it can count as slow. Small proofs vary by more than their own duration. */
 	hedgeLeastMs: 10_000,
-	/** Level-triggered evaluation of all rules. */
+	/** Interval between ticks. */
 	tickMs: 250,
-	/** Renewal of a record with leases; jittered by 10 % so that holders do not beat in step. */
+	/** Heartbeat interval of a node with leases. It has 10% jitter, so that nodes do not synchronize. */
 	renewMs: 3_000,
-	/** Record of a node without leases; a chain node tells its epoch at least every `beaconEpochs`. */
+	/** Heartbeat interval of an idle node. A chain node sends one at least every `beaconEpochs`. */
 	beaconMs: 30_000,
 	beaconEpochs: 4,
-	/** A claim is told again after these pauses: one lost message must not cost a lease its start. */
+	/** A claim is repeated after these delays, in case a message is lost. */
 	claimRepeatMs: [300, 1_200],
-	/** Least pause between two records of one node, so that a burst of changes is one record. */
+	/** Minimum interval between a node's records, which batches a burst of changes. */
 	recordPauseMs: 50,
-	/** A lease whose holder was silent this long has lapsed: 4 renewals, at least 3 plus delay and jitter. */
+	/** A lease expires after its holder has been silent for four renewals. */
 	leaseMs: 12_000,
-	/** A silent holder is probed this long before its lease lapses; only silence of all probes ends a lease. */
+	/** Probe timeout. A silent holder is probed this long before its lease would expire. */
 	probeMs: 1_200,
 	/** Peers asked to probe on this node's behalf. */
 	probeVia: 3,
-	/** A node is ranked this long after its last record: 3 idle beacons and 5 s. Shorter lets every idle node think it is alone. */
+	/** A node stays in the ranking this long after its last record: three idle heartbeats plus 5 s. */
 	rankMs: 95_000,
-	/** Pause between the claims of two ranks; beyond `rankSteps` ranks a derived jitter of up to 5 steps is added. */
+	/** Delay between the claims of successive ranks. Ranks beyond `rankSteps` add up to five steps of jitter instead. */
 	rankStepMs: 1_000,
 	rankSteps: 10,
-	/** Members probed to tell a partition of the network from a crash. */
+	/** Peers probed to distinguish a network split from a crash. */
 	massProbes: 32,
-	/** From this share of silent members on (at least `massLossLeast`), vanished leases are honoured until it is almost too late. */
+	/** A split is assumed when this share of the provers, and at least `massLossLeast`, go silent together. */
 	massLossPercent: 25,
 	massLossLeast: 3,
-	/** Silence of such members says nothing about their progress for this long: twice a split of five minutes. */
+	/** Leases across a split do not count as slow for this long: twice a five-minute split. */
 	splitMs: 600_000,
-	/** Pause between two such samples: an answered one counts for as long as a probe takes, several times over. */
+	/** Minimum interval between rounds of split probes: several probe timeouts. */
 	samplePauseMs: 5_000,
-	/** A reset connection is told to others this long: records of three renewals, should two of them be lost. */
+	/** How long records report a connection reset: three renewals, in case two are lost. */
 	resetToldMs: 10_000,
-	/** A tick this late is a sign of this node's own trouble: it judges others more patiently, up to this many steps. */
+	/** A longer gap between ticks raises the local health score, up to `healthMost`. The score lengthens timeouts. */
 	lateTickMs: 500,
 	healthMost: 8,
-	/** Good ticks for so long take one of the steps back. */
+	/** The health score drops by one after this long without a late tick. */
 	healthRecoveryMs: 5_000,
-	/** Leases that expire without a result, one after another, until those of their holder are honoured for less. */
+	/** After this many consecutive expiries without a result, a peer's leases last only `distrustedLeaseMs`. */
 	expiriesTrusted: 3,
 	distrustedLeaseMs: 5_000,
-	/** Sequences reserved on disk at a time: one synced write for a thousand statements, 50 minutes of renewals. */
+	/** Sequence numbers reserved per synced write: 50 minutes of renewals. */
 	sequenceBlock: 1_000,
-	/** Digest exchange with one peer. */
+	/** Interval between digest exchanges with a random peer. */
 	syncMs: 10_000,
-	/** A late joiner claims nothing until its first sync, or this long. */
+	/** How long a starting node waits for its first sync before it claims anyway. */
 	firstSyncMs: 5_000,
-	/** Exchanges this node has begun, and an unanswered one is forgotten after this. */
+	/** Timeout of a digest exchange or pull. */
 	syncTimeoutMs: 15_000,
-	/** Doublings of `syncMs` for which a member whose exchanges fail is left alone: 80 s, since it may only be busy. */
+	/** The backoff after failed exchanges doubles `syncMs` this often, to 80 s. The peer may only be busy. */
 	syncDoublings: 3,
-	/** Proof, store and message must be done this many epochs before close. */
+	/** Safety margin: proofs are planned to be ready this many epochs before the close. */
 	marginEpochs: 8,
-	/** Announcements are accepted from challenge (a dry run's: from open) to this long after close, and up to this far ahead. */
+	/**
+	 * Statements are synced, and messages searched for, this long after the close. Announcements may be
+	 * `announcementAheadEpochs` early.
+	 */
 	announcementGraceEpochs: 20,
 	announcementAheadEpochs: 120,
-	/** A second announcer is waited for this long, in epochs and at least in milliseconds. */
+	/** How long to wait for a second announcer: the longer of these two. */
 	loneAnnouncerEpochs: 2,
 	loneAnnouncerMs: 3_000,
-	/** Chain nodes beyond the two best-ranked announce this far apart. */
+	/** Delay between the announcements of chain nodes after the two best-ranked. */
 	announceStepMs: 2_000,
-	/** Results, submissions and claims are dropped one proving period after close: longer than the dispute window. */
+	/** A partition's data is kept for one proving period after its close, which covers the dispute window. */
 	retentionEpochs: 2_880,
-	/** Holdings on disk count for 7 days of 30 s epochs. */
+	/** Holdings expire after 7 days of 30 s epochs. */
 	holdingsEpochs: 20_160,
 	/**
-	 * Work items known at a time: a day of a miner of 1 EiB (14,285) and what is due next. Where more comes, those that
-	 * closed first are forgotten before their proving period is over.
+	 * Partitions tracked at once: one day of a 1 EiB miner (14,285) plus the next deadlines. Beyond that, the oldest are
+	 * evicted early.
 	 */
 	works: 16_384,
-	/** Open items that one announcer may bring in for a miner unseen: two deadlines of 2,048, seven times 1 EiB. */
+	/**
+	 * Open partitions that one announcer may add per miner without local confirmation: two deadlines of a 7 EiB miner.
+	 */
 	announcerWorks: 4096,
-	/** From challenge to close, 80 epochs on public networks, or from open to close of a dry run, 240; test chains may have wider windows. */
+	/** Longest window of an announcement. Public networks use 80 epochs and dry runs 240; test chains may use more. */
 	announcementSpanEpochs: 1024,
-	/** ANN pages and TOMBs of one announcer in one challenge: 12 pages of 3,000 partitions, and some reorgs. */
+	/** Announcements and tombstones per announcer and challenge: 12 pages for 3,000 partitions, plus some reorgs. */
 	announcerStatements: 64,
-	/** Unverified results of one item, verifications in progress, and pause before an unavailable verifier is asked again. */
+	/** Unverified results per partition, concurrent verifications, and the retry delay for an unavailable verifier. */
 	candidates: 4,
 	verifications: 8,
 	verifyRetryMs: 2_000,
-	/** A result is offered again this often until enough nodes have it. */
+	/** Interval and maximum count for republishing a result that has too few replicas. */
 	offerMs: 5_000,
 	offers: 20,
-	/** Nodes with the result on disk, one of them a submitter, before its prover stops offering it. */
+	/** Replicas of a result, including one on a submitter, before its prover stops republishing it. */
 	copies: 3,
-	/** A result that a member tells of is waited for this long, two rounds of sync, before another one is made. */
 	toldMs: 20_000,
-	/** A member whose result failed verification is not listened to for this long, about 24 h of epochs. */
+	/** A peer's results are ignored for about a day after it sends an invalid one. */
 	distrustEpochs: 2_880,
-	/** Peers one gather streams from at a time, and tries per holder and sector. */
+	/** Concurrent streams per gather, and attempts per holder and sector. */
 	gatherPeers: 8,
 	gatherTries: 2,
-	/** A holder is asked again this soon after a stream broke; after a refusal an epoch later. */
+	/** Retry delay after a broken stream. A sector that the holder failed to read is retried after an epoch. */
 	gatherRetryMs: 2_000,
-	/** With no holder within reach, this long for one to show up: after a start, or a split, they connect one after another. */
+	/** How long a gather waits for a holder to connect, for example after a restart or split. */
 	gatherHolderMs: 5_000,
 	/**
-	 * A holder that could not deliver all its tries is left alone this long, then the item is claimed for it again: within
-	 * two leases after it is well, and each such claim asks for the missing sectors only.
+	 * Backoff from a holder that failed all attempts. The partition is then claimed again, and only missing sectors are
+	 * requested.
 	 */
 	gatherPauseMs: 20_000,
-	/** A member that took no item of a miner for this long after one was heard of has no slot for it: each rank had its turn. */
+	/** An idle peer that claims none of a miner's partitions for this long is assumed not to serve it. */
 	takersMs: 120_000,
-	/** A share without a checked sector for this long is given to others too. */
+	/** A stream without progress for this long is stalled, and other holders are asked too. */
 	gatherStallMs: 10_000,
-	/** After this what a holder still owes is asked of idle ones too, however it gets on: 58.6 MB take 5 s at 100 Mbit/s. */
+	/**
+	 * After this long, other holders are asked even if the stream is moving. A partition's 58.6 MB take 5 s at 100
+	 * Mbit/s.
+	 */
 	gatherShareMs: 30_000,
-	/** Sectors that a submitter asks a holder for before it signs without them: 0.4 MB; one that comes opens the item again. */
+	/** Skipped sectors that a submitter requests per check (0.4 MB). One delivered sector reopens the partition. */
 	questionSectors: 16,
-	/** Such questions under way, and the time for one: the holder may have a line of others to serve. */
+	/** Concurrent skip checks, and the timeout of each. The holder may have other requests queued. */
 	questions: 4,
 	questionMs: 30_000,
-	/** Files of them: 4 x 16 x 25,520 B, dropped at once. */
+	/** Spool space for skip checks: 4 x 16 x 25,520 bytes. */
 	questionSpoolBytes: 2 * KIB * KIB,
 	/** Least time that a storage member gets to answer the last request before a skip, unless the deadline is at risk. */
 	gatherBroadcastMs: 2_000,
-	/** An item that failed on this node is left to others this long, doubled each time up to 8 times: nine minutes, or an eighth of the time left if that is less (not below `gatherPauseMs`). */
+	/**
+	 * Backoff after a local failure. It doubles up to nine minutes, capped at the longer of `gatherPauseMs` and an eighth
+	 * of the time left.
+	 */
 	failedMs: 2_000,
 	failedDoublings: 8,
-	/** A manifest that nobody served is asked for again after this, doubled each time up to 4 times. */
+	/** Retry delay for a manifest that no peer served, and how often it doubles. */
 	manifestRetryMs: 2_000,
 	manifestDoublings: 4,
-	/** Manifests asked for at a time: half of `outgoingCallsPerPeer`, so that sync and probes find room beside them. */
+	/** Concurrent manifest requests: half of `outgoingCallsPerPeer`, which leaves room for sync and probes. */
 	manifestFetches: 16,
 	/**
-	 * A manifest is there before the item that names it; one that no item names after this is forgotten. A view names its
-	 * items when all of it is read: for 300 partitions 38 calls of 10 MB, one after the other, and where a call fails one
-	 * of the next heads goes on with it. Half a deadline is long enough for that.
+	 * How long a manifest without a partition is kept. Manifests arrive while a view is being read, which takes 38 calls
+	 * of 10 MB for 300 partitions, plus retries.
 	 */
 	namelessManifestMs: 900_000,
-	/** Items forgotten a second, with all that is stored of them: a deadline of 3,000 is gone within a minute. */
+	/** Partitions retired per second: a deadline of 3,000 takes under a minute. */
 	retiredPerSecond: 64,
-	/** Entries left on the disk by a crash that are deleted a second. */
+	/** Orphaned store entries deleted per second. */
 	dropsPerSecond: 256,
-	/** Submission: first epoch after open, confirmation depth, epochs between ranks, before close. */
+	/** Epochs from a deadline's open to its first message, confirmation depth, and epochs between submitters' turns. */
 	submitDelayEpochs: 4,
 	confirmationEpochs: 5,
 	fallbackEpochs: 2,
-	/** Before close: from here on fallbacks step by 1 epoch; from `lastEpochs` on nobody waits, and neither do nonces. */
+	/**
+	 * This close to the deadline's end, turns last one epoch. Within `lastEpochs`, submitters stop waiting for each
+	 * other.
+	 */
 	hurryEpochs: 8,
 	lastEpochs: 3,
-	/** Results with unbacked or many skips are sent from this many epochs before close on. */
+	/** Results with unbacked or many skips are held until this many epochs before the close. */
 	doubtfulEpochs: 12,
 	manySkips: 10,
 	manySkipsPermille: 10,
-	/** Sectors of one item that a node objects to at a time: one that comes brings the others along. */
+	/** Sectors of one partition that a node objects to at a time. One is enough to reopen it. */
 	objectionsPerWork: 4,
-	/** Objections of one author on one item that count, so that a liar leaves the others room. */
+	/** Objections accepted per author and partition. */
 	objectionsPerAuthor: 16,
-	/** A view this many epochs behind is not signed on: its nonce and its pool are those of another time. */
+	/** A view older than this has an outdated nonce and mpool, and is used for signing only near the close. */
 	staleViewEpochs: 2,
-	/** Heads without a view of a miner from which on an operator must know: a large deadline takes some epochs to read. */
+	/** Heads without a view before `miner-unread` is raised. Reading a large deadline takes several epochs. */
 	unreadHeads: 10,
-	/** What the chain refused is tried again after this; from so many refusals on an operator must know. */
+	/** Retry delay after the chain rejects a message, and the number of rejections that raises an alarm. */
 	refusedRetryEpochs: 2,
 	refusalsAlarming: 2,
-	/** Signatures of messages under way, and those of one author, so that whoever sends rubbish waits for itself first. */
+	/** Concurrent signature checks, overall and per author, so that a flood delays only its sender. */
 	messageChecks: 32,
 	messageChecksPerAuthor: 8,
-	/** Wrong proofs of one item that are known again; a repeat beyond is verified once more. */
+	/** Invalid results remembered per partition. An older one is verified again if it is repeated. */
 	badResults: 256,
-	/** Forged messages of one sender that are known again; a repeat beyond costs one more look at its signature. */
+	/** Forged messages remembered per sender. An older one is checked again if it is repeated. */
 	forgedSubmissions: 256,
-	/** Messages of one sender that wait for the chain: its pool refuses more. */
+	/** Pending messages per sender. The mpool refuses more. */
 	pendingMessages: 1_000,
-	/**
-	 * Silent submitters that the next one waits for, a step each: a mesh falls into no more parts than one more, and a site that
-	 * is off must not use up the time that is left.
-	 */
+	/** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
 	absentSteps: 3,
-	/** A message not included after this many epochs may be replaced, every `fallbackEpochs`; from `hurryEpochs` before the close on after one. */
+	/** A message is first replaced after this many epochs, or after one within `hurryEpochs` of the close. */
 	stuckEpochs: 5,
-	/** A nonce that is not included after this is an alarm: its message has been replaced twice by then. */
+	/** `submission-stuck` is raised when a nonce has waited this long. */
 	stuckAlarmEpochs: 10,
-	/** Times that a message which is outbid is signed for twice its premium: a thousand times the first one, some 0.005 FIL. */
+	/** Maximum premium doublings per nonce: about 1,000 times the first premium, or 0.005 FIL. */
 	premiumRises: 10,
-	/** 0.01 FIL: a message that is first signed near the close pays no higher premium for its gas in all, unless others do by then. */
+	/** 0.01 FIL: the limit on the total premium that urgency alone can cause for a new message. */
 	hasteAttoFil: 10n ** 16n,
-	/** The actor's nonce has passed a message this long and no chain has it: another one is there, after small reorgs too. */
+	/**
+	 * A message counts as displaced if it is not found this long after its nonce was used. This allows for small reorgs.
+	 */
 	displacedEpochs: 2,
-	/** A displaced or unfound message is looked for this long after its deadline closed: while its statements are exchanged. */
 	searchEpochs: 20,
-	/** State of one core: 3,000 items of 50 members take 1.5 MB, a full table of 16,384 eight. */
+	/** Size of a state snapshot. With 50 members, 3,000 partitions take about 1.5 MB and a full table about 8 MB. */
 	snapshotBytes: 32 * KIB * KIB,
-	/** Texts that a recording writes once and numbers from then on: identities, CIDs and codes, by far not all there are. */
+	/** Maximum length and number of the strings that a recording interns, such as ids, CIDs and codes. */
 	packedTextChars: 128,
 	packedTexts: 64 * KIB,
-	/** Alarms kept; one of the code that has the most gives way. */
+	/** Active alarms. Beyond this, an alarm of the most frequent code is dropped. */
 	alarms: 256,
-	/** One about what a member did is cleared when it was not done again for a day, in which each deadline came round. */
+	/** An alarm about a past action clears after one proving period without a repeat. */
 	alarmMs: 86_400_000,
-	/** Slots remembered for an item, of those whose provers died over it and of those where it failed. */
+	/** Crashes and failures remembered per partition. */
 	crashesKept: 8,
-	/** Name of a slot: `external-`, index, 32 letters of the program, place. */
+	/** Length of a slot name: `external-`, an index, 32 characters of the program name and a position. */
 	slotNameChars: 128,
 	/** Durations kept for the percentiles. */
 	durations: 64,
-	/** Phases of one proof whose times are kept: a prover has about five. */
+	/** Timed phases per proof. A prover has about five. */
 	proofPhases: 16,
-	/** Epoch lengths that are believed when they are learned: a hurried test chain to ten times mainnet's. */
+	/** Range of plausible epoch durations, from a fast test chain to ten times mainnet's. */
 	epochLeastMs: 20,
 	epochMostMs: 300_000,
-	/** Heads kept for the epoch length: short and long window. */
+	/** Short and long sample windows for the epoch duration. */
 	headsShort: 5,
 	headsLong: 100,
 } as const;

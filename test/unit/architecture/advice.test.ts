@@ -1,4 +1,4 @@
-/** Every error that a person may meet says what to do, and every source file that makes one is looked at. */
+/** Checks every error constructed in src for advice. */
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,24 +7,23 @@ import { test } from 'node:test';
 const SOURCES = join(import.meta.dirname, '../../../src');
 
 /**
- * Told between parts of the program, which act on the code: a person sees them as a reason in a log line or a counter,
- * or wrapped in an error that has advice.
+ * Internal codes. An operator sees them only as a reason in a log line or counter, or wrapped in an error with advice.
  */
 const INTERNAL: readonly RegExp[] = [
-	// Bytes and texts of others that are refused; whoever asked for them says where they came from.
+	// Rejected input. The caller reports where it came from.
 	/^bad-/,
-	// Of the mesh: a peer's fault, or one of ours that hangs up. The other side's health is seen in `status`.
+	// Peer and connection failures. `status` shows the peer's health.
 	/^(stream|mesh|gather|sync)-/,
 	/^(vanilla-forged|check-.*|manifest-missing|no-storage|params-source-.*)$/,
-	// Begun and given up by this node, or the answer of a slot to its own loop.
+	// Cancellations, and a slot's answers to the node's loop.
 	/^(native-stopped|node-stopped|prover-.*|spool-missing|demo-interrupted|demo-prove)$/,
-	// The recorder pauses by itself and says so.
+	// The recorder pauses and logs the reason.
 	/^recorder-/,
-	// The full node's own words are the message.
+	// The full node's error is the message.
 	/^(chain-rpc|chain-no-websocket)$/,
 ];
 
-/** Single places whose error is always wrapped, or never leaves a command that is ending. */
+/** Errors that are always wrapped, or that occur only while a command is exiting. */
 const WRAPPED: readonly string[] = [
 	'adapters/identity/ed25519.ts key-bad',
 	'adapters/chain/lotus-chain.ts chain-unreachable',
@@ -40,7 +39,7 @@ interface Made {
 	readonly body: string;
 }
 
-test('every error that a person may meet says what to do', () => {
+test('every error that an operator may see has advice', () => {
 	const mute: string[] = [];
 	let seen = 0;
 	for (const file of globSync('**/*.ts', { cwd: SOURCES })) {
@@ -55,14 +54,14 @@ test('every error that a person may meet says what to do', () => {
 	assert.deepEqual(mute, [], 'these lack `advice`');
 });
 
-/** A code that is not spelled out in place is that of a helper, which takes the advice as well. */
+/** A code that is not a literal belongs to a helper, which also takes the advice. */
 function* errorsOf(source: string): Generator<Made> {
 	for (const match of source.matchAll(/new PosterError\(\s*'([^']+)'/g)) {
 		yield { code: match[1] as string, body: arguments_(source, match.index + 'new PosterError'.length) };
 	}
 }
 
-/** From the opening parenthesis to the one that closes it. */
+/** The text between a parenthesis and its match. */
 function arguments_(source: string, open: number): string {
 	let depth = 0;
 	for (let at = open; at < source.length; at++) {
