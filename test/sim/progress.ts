@@ -59,7 +59,7 @@ export class Progress {
 		const longestMs = Math.ceil((plan.proveMs * SLOWEST_PERMILLE) / 1_000);
 		const liars = plan.faults.filter(({ kind }) => kind === 'byzantine').length;
 		// Each liar can delay a partition with a slow lease, and then with a result that it advertises but never serves.
-		this.#unclaimedMs = UNCLAIMED_MS + liars * (longestMs * SLOW_TIMES + limits.toldMs);
+		this.#unclaimedMs = UNCLAIMED_MS + liars * (longestMs * SLOW_TIMES + 2 * limits.syncMs);
 		this.#lateMs = UNCLAIMED_MS + (liars > 0 ? longestMs * THIRD_TIMES : 0);
 		// Allow for the queue if tipsets hold few messages.
 		const items = chain.slots.reduce((sum, { due }) => sum + due.length, 0);

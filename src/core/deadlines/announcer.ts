@@ -40,7 +40,7 @@ function isAnnouncedBySelf(state: Runtime, { announcers, tombstones }: Partition
 /** Publishes the scheduled announcements whose turn has come. */
 export function announceDue(state: DeadlinesContext, usage: Usage): void {
 	for (const [key, { dueAt, works }] of state.announcements.pending) {
-		if (!state.identity.started || !isReached(state, dueAt)) continue;
+		if (!isReached(state, dueAt)) continue;
 		state.announcements.pending.delete(key);
 		const items = works.flatMap((id) => {
 			const partition = state.partitions.get(id);

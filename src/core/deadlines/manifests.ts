@@ -5,7 +5,7 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import { connectedPeers, hasRole } from '../membership/index.ts';
-import { derived, emit, isReached } from '../runtime/index.ts';
+import { derived, emit, isReached, rotate } from '../runtime/index.ts';
 import { isClosed } from './partitions.ts';
 import { isConfirmed, isRejected } from './quorum.ts';
 import type { Partition, Uses } from './state.ts';
@@ -62,7 +62,7 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'partitions' | '
 			.sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
 			.map(({ id }) => id);
 		const start = (entry.tries * limits.gatherPeers) % ordered.length;
-		const from = [...ordered.slice(start), ...ordered.slice(0, start)].slice(0, limits.gatherPeers);
+		const from = rotate(ordered, start).slice(0, limits.gatherPeers);
 		entry.fetching = true;
 		fetching++;
 		emit(state, { type: 'fetch-manifest', root: partition.item.sectorRoot, from });

@@ -88,7 +88,6 @@ export function releaseJob(
 	stopJob(state, id, keepSpool, why === HUNG);
 	const others = state.released.filter((entry) => entry.work !== id);
 	state.released = [{ work: id, reason }, ...others].slice(0, limits.recordEnded);
-	markRecordChanged(state);
 	logDecision(state, 'release', why, { work: id, facts: { reason } });
 	if (partition === undefined) return;
 	if (reason === 'failed' || reason === 'unverified') {
@@ -101,7 +100,6 @@ export function releaseJob(
 			noteSlotFailure(state, slot, why);
 		}
 	}
-	state.dirty = true;
 }
 
 /** Releases every lease at shutdown, so that peers need not wait for them to expire. */

@@ -14,6 +14,7 @@ import {
 	logDecision,
 	markRecordChanged,
 	type Runtime,
+	rotate,
 	wakeAtNextTick,
 } from '../runtime/index.ts';
 import { hasRole } from './roster.ts';
@@ -159,7 +160,7 @@ function probe(state: Uses<'peers'>, id: NodeId, peer: Peer): void {
 	peer.probedAt = state.now;
 	const others = connectedPeers(state).filter((other) => other !== id);
 	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, others.length));
-	const via = [...others.slice(first), ...others.slice(0, first)].slice(0, limits.probeVia);
+	const via = rotate(others, first).slice(0, limits.probeVia);
 	emit(state, { type: 'probe', peer: id, via, timeoutMs: limits.probeMs });
 }
 

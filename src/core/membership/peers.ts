@@ -14,6 +14,7 @@ import {
 	writeNumbers,
 } from '../runtime/index.ts';
 import { onSuspicion } from './failure-detector.ts';
+import { checkRosterConflict } from './roster.ts';
 import { type Peer, peerOf, type Uses } from './state.ts';
 
 /** Stores a newer record, which also shows that the peer was alive `ageMs` ago. */
@@ -38,14 +39,7 @@ export function updatePeer(
 	peer.splitOff = false;
 	onSuspicion(state, body.suspects);
 	checkVerifyingKeys(state, from, body);
-	checkRosterConflict(state, body);
-}
-
-/** Raises an alarm if the operator signed two different rosters with the same version. */
-function checkRosterConflict(state: Uses<'roster'>, { rosterVersion, rosterHash }: NodeRecord): void {
-	const { roster, hash } = state.roster;
-	if (rosterVersion !== roster.version || rosterHash === hash) return;
-	raiseAlarm(state, 'roster-conflict', String(rosterVersion), { ours: hash, theirs: rosterHash });
+	checkRosterConflict(state, body.rosterVersion, body.rosterHash);
 }
 
 /** Raises an alarm if the peer uses other verifying keys, because it would disagree about which proofs are valid. */

@@ -5,19 +5,23 @@ import type { Role, Roster } from '../../domain/roster.ts';
 import { markRecordChanged, raiseAlarm } from '../runtime/index.ts';
 import { indexRoster, type Uses } from './state.ts';
 
-/**
- * Returns true if the roster replaces the current one. The higher version wins. For equal versions the lower hash wins,
- * and an alarm is raised.
- */
+/** True if a roster supersedes the current one. The higher version wins, then the lower hash. */
+export function isNewerRoster({ roster: current }: Uses<'roster'>, version: number, hash: Hex32): boolean {
+	return version === current.roster.version ? hash < current.hash : version > current.roster.version;
+}
+
+/** Raises an alarm if the operator signed two different rosters with the same version. */
+export function checkRosterConflict(state: Uses<'roster'>, version: number, hash: Hex32): void {
+	const current = state.roster;
+	if (version !== current.roster.version || hash === current.hash) return;
+	raiseAlarm(state, 'roster-conflict', String(version), { ours: current.hash, theirs: hash });
+}
+
+/** Returns true if the roster replaces the current one. */
 export function adoptRoster(state: Uses<'roster' | 'peers'>, roster: Roster, hash: Hex32): boolean {
 	const current = state.roster;
-	if (hash === current.hash) return false;
-	if (roster.version === current.roster.version) {
-		raiseAlarm(state, 'roster-conflict', String(roster.version), { ours: current.hash, theirs: hash });
-	}
-	const newer =
-		roster.version > current.roster.version || (roster.version === current.roster.version && hash < current.hash);
-	if (!newer || roster.network !== state.config.network) return false;
+	checkRosterConflict(state, roster.version, hash);
+	if (!isNewerRoster(state, roster.version, hash) || roster.network !== state.config.network) return false;
 	Object.assign(current, indexRoster(roster, hash));
 	for (const id of state.peers.keys()) {
 		if (!current.byId.has(id)) state.peers.delete(id);

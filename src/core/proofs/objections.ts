@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Objection } from '../../domain/record.ts';
 import { isClosed, type Partition } from '../deadlines/index.ts';
 import { hasRole, selfHasRole } from '../membership/index.ts';
-import { ignore, jitter, keys, logDecision, markRecordChanged, put, SortedMap } from '../runtime/index.ts';
+import { ignore, jitter, keys, logDecision, markRecordChanged, put, rotate, SortedMap } from '../runtime/index.ts';
 import { bestResult, type KnownObjection, objectionsOf, type Uses } from './state.ts';
 
 /**
@@ -75,7 +75,7 @@ export function ownObjections(
 	});
 	if (all.length <= limits.recordObjections) return all;
 	const start = jitter(self, 'objections', state.identity.sequence, all.length);
-	return [...all.slice(start), ...all.slice(0, start)].slice(0, limits.recordObjections);
+	return rotate(all, start).slice(0, limits.recordObjections);
 }
 
 function countObjectionsBy(state: Uses<'objections'>, partition: Partition, author: NodeId): number {

@@ -39,11 +39,13 @@ export function onAdvertisedResults(
 	return true;
 }
 
-/** True if a peer advertised a result so recently that waiting for it is better than proving again. */
+/** True if a peer advertised a result within the last two sync rounds. Waiting for it is better than proving again. */
 export function isResultExpected(state: Uses<'results'>, partition: Partition): boolean {
 	const results = resultsOf(state, partition);
 	return (
-		results.best === null && results.advertisedAt !== null && !isReached(state, results.advertisedAt + limits.toldMs)
+		results.best === null &&
+		results.advertisedAt !== null &&
+		!isReached(state, results.advertisedAt + 2 * limits.syncMs)
 	);
 }
 

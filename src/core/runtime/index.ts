@@ -13,7 +13,7 @@ export {
 	reference,
 	shortEpochMs,
 } from './epoch-clock.ts';
-export { jitter, pseudorandom } from './jitter.ts';
+export { jitter, pseudorandom, rotate } from './jitter.ts';
 export { del, emit, type Facts, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
 export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
 export { derived, SortedMap } from './sorted-map.ts';

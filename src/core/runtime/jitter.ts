@@ -13,3 +13,8 @@ export function pseudorandom(self: NodeId, key: string, attempt: number): number
 	const hash = sha256Text(`jitter/${self}/${key}/${attempt}`);
 	return ((hash[0] ?? 0) << 16) | ((hash[1] ?? 0) << 8) | (hash[2] ?? 0);
 }
+
+/** The same elements, starting at index `start` and wrapping around. */
+export function rotate<T>(list: readonly T[], start: number): T[] {
+	return [...list.slice(start), ...list.slice(0, start)];
+}

@@ -51,7 +51,12 @@ function trackMessage(
 		return;
 	}
 	message.passedEpoch ??= epoch;
-	if (message.searching || message.searchedEpoch >= epoch || epoch > partition.item.close + limits.searchEpochs) return;
+	if (
+		message.searching ||
+		message.searchedEpoch >= epoch ||
+		epoch > partition.item.close + limits.announcementGraceEpochs
+	)
+		return;
 	if (!isWorthSearching(state, message, partition, epoch)) return;
 	searchMessage(state, message, partition, epoch);
 }

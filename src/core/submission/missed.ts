@@ -44,12 +44,12 @@ function setWatched(state: Uses<'submissions'>, partition: Partition, watched: b
 
 /**
  * Searches once more for each message, because no view shows a partition posted in the last tipset before the close.
- * Returns true while waiting. Failing searches delay the alarm by at most `limits.searchEpochs`.
+ * Returns true while waiting. Failing searches delay the alarm by at most the grace period.
  */
 function awaitsLookup(state: Runtime, view: ChainView, partition: Partition, known: readonly Message[]): boolean {
 	const finalEpoch = partition.item.close + limits.confirmationEpochs;
 	const unsure = known.filter((message) => !isInvalid(message) && message.lookedUpEpoch < finalEpoch);
-	const isLate = view.epoch >= partition.item.close + limits.searchEpochs;
+	const isLate = view.epoch >= partition.item.close + limits.announcementGraceEpochs;
 	const awaited = unsure.some(({ searching, searchedEpoch }) => !isLate || searching || searchedEpoch < finalEpoch);
 	for (const message of unsure) if (!message.searching) searchMessage(state, message, partition, view.epoch);
 	return awaited;
@@ -57,12 +57,12 @@ function awaitsLookup(state: Runtime, view: ChainView, partition: Partition, kno
 
 /**
  * Queries the deadline's final PostSubmissions, because peers may have posted while this node was down. One query
- * covers all partitions, and it is retried for `limits.searchEpochs`. Returns true while waiting.
+ * covers all partitions, and it is retried for the grace period. Returns true while waiting.
  */
 function awaitsLookBack(state: Uses<'partitions' | 'submissions'>, view: ChainView, partition: Partition): boolean {
 	const { item } = partition;
 	const { lookBack } = progressOf(state, partition);
-	const isLate = view.epoch >= item.close + limits.searchEpochs;
+	const isLate = view.epoch >= item.close + limits.announcementGraceEpochs;
 	if (lookBack === 'answered' || (lookBack === 'failed' && isLate)) return false;
 	if (lookBack === 'asked') return true;
 	for (const other of byChallenge(state.partitions).get(item.key) ?? []) progressOf(state, other).lookBack = 'asked';

@@ -4,12 +4,12 @@
  * synced.
  */
 
-import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { isSynced } from '../membership/index.ts';
 import { logDecision } from '../runtime/index.ts';
 import { awaitsValidation, isLive, markDead, messagesFrom } from './messages.ts';
 import { isKnownElsewhere } from './nonces.ts';
+import { isLastChance } from './readiness.ts';
 import type { Message, Sender, SubmissionContext } from './state.ts';
 import { acceptIfValid } from './validate.ts';
 
@@ -35,7 +35,7 @@ export function resolveWithheld(state: SubmissionContext, view: ChainView, sende
 				logDecision(state, 'displaced', 'superseded', { work: partition.item.id, facts: { nonce: message.nonce } });
 				continue;
 			}
-			const isUrgent = view.epoch >= partition.item.close - limits.lastEpochs;
+			const isUrgent = isLastChance(partition, view.epoch);
 			if (!isUrgent && (!isSynced(state) || rivals.some(awaitsValidation))) continue;
 			// Treat it as just signed, so that the next nonce waits for its acknowledgement.
 			sender.lastSigned = { cid: message.submission.cid, epoch: view.epoch };

@@ -31,7 +31,6 @@ export function requestSync(state: Uses<'sync'>, peer: NodeId): void {
  */
 export function driveSync(state: SyncContext): void {
 	const { sync } = state;
-	if (!state.identity.started) return;
 	if (sync.active !== null) {
 		if (!isReached(state, sync.active.at + limits.syncTimeoutMs)) return;
 		failExchange(state, sync.active.peer);

@@ -33,7 +33,6 @@ export function ownRecord(state: Uses<'heartbeat'>): StatementOf<'rec'> | null {
 /** Publishes the record if it has changed, or if a repeat or renewal is due. */
 export function publishRecord(state: SyncContext): void {
 	const { heartbeat } = state;
-	if (!state.identity.started) return;
 	// Publish these flags at once: peers rank a node only if it is synced, and use its epoch only if it has a head.
 	const reported = heartbeat.own?.envelope.body;
 	if (reported !== undefined && (reported.synced !== isSynced(state) || reported.chain !== hasHead(state)))

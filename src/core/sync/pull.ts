@@ -7,9 +7,9 @@ import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../domain/
 import type { ChallengeKey } from '../../domain/work.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { pullExtensions } from '../extensions/index.ts';
-import { isNewer } from '../membership/index.ts';
+import { isNewer, isNewerRoster } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { jitter, type Runtime } from '../runtime/index.ts';
+import { jitter, type Runtime, rotate } from '../runtime/index.ts';
 import { refusalsOf } from '../sectors/index.ts';
 import { isAccepted, messagesFor } from '../submission/index.ts';
 import { inventoryOf, openChallenges, refusalIdentity, SHORT_CHARS, summarizeData } from './digest.ts';
@@ -47,11 +47,8 @@ export function buildPull(state: SyncContext, theirs: Digest): Pull {
 		);
 	});
 	const open = differing.length === 0 ? null : openChallenges(state);
-	const { rosterVersion, rosterHash } = theirs;
-	const newerRoster =
-		rosterVersion > ours.rosterVersion || (rosterVersion === ours.rosterVersion && rosterHash < ours.rosterHash);
 	return {
-		roster: newerRoster,
+		roster: isNewerRoster(state, theirs.rosterVersion, theirs.rosterHash),
 		records: records.map(({ node }) => node),
 		holdings: theirs.holdings === ours.holdings ? null : holdingsVersions(state),
 		challenges: differing.map(({ key }) => inventoryOf(state, key, open?.get(key) ?? [], true)),
@@ -72,13 +69,11 @@ export function truncatePull(state: Runtime, peer: NodeId, pull: Pull): Pull {
 	let room =
 		limits.pullBytes - FRAME_BYTES - pull.records.length * NODE_BYTES - (pull.holdings?.length ?? 0) * VERSION_BYTES;
 	const start = jitter(state.config.self, peer, Math.floor(state.now / limits.tickMs), challenges.length);
-	const kept = [...challenges.slice(start), ...challenges.slice(0, start)].filter(
-		({ announcements, results, submissions, refusals }) => {
-			const hashes = announcements.length + submissions.length + refusals.length;
-			room -= FRAME_BYTES + hashes * HASH_BYTES + results.length * RESULT_BYTES;
-			return room >= 0;
-		},
-	);
+	const kept = rotate(challenges, start).filter(({ announcements, results, submissions, refusals }) => {
+		const hashes = announcements.length + submissions.length + refusals.length;
+		room -= FRAME_BYTES + hashes * HASH_BYTES + results.length * RESULT_BYTES;
+		return room >= 0;
+	});
 	const extensions = (pull.extensions ?? []).filter(({ known }) => {
 		room -= known.reduce((sum, { key }) => sum + key.length + EXTENSION_BYTES, FRAME_BYTES);
 		return room >= 0;

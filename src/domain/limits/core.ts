@@ -1,28 +1,32 @@
 /** Timeouts and bounds of the core's rules. */
 import { KIB } from './units.ts';
 
+const RENEW_MS = 3_000;
+const BEACON_MS = 30_000;
+const PROVING_PERIOD_EPOCHS = 2_880;
+
 export const coreLimits = {
 	/** Minimum lease age before it can count as slow. Small proofs vary by more than their own duration. */
 	hedgeLeastMs: 10_000,
 	/** Interval between ticks. */
 	tickMs: 250,
 	/** Heartbeat interval of a node with leases. It has 10% jitter, so that nodes do not synchronize. */
-	renewMs: 3_000,
+	renewMs: RENEW_MS,
 	/** Heartbeat interval of an idle node. A chain node sends one at least every `beaconEpochs`. */
-	beaconMs: 30_000,
+	beaconMs: BEACON_MS,
 	beaconEpochs: 4,
 	/** A claim is repeated after these delays, in case a message is lost. */
 	claimRepeatMs: [300, 1_200],
 	/** Minimum interval between a node's records, which batches a burst of changes. */
 	recordPauseMs: 50,
 	/** A lease expires after its holder has been silent for four renewals. */
-	leaseMs: 12_000,
+	leaseMs: 4 * RENEW_MS,
 	/** Probe timeout. A silent holder is probed this long before its lease would expire. */
 	probeMs: 1_200,
 	/** Peers asked to probe on this node's behalf. */
 	probeVia: 3,
 	/** A node stays in the ranking this long after its last record: three idle heartbeats plus 5 s. */
-	rankMs: 95_000,
+	rankMs: 3 * BEACON_MS + 5_000,
 	/** Delay between the claims of successive ranks. Ranks beyond `rankSteps` add up to five steps of jitter instead. */
 	rankStepMs: 1_000,
 	rankSteps: 10,
@@ -69,9 +73,9 @@ export const coreLimits = {
 	/** Delay between the announcements of chain nodes after the two best-ranked. */
 	announceStepMs: 2_000,
 	/** A partition's data is kept for one proving period after its close, which covers the dispute window. */
-	retentionEpochs: 2_880,
+	retentionEpochs: PROVING_PERIOD_EPOCHS,
 	/** Holdings expire after 7 days of 30 s epochs. */
-	holdingsEpochs: 20_160,
+	holdingsEpochs: 7 * PROVING_PERIOD_EPOCHS,
 	/**
 	 * Partitions tracked at once: one day of a 1 EiB miner (14,285) plus the next deadlines. Beyond that, the oldest are
 	 * evicted early.
@@ -94,9 +98,8 @@ export const coreLimits = {
 	offers: 20,
 	/** Replicas of a result, including one on a submitter, before its prover stops republishing it. */
 	copies: 3,
-	toldMs: 20_000,
 	/** A peer's results are ignored for about a day after it sends an invalid one. */
-	distrustEpochs: 2_880,
+	distrustEpochs: PROVING_PERIOD_EPOCHS,
 	/** Concurrent streams per gather, and attempts per holder and sector. */
 	gatherPeers: 8,
 	gatherTries: 2,
@@ -195,7 +198,6 @@ export const coreLimits = {
 	 * A message counts as displaced if it is not found this long after its nonce was used. This allows for small reorgs.
 	 */
 	displacedEpochs: 2,
-	searchEpochs: 20,
 	/** Size of a state snapshot. With 50 members, 3,000 partitions take about 1.5 MB and a full table about 8 MB. */
 	snapshotBytes: 32 * KIB * KIB,
 	/** Maximum length and number of the strings that a recording interns, such as ids, CIDs and codes. */

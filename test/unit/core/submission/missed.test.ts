@@ -177,7 +177,7 @@ test('failing searches do not suppress the alarm, and a late success clears it',
 	const { cid } = bench.tell();
 	bench.see(challenge.close - 1, [1]);
 	const fail = (): unknown => bench.give({ type: 'searched', cid, epoch: epoch(-1), lookup: null, posted: false });
-	const last = challenge.close + limits.searchEpochs;
+	const last = challenge.close + limits.announcementGraceEpochs;
 	for (let at = JUDGED; at < last; at++) {
 		bench.see(at);
 		assert.deepEqual(bench.missed, [], `at ${at}`);
@@ -196,7 +196,7 @@ test('a node that returns long after the close searches before it reports a miss
 	bench.see(challenge.open);
 	const { cid } = bench.tell();
 	bench.see(challenge.close - 1, [1]);
-	const late = JUDGED + limits.searchEpochs;
+	const late = JUDGED + limits.announcementGraceEpochs;
 	for (const at of [late, late + 1]) {
 		bench.see(at);
 		assert.deepEqual(bench.missed, [], 'the search is under way');
@@ -221,6 +221,6 @@ test('if look-back keeps failing, the miss is reported when the search period en
 	bench.ended = null;
 	bench.see(JUDGED);
 	assert.deepEqual(bench.missed, []);
-	bench.see(challenge.close + limits.searchEpochs);
+	bench.see(challenge.close + limits.announcementGraceEpochs);
 	assert.deepEqual(bench.missed, [0, 1]);
 });
