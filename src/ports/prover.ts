@@ -3,8 +3,13 @@ import type { PostStatement } from './verifier.ts';
 
 export interface ProofPhase {
 	readonly phase: string;
-	/** `waits`: the job lost its worker for an unrelated reason and will restart from its first phase. */
-	readonly state: 'start' | 'end' | 'waits';
+	/**
+	 * `progress`: the phase has computed or read something since the last report.
+	 * `waits`: the job lost its worker through no fault of its own, and its phases will restart.
+	 */
+	readonly state: 'start' | 'progress' | 'end' | 'waits';
+	/** Finished share of the phase, with `progress`. 0 if the worker does not know it. */
+	readonly permille?: number;
 	/** Milliseconds the phase took, at its end. */
 	readonly ms?: number;
 	/** The engine that starts the phase, if the worker reports it. */
@@ -21,6 +26,12 @@ export interface ProofJob {
 
 /** `own` is native/post-prover. `stock` is rust-fil-proofs. */
 export type ProofEngine = 'own' | 'stock';
+
+/**
+ * How the own engine uses memory on a CPU. `resident` keeps the parameters in memory. `streaming` reads them once per proof.
+ * `low` also streams, on a machine too small for the stock engine: there is no fallback, and verification replaces the self-test.
+ */
+export type MemoryMode = 'resident' | 'streaming' | 'low';
 
 export interface ProofMade {
 	readonly proof: Uint8Array;
@@ -50,6 +61,8 @@ export interface ProverSlot {
 	readonly spareOf?: string | undefined;
 	/** Identifies a shared worker: slots that share one hold the same object. Absent for a dedicated worker. */
 	readonly program?: object;
+	/** Set for built-in CPU slots. */
+	readonly memory?: MemoryMode | undefined;
 	/** Calls `onPhase` only for the worker's progress frames and for `waits`. */
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade>;
 	/**

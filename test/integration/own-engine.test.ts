@@ -1,9 +1,6 @@
-/**
- * Our own prover as a node uses it: not before its self-test, then by itself, and given up with an alarm when what it needs
- * is damaged; the library makes the same proof then, and all later ones.
- */
+/** How a node's slot selects the own engine, and how it falls back to the stock engine. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, rm, truncate } from 'node:fs/promises';
+import { copyFile, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -11,41 +8,41 @@ import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
 import { makeSample } from '../../src/adapters/native/sample.ts';
 import { selfTest } from '../../src/adapters/native/self-test.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
-import type { ProofMade } from '../../src/ports/prover.ts';
 import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const WINDOW_2KIB = 10;
+const STEM =
+	'v28-proof-of-spacetime-fallback-merkletree-poseidon_hasher-8-0-0-0170db1f394b35d995252228ee359194b13199d259380541dc529fb0099096b0';
 const never = new AbortController().signal;
 
-test('the engine auto: after the self-test ours, after a failure the library, with an alarm', {
+test('auto uses the own engine after a self-test or with low memory, and falls back with an alarm', {
 	timeout: 300_000,
 }, async (t) => {
 	const native = await ensureNative();
-	const keys = ['--params', await ensureParams(), '--test-params'];
 	const folder = await mkdtemp(join(tmpdir(), 'poster-own-engine-'));
 	t.after(() => rm(folder, { recursive: true, force: true }));
+	const shared = await ensureParams();
+	for (const name of [`${STEM}.params`, `${STEM}.vk`]) await copyFile(join(shared, name), join(folder, name));
+	const keys = ['--params', folder, '--test-params'];
 	const decoded = join(folder, 'decoded');
 	const job = await makeSample([native], folder, WINDOW_2KIB, never);
 	const verifier = new NativeVerifier(await nativeChild('verify', ...keys));
 	t.after(() => verifier.close());
-	/** By a process of its own, which sees the folder as it is now. */
-	const prove = async (stock = false): Promise<ProofMade & { readonly phases: readonly string[] }> => {
-		const child = await nativeChild('prove', ...keys, '--engine', 'auto', '--own-dir', decoded);
-		const slot = new NativeProverSlot('cpu-0', child, systemClock);
-		const phases: string[] = [];
-		try {
-			const made = await slot.prove(
-				{ ...job, stock },
-				({ phase, state }) => void (state === 'start' && phases.push(phase)),
-				never,
-			);
-			assert.deepEqual(await verifier.verifyPost(job.statement, made.proof), { ok: true });
-			return { ...made, phases };
-		} finally {
-			await slot.close();
-		}
+	const child = await nativeChild('prove', ...keys, '--engine', 'auto', '--own-dir', decoded);
+	const slot = new NativeProverSlot('cpu-0', child, systemClock);
+	t.after(() => slot.close());
+	const prove = async (stock = false) => {
+		const reports = [];
+		const made = await slot.prove({ ...job, stock }, (report) => reports.push(report), never);
+		assert.deepEqual(await verifier.verifyPost(job.statement, made.proof), { ok: true });
+		return { ...made, reports, phases: reports.filter(({ state }) => state === 'start').map(({ phase }) => phase) };
 	};
+	slot.memory = 'low';
+	const low = await prove();
+	assert.equal(low.engine, 'own');
+	assert.ok(low.reports.some(({ phase, state }) => phase === 'prove' && state === 'progress'));
+	slot.memory = 'streaming';
 	assert.equal((await prove()).engine, 'stock', 'nothing was tested yet');
 
 	const onCpu = { proofType: WINDOW_2KIB, gpu: false, env: {}, scratch: join(folder, 'scratch') };
@@ -54,11 +51,14 @@ test('the engine auto: after the self-test ours, after a failure the library, wi
 	assert.deepEqual([own.engine, own.alarm], ['own', undefined]);
 	assert.equal((await prove(true)).engine, 'stock', 'a job that is to be made by the library');
 
-	const flat = (await readdir(decoded)).find((name) => name.endsWith('.flat'));
-	await truncate(join(decoded, flat ?? ''), 4_096);
+	// Replace the last point with another valid one. The stock engine keeps its mapping of the good file.
+	const params = join(folder, `${STEM}.params`);
+	const bytes = await readFile(params);
+	await rm(params);
+	await writeFile(params, bytes.copyWithin(-192, -384));
 	const fallen = await prove();
 	assert.equal(fallen.engine, 'stock');
-	assert.match(fallen.alarm ?? '', /given up for proof type 10/);
+	assert.match(fallen.alarm ?? '', /disabled for proof type 10/);
 	assert.deepEqual(
 		fallen.phases.filter((phase) => phase === 'params'),
 		['params', 'params'],

@@ -1,30 +1,23 @@
-//! Our prover against the stock one, alternating in one process: `cargo run --release -p post-prover --features bench --example bench_prover -- [--sectors
-//! 2,47,191] [--repetitions 5] [--json]`.
+//! Compares bellperson, our resident prover and our streaming prover, taking turns in one process. Run it with `npm run bench:prover`.
 //!
-//! 2 KiB window partitions with enlarged counts, and parameters (kept where `POSTER_TEST_PARAMS` says) that are a local setup for 2
-//! sectors and, for more, distinct points without one: both provers do the same work on them and must agree, but nothing verifies. Both have what
-//! they keep between proofs: the stock prover its mapping, ours its decoded points, twiddles and buffers. The first round of both warms up
-//! and does not count, except with `--repetitions 0`, where it is all there is. Memory is the peak of a child process that makes one
-//! proof, or two at a time (`--no-memory` leaves it out: null).
+//! The circuits are 2 KiB WindowPoSt partitions with `--sectors` sectors. Parameters are cached in `POSTER_TEST_PARAMS`. Above two
+//! sectors they are arbitrary points: all provers must still agree, but the proof does not verify.
 //!
-//! Occupancy of a phase is its CPU time by wall time times cores. On a machine with other work it says little: `runnable` counts the time
-//! in which our threads wanted a core and did not get it as well (Linux: another process had it, or the host of a virtual machine), so that what is missing is time in which they had nothing to do.
-//! Two jobs in flight are two proofs by two threads over the same parameters, against the same two one after another; `throughput` is
-//! the time of these by the time of those (`--no-in-flight` leaves it out: null).
-//!
-//! `--multiples BYTES` gives our prover multiples of its points, in memory that is not part of the peak; `multiplesBytes` says what they took.
+//! - `own` has its points resident. `--multiples BYTES` adds precomputed multiples, which `peakMb` leaves out.
+//! - `streaming` starts each proof with a cold page cache. Its ratios are relative to `own`.
+//! - `peakMb` is measured in a child process. `--no-memory` skips it.
+//! - `occupancy` is CPU time / (wall time · cores). `runnable` also counts time spent waiting for a core, so it holds on a busy machine.
+//! - `twoInFlight.throughput` is the time of two sequential proofs / the time of two concurrent ones. `--no-in-flight` skips it.
 
 #[path = "../tests/common/mod.rs"]
 mod common;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::Arc;
 use std::time::Instant;
 
-use blstrs::Scalar;
-use common::{mapped, shape, Sample};
-use post_prover::{Arithmetic, Circuit, Form, Parameters, Phase, Prover, Randomisers};
+use common::{comparable, mapped, shape, Sample};
+use post_prover::{Arithmetic, Circuit, Phase, Prover};
 use rustix::time::{clock_gettime, ClockId};
 
 fn main() {
@@ -103,8 +96,21 @@ fn parameters(sample: &Sample) -> PathBuf {
     }
 }
 
-fn randomisers() -> (Scalar, Scalar) {
-    (Scalar::from(25), -Scalar::from(7))
+fn open(sample: &Sample, resident: bool, multiples_bytes: u64) -> Prover {
+    let options = post_prover::Options {
+        resident,
+        multiples_bytes,
+        ..Default::default()
+    };
+    Prover::open(&parameters(sample), sample.circuit, options).unwrap()
+}
+
+/// Drops a file from the page cache, as on a machine that is too small to cache it.
+fn evict(path: &Path) {
+    let file = std::fs::File::open(path).unwrap();
+    file.sync_all().unwrap();
+    #[cfg(target_os = "linux")]
+    rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
 }
 
 #[derive(Clone, Copy, Default)]
@@ -193,14 +199,17 @@ fn median(mut values: Vec<f64>) -> f64 {
 }
 
 /// One proof by our prover, timed as a whole and by phases.
-fn own_proof(sample: &Sample, prover: &mut Prover, (r, s): (Scalar, Scalar)) -> Own {
+fn own_proof(sample: &Sample, prover: &Prover) -> Own {
     let watch = Stopwatch::start();
     let mut marks = Vec::new();
     let proof = sample
         .with_blocks(|blocks| {
-            prover.prove(blocks, &Randomisers::new(r, s), &mut |_: Phase| {
-                marks.push(Stopwatch::start())
-            })
+            prover.prove(
+                blocks,
+                &comparable(),
+                &mut |_: Phase| marks.push(Stopwatch::start()),
+                &|_| {},
+            )
         })
         .unwrap();
     marks.push(Stopwatch::start());
@@ -226,35 +235,42 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
         .unwrap_or(if sectors > 100 { 3 } else { 5 });
     let sample = sample(sectors);
     let path = parameters(&sample);
-    let stock_parameters = mapped(path.clone());
     let arithmetic = Arithmetic::detect();
-    let form = Form::new(arithmetic, &sample.circuit, options.multiples);
-    let parameters = Parameters::load(&path, &sample.circuit, &form).unwrap();
-    let parameters = Arc::new(parameters);
-    let mut prover = Prover::new(sample.circuit, Arc::clone(&parameters));
-    let (r, s) = randomisers();
+    let prover = open(&sample, true, options.multiples);
+    let streamer = open(&sample, false, 0);
+    let mut streaming = Vec::new();
+    // The first proof makes the points resident.
+    own_proof(&sample, &prover);
     let mut stock = Vec::new();
     let mut own: Vec<Own> = Vec::new();
     let mut synthesis = Vec::new();
     let mut equal = true;
-    // The first round warms both up and does not count.
-    for round in 0..=repetitions {
+    for _ in 0..repetitions.max(1) {
+        let stock_parameters = mapped(path.clone());
         let watch = Stopwatch::start();
-        let expected = sample.stock(&stock_parameters, r, s);
+        let expected = sample.stock(&stock_parameters, comparable().s);
         let stock_cost = watch.stop();
-        let made = own_proof(&sample, &mut prover, (r, s));
-        equal &= made.proof == expected;
+        let made = own_proof(&sample, &prover);
+        // Mapped pages cannot be evicted.
+        drop(stock_parameters);
+        evict(&path);
+        let streamed = own_proof(&sample, &streamer);
+        streaming.push(streamed.cost);
+        // bellperson always gets a warm cache.
+        std::io::copy(
+            &mut std::fs::File::open(&path).unwrap(),
+            &mut std::io::sink(),
+        )
+        .unwrap();
+        equal &= made.proof == expected && streamed.proof == expected;
         let stock_synthesis = sample.stock_synthesis(cpu_ms);
-        if round == 0 && repetitions > 0 {
-            continue;
-        }
         stock.push(stock_cost);
         own.push(made);
         synthesis.push(stock_synthesis);
     }
     let throughput = options
         .in_flight
-        .then(|| in_flight(&sample, prover, &parameters, repetitions.max(1)));
+        .then(|| in_flight(&sample, &prover, repetitions.max(1)));
     let peak = |which| options.memory.then(|| peak_mb(which, sectors));
     let stock_peak = peak("stock");
     let own_peak = peak("own");
@@ -286,6 +302,8 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
             ((*name).to_string(), values)
         })
         .collect();
+    let [streaming_wall, streaming_cpu] = [|cost: &Cost| cost.wall_ms, |cost: &Cost| cost.cpu_ms]
+        .map(|f| median(streaming.iter().map(f).collect()));
     let json = serde_json::json!({
         "sectors": sectors,
         "constraints": sample.circuit.rows(),
@@ -297,6 +315,10 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
             "wallMs": round(own_wall), "cpuMs": round(own_cpu), "peakMb": own_peak, "synthesisCpuMs": round(synthesis_cpu),
             "occupancy": round(own_occupancy), "runnable": round(own_runnable), "phases": phases,
         },
+        "streaming": {
+            "wallMs": round(streaming_wall), "cpuMs": round(streaming_cpu), "peakMb": peak("streaming"),
+            "ratioWall": round(streaming_wall / own_wall), "ratioCpu": round(streaming_cpu / own_cpu), "target": 1.15,
+        },
         "ratioWall": round(own_wall / stock_wall),
         "ratioCpu": round(own_cpu / stock_cpu),
         "synthesisRatioCpu": round(synthesis_cpu / stock_synthesis_cpu),
@@ -306,7 +328,7 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
         "repetitions": repetitions,
         "threads": cores(),
         "arithmetic": format!("{arithmetic:?}").to_lowercase(),
-        "multiplesBytes": parameters.multiples_bytes(),
+        "multiplesBytes": prover.multiples_bytes(),
     });
     let megabytes = |peak: Option<u64>| peak.map_or("-".to_string(), |peak| peak.to_string());
     let mut text = format!(
@@ -326,41 +348,29 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
     for (name, values) in &phases {
         text += &format!("  {name}: {values}\n");
     }
+    text += &format!("  streaming against resident: {}\n", json["streaming"]);
     text += &format!("  two in flight: {}", json["twoInFlight"]);
     (json, text)
 }
 
 /// Median of the time of two proofs one after another by the time of the same two at once.
-fn in_flight(
-    sample: &Sample,
-    mut first: Prover,
-    parameters: &Arc<Parameters>,
-    repetitions: usize,
-) -> f64 {
-    let mut second = Prover::new(sample.circuit, Arc::clone(parameters));
-    let words = randomisers();
-    let mut ratios = Vec::new();
-    // The first round touches the second prover's memory.
-    for round in 0..=repetitions {
+fn in_flight(sample: &Sample, prover: &Prover, repetitions: usize) -> f64 {
+    let ratio = |_| {
         let watch = Stopwatch::start();
-        own_proof(sample, &mut first, words);
-        own_proof(sample, &mut second, words);
+        own_proof(sample, prover);
+        own_proof(sample, prover);
         let serial = watch.stop();
         let watch = Stopwatch::start();
-        both(sample, &mut first, &mut second);
-        let together = watch.stop();
-        if round > 0 {
-            ratios.push(serial.wall_ms / together.wall_ms);
-        }
-    }
-    median(ratios)
+        both(sample, prover);
+        serial.wall_ms / watch.stop().wall_ms
+    };
+    median((0..repetitions).map(ratio).collect())
 }
 
-fn both(sample: &Sample, first: &mut Prover, second: &mut Prover) {
-    let words = randomisers();
+fn both(sample: &Sample, prover: &Prover) {
     std::thread::scope(|scope| {
-        scope.spawn(|| own_proof(sample, first, words));
-        own_proof(sample, second, words);
+        scope.spawn(|| own_proof(sample, prover));
+        own_proof(sample, prover);
     });
 }
 
@@ -380,31 +390,13 @@ fn peak_mb(which: &str, sectors: usize) -> u64 {
 /// One proof, or two at a time, then the highest resident memory of the process in MB.
 fn child(which: &str, sectors: usize) {
     let sample = sample(sectors);
-    let path = parameters(&sample);
-    let (r, s) = randomisers();
     if which == "stock" {
-        let parameters = mapped(path);
-        sample.stock(&parameters, r, s);
+        sample.stock(&mapped(parameters(&sample)), comparable().s);
     } else {
-        let flat = path.with_extension("flat");
-        let form = sample.form();
-        if Parameters::open(&flat, &path, &sample.circuit, &form).is_err() {
-            let any = |_: &[u8]| Ok(());
-            Parameters::install(&path, &flat, &sample.circuit, &form, &any).unwrap();
-            // Installing touched every page of the source.
-            return child_again(which, sectors);
-        }
-        let parameters = Parameters::open(&flat, &path, &sample.circuit, &form).unwrap();
-        let parameters = Arc::new(parameters);
-        let mut prover = Prover::new(sample.circuit, Arc::clone(&parameters));
+        let prover = open(&sample, which != "streaming", 0);
+        own_proof(&sample, &prover);
         if which == "two" {
-            both(
-                &sample,
-                &mut prover,
-                &mut Prover::new(sample.circuit, parameters),
-            );
-        } else {
-            own_proof(&sample, &mut prover, (r, s));
+            both(&sample, &prover);
         }
     }
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
@@ -419,8 +411,4 @@ fn child(which: &str, sectors: usize) {
                 .ok()
         });
     println!("{}", peak.unwrap_or(0) / 1000);
-}
-
-fn child_again(which: &str, sectors: usize) {
-    println!("{}", peak_mb(which, sectors));
 }

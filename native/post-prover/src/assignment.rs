@@ -1,22 +1,21 @@
-//! Everything that a proof asks of its statement: variables, inputs, and the values of the rows, in reused memory.
+//! The witness of a statement: private variables, public inputs, and the values of A, B and C in each constraint (row).
 
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use rayon::prelude::*;
 
 use crate::circuit::assert_rounds;
-use crate::shared::SharedSlice;
 use crate::synthesis::{synthesize, Block};
 use crate::trace::Trace;
 use crate::{Circuit, ProveError, Signed};
 
 /// The form in which a prover reads private variables.
 pub trait Variable: Copy + Default + Send + Sync {
-    /// A value in this form.
+    /// Converts a field element.
     fn of(value: &Scalar) -> Self;
 }
 
-/// For our multi-exponentiations.
+/// For our MSMs.
 impl Variable for Signed {
     #[inline]
     fn of(value: &Scalar) -> Self {
@@ -24,7 +23,7 @@ impl Variable for Signed {
     }
 }
 
-/// Little-endian numbers, for those of the library.
+/// Little-endian bytes, for bellperson's MSMs.
 impl Variable for [u8; 32] {
     #[inline]
     fn of(value: &Scalar) -> Self {
@@ -32,10 +31,10 @@ impl Variable for [u8; 32] {
     }
 }
 
-/// A circuit with the memory of one statement at a time.
+/// A complete witness, in buffers that are reused between proofs.
 pub struct Assignment<V> {
     circuit: Circuit,
-    /// Values of A, B and C in each row, padded with zeros to the domain of the transforms.
+    /// Values of A, B and C in each row, padded with zeros to the FFT domain.
     pub rows: [Vec<Scalar>; 3],
     /// Private variables.
     pub aux: Vec<V>,
@@ -44,9 +43,8 @@ pub struct Assignment<V> {
 }
 
 impl<V: Variable> Assignment<V> {
-    /// Allocates: 96 bytes per place of the domain, 32 per variable.
+    /// Allocates 96 bytes per domain element and 32 per variable.
     pub fn new(circuit: Circuit) -> Self {
-        assert_rounds();
         let size = 1 << circuit.log_domain();
         Self {
             rows: std::array::from_fn(|_| vec![Scalar::ZERO; size]),
@@ -61,74 +59,88 @@ impl<V: Variable> Assignment<V> {
         &self.circuit
     }
 
-    /// The assignment of the blocks, padded with the last one, in place of what was there: all blocks in parallel, then the rows of the
-    /// inputs. Who took `rows` or `aux` away puts vectors of the same length back first.
+    /// Overwrites the buffers with the witness of `blocks`. A caller that moved `rows` or `aux` out must first put back
+    /// vectors of the same length.
     pub fn synthesize(&mut self, blocks: &[Block<'_>]) -> Result<(), ProveError> {
-        self.check(blocks)?;
-        let circuit = self.circuit;
-        let (rows, aux, inputs) = (
-            circuit.block_rows(),
-            circuit.block_aux(),
-            circuit.block_inputs(),
-        );
-        let [a, b, c] = self.rows.each_mut().map(|v| SharedSlice::new(v));
-        let variables = SharedSlice::new(&mut self.aux);
-        let public = SharedSlice::new(&mut self.inputs[1..]);
-        blocks.par_iter().enumerate().try_for_each(|(i, block)| {
-            // SAFETY: the parts of one block overlap no other's.
-            let trace = unsafe {
-                Trace::new(
-                    a.part(i * rows, rows),
-                    b.part(i * rows, rows),
-                    c.part(i * rows, rows),
-                    variables.part(i * aux, aux),
-                    public.part(i * inputs, inputs),
-                )
-            };
-            synthesize(block, trace)
-        })?;
-        let end = circuit.blocks * rows;
-        for values in &mut self.rows {
-            let (values, rest) = values.split_at_mut(end);
-            pad(values, rows, blocks.len());
-            rest.fill(Scalar::ZERO);
-        }
-        pad(&mut self.aux, aux, blocks.len());
-        pad(&mut self.inputs[1..], inputs, blocks.len());
-        self.rows[0][end..end + self.inputs.len()].copy_from_slice(&self.inputs);
-        Ok(())
-    }
-
-    fn check(&self, blocks: &[Block<'_>]) -> Result<(), ProveError> {
-        let Circuit {
-            blocks: count,
-            challenges,
-            shape,
-        } = self.circuit;
-        let levels = self.circuit.oct_levels() + usize::from(shape.top);
-        let fits = |block: &Block<'_>| {
-            block.inclusions.len() == challenges
-                && block.inclusions.iter().all(|inclusion| {
-                    inclusion.levels.len() == levels
-                        && inclusion
-                            .levels
-                            .iter()
-                            .enumerate()
-                            .all(|(position, level)| {
-                                let binary = shape.top && position == levels - 1;
-                                let siblings = if binary { 1 } else { 7 };
-                                level.siblings.len() == siblings && level.index <= siblings
-                            })
-                })
-        };
-        if blocks.is_empty() || blocks.len() > count || !blocks.iter().all(fits) {
-            return Err(ProveError::Blocks);
-        }
+        let rows = self.rows.each_mut().map(Vec::as_mut_slice);
+        self.inputs = synthesize_into(&self.circuit, blocks, rows, &mut self.aux)?;
         Ok(())
     }
 }
 
-/// The last of the given blocks fills the places behind them.
+/// Synthesizes the blocks in parallel, pads them with the last one, and returns the public inputs.
+///
+/// `rows` receives the values of A, B and C, and `aux` the private variables. Pass an empty slice for an output that is not needed.
+pub(crate) fn synthesize_into<V: Variable>(
+    circuit: &Circuit,
+    blocks: &[Block<'_>],
+    mut rows: [&mut [Scalar]; 3],
+    aux: &mut [V],
+) -> Result<Vec<Scalar>, ProveError> {
+    assert_rounds();
+    check_shape(circuit, blocks)?;
+    let mut inputs = vec![Scalar::ONE; circuit.inputs()];
+    let [mut a, mut b, mut c] = rows
+        .each_mut()
+        .map(|values| values.chunks_mut(circuit.block_rows()));
+    let mut variables = aux.chunks_mut(circuit.block_aux());
+    let traces: Vec<_> = inputs[1..]
+        .chunks_mut(circuit.block_inputs())
+        .map(|inputs| {
+            let [a, b, c] = [a.next(), b.next(), c.next()].map(Option::unwrap_or_default);
+            Trace::new(a, b, c, variables.next().unwrap_or_default(), inputs)
+        })
+        .collect();
+    blocks
+        .par_iter()
+        .zip(traces)
+        .try_for_each(|(block, trace)| synthesize(block, trace))?;
+
+    pad(&mut inputs[1..], circuit.block_inputs(), blocks.len());
+    if !aux.is_empty() {
+        pad(aux, circuit.block_aux(), blocks.len());
+    }
+    let end = circuit.blocks * circuit.block_rows();
+    for values in rows.iter_mut().filter(|values| !values.is_empty()) {
+        pad(&mut values[..end], circuit.block_rows(), blocks.len());
+        values[end..].fill(Scalar::ZERO);
+    }
+    // bellperson appends the constraint input · 0 = 0 for each public input.
+    if !rows[0].is_empty() {
+        rows[0][end..end + inputs.len()].copy_from_slice(&inputs);
+    }
+    Ok(inputs)
+}
+
+fn check_shape(circuit: &Circuit, blocks: &[Block<'_>]) -> Result<(), ProveError> {
+    let Circuit {
+        blocks: count,
+        challenges,
+        shape,
+    } = *circuit;
+    let levels = circuit.oct_levels() + usize::from(shape.top);
+    let fits = |block: &Block<'_>| {
+        block.inclusions.len() == challenges
+            && block.inclusions.iter().all(|inclusion| {
+                inclusion.levels.len() == levels
+                    && inclusion
+                        .levels
+                        .iter()
+                        .enumerate()
+                        .all(|(position, level)| {
+                            let binary = shape.top && position == levels - 1;
+                            let siblings = if binary { 1 } else { 7 };
+                            level.siblings.len() == siblings && level.index <= siblings
+                        })
+            })
+    };
+    if blocks.is_empty() || blocks.len() > count || !blocks.iter().all(fits) {
+        return Err(ProveError::Blocks);
+    }
+    Ok(())
+}
+
+/// Fills the remaining blocks with copies of the last given one.
 fn pad<T: Copy + Send + Sync>(values: &mut [T], block: usize, given: usize) {
     let (written, rest) = values.split_at_mut(given * block);
     let last = &written[(given - 1) * block..];

@@ -3,7 +3,7 @@
 use crate::group::Affine;
 use crate::lanes::Lanes;
 
-/// Additions that share an inversion. More cost cache, fewer leave more of the inversion on each.
+/// Additions per inversion. A larger batch amortizes the inversion better but needs more cache.
 pub(crate) const BATCH: usize = 1024;
 
 /// `target += source`, or `-= source`. Targets of one batch are distinct, and no source is one of them.
@@ -14,12 +14,12 @@ pub(crate) struct Addition<P> {
     pub(crate) negative: bool,
 }
 
-/// Memory of one thread's batches, and its two spare points to fill up the lanes with.
+/// Scratch memory for one thread's batches. Two spare points fill unused lanes.
 pub(crate) struct Batch<L: Lanes> {
     pub(crate) additions: Vec<Addition<L::Point>>,
     differences: Vec<L::Value>,
     products: Vec<L::Value>,
-    /// Targets that the last flush made infinite. What they hold is undefined.
+    /// Targets that became the point at infinity in the last flush. Their content is undefined.
     pub(crate) vanished: Vec<*mut L::Point>,
     spare: Box<[L::Point; 2]>,
 }
@@ -27,7 +27,7 @@ pub(crate) struct Batch<L: Lanes> {
 impl<L: Lanes> Batch<L> {
     pub(crate) fn new() -> Self {
         let mut spare = Box::new([L::Point::ZERO; 2]);
-        // Not on the curve: nobody reads the sum. Only their x must differ.
+        // The spare points' sum is never read, so they only need different x coordinates.
         spare[1].elements()[0][0] = 1;
         Self {
             additions: Vec::with_capacity(BATCH + L::COUNT),
@@ -41,7 +41,7 @@ impl<L: Lanes> Batch<L> {
     /// Does all additions.
     ///
     /// # Safety
-    /// The processor must have the instructions of `L`; the pointers must be valid and as [`Addition`] says.
+    /// The CPU must support `L`. The pointers must be valid and follow the rule of [`Addition`].
     #[inline(always)] // into a function that enables the instructions
     pub(crate) unsafe fn flush(&mut self) {
         self.vanished.clear();
@@ -67,7 +67,7 @@ impl<L: Lanes> Batch<L> {
             self.differences.resize(groups, L::one());
             self.products.resize(groups + 1, L::one());
         }
-        // That of the differences before i is at i.
+        // products[i] is the product of the differences before i.
         let products = self.products.as_mut_ptr();
         *products = L::one();
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate() {
@@ -87,7 +87,7 @@ impl<L: Lanes> Batch<L> {
         };
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate().rev() {
             let (targets, sources, negative) = gather::<L>(group);
-            // The product before this difference is of no more use, and makes room for its inverse.
+            // This prefix product is no longer needed, so the difference's inverse overwrites it.
             let product = products.add(i);
             L::multiply(product, &raw const inverse, product);
             L::multiply(&raw mut inverse, &raw const inverse, &self.differences[i]);
@@ -113,7 +113,7 @@ impl<L: Lanes> Batch<L> {
         }
     }
 
-    /// One addition without the shared inversion: of equal or opposite points.
+    /// Adds equal or opposite points, which the batch formula cannot handle.
     #[cold]
     unsafe fn add_alone(&mut self, addition: &Addition<L::Point>) {
         let mut target = *addition.target;
@@ -136,7 +136,7 @@ impl<L: Lanes> Batch<L> {
     }
 }
 
-/// Pointers of a group's lanes (the first `COUNT`), and the bits of the negative ones.
+/// The pointers of one group of lanes, and a bit mask of the negated sources.
 #[inline(always)]
 fn gather<L: Lanes>(
     group: &[Addition<L::Point>],

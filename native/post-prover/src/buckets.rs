@@ -1,215 +1,163 @@
-//! The sum of one round over a range of terms: points go to their buckets, and the buckets are summed up.
+//! The buckets of an MSM. Each bucket is one affine point, and additions run in batches that share an inversion.
 
-use std::ops::Range;
+use std::collections::HashMap;
 
 use crate::batch::{Addition, Batch, BATCH};
 use crate::group::Affine;
+use crate::ifma;
 use crate::lanes::Lanes;
-use crate::multiexp::{Pattern, Plan, Terms};
-use crate::Signed;
 
-/// One thread's buckets, kept from task to task.
-pub(crate) struct Worker<P: Affine> {
-    buckets: Vec<P>,
-    states: Vec<State>,
-    /// Terms whose bucket was in use, to be tried again behind the next flush.
-    deferred: Vec<(*const P, i32)>,
-    /// Sums of points of which too many meant one bucket; as long as `buckets` once it is needed.
-    overflow: Vec<Option<P::Sum>>,
-}
-
-/// Deferred terms per worker. Bits would make the list as long as the circuit; but the values of equal subtrees and of padding come again
-/// within a batch by hundreds, and a bucket that overflows costs an inversion.
+/// Most terms that may wait for a busy bucket. Repeated values arrive by the hundred within one batch, and each bucket that
+/// overflows costs an inversion. Without a bound, the list could grow as long as the circuit.
 const DEFERRED: usize = 4096;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum State {
     Empty,
     Filled,
-    /// In the current batch.
+    /// The current batch adds to this bucket.
     Busy,
 }
 
-impl<P: Affine> Default for Worker<P> {
-    fn default() -> Self {
-        Self {
-            buckets: Vec::new(),
-            states: Vec::new(),
-            deferred: Vec::new(),
-            overflow: Vec::new(),
-        }
-    }
+/// The buckets of one task. The unsafe methods require that the CPU supports `L` and that all points are in `L`'s form.
+pub(crate) struct Buckets<'a, L: Lanes> {
+    points: Vec<L::Point>,
+    states: Vec<State>,
+    batch: Batch<L>,
+    batch_limit: usize,
+    /// Terms whose bucket was busy. They are retried after the next flush.
+    deferred: Vec<(&'a L::Point, i32)>,
+    /// Jacobian sums of the terms that did not fit into `deferred`, by bucket.
+    overflow: HashMap<usize, <L::Point as Affine>::Sum>,
 }
 
-impl<P: Affine> Worker<P> {
-    /// Σ digit · base of one round over a range of the terms.
-    ///
-    /// # Safety
-    /// The processor must have the instructions of `L`, and the bases must be in its form.
-    #[inline(always)] // into a function that enables the instructions
-    pub(crate) unsafe fn round_sum<L: Lanes<Point = P>>(
-        &mut self,
-        plan: &Plan,
-        terms: &[Terms<'_, P>],
-        round: usize,
-        range: &Range<usize>,
-    ) -> P::Sum {
-        let buckets = plan.windows.buckets();
-        self.buckets.resize(buckets, P::ZERO);
-        self.states.clear();
-        self.states.resize(buckets, State::Empty);
-        self.overflow.clear();
-        let mut batch = Batch::<L>::new();
-        // Few buckets are soon all in use.
-        let limit = BATCH.min(buckets / 8).max(L::COUNT);
-        let mut start = 0;
-        for terms in terms {
-            let end = start + terms.bases.len();
-            let from = range.start.clamp(start, end) - start;
-            let to = range.end.clamp(start, end) - start;
-            let multiples = plan.windows.multiples();
-            let bases =
-                terms.bases.points[from * multiples..to * multiples].chunks_exact(multiples);
-            match terms.pattern {
-                None => {
-                    for (base, scalar) in bases.zip(&terms.scalars[from..to]) {
-                        self.put(&mut batch, limit, plan, base, scalar, round);
-                    }
-                }
-                Some(Pattern { offsets, block }) => {
-                    let mut first = from / offsets.len() * block;
-                    let mut within = from % offsets.len();
-                    for base in bases {
-                        let scalar = &terms.scalars[first + offsets[within] as usize];
-                        self.put(&mut batch, limit, plan, base, scalar, round);
-                        within += 1;
-                        if within == offsets.len() {
-                            within = 0;
-                            first += block;
-                        }
-                    }
-                }
-            }
-            start = end;
-        }
-        self.finish(&mut batch);
-        self.sum_buckets(plan, &mut batch)
-    }
-
-    /// One term with the multiples of its base; flushes a batch that is full.
-    #[inline(always)]
-    unsafe fn put<L: Lanes<Point = P>>(
-        &mut self,
-        batch: &mut Batch<L>,
-        limit: usize,
-        plan: &Plan,
-        base: &[P],
-        scalar: &Signed,
-        round: usize,
-    ) {
-        let mut window = round;
-        for point in base {
-            // The last multiple may have fewer windows than there are rounds.
-            if window >= plan.windows.count {
-                return;
-            }
-            self.try_put::<L>(batch, point, plan.digit(scalar, window));
-            if batch.additions.len() >= limit {
-                self.flush(batch);
-            }
-            window += plan.windows.rounds;
+impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
+    pub(crate) fn new(count: usize) -> Self {
+        Self {
+            points: vec![P::ZERO; count],
+            states: vec![State::Empty; count],
+            batch: Batch::new(),
+            // With few buckets, a large batch would make most of them busy.
+            batch_limit: BATCH.min(count / 8).max(L::COUNT),
+            deferred: Vec::new(),
+            overflow: HashMap::new(),
         }
     }
 
+    /// Adds `base` to bucket |digit| - 1, negated if the digit is negative. A zero digit adds nothing.
     #[inline(always)]
-    unsafe fn try_put<L: Lanes<Point = P>>(
-        &mut self,
-        batch: &mut Batch<L>,
-        base: *const P,
-        digit: i32,
-    ) {
+    pub(crate) unsafe fn add(&mut self, base: &'a P, digit: i32) {
         if digit == 0 {
             return;
         }
+        self.enqueue(base, digit);
+        if self.batch.additions.len() >= self.batch_limit {
+            self.flush();
+        }
+    }
+
+    #[inline(always)]
+    fn enqueue(&mut self, base: &'a P, digit: i32) {
         let bucket = digit.unsigned_abs() as usize - 1;
         match self.states[bucket] {
             State::Filled => {
                 self.states[bucket] = State::Busy;
-                let target = &raw mut self.buckets[bucket];
+                let target = &raw mut self.points[bucket];
                 prefetch(target);
-                batch.additions.push(Addition {
+                prefetch(base);
+                self.batch.additions.push(Addition {
                     target,
                     source: base,
                     negative: digit < 0,
                 });
             }
             State::Empty => {
-                self.buckets[bucket] = *base;
+                self.points[bucket] = *base;
                 if digit < 0 {
-                    self.buckets[bucket].negate();
+                    self.points[bucket].negate();
                 }
                 self.states[bucket] = State::Filled;
             }
             State::Busy if self.deferred.len() < DEFERRED => self.deferred.push((base, digit)),
-            State::Busy => self.overflow::<L>(&*base, digit),
+            State::Busy => self.add_to_overflow(base, digit),
         }
     }
 
     #[inline(never)]
-    fn overflow<L: Lanes<Point = P>>(&mut self, base: &P, digit: i32) {
+    fn add_to_overflow(&mut self, base: &P, digit: i32) {
         let mut point = *base;
         L::export(&mut point);
         if digit < 0 {
             point.negate();
         }
-        if self.overflow.is_empty() {
-            self.overflow.resize(self.buckets.len(), None);
-        }
         let bucket = digit.unsigned_abs() as usize - 1;
-        let sum = self.overflow[bucket].get_or_insert_with(P::infinity);
+        let sum = self.overflow.entry(bucket).or_insert_with(P::infinity);
         P::add_point(sum, &point);
     }
 
-    /// Does the batch, and begins the next one with the deferred terms.
+    /// Runs the batch and starts the next one with the deferred terms.
     #[inline(always)]
-    unsafe fn flush<L: Lanes<Point = P>>(&mut self, batch: &mut Batch<L>) {
-        let start = self.buckets.as_ptr();
-        for addition in &batch.additions {
+    unsafe fn flush(&mut self) {
+        let start = self.points.as_ptr();
+        for addition in &self.batch.additions {
             let bucket = addition.target.cast_const().offset_from(start) as usize;
             self.states[bucket] = State::Filled;
         }
-        batch.flush();
-        for vanished in &batch.vanished {
+        self.batch.flush();
+        for vanished in &self.batch.vanished {
             let bucket = vanished.cast_const().offset_from(start) as usize;
             self.states[bucket] = State::Empty;
         }
         for (base, digit) in std::mem::take(&mut self.deferred) {
-            self.try_put(batch, base, digit);
+            self.enqueue(base, digit);
         }
     }
 
-    /// The last batches. What then still waits is many terms of few buckets.
+    /// Completes all pending additions.
     #[inline(always)]
-    unsafe fn finish<L: Lanes<Point = P>>(&mut self, batch: &mut Batch<L>) {
+    unsafe fn finish(&mut self) {
         for _ in 0..4 {
-            self.flush(batch);
+            self.flush();
         }
+        // The remaining terms crowd into a few buckets, so batches would be too small to pay for their inversion.
         for (base, digit) in std::mem::take(&mut self.deferred) {
-            self.overflow::<L>(&*base, digit);
+            self.add_to_overflow(base, digit);
         }
-        self.flush(batch);
+        self.flush();
+        for (bucket, mut sum) in self.overflow.drain() {
+            if self.states[bucket] == State::Filled {
+                let mut point = self.points[bucket];
+                L::export(&mut point);
+                P::add_point(&mut sum, &point);
+            }
+            self.states[bucket] = State::Empty;
+            if let Some(mut point) = P::to_affine(&sum) {
+                L::import(&mut point);
+                self.points[bucket] = point;
+                self.states[bucket] = State::Filled;
+            }
+        }
     }
 
-    /// Σ (index + 1) · bucket. The buckets are cut into segments that are summed side by side: from the top, a sum of buckets and a sum
-    /// of those sums.
+    /// Each bucket's point, fully reduced so that it can serve as a base. `None` is the point at infinity.
     #[inline(always)]
-    unsafe fn sum_buckets<L: Lanes<Point = P>>(
-        &mut self,
-        plan: &Plan,
-        batch: &mut Batch<L>,
-    ) -> P::Sum {
-        self.merge_overflow::<L>();
-        let buckets = plan.windows.buckets();
+    pub(crate) unsafe fn into_points(mut self) -> impl Iterator<Item = Option<P>> {
+        self.finish();
+        self.points
+            .into_iter()
+            .zip(self.states)
+            .map(|(mut point, state)| {
+                point.elements().iter_mut().for_each(ifma::reduce_fully);
+                (state == State::Filled).then_some(point)
+            })
+    }
+
+    /// The bucket reduction: Σ (index + 1) · bucket. The running sums of many segments advance together, so that they can be batched.
+    #[inline(always)]
+    pub(crate) unsafe fn weighted_sum(mut self) -> P::Sum {
+        self.finish();
+        let batch = &mut self.batch;
+        let buckets = self.points.len();
         let segments = (buckets / 32).clamp(buckets.min(16), 256);
         let length = buckets / segments;
         let mut sums = Segments::<P>::new(segments);
@@ -218,7 +166,7 @@ impl<P: Affine> Worker<P> {
             for segment in 0..segments {
                 let bucket = segment * length + offset;
                 if self.states[bucket] == State::Filled {
-                    sums.add(segment, &self.buckets[bucket], batch);
+                    sums.add(segment, &self.points[bucket], batch);
                 }
             }
             sums.flush(batch);
@@ -244,26 +192,9 @@ impl<P: Affine> Worker<P> {
         P::add(&mut total, &weighted);
         total
     }
-
-    fn merge_overflow<L: Lanes<Point = P>>(&mut self) {
-        for (bucket, overflow) in self.overflow.iter().enumerate() {
-            let Some(mut sum) = *overflow else { continue };
-            if self.states[bucket] == State::Filled {
-                let mut point = self.buckets[bucket];
-                L::export(&mut point);
-                P::add_point(&mut sum, &point);
-            }
-            self.states[bucket] = State::Empty;
-            if let Some(mut point) = P::to_affine(&sum) {
-                L::import(&mut point);
-                self.buckets[bucket] = point;
-                self.states[bucket] = State::Filled;
-            }
-        }
-    }
 }
 
-/// Sums of one point per segment.
+/// One running sum per segment.
 struct Segments<P> {
     points: Vec<P>,
     present: Vec<bool>,

@@ -1,21 +1,21 @@
-//! The shape of a PoSt circuit: how many sector blocks, and what one block holds.
+//! The dimensions of a PoSt circuit.
 //!
-//! A partition is one block per sector, repeated; blocks share nothing but the constant one. So whatever is known of one block is known
-//! of the circuit: counts of rows and variables, and which variables occur in the A and B polynomials (their density).
+//! A circuit repeats one block of constraints per sector. Blocks share only the constant one, so all counts follow from
+//! one block.
 
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use frames::{PostKind, ProofType, Shape};
 
 use crate::density::Density;
 
-/// What fixes a circuit.
+/// The values that define a circuit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Circuit {
-    /// Sector blocks. Winning PoSt has one per challenge, all of the same sector.
+    /// Sector blocks. WinningPoSt has one per challenge, all for the same sector.
     pub blocks: usize,
     /// Inclusion proofs in a block.
     pub challenges: usize,
-    /// Tree over the sector.
+    /// Shape of the sector's Merkle tree.
     pub shape: Shape,
 }
 
@@ -33,7 +33,7 @@ impl Circuit {
         }
     }
 
-    /// Oct levels of one path.
+    /// Arity-8 levels in one path.
     pub fn oct_levels(&self) -> usize {
         self.shape.base_levels + usize::from(self.shape.sub)
     }
@@ -42,7 +42,8 @@ impl Circuit {
     pub fn block_rows(&self) -> usize {
         let path =
             self.oct_levels() * OCT_LEVEL.rows + usize::from(self.shape.top) * BINARY_LEVEL.rows;
-        // comm_r made public, its hash, their equality; per challenge the packed index made public and the root's equality.
+        // The block exposes comm_r and compares it with a hash. Each challenge exposes its leaf index and compares its
+        // root.
         2 + poseidon_len(3) + self.challenges * (path + 2)
     }
 
@@ -68,18 +69,18 @@ impl Circuit {
         self.blocks * self.block_aux()
     }
 
-    /// Rows with the one that the prover adds per public input.
+    /// Constraints, including the one that the prover adds per public input.
     pub fn rows(&self) -> usize {
         self.blocks * self.block_rows() + self.inputs()
     }
 
-    /// log2 of the domain of the transforms.
+    /// log2 of the FFT domain's size.
     pub fn log_domain(&self) -> u32 {
         self.rows().next_power_of_two().trailing_zeros()
     }
 
-    /// Points of h, l, a, b_g1 and b_g2 in the parameters of this circuit: as many as the density says, since points of variables that do
-    /// not occur are left out.
+    /// Lengths of the queries h, l, a, b_g1 and b_g2. The parameters omit the points of variables that do not occur in
+    /// A or B.
     pub fn parameter_counts(&self) -> [usize; 5] {
         let density = Density::of(self);
         let b = 1 + self.blocks * density.b.len();
@@ -110,8 +111,8 @@ const BINARY_LEVEL: Level = Level {
     aux: 1 + 1 + 2 + poseidon_len(3),
 };
 
-/// Rows, and variables, of one Poseidon of this width: an S-box has four (input, square, fourth, fifth power); those of the first round
-/// take variables as input, and that of the constant lane has none; one for the result.
+/// Constraints of one Poseidon hash, which equal its variables. An S-box has four: input, square, fourth and fifth
+/// power. First-round S-boxes reuse their input variable, and the constant lane's needs none. The result adds one.
 const fn poseidon_len(width: usize) -> usize {
     let partial_rounds = match width {
         3 => 55,
@@ -121,7 +122,7 @@ const fn poseidon_len(width: usize) -> usize {
     3 * (width - 1) + 4 * (7 * width + partial_rounds) + 1
 }
 
-/// Panics when the hashing library has other numbers of rounds than this crate counts with.
+/// Panics if neptune's round counts differ from those assumed here.
 pub(crate) fn assert_rounds() {
     assert_eq!(
         (

@@ -1,10 +1,10 @@
-//! The two groups, as far as multi-exponentiation needs them: affine points as plain words, and blst's Jacobian sums.
+//! G1 and G2 as the MSM needs them: affine points as plain words, and blst's Jacobian points for sums.
 
 use blst::*;
 
 /// A point in affine coordinates: x then y, each coordinate's words little-endian. Never the point at infinity.
 ///
-/// The words are in Montgomery form with the factor 2^384 (blst's) or 2^416 (that of [`crate::ifma`]); who holds points knows which.
+/// The words are in Montgomery form with the factor 2^384 (blst) or 2^416 ([`crate::ifma`]). The type does not record which.
 pub trait Affine: Copy + Send + Sync + PartialEq + 'static {
     /// Words of one coordinate.
     const WORDS: usize;
@@ -21,7 +21,7 @@ pub trait Affine: Copy + Send + Sync + PartialEq + 'static {
     fn infinity() -> Self::Sum;
     /// `sum += point`, the point in blst's form.
     fn add_point(sum: &mut Self::Sum, point: &Self);
-    /// `sum += other`, whatever they are.
+    /// `sum += other`, also for equal points and the point at infinity.
     fn add(sum: &mut Self::Sum, other: &Self::Sum);
     /// `sum *= 2^count`.
     fn double(sum: &mut Self::Sum, count: usize);

@@ -4,17 +4,19 @@
 //! below 2^16 p stays below 1.01 p without a final subtraction, and sums need reduction only before they are stored. Stored points are
 //! packed into the six words that blst uses, with x reduced (but for a chance of 2^-33) and y below 2p.
 
-use crate::buckets::Worker;
-use crate::group::{Affine, G1, G2};
-use crate::multiexp::{Plan, Terms};
-use std::ops::Range;
-
 use blst::{blst_fp, blst_fp_from_uint64, blst_fp_inverse, blst_fp_mul};
+
+use crate::lanes::{Curve, Kernel};
 
 #[cfg(target_arch = "x86_64")]
 mod eight;
 #[cfg(target_arch = "x86_64")]
 mod points;
+
+#[cfg(not(target_arch = "x86_64"))]
+pub(crate) use crate::plain::{PlainG1 as IfmaG1, PlainG2 as IfmaG2};
+#[cfg(target_arch = "x86_64")]
+pub(crate) use points::{IfmaG1, IfmaG2};
 
 /// Whether this processor has the instructions.
 #[cfg(target_arch = "x86_64")]
@@ -28,60 +30,13 @@ pub(crate) fn is_available() -> bool {
     false
 }
 
-/// Only where [`is_available`] said yes.
+/// Runs a kernel with the IFMA instructions enabled.
 ///
 /// # Safety
-/// As for [`Worker::round_sum`].
-#[cfg(target_arch = "x86_64")]
-#[target_feature(enable = "avx512f,avx512ifma")]
-pub(crate) unsafe fn round_sum_g1(
-    worker: &mut Worker<G1>,
-    plan: &Plan,
-    terms: &[Terms<'_, G1>],
-    round: usize,
-    range: &Range<usize>,
-) -> <G1 as Affine>::Sum {
-    worker.round_sum::<points::IfmaG1>(plan, terms, round, range)
-}
-
-/// Only where [`is_available`] said yes.
-///
-/// # Safety
-/// As for [`Worker::round_sum`].
-#[cfg(target_arch = "x86_64")]
-#[target_feature(enable = "avx512f,avx512ifma")]
-pub(crate) unsafe fn round_sum_g2(
-    worker: &mut Worker<G2>,
-    plan: &Plan,
-    terms: &[Terms<'_, G2>],
-    round: usize,
-    range: &Range<usize>,
-) -> <G2 as Affine>::Sum {
-    worker.round_sum::<points::IfmaG2>(plan, terms, round, range)
-}
-
-/// Only where [`is_available`] said yes.
-#[cfg(not(target_arch = "x86_64"))]
-pub(crate) unsafe fn round_sum_g1(
-    _: &mut Worker<G1>,
-    _: &Plan,
-    _: &[Terms<'_, G1>],
-    _: usize,
-    _: &Range<usize>,
-) -> <G1 as Affine>::Sum {
-    unreachable!("never chosen on this processor")
-}
-
-/// Only where [`is_available`] said yes.
-#[cfg(not(target_arch = "x86_64"))]
-pub(crate) unsafe fn round_sum_g2(
-    _: &mut Worker<G2>,
-    _: &Plan,
-    _: &[Terms<'_, G2>],
-    _: usize,
-    _: &Range<usize>,
-) -> <G2 as Affine>::Sum {
-    unreachable!("never chosen on this processor")
+/// [`is_available`] must be true.
+#[cfg_attr(target_arch = "x86_64", target_feature(enable = "avx512f,avx512ifma"))]
+pub(crate) unsafe fn run<P: Curve, K: Kernel<P>>(kernel: K) -> K::Output {
+    kernel.run::<P::Ifma>()
 }
 
 /// From Montgomery form with 2^384 into that with 2^416.
@@ -97,9 +52,7 @@ pub(crate) fn export(element: &mut [u64; 6]) {
         unsafe { blst_fp_inverse(&mut inverse, &power_of_two(32)) };
         inverse
     });
-    while !is_below(element, &MODULUS) {
-        subtract_modulus(element);
-    }
+    reduce_fully(element);
     multiply_by(element, &FACTOR);
 }
 
@@ -128,8 +81,16 @@ const MODULUS: [u64; 6] = [
     0x1a01_11ea_397f_e69a,
 ];
 
-fn is_below(a: &[u64; 6], b: &[u64; 6]) -> bool {
-    a.iter().rev().lt(b.iter().rev())
+#[inline]
+pub(crate) fn is_reduced(element: &[u64; 6]) -> bool {
+    element.iter().rev().lt(MODULUS.iter().rev())
+}
+
+/// Brings a lazily reduced element below the modulus.
+pub(crate) fn reduce_fully(element: &mut [u64; 6]) {
+    while !is_reduced(element) {
+        subtract_modulus(element);
+    }
 }
 
 fn subtract_modulus(element: &mut [u64; 6]) {

@@ -1,13 +1,80 @@
-//! What the addition of many affine points asks of field arithmetic, one or several elements at a time.
+//! The field arithmetic behind batched point additions, and the choice between its implementations.
 
-use crate::group::Affine;
+use crate::group::{Affine, G1, G2};
+use crate::ifma::{self, IfmaG1, IfmaG2};
+use crate::plain::{PlainG1, PlainG2};
 
-/// Field arithmetic on `COUNT` elements side by side. Results are written into place: a copy of what was just written word by word
-/// stalls the processor.
+/// The instruction set for field arithmetic. It determines the Montgomery form of the points.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Arithmetic {
+    /// blst, on any CPU.
+    Plain,
+    /// Eight lanes with AVX-512 IFMA.
+    Ifma,
+}
+
+impl Arithmetic {
+    /// The fastest that this CPU supports.
+    pub fn detect() -> Self {
+        if ifma::is_available() {
+            Self::Ifma
+        } else {
+            Self::Plain
+        }
+    }
+
+    /// Converts a point from blst's form to the form of this arithmetic.
+    pub(crate) fn import<P: Affine>(self, point: &mut P) {
+        if self == Self::Ifma {
+            point.elements().iter_mut().for_each(ifma::import);
+        }
+    }
+
+    /// Runs a kernel whose points are in the form of this arithmetic.
+    pub(crate) fn run<P: Curve, K: Kernel<P>>(self, kernel: K) -> K::Output {
+        assert!(self == Self::Plain || ifma::is_available());
+        // SAFETY: the CPU supports the instructions.
+        unsafe {
+            match self {
+                Self::Plain => kernel.run::<P::Plain>(),
+                Self::Ifma => ifma::run(kernel),
+            }
+        }
+    }
+}
+
+/// A computation on points that works with either arithmetic.
+pub(crate) trait Kernel<P> {
+    type Output;
+
+    /// Must be `#[inline(always)]`, so that it is compiled with the instructions that its caller enables.
+    ///
+    /// # Safety
+    /// The CPU must support the instructions of `L`.
+    unsafe fn run<L: Lanes<Point = P>>(self) -> Self::Output;
+}
+
+/// A group with its implementation for each arithmetic.
+pub(crate) trait Curve: Affine {
+    type Plain: Lanes<Point = Self>;
+    type Ifma: Lanes<Point = Self>;
+}
+
+impl Curve for G1 {
+    type Plain = PlainG1;
+    type Ifma = IfmaG1;
+}
+
+impl Curve for G2 {
+    type Plain = PlainG2;
+    type Ifma = IfmaG2;
+}
+
+/// Field arithmetic on `COUNT` elements at once. Results are written in place, because copying freshly written words
+/// stalls the CPU.
 ///
 /// # Safety
-/// Implementations may use instructions that the processor lacks: whoever calls checks first. Pointers must be valid points in the
-/// implementation's form.
+/// The caller must check that the CPU supports the implementation. Pointers must address valid points in its form.
 pub(crate) trait Lanes: 'static {
     /// The group whose coordinates these are.
     type Point: Affine;
@@ -18,11 +85,11 @@ pub(crate) trait Lanes: 'static {
 
     /// One in every lane.
     unsafe fn one() -> Self::Value;
-    /// `out = a · b`; any of them may be the same.
+    /// `out = a · b`. The pointers may alias.
     unsafe fn multiply(out: *mut Self::Value, a: *const Self::Value, b: *const Self::Value);
     /// Inverse of each lane; `None` if one is zero.
     unsafe fn invert(a: &Self::Value) -> Option<Self::Value>;
-    /// x of each source less x of its target.
+    /// Each source's x minus its target's x.
     unsafe fn difference(
         out: &mut Self::Value,
         targets: &[*mut Self::Point],

@@ -1,351 +1,267 @@
-//! Groth16 parameters, decoded once.
+//! Supplies the points of a `.params` file to the prover, one chunk at a time.
 //!
-//! A `.params` file is turned into one flat image: a header and the points as multi-exponentiation reads them, each followed by its
-//! multiples where memory is given to them. The image lies in memory, or in a file that all processes of a machine map and share.
+//! A streaming prover reads each chunk once per proof and drops it after use. A resident prover does the same in its first proof,
+//! but keeps the decoded chunks. In both modes a thread reads the next chunk while the prover works on the current one.
 
-use std::fs::File;
-use std::io;
-use std::ops::{Deref, Range};
-use std::path::Path;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::sync::mpsc::sync_channel;
+use std::sync::OnceLock;
+use std::thread;
 
-use blake2b_simd::Params as Blake2b;
-use memmap2::{Mmap, MmapMut};
 use rayon::prelude::*;
 
+use crate::buffer::{Buffer, Pod};
+use crate::error::{bad_parameters, ProveError};
 use crate::group::{Affine, G1, G2};
-use crate::source::{decode_point, point_bytes, Key, Source};
-use crate::windows::{Bases, Windows};
-use crate::{Arithmetic, Circuit};
+use crate::params_file::{decode, Key, ParamsFile, Query};
+use crate::windows::Windows;
+use crate::{Arithmetic, Circuit, Density};
 
-/// Parameters of one circuit in one form.
-pub struct Parameters {
-    image: Image,
-    sections: Sections,
-}
+/// Points that one task decodes.
+const DECODE_POINTS: usize = 1024;
 
-/// How points are kept.
+/// How a prover holds its points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Form {
-    /// Who reads them.
+pub struct Options {
+    /// The field arithmetic to use.
     pub arithmetic: Arithmetic,
-    /// Most rounds of a sum, see [`Windows`]: the fewer, the more multiples. Without a bound there are none.
-    rounds: Option<usize>,
+    /// Keep decoded points in memory between proofs.
+    pub resident: bool,
+    /// Memory for precomputed multiples of resident points. Multiples speed up small MSMs.
+    pub multiples_bytes: u64,
+    /// Largest chunk. Streaming holds two chunks, and every chunk costs one bucket reduction per window.
+    pub chunk_bytes: usize,
 }
 
-impl Form {
-    /// Multiples make a sum cheaper, the more the smaller it is: as many as fit into `bytes`, which they take beside the points themselves.
-    pub fn new(arithmetic: Arithmetic, circuit: &Circuit, bytes: u64) -> Self {
-        let form = |rounds| Self { arithmetic, rounds };
-        let len = |form: &Self| Sections::new(circuit, form).image_len() as u64;
-        let none = form(None);
-        let least = len(&none);
-        // So many rounds that nothing has multiples are none's.
-        let fits = |form: &Self| (least + 1..=least + bytes).contains(&len(form));
-        let mut bounds = (1..Windows::ROUNDS_MAX).map(|rounds| form(Some(rounds)));
-        bounds.find(fits).unwrap_or(none)
-    }
-
-    /// Most rounds of a sum, if points have multiples.
-    pub fn rounds(&self) -> Option<usize> {
-        self.rounds
-    }
-}
-
-/// Why parameters are refused.
-#[derive(Debug)]
-pub enum ParametersError {
-    /// The file cannot be read or written.
-    Io(io::Error),
-    /// The file is not what the circuit needs.
-    Refused(String),
-}
-
-enum Image {
-    Memory(MmapMut),
-    File(Mmap),
-}
-
-impl Deref for Image {
-    type Target = [u8];
-
-    fn deref(&self) -> &[u8] {
-        match self {
-            Self::Memory(map) => map,
-            Self::File(map) => map,
-        }
-    }
-}
-
-/// Head of an image: magic, form, counts, rounds and shifts of the multiples if there are any, digest of the source, digest of the points, key. One page, so that points are
-/// aligned.
-const HEADER: usize = 4096;
-const MAGIC: &[u8; 8] = b"PPFLAT01";
-pub(crate) const SOURCE_DIGEST: usize = 64;
-pub(crate) const POINTS_DIGEST: usize = 128;
-const KEY: usize = 192;
-
-/// The five vectors, in the order of the file.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Sections {
-    form: Form,
-    counts: [usize; 5],
-    windows: [Windows; 5],
-}
-
-impl Sections {
-    /// What the circuit's density asks for.
-    pub(crate) fn new(circuit: &Circuit, form: &Form) -> Self {
-        let counts = circuit.parameter_counts();
+impl Default for Options {
+    fn default() -> Self {
         Self {
-            form: *form,
-            counts,
-            windows: counts.map(|count| Windows::new(count, form.rounds)),
+            arithmetic: Arithmetic::detect(),
+            resident: false,
+            multiples_bytes: 0,
+            chunk_bytes: 1 << 30,
         }
-    }
-
-    /// Points per base of a section.
-    pub(crate) fn multiples(&self, section: usize) -> usize {
-        self.windows[section].multiples()
-    }
-
-    /// Bytes of a section in the image.
-    fn range(&self, section: usize) -> Range<usize> {
-        let len =
-            |section: usize| self.counts[section] * self.multiples(section) * point_bytes(section);
-        let start = HEADER + (0..section).map(len).sum::<usize>();
-        start..start + len(section)
-    }
-
-    pub(crate) fn image_len(&self) -> usize {
-        self.range(4).end
-    }
-
-    fn head(&self) -> [u8; SOURCE_DIGEST] {
-        let mut head = [0; SOURCE_DIGEST];
-        head[..8].copy_from_slice(MAGIC);
-        let factor = match self.form.arithmetic {
-            Arithmetic::Plain => 384,
-            Arithmetic::Ifma => 416,
-        };
-        let shifts = |rounds| {
-            let add = |word, windows: &Windows| word << 10 | windows.shift();
-            self.windows.iter().fold(rounds, add)
-        };
-        let multiples = self.form.rounds.map_or(0, shifts);
-        let words = [factor].into_iter().chain(self.counts).chain([multiples]);
-        for (place, word) in head[8..].chunks_exact_mut(8).zip(words) {
-            place.copy_from_slice(&(word as u64).to_le_bytes());
-        }
-        head
-    }
-
-    /// The head of an image, without digests.
-    pub(crate) fn header(&self, source: &Source) -> Result<[u8; HEADER], ParametersError> {
-        let mut header = [0; HEADER];
-        header[..SOURCE_DIGEST].copy_from_slice(&self.head());
-        let key = source.key()?;
-        // SAFETY: plain words.
-        header[KEY..][..size_of::<Key>()].copy_from_slice(unsafe {
-            std::slice::from_raw_parts(std::ptr::from_ref(&key).cast::<u8>(), size_of::<Key>())
-        });
-        Ok(header)
-    }
-
-    /// Decodes points of a section, big-endian as in the source, each followed by its multiples.
-    pub(crate) fn decode<P: Affine>(
-        &self,
-        section: usize,
-        source: &[u8],
-        points: &mut [P],
-    ) -> Result<(), ParametersError> {
-        const STEP: usize = 1024;
-        let Self { form, windows, .. } = self;
-        let (multiples, shift) = (self.multiples(section), windows[section].shift());
-        points
-            .par_chunks_mut(STEP * multiples)
-            .zip(source.par_chunks(STEP * size_of::<P>()))
-            .try_for_each(|(points, source)| {
-                let sources = source.chunks_exact(size_of::<P>());
-                for (places, source) in points.chunks_exact_mut(multiples).zip(sources) {
-                    places[0] = decode_point(source)?;
-                    multiply(places, shift)?;
-                    places
-                        .iter_mut()
-                        .for_each(|point| form.arithmetic.import(point));
-                }
-                Ok(())
-            })
     }
 }
 
-/// Each point is 2^shift times the one before it.
-fn multiply<P: Affine>(points: &mut [P], shift: usize) -> Result<(), ParametersError> {
-    let [base, multiples @ ..] = points else {
-        return Ok(());
-    };
-    if multiples.is_empty() {
-        return Ok(());
+/// The scalars that multiply a chunk's points.
+pub(crate) enum Scalars {
+    /// The coefficients of h with the same indices as the points.
+    Quotient,
+    /// The public inputs with the same indices as the points.
+    Inputs,
+    /// Those private variables of a range of sector blocks that occur in the query.
+    Blocks(Range<usize>),
+}
+
+/// Consecutive points of one query.
+pub(crate) struct Chunk {
+    pub(crate) query: Query,
+    pub(crate) points: Range<usize>,
+    pub(crate) scalars: Scalars,
+    pub(crate) windows: Windows,
+    resident: OnceLock<Buffer>,
+}
+
+/// The parameters of one circuit.
+pub(crate) struct Parameters {
+    path: PathBuf,
+    circuit: Circuit,
+    pub(crate) options: Options,
+    pub(crate) key: Key,
+    /// In file order, without b_g1.
+    pub(crate) chunks: Vec<Chunk>,
+}
+
+impl Parameters {
+    /// Checks the file's length and counts and reads the key. The first proof reads the other points.
+    pub(crate) fn open(
+        path: &Path,
+        circuit: Circuit,
+        options: Options,
+    ) -> Result<Self, ProveError> {
+        let density = Density::of(&circuit);
+        let plan = |rounds| plan_chunks(&circuit, &density, options.chunk_bytes, rounds);
+        // Fewer rounds need more multiples: take the fewest rounds that fit.
+        let with_multiples = (1..Windows::ROUNDS_MAX)
+            .filter(|_| options.resident && options.multiples_bytes > 0)
+            .map(plan)
+            .find(|chunks| multiples_bytes(chunks) <= options.multiples_bytes);
+        Ok(Self {
+            path: path.to_path_buf(),
+            circuit,
+            options,
+            key: ParamsFile::open(path, &circuit)?.key()?,
+            chunks: with_multiples.unwrap_or_else(|| plan(Windows::ROUNDS_MAX)),
+        })
     }
+
+    /// Opens the file for one proof, unless all points are resident. Opening it anew survives a remount or a replaced file.
+    pub(crate) fn file(&self) -> Result<Option<ParamsFile>, ProveError> {
+        let is_needed = self
+            .chunks
+            .iter()
+            .any(|chunk| chunk.resident.get().is_none());
+        is_needed
+            .then(|| ParamsFile::open(&self.path, &self.circuit))
+            .transpose()
+    }
+
+    /// Calls `visit` with each chunk and its decoded points. `on_progress` is called during reading and decoding.
+    pub(crate) fn for_each_chunk(
+        &self,
+        file: Option<ParamsFile>,
+        on_progress: &(dyn Fn() + Sync),
+        mut visit: impl FnMut(&Chunk, &Buffer) -> Result<(), ProveError>,
+    ) -> Result<(), ProveError> {
+        // Both threads follow one snapshot, because a concurrent proof may make more chunks resident.
+        let chunks = self
+            .chunks
+            .iter()
+            .map(|chunk| (chunk, chunk.resident.get()));
+        let chunks: &Vec<_> = &chunks.collect();
+        thread::scope(|scope| {
+            let (sender, receiver) = sync_channel(0);
+            if let Some(file) = file {
+                scope.spawn(move || {
+                    let mut missing = chunks.iter().filter(|(_, resident)| resident.is_none());
+                    missing.try_for_each(|(Chunk { query, points, .. }, _)| {
+                        sender.send(file.read(*query, points.start, points.len(), on_progress))
+                    })
+                });
+            }
+            for &(chunk, resident) in chunks {
+                if let Some(points) = resident {
+                    visit(chunk, points)?;
+                    continue;
+                }
+                let encoded = receiver
+                    .recv()
+                    .expect("the reader sends every missing chunk")?;
+                let points = match chunk.query {
+                    Query::BG2 => self.decode::<G2>(chunk, encoded, on_progress)?,
+                    _ => self.decode::<G1>(chunk, encoded, on_progress)?,
+                };
+                visit(chunk, &points)?;
+                if self.options.resident {
+                    chunk.resident.get_or_init(|| points);
+                }
+            }
+            Ok(())
+        })
+    }
+
+    /// Returns the chunk's points, each followed by its multiples.
+    fn decode<P: Affine + Pod>(
+        &self,
+        chunk: &Chunk,
+        mut buffer: Buffer,
+        on_progress: &(dyn Fn() + Sync),
+    ) -> Result<Buffer, ProveError> {
+        let arithmetic = self.options.arithmetic;
+        let multiples = chunk.windows.multiples();
+        let tasks = buffer.view_mut::<P>().par_chunks_mut(DECODE_POINTS);
+        if multiples == 1 {
+            tasks.try_for_each(|points| decode(points, arithmetic))?;
+            return Ok(buffer);
+        }
+        let mut table = Buffer::new::<P>(chunk.points.len() * multiples)?;
+        let rows = table
+            .view_mut::<P>()
+            .par_chunks_mut(DECODE_POINTS * multiples);
+        tasks.zip(rows).try_for_each(|(bases, rows)| {
+            decode(bases, Arithmetic::Plain)?;
+            for (base, row) in bases.iter().zip(rows.chunks_exact_mut(multiples)) {
+                fill_multiples(base, chunk.windows.shift(), row)?;
+            }
+            rows.iter_mut().for_each(|point| arithmetic.import(point));
+            on_progress();
+            Ok::<(), ProveError>(())
+        })?;
+        Ok(table)
+    }
+}
+
+/// Writes the base, and then each point as 2^shift times the previous one.
+fn fill_multiples<P: Affine>(base: &P, shift: usize, row: &mut [P]) -> Result<(), ProveError> {
     let mut sum = P::infinity();
     P::add_point(&mut sum, base);
-    for point in multiples {
+    row[0] = *base;
+    for point in &mut row[1..] {
         P::double(&mut sum, shift);
-        *point = P::to_affine(&sum).ok_or_else(|| refused("a point is of a small order"))?;
+        *point = P::to_affine(&sum).ok_or_else(|| bad_parameters("a point has a small order"))?;
     }
     Ok(())
 }
 
-impl Parameters {
-    /// Decodes a `.params` file into memory.
-    pub fn load(path: &Path, circuit: &Circuit, form: &Form) -> Result<Self, ParametersError> {
-        let source = Source::open(path, circuit)?;
-        let sections = Sections::new(circuit, form);
-        let mut image = MmapMut::map_anon(sections.image_len())?;
-        image[..HEADER].copy_from_slice(&sections.header(&source)?);
-        for section in 0..5 {
-            let places = &mut image[sections.range(section)];
-            if section == 4 {
-                sections.decode::<G2>(section, source.vector(section), points_of(places))?;
-            } else {
-                sections.decode::<G1>(section, source.vector(section), points_of(places))?;
-            }
-        }
-        Ok(Self {
-            image: Image::Memory(image),
-            sections,
-        })
-    }
-
-    /// Maps a file that [`Parameters::install`] wrote, if it is of this source: counts and key are compared. The points are not read:
-    /// [`Parameters::verify`] does that.
-    pub fn open(
-        path: &Path,
-        source_path: &Path,
-        circuit: &Circuit,
-        form: &Form,
-    ) -> Result<Self, ParametersError> {
-        let image = map(path)?;
-        let sections = Sections::new(circuit, form);
-        if image.len() != sections.image_len() {
-            return Err(refused(format!(
-                "{} bytes, the circuit needs {}",
-                image.len(),
-                sections.image_len()
-            )));
-        }
-        if image[..SOURCE_DIGEST] != sections.head()[..] {
-            return Err(refused(
-                "made for another circuit, another processor, or by another version",
-            ));
-        }
-        let parameters = Self {
-            image: Image::File(image),
-            sections,
-        };
-        if *parameters.key() != Source::open(source_path, circuit)?.key()? {
-            return Err(refused("made from other parameters"));
-        }
-        Ok(parameters)
-    }
-
-    /// Whether the points are those that were installed.
-    pub fn verify(&self) -> bool {
-        let mut hasher = Blake2b::new().to_state();
-        hasher.update(&self.image[HEADER..]);
-        hasher.finalize().as_bytes() == &self.image[POINTS_DIGEST..][..64]
-    }
-
-    /// BLAKE2b-512 of the `.params` file that this was made from; zeros when it is not known.
-    pub fn source_digest(&self) -> &[u8] {
-        &self.image[SOURCE_DIGEST..][..64]
-    }
-
-    /// Bytes of the image.
-    pub fn bytes(&self) -> usize {
-        self.image.len()
-    }
-
-    /// Bytes of them that multiples take.
-    pub fn multiples_bytes(&self) -> usize {
-        let points = |section| self.sections.counts[section] * point_bytes(section);
-        self.bytes() - HEADER - (0..5).map(points).sum::<usize>()
-    }
-
-    /// The arithmetic whose form the points have.
-    pub fn arithmetic(&self) -> Arithmetic {
-        self.sections.form.arithmetic
-    }
-
-    pub(crate) fn key(&self) -> &Key {
-        // SAFETY: words of any value are a key, and the image is aligned to pages.
-        unsafe { &*self.image[KEY..][..size_of::<Key>()].as_ptr().cast::<Key>() }
-    }
-
-    pub(crate) fn h(&self) -> Bases<'_, G1> {
-        self.bases(0)
-    }
-
-    pub(crate) fn l(&self) -> Bases<'_, G1> {
-        self.bases(1)
-    }
-
-    pub(crate) fn a(&self) -> Bases<'_, G1> {
-        self.bases(2)
-    }
-
-    pub(crate) fn b_g1(&self) -> Bases<'_, G1> {
-        self.bases(3)
-    }
-
-    pub(crate) fn b_g2(&self) -> Bases<'_, G2> {
-        self.bases(4)
-    }
-
-    fn bases<P: Affine>(&self, section: usize) -> Bases<'_, P> {
-        assert_eq!(size_of::<P>(), point_bytes(section));
-        let bytes = &self.image[self.sections.range(section)];
-        // SAFETY: words of any value are a point, sections are multiples of eight bytes, and the image is aligned to pages.
-        let points = unsafe {
-            std::slice::from_raw_parts(bytes.as_ptr().cast::<P>(), bytes.len() / size_of::<P>())
-        };
-        Bases {
-            windows: self.sections.windows[section],
+/// Cuts the queries into chunks. A chunk of private variables holds whole sector blocks.
+fn plan_chunks(circuit: &Circuit, density: &Density, bytes: usize, rounds: usize) -> Vec<Chunk> {
+    let mut chunks = Vec::new();
+    let mut push = |query, points: Range<usize>, scalars| {
+        chunks.push(Chunk {
+            query,
+            windows: Windows::new(points.len(), rounds, rayon::current_num_threads()),
             points,
+            scalars,
+            resident: OnceLock::new(),
+        });
+    };
+    for points in split(
+        (1 << circuit.log_domain()) - 1,
+        bytes / Query::H.point_bytes(),
+    ) {
+        push(Query::H, points, Scalars::Quotient);
+    }
+    for (query, inputs, per_block) in [
+        (Query::L, 0, circuit.block_aux()),
+        (Query::A, circuit.inputs(), density.a.len()),
+        // The constant one is the only public input in B.
+        (Query::BG2, 1, density.b.len()),
+    ] {
+        if inputs > 0 {
+            push(query, 0..inputs, Scalars::Inputs);
+        }
+        for blocks in split(circuit.blocks, bytes / (per_block * query.point_bytes())) {
+            let points = inputs + blocks.start * per_block..inputs + blocks.end * per_block;
+            push(query, points, Scalars::Blocks(blocks));
+        }
+    }
+    chunks
+}
+
+/// Splits `0..len` into ranges of about equal length, none longer than `longest`.
+fn split(len: usize, longest: usize) -> impl Iterator<Item = Range<usize>> {
+    let count = len.div_ceil(longest.max(1));
+    (0..count).map(move |index| len * index / count..len * (index + 1) / count)
+}
+
+/// Memory that the multiples take in addition to the points.
+pub(crate) fn multiples_bytes(chunks: &[Chunk]) -> u64 {
+    let bytes = |chunk: &Chunk| {
+        (chunk.windows.multiples() - 1) * chunk.points.len() * chunk.query.point_bytes()
+    };
+    chunks.iter().map(bytes).sum::<usize>() as u64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn bounded_chunks_cover_every_needed_point_once_in_all_published_circuits() {
+        for number in (0..5).chain(10..15) {
+            let circuit = Circuit::of(frames::ProofType::from_number(number).unwrap());
+            let bytes = Options::default().chunk_bytes;
+            let mut covered = [0; 5];
+            for chunk in plan_chunks(&circuit, &Density::of(&circuit), bytes, Windows::ROUNDS_MAX) {
+                assert_eq!(chunk.points.start, covered[chunk.query as usize]);
+                assert!(chunk.points.len() * chunk.query.point_bytes() <= bytes);
+                assert_eq!(chunk.windows.multiples(), 1);
+                covered[chunk.query as usize] = chunk.points.end;
+            }
+            let [h, l, a, _, b_g2] = circuit.parameter_counts();
+            assert_eq!(covered, [h, l, a, 0, b_g2]);
         }
     }
 }
-
-pub(crate) fn map(path: &Path) -> Result<Mmap, ParametersError> {
-    let file = File::open(path)?;
-    // SAFETY: parameter files are written once, under another name; a process that changes them can break any mapping.
-    Ok(unsafe { Mmap::map(&file)? })
-}
-
-/// A section of an image as points.
-fn points_of<P: Affine>(image: &mut [u8]) -> &mut [P] {
-    // SAFETY: words of any value are a point; sections of a mapped image are aligned.
-    unsafe {
-        std::slice::from_raw_parts_mut(image.as_mut_ptr().cast::<P>(), image.len() / size_of::<P>())
-    }
-}
-
-pub(crate) fn refused(reason: impl Into<String>) -> ParametersError {
-    ParametersError::Refused(reason.into())
-}
-
-impl From<io::Error> for ParametersError {
-    fn from(error: io::Error) -> Self {
-        Self::Io(error)
-    }
-}
-
-impl std::fmt::Display for ParametersError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Io(error) => error.fmt(f),
-            Self::Refused(reason) => f.write_str(reason),
-        }
-    }
-}
-
-impl std::error::Error for ParametersError {}

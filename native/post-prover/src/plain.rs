@@ -37,7 +37,7 @@ macro_rules! plain {
                 let source = &*sources[0].cast::<$affine>();
                 let $affine { x, y } = &mut *targets[0].cast::<$affine>();
                 let (mut slope, mut run) = ($field::default(), *x);
-                // blst takes its output for an input too.
+                // blst allows the output to alias an input.
                 let slope = &raw mut slope;
                 $cneg(slope, &source.y, negative != 0);
                 $sub(slope, slope, y);
@@ -70,7 +70,7 @@ macro_rules! plain {
 }
 
 /// 2^384 mod p: one in Montgomery form.
-const ONE: blst_fp = blst_fp {
+pub(crate) const ONE: blst_fp = blst_fp {
     l: [
         0x7609_0000_0002_fffd,
         0xebf4_000b_c40c_0002,

@@ -1,8 +1,8 @@
-//! Poseidon with the trace that the circuit asks for.
+//! Poseidon with witness generation.
 //!
-//! One pass computes the hash as the hashing library does (sparse matrices in the partial rounds, round constants folded behind the
-//! S-boxes) and writes every variable and row of the library's circuit on the way: the linear combinations of that circuit are exactly
-//! the lanes of the state.
+//! The hash is computed as in neptune: sparse matrices in the partial rounds, and round constants added after the
+//! S-boxes. The circuit's linear combinations equal the lanes of the state, so the same pass writes every variable and
+//! constraint.
 
 use std::sync::LazyLock;
 
@@ -16,7 +16,7 @@ use crate::trace::Trace;
 
 /// Constants of one width (arity + 1), flat.
 pub(crate) struct Constants<const W: usize> {
-    /// Lane 0 behind the first S-box: it starts from the domain tag, so it is a constant.
+    /// Lane 0 after the first S-box. It is constant because it starts from the domain tag.
     tag_lane: Scalar,
     keys: Vec<Scalar>,
     dense: [[Scalar; W]; W],
@@ -107,7 +107,7 @@ pub(crate) fn hash<V: Variable, const W: usize>(
     digest
 }
 
-/// The keys run out before the last round: it adds none.
+/// The last round adds no round constants, so `keys` is exhausted by then.
 fn full_round<'k, V: Variable, const W: usize>(
     trace: &mut Trace<'_, V>,
     state: &mut [Scalar; W],

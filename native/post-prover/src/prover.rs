@@ -1,234 +1,211 @@
-//! One proof: synthesis, transforms, multi-exponentiations, and the three points made of them.
+//! One Groth16 proof: synthesis, FFTs, MSMs and the final three points.
+//!
+//! Synthesis is under 1 % of a proof, so it runs three times: for A and B, for C, and for the variables. The prover then never holds
+//! more than two vectors of the domain's size. With the twiddle factors, that is 11 GB for a 32 GiB partition.
 
-use std::sync::Arc;
+use std::ops::Range;
+use std::path::Path;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use blst::{
-    blst_p1, blst_p1_affine, blst_p1_affine_compress, blst_p2_affine, blst_p2_affine_compress,
-};
 use blstrs::Scalar;
-use ff::{Field, PrimeField};
-use rand::rngs::OsRng;
+use rayon::prelude::*;
 
-use crate::assignment::Assignment;
-use crate::density::Density;
+use crate::assignment::synthesize_into;
+use crate::buffer::Buffer;
+use crate::error::{bad_parameters, ProveError};
+use crate::fft::Domain;
 use crate::group::{Affine, G1, G2};
-use crate::multiexp::{multiexps, Pattern, Terms};
-use crate::source::Key;
-use crate::synthesis::{Block, NonCanonical};
-use crate::transform::Domain;
-use crate::windows::Bases;
-use crate::{Circuit, Parameters, Signed};
+use crate::lanes::Curve;
+use crate::msm::{msm, MergeEqual, Terms};
+use crate::parameters::{multiples_bytes, Chunk, Options, Parameters, Scalars};
+use crate::params_file::Query;
+use crate::proof::{assemble, Randomisers, PROOF_BYTES};
+use crate::{Block, Circuit, Density, Signed};
 
-/// Bytes of a proof.
-pub const PROOF_BYTES: usize = 192;
-
-/// Parts of a proof, for progress.
+/// The phases of a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Phase {
-    /// Variables and rows.
+    /// Computing the witness.
     Synthesis,
-    /// The quotient polynomial.
-    Transforms,
-    /// Everything after it.
-    Multiexp,
+    /// Computing the quotient polynomial h.
+    Fft,
+    /// Reading the points and multiplying them.
+    Msm,
 }
 
-/// Why there is no proof.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum ProveError {
-    /// No block, more than the circuit has, or one with another number of paths or levels.
-    Blocks,
-    /// A word is no field element.
-    NonCanonical,
-    /// The key's delta is infinity.
-    Key,
-}
-
-/// What makes two proofs of one statement differ, and hides the witness.
-#[derive(Clone, Copy)]
-pub struct Randomisers {
-    r: Scalar,
-    s: Scalar,
-}
-
-impl Randomisers {
-    /// Fresh ones from the operating system.
-    pub fn random() -> Self {
-        Self::new(Scalar::random(OsRng), Scalar::random(OsRng))
-    }
-
-    /// Given ones, to compare provers.
-    pub fn new(r: Scalar, s: Scalar) -> Self {
-        Self { r, s }
-    }
-
-    /// r and s as little-endian numbers.
-    pub fn words(&self) -> [[u8; 32]; 2] {
-        [self.r.to_repr(), self.s.to_repr()]
-    }
-}
-
-/// A circuit with its parameters and the memory of one proof at a time, reused.
+/// Proves one circuit. Between proofs it holds only resident points.
 pub struct Prover {
-    parameters: Arc<Parameters>,
+    circuit: Circuit,
     density: Density,
-    domain: Domain,
-    assignment: Assignment<Signed>,
+    parameters: Parameters,
 }
 
 impl Prover {
-    /// Allocates: an assignment, and 18 bytes per place of the domain for twiddles.
-    pub fn new(circuit: Circuit, parameters: Arc<Parameters>) -> Self {
-        Self {
+    /// Checks that the `.params` file matches the circuit.
+    pub fn open(path: &Path, circuit: Circuit, options: Options) -> Result<Self, ProveError> {
+        Ok(Self {
+            circuit,
             density: Density::of(&circuit),
-            domain: Domain::new(circuit.log_domain()),
-            assignment: Assignment::new(circuit),
-            parameters,
-        }
-    }
-
-    /// The circuit.
-    pub fn circuit(&self) -> &Circuit {
-        self.assignment.circuit()
-    }
-
-    /// Proves the blocks, padded with the last one. The result is a function of blocks, parameters and randomisers; `phase` is called when one
-    /// begins.
-    pub fn prove(
-        &mut self,
-        blocks: &[Block<'_>],
-        randomisers: &Randomisers,
-        phase: &mut dyn FnMut(Phase),
-    ) -> Result<[u8; PROOF_BYTES], ProveError> {
-        phase(Phase::Synthesis);
-        self.assignment.synthesize(blocks)?;
-        phase(Phase::Transforms);
-        let circuit = *self.circuit();
-        let a_pattern = pattern(&self.density.a, &circuit);
-        let b_pattern = pattern(&self.density.b, &circuit);
-        let [a, b, c] = &mut self.assignment.rows;
-        let h = self.domain.quotient(a, b, c);
-        phase(Phase::Multiexp);
-        let parameters = &*self.parameters;
-        let aux = &self.assignment.aux;
-        let inputs: Vec<Signed> = self.assignment.inputs.iter().map(Signed::from).collect();
-        let (a_inputs, a_aux) = parameters.a().split_at(inputs.len());
-        let (b1_inputs, b1_aux) = parameters.b_g1().split_at(1);
-        let (b2_inputs, b2_aux) = parameters.b_g2().split_at(1);
-        let h_bases = parameters.h();
-        let g1 = [
-            vec![terms(h_bases, &h[..h_bases.len()], None)],
-            vec![terms(parameters.l(), aux, None)],
-            vec![terms(a_inputs, &inputs, None), terms(a_aux, aux, a_pattern)],
-            vec![
-                terms(b1_inputs, &inputs[..1], None),
-                terms(b1_aux, aux, b_pattern),
-            ],
-        ];
-        let g2 = [vec![
-            terms(b2_inputs, &inputs[..1], None),
-            terms(b2_aux, aux, b_pattern),
-        ]];
-        let (g1, g2) = multiexps(parameters.arithmetic(), &g1, &g2);
-        let sums = Sums {
-            h: g1[0],
-            l: g1[1],
-            a: g1[2],
-            b1: g1[3],
-            b2: g2[0],
-        };
-        assemble(parameters.key(), &sums, randomisers).ok_or(ProveError::Key)
-    }
-}
-
-fn terms<'a, P>(
-    bases: Bases<'a, P>,
-    scalars: &'a [Signed],
-    pattern: Option<Pattern<'a>>,
-) -> Terms<'a, P> {
-    Terms {
-        bases,
-        scalars,
-        pattern,
-    }
-}
-
-fn pattern<'a>(offsets: &'a [u32], circuit: &Circuit) -> Option<Pattern<'a>> {
-    Some(Pattern {
-        offsets,
-        block: circuit.block_aux(),
-    })
-}
-
-struct Sums {
-    h: blst_p1,
-    l: blst_p1,
-    a: blst_p1,
-    b1: blst_p1,
-    b2: <G2 as Affine>::Sum,
-}
-
-/// A = alpha + a + r·delta; B = beta + b + s·delta; C = h + l + s·A' + r·B' + r·s·delta with A' = alpha + a, B' = beta + b over G1.
-/// `None` if delta is infinity, or a point of the proof.
-fn assemble(key: &Key, sums: &Sums, randomisers: &Randomisers) -> Option<[u8; PROOF_BYTES]> {
-    let Randomisers { r, s } = randomisers;
-    let delta_g1 = sum_of(&key.delta_g1);
-    let delta_g2 = sum_of(&key.delta_g2);
-    let times = |scalar: &Scalar, point: &blst_p1| G1::multiply(point, &scalar.to_repr());
-    let mut a_part = sum_of(&key.alpha_g1);
-    G1::add(&mut a_part, &sums.a);
-    let mut b1_part = sum_of(&key.beta_g1);
-    G1::add(&mut b1_part, &sums.b1);
-    let mut a = a_part;
-    G1::add(&mut a, &times(r, &delta_g1));
-    let mut b = sum_of(&key.beta_g2);
-    G2::add(&mut b, &sums.b2);
-    G2::add(&mut b, &G2::multiply(&delta_g2, &s.to_repr()));
-    let mut c = sums.h;
-    G1::add(&mut c, &sums.l);
-    G1::add(&mut c, &times(s, &a_part));
-    G1::add(&mut c, &times(r, &b1_part));
-    G1::add(&mut c, &times(&(*r * s), &delta_g1));
-    let (a, b, c) = (G1::to_affine(&a)?, G2::to_affine(&b)?, G1::to_affine(&c)?);
-    let mut proof = [0; PROOF_BYTES];
-    // SAFETY: the points are the same words as blst's; outputs of 48, 96 and 48 bytes.
-    unsafe {
-        blst_p1_affine_compress(
-            proof.as_mut_ptr(),
-            std::ptr::from_ref(&a).cast::<blst_p1_affine>(),
-        );
-        blst_p2_affine_compress(
-            proof[48..].as_mut_ptr(),
-            std::ptr::from_ref(&b).cast::<blst_p2_affine>(),
-        );
-        blst_p1_affine_compress(
-            proof[144..].as_mut_ptr(),
-            std::ptr::from_ref(&c).cast::<blst_p1_affine>(),
-        );
-    }
-    Some(proof)
-}
-
-fn sum_of<P: Affine>(point: &P) -> P::Sum {
-    let mut sum = P::infinity();
-    P::add_point(&mut sum, point);
-    sum
-}
-
-impl From<NonCanonical> for ProveError {
-    fn from(_: NonCanonical) -> Self {
-        Self::NonCanonical
-    }
-}
-
-impl std::fmt::Display for ProveError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(match self {
-            Self::Blocks => "the sectors do not fit the circuit",
-            Self::NonCanonical => "a word of a vanilla proof is no field element",
-            Self::Key => "the verifying key or the proof has a point at infinity",
+            parameters: Parameters::open(path, circuit, options)?,
         })
     }
+
+    /// The options that it was opened with.
+    pub fn options(&self) -> Options {
+        self.parameters.options
+    }
+
+    /// Memory that precomputed multiples take.
+    pub fn multiples_bytes(&self) -> u64 {
+        multiples_bytes(&self.parameters.chunks)
+    }
+
+    /// Proves the blocks, padded with the last one. The result depends only on the blocks, the parameters and the randomisers.
+    ///
+    /// `on_phase` is called when a phase starts. `on_progress` is called from any thread after each piece of work, including reads,
+    /// with the finished permille of the FFTs and MSMs.
+    pub fn prove(
+        &self,
+        blocks: &[Block<'_>],
+        randomisers: &Randomisers,
+        on_phase: &mut dyn FnMut(Phase),
+        on_progress: &(dyn Fn(usize) + Sync),
+    ) -> Result<[u8; PROOF_BYTES], ProveError> {
+        let Self {
+            circuit,
+            parameters,
+            ..
+        } = self;
+        // A missing or truncated file must fail before the FFTs.
+        let file = parameters.file()?;
+        let total =
+            Domain::work(circuit.log_domain()) + parameters.chunks.iter().map(work).sum::<usize>();
+        let done = AtomicUsize::new(0);
+        let advance =
+            |work| on_progress((done.fetch_add(work, Ordering::Relaxed) + work) * 1000 / total);
+
+        on_phase(Phase::Synthesis);
+        let size = 1 << circuit.log_domain();
+        let (mut a, mut b) = (Buffer::new::<Scalar>(size)?, Buffer::new::<Scalar>(size)?);
+        let write_rows =
+            |rows: [&mut [Scalar]; 3]| synthesize_into::<Signed>(circuit, blocks, rows, &mut []);
+        let inputs = write_rows([a.view_mut(), b.view_mut(), &mut []])?;
+        let inputs: Vec<Signed> = inputs.iter().map(Signed::from).collect();
+
+        on_phase(Phase::Fft);
+        let write_c = |c: &mut [Scalar]| write_rows([&mut [], &mut [], c]).map(drop);
+        let mut values = Domain::new(circuit.log_domain(), &advance).quotient(a, b, write_c)?;
+
+        on_phase(Phase::Msm);
+        let (mut a, mut b, mut c) = (G1::infinity(), G2::infinity(), G1::infinity());
+        parameters.for_each_chunk(file, &|| advance(0), |chunk, points| {
+            if chunk.query == Query::L && chunk.points.start == 0 {
+                // The h query is done, so the private variables replace its coefficients.
+                values = Buffer::new::<Signed>(circuit.aux())?;
+                synthesize_into::<Signed>(circuit, blocks, Default::default(), values.view_mut())?;
+            }
+            let values = match chunk.scalars {
+                Scalars::Inputs => &inputs,
+                _ => values.view(),
+            };
+            match chunk.query {
+                Query::A => self.add_chunk::<G1>(&mut a, chunk, points.view(), values, &advance),
+                Query::BG2 => self.add_chunk::<G2>(&mut b, chunk, points.view(), values, &advance),
+                _ => self.add_chunk::<G1>(&mut c, chunk, points.view(), values, &advance),
+            }
+        })?;
+        assemble(&parameters.key, a, b, c, randomisers)
+            .ok_or_else(|| bad_parameters("the proof has a point at infinity"))
+    }
+
+    /// Adds the MSM of one chunk to `total`.
+    fn add_chunk<P: Curve>(
+        &self,
+        total: &mut P::Sum,
+        chunk: &Chunk,
+        points: &[P],
+        values: &[Signed],
+        advance: &(dyn Fn(usize) + Sync),
+    ) -> Result<(), ProveError> {
+        let blocks;
+        let terms = if let Scalars::Blocks(range) = &chunk.scalars {
+            blocks = self.block_terms(chunk, range, points, values);
+            blocks.iter().flat_map(BlockTerms::terms).collect()
+        } else {
+            let scalars = &values[chunk.points.clone()];
+            vec![Terms { points, scalars }]
+        };
+        let windows = &chunk.windows;
+        let on_task = || advance(work(chunk) / (windows.rounds * windows.parts));
+        let sum = msm(self.options().arithmetic, windows, &terms, &on_task);
+        // A damaged point takes the sum off the curve, so one check covers the whole chunk.
+        if P::to_affine(&sum).is_some_and(|sum| !sum.is_on_curve()) {
+            let Chunk { query, points, .. } = chunk;
+            return Err(bad_parameters(format!(
+                "one of the points {points:?} of query {query:?} is not on the curve"
+            )));
+        }
+        P::add(total, &sum);
+        Ok(())
+    }
+
+    /// Selects each block's scalars and merges the equal ones: a sector's paths share their upper hashes, and selections copy values.
+    ///
+    /// Padding blocks are deliberately not merged with each other. The scheduler assumes that all partitions take equally long.
+    fn block_terms<'a, P: Curve>(
+        &self,
+        chunk: &Chunk,
+        blocks: &Range<usize>,
+        points: &'a [P],
+        variables: &[Signed],
+    ) -> Vec<BlockTerms<'a, P>> {
+        let len = self.circuit.block_aux();
+        let variables = variables[blocks.start * len..blocks.end * len].par_chunks(len);
+        let block = |(variables, points): (&[Signed], &'a [P])| {
+            let select = |offsets: &[u32]| offsets.iter().map(|&i| variables[i as usize]).collect();
+            let mut scalars: Vec<Signed> = match chunk.query {
+                Query::A => select(&self.density.a),
+                Query::BG2 => select(&self.density.b),
+                _ => variables.to_vec(),
+            };
+            let merged = match chunk.windows.multiples() {
+                1 => self.options().arithmetic.run(MergeEqual {
+                    points,
+                    scalars: &mut scalars,
+                }),
+                _ => Default::default(),
+            };
+            BlockTerms {
+                points,
+                scalars,
+                merged,
+            }
+        };
+        variables
+            .zip(points.par_chunks(points.len() / blocks.len()))
+            .map(block)
+            .collect()
+    }
 }
 
-impl std::error::Error for ProveError {}
+/// The terms of one sector block.
+struct BlockTerms<'a, P> {
+    points: &'a [P],
+    scalars: Vec<Signed>,
+    merged: (Vec<P>, Vec<Signed>),
+}
+
+impl<P> BlockTerms<'_, P> {
+    fn terms(&self) -> [Terms<'_, P>; 2] {
+        [
+            (self.points, &self.scalars),
+            (&self.merged.0, &self.merged.1),
+        ]
+        .map(|(points, scalars)| Terms { points, scalars })
+    }
+}
+
+/// Approximate cost of a chunk's MSM, in the unit of [`Domain::work`].
+fn work(chunk: &Chunk) -> usize {
+    chunk.points.len() * if chunk.query == Query::BG2 { 750 } else { 300 }
+}

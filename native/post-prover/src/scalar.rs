@@ -1,13 +1,12 @@
-//! Scalars in the form that multi-exponentiation reads: sign and magnitude.
+//! Scalars as sign and magnitude, for MSMs.
 //!
-//! A scalar above half the modulus is stored as its negative, so that 255 bits of signed digits are enough for every magnitude and a
-//! negative costs one negated point.
+//! A scalar above half the modulus is stored negated. Then 255 bits of signed digits cover every magnitude.
 
 use blst::{blst_fr, blst_scalar, blst_scalar_from_fr};
 use blstrs::Scalar;
 
 /// Magnitude at most (r - 1) / 2 in little-endian words; bit 255 is the sign.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[repr(transparent)]
 pub struct Signed(pub(crate) [u64; 4]);
 

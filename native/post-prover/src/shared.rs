@@ -1,4 +1,4 @@
-//! A slice that several threads write, each in places of its own.
+//! A slice that several threads write at disjoint indices.
 
 use std::marker::PhantomData;
 

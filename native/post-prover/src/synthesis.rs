@@ -1,7 +1,8 @@
-//! Synthesis by hand: variables, rows and inputs of a sector block straight from its vanilla proof.
+//! Computes the witness of one sector block directly from its vanilla proof.
 //!
-//! The order is that of the library's `FallbackPoStCircuit` (storage-proofs-post, `fallback/circuit.rs`) with its gadgets `PoRCircuit`
-//! and `insert`, and neptune's legacy Poseidon circuit: trusted setups are made for exactly this order.
+//! The trusted setup fixes the order of variables and constraints. It is that of `FallbackPoStCircuit`
+//! (storage-proofs-post, `fallback/circuit.rs`), its gadgets `PoRCircuit` and `insert`, and neptune's legacy Poseidon
+//! circuit.
 
 use blstrs::Scalar;
 use ff::Field;
@@ -10,8 +11,9 @@ use frames::{Inclusion, Level, Word};
 use crate::assignment::Variable;
 use crate::poseidon::{hash, BINARY, OCT};
 use crate::trace::Trace;
+use crate::ProveError;
 
-/// What one block is made of: a sector with its inclusion proofs (window), or with one of them (winning).
+/// The input of one block: a sector with all its inclusion proofs (WindowPoSt) or with one of them (WinningPoSt).
 #[derive(Clone, Copy, Debug)]
 pub struct Block<'a> {
     /// Commitment on the chain.
@@ -24,14 +26,10 @@ pub struct Block<'a> {
     pub inclusions: &'a [Inclusion<'a>],
 }
 
-/// A word of a vanilla proof is no field element. The strict parser lets none through.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NonCanonical;
-
 pub(crate) fn synthesize<V: Variable>(
     block: &Block<'_>,
     mut trace: Trace<'_, V>,
-) -> Result<(), NonCanonical> {
+) -> Result<(), ProveError> {
     let comm_r = scalar(block.comm_r)?;
     let comm_c = scalar(block.comm_c)?;
     let comm_r_last = scalar(block.comm_r_last)?;
@@ -53,7 +51,7 @@ fn synthesize_path<V: Variable>(
     inclusion: &Inclusion<'_>,
     root: &Scalar,
     trace: &mut Trace<'_, V>,
-) -> Result<(), NonCanonical> {
+) -> Result<(), ProveError> {
     let mut node = scalar(inclusion.leaf)?;
     trace.alloc(&node);
     let mut index = 0u64;
@@ -77,7 +75,7 @@ fn binary_level<V: Variable>(
     node: &Scalar,
     level: &Level<'_>,
     trace: &mut Trace<'_, V>,
-) -> Result<Scalar, NonCanonical> {
+) -> Result<Scalar, ProveError> {
     let right = bit(level.index & 1 == 1, trace);
     let sibling = scalar(level.siblings[0])?;
     trace.alloc(&sibling);
@@ -93,7 +91,7 @@ fn oct_level<V: Variable>(
     node: &Scalar,
     level: &Level<'_>,
     trace: &mut Trace<'_, V>,
-) -> Result<Scalar, NonCanonical> {
+) -> Result<Scalar, ProveError> {
     let b0 = bit(level.index & 1 != 0, trace);
     let b1 = bit(level.index & 2 != 0, trace);
     let b2 = bit(level.index & 4 != 0, trace);
@@ -139,7 +137,7 @@ fn oct_level<V: Variable>(
     Ok(hash(trace, &[p0, p1, p2, p3, p4, p5, p6, p7], &OCT))
 }
 
-/// A bit, as a field element and as such.
+/// A bit, both as a bool and as a field element.
 struct Condition {
     set: bool,
     value: Scalar,
@@ -171,6 +169,6 @@ fn pick<V: Variable>(
     chosen
 }
 
-fn scalar(word: &Word) -> Result<Scalar, NonCanonical> {
-    Option::from(Scalar::from_bytes_le(word)).ok_or(NonCanonical)
+fn scalar(word: &Word) -> Result<Scalar, ProveError> {
+    Option::from(Scalar::from_bytes_le(word)).ok_or(ProveError::NonCanonical)
 }

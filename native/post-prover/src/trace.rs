@@ -4,7 +4,7 @@ use blstrs::Scalar;
 
 use crate::assignment::Variable;
 
-/// The block's part of the reused memory of a proof.
+/// One block's part of each output vector. Writes to an empty vector are skipped.
 pub(crate) struct Trace<'a, V> {
     a: &'a mut [Scalar],
     b: &'a mut [Scalar],
@@ -38,7 +38,9 @@ impl<'a, V: Variable> Trace<'a, V> {
 
     #[inline]
     pub(crate) fn alloc(&mut self, value: &Scalar) {
-        self.aux[self.variable] = V::of(value);
+        if !self.aux.is_empty() {
+            self.aux[self.variable] = V::of(value);
+        }
         self.variable += 1;
     }
 
@@ -51,16 +53,26 @@ impl<'a, V: Variable> Trace<'a, V> {
     /// Values of the three linear combinations of the next constraint.
     #[inline]
     pub(crate) fn row(&mut self, a: &Scalar, b: &Scalar, c: &Scalar) {
-        self.a[self.row] = *a;
-        self.b[self.row] = *b;
-        self.c[self.row] = *c;
+        for (values, value) in [(&mut self.a, a), (&mut self.b, b), (&mut self.c, c)] {
+            if !values.is_empty() {
+                values[self.row] = *value;
+            }
+        }
         self.row += 1;
     }
 
     /// Panics unless everything was written: a gap would be a wrong proof.
     pub(crate) fn finish(self) {
-        assert_eq!(self.row, self.a.len(), "rows of the block");
-        assert_eq!(self.variable, self.aux.len(), "variables of the block");
+        for values in [self.a, self.b, self.c] {
+            assert!(
+                values.is_empty() || self.row == values.len(),
+                "rows of the block"
+            );
+        }
+        assert!(
+            self.aux.is_empty() || self.variable == self.aux.len(),
+            "variables of the block"
+        );
         assert_eq!(self.input, self.inputs.len(), "inputs of the block");
     }
 }

@@ -1,76 +1,100 @@
-//! How scalars are cut into digits, and which multiples of the bases that takes.
+//! How an MSM cuts its scalars into signed digits and its work into tasks.
 
-/// Bits of a magnitude and of the sign that the digits may need.
+use crate::scalar::SIGN;
+use crate::Signed;
+
+/// Bits of a magnitude, plus one for the carry of signed digits.
 const SCALAR_BITS: usize = 255;
 const BITS_MIN: usize = 5;
+/// Wider windows save few additions, and their buckets no longer fit the cache.
+const BITS_MAX: usize = 17;
 
-/// Bases, each followed by its multiples.
-#[derive(Clone, Copy)]
-pub(crate) struct Bases<'a, P> {
-    pub(crate) windows: Windows,
-    /// `windows.multiples()` per base.
-    pub(crate) points: &'a [P],
-}
-
-impl<P> Bases<'_, P> {
-    /// Bases without their multiples.
-    pub(crate) fn len(&self) -> usize {
-        self.points.len() / self.windows.multiples()
-    }
-
-    /// The first `count` bases, and the others.
-    pub(crate) fn split_at(&self, count: usize) -> (Self, Self) {
-        let (first, others) = self.points.split_at(count * self.windows.multiples());
-        let bases = |points| Self {
-            windows: self.windows,
-            points,
-        };
-        (bases(first), bases(others))
-    }
-}
-
-/// How the digits of a scalar are taken: window w in round w mod `rounds`, with the multiple 2^(bits · rounds · (w div rounds)).
+/// Window w is processed in round w mod `rounds`, with the multiple 2^(bits · rounds · (w div rounds)) of each base.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Windows {
     pub(crate) bits: usize,
     pub(crate) count: usize,
     pub(crate) rounds: usize,
+    /// Tasks per round. Each takes a range of the terms.
+    pub(crate) parts: usize,
+    /// Half a digit in every window. Adding it to a magnitude makes all digits non-negative.
+    offset: [u64; 5],
 }
 
 impl Windows {
-    /// Of the smallest windows.
+    /// With this many rounds, no window width needs multiples.
     pub(crate) const ROUNDS_MAX: usize = SCALAR_BITS.div_ceil(BITS_MIN);
 
-    /// The cheapest for a sum of that many terms, in at most `rounds` rounds.
-    pub(crate) fn new(terms: usize, rounds: Option<usize>) -> Self {
-        let windows = |bits| {
-            let count = SCALAR_BITS.div_ceil(bits);
-            Self {
-                bits,
-                count,
-                rounds: rounds.map_or(count, |rounds| rounds.min(count)),
-            }
+    /// Chooses the fastest layout with at most `rounds` rounds.
+    pub(crate) fn new(terms: usize, rounds: usize, threads: usize) -> Self {
+        let time = |windows: &Self| {
+            // One addition per term and window, and about 2.5 per bucket and task.
+            let tasks = windows.rounds * windows.parts;
+            let task = 2 * windows.count * terms / tasks + 5 * windows.buckets();
+            // Threads finish about a quarter of a task apart.
+            (4 * tasks.div_ceil(threads) + usize::from(threads > 1)) * task
         };
-        // One addition per term and window, about 2.5 per bucket and round.
-        let cost =
-            |windows: &Self| 2 * windows.count * terms + 5 * windows.rounds * windows.buckets();
-        (BITS_MIN..=16)
-            .map(windows)
-            .min_by_key(cost)
-            .expect("not empty")
+        (BITS_MIN..=BITS_MAX)
+            .map(|bits| Self::of_width(bits, rounds))
+            .flat_map(|windows| (1..=4 * threads).map(move |parts| Self { parts, ..windows }))
+            .min_by_key(time)
+            .expect("there is a width")
     }
 
-    /// Points per base: itself and its multiples.
+    pub(crate) fn of_width(bits: usize, rounds: usize) -> Self {
+        let count = SCALAR_BITS.div_ceil(bits);
+        let mut offset = [0; 5];
+        for window in 0..count {
+            let position = window * bits + bits - 1;
+            offset[position / 64] |= 1 << (position % 64);
+        }
+        Self {
+            bits,
+            count,
+            rounds: rounds.min(count),
+            parts: 1,
+            offset,
+        }
+    }
+
+    /// Points per base, including the base itself.
     pub(crate) fn multiples(&self) -> usize {
         self.count.div_ceil(self.rounds)
     }
 
-    /// log2 of each multiple by the one before it.
+    /// log2 of the ratio between consecutive multiples.
     pub(crate) fn shift(&self) -> usize {
         self.bits * self.rounds
     }
 
     pub(crate) fn buckets(&self) -> usize {
         1 << (self.bits - 1)
+    }
+
+    /// One signed digit of a scalar. Its magnitude is at most 2^(bits - 1).
+    #[inline(always)]
+    pub(crate) fn digit(&self, scalar: &Signed, window: usize) -> i32 {
+        let [w0, w1, w2, w3] = scalar.0;
+        let words = [w0, w1, w2, w3 & !SIGN];
+        let mut sum = [0u64; 6];
+        let mut carry = false;
+        for i in 0..4 {
+            let (partial, first) = words[i].overflowing_add(self.offset[i]);
+            let (partial, second) = partial.overflowing_add(u64::from(carry));
+            sum[i] = partial;
+            carry = first | second;
+        }
+        sum[4] = self.offset[4] + u64::from(carry);
+        let bits = self.bits;
+        let position = window * bits;
+        let (word, shift) = (position / 64, position % 64);
+        let pair = u128::from(sum[word]) | u128::from(sum[word + 1]) << 64;
+        let raw = (pair >> shift) as i32 & ((1 << bits) - 1);
+        let digit = raw - (1 << (bits - 1));
+        if w3 & SIGN == 0 {
+            digit
+        } else {
+            -digit
+        }
     }
 }

@@ -6,19 +6,14 @@ use std::cell::Cell;
 use std::path::Path;
 use std::sync::Arc;
 
-use blstrs::Scalar;
-use common::{mapped, shape, Sample};
-use post_prover::{Arithmetic, Assignment, Circuit, Form, Parameters, Prover, Randomisers};
+use common::{comparable, mapped, shape, Sample};
+use post_prover::{Arithmetic, Assignment, Circuit, Options, Prover, Randomisers};
 use proofs_core::{KernelProver, MappedParameters, Preemption};
 
-/// Rows of a circuit whose multiples are made in a second.
+/// Circuits below this many constraints are also tested with multiples, which are slow to compute.
 const WITH_MULTIPLES: usize = 6_000;
 
-fn randomisers() -> (Scalar, Scalar) {
-    (Scalar::from(0xdead_beef), -Scalar::from(77))
-}
-
-/// Somebody else wants the device before every step.
+/// Requests a pause before every step, and counts the pauses.
 #[derive(Default)]
 struct Waits(Cell<usize>);
 
@@ -32,41 +27,51 @@ impl Preemption for Waits {
     }
 }
 
-/// With a local setup: the proofs are equal, and true.
+/// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
     let proof = same_proof(sample, &sample.parameters());
     assert!(sample.verifies(&proof));
 }
 
-/// With points that are no setup, for sizes whose setup takes minutes: the proofs are equal.
+/// With arbitrary points, the proofs must still be equal.
 fn is_bit_equal_without_setup(sample: &Sample) {
     same_proof(sample, &sample.points_without_setup());
 }
 
 fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
-    let (r, s) = randomisers();
-    let expected = sample.stock(&mapped(path.to_path_buf()), r, s);
-    let mut arithmetics = vec![Arithmetic::Plain, Arithmetic::detect()];
-    arithmetics.dedup();
-    let form = |arithmetic, bytes| Form::new(arithmetic, &sample.circuit, bytes);
-    let mut forms: Vec<_> = arithmetics.into_iter().map(|it| form(it, 0)).collect();
+    let expected = sample.stock(&mapped(path.to_path_buf()), comparable().s);
+    let streaming = Options {
+        chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
+        ..Options::default()
+    };
+    let resident = |multiples_bytes| Options {
+        resident: true,
+        multiples_bytes,
+        ..Options::default()
+    };
+    let mut all = vec![
+        streaming,
+        Options {
+            arithmetic: Arithmetic::Plain,
+            chunk_bytes: 100_000,
+            ..streaming
+        },
+        resident(0),
+    ];
     if sample.circuit.rows() < WITH_MULTIPLES {
-        let points = Parameters::load(path, &sample.circuit, &forms[0]).unwrap();
-        let some = 3 * points.bytes() as u64;
-        forms.extend([some, u64::MAX / 2].map(|bytes| form(Arithmetic::detect(), bytes)));
+        all.extend([3 * path.metadata().unwrap().len(), u64::MAX].map(resident));
     }
-    for form in forms {
-        let parameters = Parameters::load(path, &sample.circuit, &form).unwrap();
-        let mut prover = Prover::new(sample.circuit, Arc::new(parameters));
-        // Twice: memory is reused.
-        for _ in 0..2 {
-            let proof = sample
-                .with_blocks(|blocks| prover.prove(blocks, &Randomisers::new(r, s), &mut |_| {}))
-                .unwrap();
-            assert_eq!(proof[..], expected[..], "{form:?}");
+    for options in all {
+        let prover = Prover::open(path, sample.circuit, options).unwrap();
+        assert!(prover.multiples_bytes() <= options.multiples_bytes);
+        assert_eq!(prover.multiples_bytes() > 0, options.multiples_bytes > 0);
+        // A resident prover's second proof uses the points that it kept.
+        for _ in 0..=usize::from(options.resident) {
+            let proof = sample.prove(&prover, &comparable()).unwrap();
+            assert_eq!(proof[..], expected[..], "{options:?}");
         }
     }
-    // Our synthesis before the library's kernels; in this build they are those of a CPU.
+    // Our synthesis with bellperson's kernels, which run on the CPU in this build.
     let parameters = Arc::new(MappedParameters(mapped(path.to_path_buf())));
     let kernels = KernelProver::new(&sample.circuit, parameters);
     let mut assignment = Assignment::new(sample.circuit);
@@ -74,11 +79,11 @@ fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
         sample
             .with_blocks(|blocks| assignment.synthesize(blocks))
             .unwrap();
-        let randomisers = Randomisers::new(r, s).words();
+        let randomisers = comparable();
         let waits = Waits::default();
         let proof = kernels.prove(&mut assignment, &randomisers, &waits);
         assert_eq!(proof.unwrap()[..], expected[..], "the library's kernels");
-        assert_eq!(waits.0.get(), 7, "three transforms, five sums");
+        assert_eq!(waits.0.get(), 6, "between three FFT steps and four MSMs");
     }
     expected
 }
@@ -95,6 +100,37 @@ fn window(blocks: usize, challenges: usize, shape: frames::Shape, sectors: usize
 #[test]
 fn base_trees() {
     is_bit_equal(&window(2, 2, shape(2, false, false), 2));
+}
+
+#[test]
+fn rerandomized_proofs_verify_and_share_no_point() {
+    let sample = window(2, 2, shape(2, false, false), 2);
+    let prover = Prover::open(&sample.parameters(), sample.circuit, Options::default()).unwrap();
+    let kernels = KernelProver::new(
+        &sample.circuit,
+        Arc::new(MappedParameters(mapped(sample.parameters()))),
+    );
+    let [first, second] = [Randomisers::random(), Randomisers::random()].map(|randomisers| {
+        let proof = sample.prove(&prover, &randomisers).unwrap();
+        assert!(sample.verifies(&proof));
+        let mut assignment = Assignment::new(sample.circuit);
+        sample
+            .with_blocks(|blocks| assignment.synthesize(blocks))
+            .unwrap();
+        assert_eq!(
+            kernels.prove(&mut assignment, &randomisers, &()).unwrap(),
+            proof
+        );
+        proof
+    });
+    for point in [0..48, 48..144, 144..192] {
+        assert_ne!(first[point.clone()], second[point]);
+    }
+}
+
+#[test]
+fn full_32_gib_paths_in_chunks_of_several_sectors() {
+    is_bit_equal_without_setup(&window(5, 1, shape(9, true, false), 4));
 }
 
 #[test]

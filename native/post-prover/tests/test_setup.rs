@@ -3,7 +3,6 @@
 mod common;
 
 use std::fs::{self, File};
-use std::sync::Arc;
 
 use bellperson::groth16::{
     generate_parameters, prepare_verifying_key, verify_proof, Proof, VerifyingKey,
@@ -12,7 +11,7 @@ use blstrs::{Bls12, G1Projective, G2Projective, Scalar};
 use common::{mapped, shape, Sample};
 use filecoin_proofs::SectorShapeBase;
 use group::Group;
-use post_prover::{Block, Circuit, Parameters, Prover, Randomisers};
+use post_prover::{Block, Circuit, Options, Prover, Randomisers};
 use storage_proofs_core::api_version::ApiVersion;
 use storage_proofs_core::compound_proof::CompoundProof;
 use storage_proofs_post::fallback::{FallbackPoStCompound, PublicParams};
@@ -30,10 +29,14 @@ fn generate(circuit: Circuit) -> NamedTempFile {
 }
 
 fn prove(sample: &Sample, file: &NamedTempFile, blocks: &[Block<'_>]) -> [u8; 192] {
-    let parameters = Parameters::load(file.path(), &sample.circuit, &sample.form()).unwrap();
-    let randomisers = Randomisers::new(Scalar::from(3), Scalar::from(5));
-    Prover::new(sample.circuit, Arc::new(parameters))
-        .prove(blocks, &randomisers, &mut |_| {})
+    // Streaming, with two sectors per G1 chunk.
+    let options = Options {
+        chunk_bytes: 2 * 96 * sample.circuit.block_aux(),
+        ..Options::default()
+    };
+    Prover::open(file.path(), sample.circuit, options)
+        .unwrap()
+        .prove(blocks, &Randomisers::random(), &mut |_| {}, &|_| {})
         .unwrap()
 }
 
@@ -94,11 +97,7 @@ fn both_provers_make_valid_proofs_and_a_wrong_witness_fails() {
             2,
         );
         let file = generate(sample.circuit);
-        let stock = sample.stock(
-            &mapped(file.path().into()),
-            Scalar::from(3),
-            Scalar::from(5),
-        );
+        let stock = sample.stock(&mapped(file.path().into()), Scalar::from(5));
         assert!(verifies(&sample, &file, &stock));
         sample.with_blocks(|blocks| {
             assert!(verifies(&sample, &file, &prove(&sample, &file, blocks)));

@@ -1,4 +1,4 @@
-//! What ends the process, or a one-shot command.
+//! Errors that end the process.
 
 use frames::FrameError;
 use proofs_core::CoreError;
@@ -16,7 +16,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// A command line that makes no sense.
+    /// An invalid command line.
     pub fn arguments(reason: String) -> Self {
         Self {
             code: "bad-arguments",
@@ -25,7 +25,7 @@ impl Failure {
         }
     }
 
-    /// The system refused something.
+    /// An I/O error.
     pub fn io(reason: String) -> Self {
         Self {
             code: "io",
@@ -34,7 +34,7 @@ impl Failure {
         }
     }
 
-    /// The system gives this process no more threads.
+    /// Threads could not be started.
     pub fn threads(error: &CoreError) -> Self {
         Self {
             code: "threads",
@@ -43,12 +43,12 @@ impl Failure {
         }
     }
 
-    /// The library refused something in a one-shot command.
+    /// A one-shot command failed in the proving code.
     pub fn library(reason: String) -> Self {
         Self {
             code: "library",
             reason,
-            advice: "the reason has the words of the proving library; with POSTER_NATIVE_LOG=info stderr has more",
+            advice: "see the reason; set POSTER_NATIVE_LOG=info for details on stderr",
         }
     }
 
@@ -57,11 +57,11 @@ impl Failure {
         Self {
             code: error.code(),
             reason: error.to_string(),
-            advice: "the two sides do not speak the same protocol: use a poster-native of the same release as the node",
+            advice: "protocol mismatch: use a poster-native from the same release as the node",
         }
     }
 
-    /// The three fields.
+    /// The error as JSON.
     pub fn to_json(&self) -> Value {
         json!({"code": self.code, "reason": self.reason, "advice": self.advice})
     }

@@ -1,7 +1,8 @@
-//! What ends one job.
+//! Errors that fail one job. The process keeps running.
 
 use std::io;
 
+use post_prover::ProveError;
 use proofs_core::CoreError;
 
 /// The codes of `failed`.
@@ -9,21 +10,21 @@ use proofs_core::CoreError;
 pub enum Code {
     /// A field is missing or out of range.
     BadRequest,
-    /// The number is no proof type that is proven here.
+    /// The proof type is not supported.
     UnsupportedProofType,
     /// Not a masked field element.
     BadRandomness,
     /// Not a list of sectors of one partition.
     BadSectorList,
-    /// The number is in use.
+    /// The job number is already in use.
     DuplicateJob,
-    /// The number is not in use.
+    /// No job has this number.
     UnknownJob,
-    /// A bound was reached.
+    /// Too many jobs are queued.
     QueueFull,
     /// The spool file cannot be used.
     Spool,
-    /// A slot holds something else than its sector's proof.
+    /// A spool slot does not hold its sector's vanilla proof.
     BadVanilla,
     /// No parameter file.
     NoParams,
@@ -33,13 +34,13 @@ pub enum Code {
     KeyRefused,
     /// A parameter file or key that does not parse.
     BadParams,
-    /// The library refused.
+    /// The prover returned an error.
     ProofFailed,
-    /// The library panicked.
+    /// The prover panicked.
     Panic,
-    /// A GPU is required and none is there.
+    /// A GPU is required but none was found.
     NoGpu,
-    /// A GPU is required and the library left it.
+    /// A GPU is required but bellperson fell back to the CPU.
     GpuFallback,
 }
 
@@ -71,9 +72,9 @@ impl Code {
     pub fn advice(self) -> &'static str {
         match self {
             Self::BadRequest | Self::DuplicateJob | Self::UnknownJob => {
-                "this is an error of the program that sent the request"
+                "this is a bug in the program that sent the request"
             }
-            Self::UnsupportedProofType => "only winning 0..4 and window V1_1 10..14 are proven",
+            Self::UnsupportedProofType => "supported types are 0 to 4 (WinningPoSt) and 10 to 14 (WindowPoSt V1_1)",
             Self::BadRandomness => {
                 "send 64 hexadecimal characters with the two top bits of byte 31 cleared"
             }
@@ -82,7 +83,7 @@ impl Code {
             }
             Self::QueueFull => "wait for an answer, then ask again",
             Self::Spool => {
-                "check the spool folder: free space, permissions, no second user of the file"
+                "check the spool folder's free space and permissions, and that no other process uses the file"
             }
             Self::BadVanilla => "drop the spool file and gather this partition again",
             Self::NoParams | Self::NoKey => {
@@ -91,13 +92,13 @@ impl Code {
             Self::KeyRefused => {
                 "fetch the published file again; test keys need --test-params and a folder of their own"
             }
-            Self::BadParams => "the file is damaged: fetch or generate it again",
-            Self::ProofFailed => "the reason has the words of the proving library",
+            Self::BadParams => "check that the disk is readable and run `poster-node params verify`; fetch or generate a damaged file again",
+            Self::ProofFailed => "see the reason; check free memory and run `poster-node params verify`",
             Self::Panic => {
-                "the job is lost, the process goes on; do not repeat the same input for ever"
+                "the worker is still usable; report this if it happens again"
             }
             Self::NoGpu | Self::GpuFallback => {
-                "look at the driver (nvidia-smi, kernel log) and at what else uses the GPU; a restart of the worker opens it again"
+                "check the driver (nvidia-smi, kernel log) and other users of the GPU; the worker retries the GPU when it restarts"
             }
         }
     }
@@ -132,6 +133,16 @@ impl From<CoreError> for JobError {
         let code = match error {
             CoreError::Library(_) => Code::ProofFailed,
             CoreError::Panic(_) => Code::Panic,
+        };
+        Self::new(code, error.to_string())
+    }
+}
+
+impl From<ProveError> for JobError {
+    fn from(error: ProveError) -> Self {
+        let code = match error {
+            ProveError::Parameters(_) => Code::BadParams,
+            _ => Code::ProofFailed,
         };
         Self::new(code, error.to_string())
     }

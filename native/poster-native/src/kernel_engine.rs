@@ -1,5 +1,5 @@
-//! Our synthesis before the library's kernels: what a process with GPUs uses of our own prover. A statement is assigned and proven apart,
-//! so that the next one can be assigned while the device is busy with this one.
+//! The own engine on a GPU: our synthesis with bellperson's kernels. Synthesis is a separate step, so that it can run
+//! for the next job while the GPU is busy.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -8,12 +8,13 @@ use frames::ProofType;
 use post_prover::{Assignment, Circuit, Randomisers, PROOF_BYTES};
 use proofs_core::{KernelProver, MappedParameters, Preemption};
 
+use crate::job_error::JobError;
 use crate::own_engine::{with_blocks, Partition};
 
-/// Assignments whose memory is kept: one that is proven and one that is made meanwhile.
+/// Witness buffers to keep: one for the running proof and one for the next.
 const SPARE_MAX: usize = 2;
 
-/// The provers of one process, and memory for its statements.
+/// The GPU provers of one process and their reusable witness buffers.
 #[derive(Default)]
 pub struct KernelEngine {
     state: Mutex<State>,
@@ -25,50 +26,46 @@ struct State {
     spare: Vec<Assignment<[u8; 32]>>,
 }
 
-/// A statement with its variables and rows, ready for the kernels.
+/// A synthesized witness, ready for the kernels.
 pub struct Assigned {
     prover: Arc<KernelProver>,
     assignment: Assignment<[u8; 32]>,
 }
 
 impl KernelEngine {
-    /// Synthesis. Parts of it that are told: `on_synthesis`, when the vanilla proofs are parsed.
+    /// Synthesizes the witness. Calls `on_synthesis` once the vanilla proofs are parsed.
     pub fn assign(
         &self,
         partition: &Partition<'_>,
         parameters: &Arc<MappedParameters>,
         on_synthesis: impl FnOnce(),
-    ) -> Result<Assigned, String> {
+    ) -> Result<Assigned, JobError> {
         let circuit = Circuit::of(partition.proof_type);
         let prover = self.prover(partition.proof_type, &circuit, parameters);
         let mut assignment = self.take_spare(&circuit);
         with_blocks(partition, &circuit, |blocks| {
             on_synthesis();
-            assignment
-                .synthesize(blocks)
-                .map_err(|error| error.to_string())
+            assignment.synthesize(blocks)
         })?;
         Ok(Assigned { prover, assignment })
     }
 
-    /// Transforms and multi-exponentiations, between which it can be pre-empted.
+    /// Runs the FFTs and MSMs. The proof can be paused between them.
     pub fn prove(
         &self,
         mut assigned: Assigned,
         randomisers: &Randomisers,
         preemption: &dyn Preemption,
-    ) -> Result<[u8; PROOF_BYTES], String> {
-        let words = randomisers.words();
+    ) -> Result<[u8; PROOF_BYTES], JobError> {
         let proof = assigned
             .prover
-            .prove(&mut assigned.assignment, &words, preemption)
-            .map_err(|error| error.to_string())?;
-        // After a failure its memory is in an unknown state, and is not kept.
+            .prove(&mut assigned.assignment, randomisers, preemption)?;
+        // Buffers are reused only after success, because a failure leaves them in an unknown state.
         self.keep(assigned);
         Ok(proof)
     }
 
-    /// Takes the memory of a statement back.
+    /// Keeps a witness's buffers for reuse.
     pub fn keep(&self, assigned: Assigned) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         if state.spare.len() == SPARE_MAX {
@@ -77,13 +74,13 @@ impl KernelEngine {
         state.spare.push(assigned.assignment);
     }
 
-    /// Gives the memory of statements that are proven back.
+    /// Frees the idle buffers.
     pub fn release(&self) {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.spare.clear();
     }
 
-    /// Whether there is memory to give back.
+    /// Whether any idle buffers are held.
     #[cfg(test)]
     pub fn has_spare(&self) -> bool {
         let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
@@ -111,7 +108,7 @@ impl KernelEngine {
         match state.spare.iter().position(fits) {
             Some(index) => state.spare.remove(index),
             None => {
-                // One circuit's memory at a time: a partition of 32 GiB takes 17 GB.
+                // Hold buffers for one circuit only: a 32 GiB partition takes 17 GB.
                 state.spare.clear();
                 drop(state);
                 Assignment::new(*circuit)

@@ -119,12 +119,6 @@ impl KeyFolder {
         Ok(path)
     }
 
-    /// Checks the BLAKE2b-512 hash of a whole parameter file.
-    pub fn judge_parameters(&self, proof_type: ProofType, blake2b: &[u8]) -> Result<(), JobError> {
-        let stem = parameter_stem(proof_type)?;
-        self.check_digest(&format!("{stem}.params"), &Digest::from_blake2b(blake2b))
-    }
-
     /// The accepted keys and the names of the refused keys, for the `ready` and `keys` frames.
     pub fn list(&self) -> Result<(Vec<Value>, Vec<String>), JobError> {
         let (mut accepted, mut refused) = (Vec::new(), Vec::new());
@@ -295,7 +289,6 @@ mod tests {
     fn a_test_key_is_accepted_only_in_a_test_folder() {
         let mut folder = KeyFolder::open(&vectors(), true).ok().unwrap();
         assert!(folder.key(window()).is_ok());
-        assert!(folder.judge_parameters(window(), &[7; 64]).is_ok());
         let mut folder = KeyFolder::open(&vectors(), false).ok().unwrap();
         assert_eq!(folder.key(window()).err().unwrap().code, Code::KeyRefused);
         let (accepted, refused) = folder.list().unwrap();
@@ -310,9 +303,6 @@ mod tests {
         assert!(folder.key(window()).is_ok());
         let (accepted, _) = folder.list().unwrap();
         assert_eq!(accepted[0]["published"], true);
-        // A published verifying key does not vouch for the rest of the parameter file.
-        let judged = folder.judge_parameters(window(), &[7; 64]);
-        assert_eq!(judged.err().unwrap().code, Code::KeyRefused);
         let failure = KeyFolder::open_with(&vectors(), true, TEST_KEY_PUBLISHED)
             .err()
             .unwrap();

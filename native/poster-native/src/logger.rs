@@ -1,20 +1,20 @@
-//! Text for humans on stderr, and what the library tells only by its log lines.
+//! Logs to stderr, and detects events that bellperson reports only through its log.
 
 use std::env;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use log::{LevelFilter, Log, Metadata, Record};
 
-/// What bellperson 0.27 has no other words for. The tests with a driver that fails hold it to them.
+/// Events parsed from bellperson 0.27's log. The tests in `tests/gpu.rs` pin the wording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LibraryLine {
-    /// Transforms and multi-exponentiations begin.
+    /// Synthesis has ended, and the FFTs begin.
     SynthesisEnd,
-    /// A kernel for transforms is on the GPU.
-    TransformKernel,
-    /// A kernel for multi-exponentiations is on the GPU.
-    MultiexpKernel,
-    /// The library goes on without the GPU.
+    /// An FFT kernel was loaded on the GPU.
+    FftKernel,
+    /// An MSM kernel was loaded on the GPU.
+    MsmKernel,
+    /// bellperson fell back to the CPU.
     Fallback(String),
 }
 
@@ -35,7 +35,7 @@ pub fn install() {
         _ => LevelFilter::Warn,
     };
     if log::set_boxed_logger(Box::new(Logger { level })).is_ok() {
-        // The lines that are listened to have level info and must reach the logger at every level of printing.
+        // The events are logged at level info, so they must reach the logger even when that level is not printed.
         log::set_max_level(level.max(LevelFilter::Info));
     }
 }
@@ -45,7 +45,7 @@ pub fn on_library_line(listener: Option<Listener>) {
     *LISTENER.lock().unwrap_or_else(PoisonError::into_inner) = listener;
 }
 
-/// The line that a record is, if it is one.
+/// Parses a log record into an event.
 fn recognise(target: &str, text: &str) -> Option<LibraryLine> {
     if target.starts_with("bellperson::groth16::prover") {
         return text
@@ -56,8 +56,8 @@ fn recognise(target: &str, text: &str) -> Option<LibraryLine> {
         return None;
     }
     match text {
-        "GPU FFT kernel instantiated!" => Some(LibraryLine::TransformKernel),
-        "GPU Multiexp kernel instantiated!" => Some(LibraryLine::MultiexpKernel),
+        "GPU FFT kernel instantiated!" => Some(LibraryLine::FftKernel),
+        "GPU Multiexp kernel instantiated!" => Some(LibraryLine::MsmKernel),
         _ if text.starts_with("Cannot instantiate GPU") || text.contains("Falling back to CPU") => {
             Some(LibraryLine::Fallback(text.to_string()))
         }
@@ -106,12 +106,12 @@ mod tests {
             (
                 gpu,
                 "GPU FFT kernel instantiated!",
-                Some(LibraryLine::TransformKernel),
+                Some(LibraryLine::FftKernel),
             ),
             (
                 gpu,
                 "GPU Multiexp kernel instantiated!",
-                Some(LibraryLine::MultiexpKernel),
+                Some(LibraryLine::MsmKernel),
             ),
             (gpu, "GPU is available for FFT!", None),
             ("elsewhere", "synthesis time: 1s", None),

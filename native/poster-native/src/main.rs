@@ -1,4 +1,4 @@
-//! `poster-native`: opens, checks, proves and verifies proofs of spacetime for poster-node.
+//! `poster-native`: generates and checks vanilla proofs, and proves and verifies PoSt SNARKs for poster-node.
 //!
 //! Resident modes speak frames over stdin and stdout, one-shot commands print JSON lines. `docs/native-protocol.md` is the contract.
 

@@ -10,10 +10,10 @@ use serde_json::{json, Value};
 use crate::error::Failure;
 use crate::job_error::JobError;
 
-/// Words of the library are cut here, so that a header stays far below its bound.
+/// Error texts are truncated to this length, so that a header stays within its limit.
 const REASON_CHARS_MAX: usize = 2_000;
 
-/// Frames to the parent. A write waits while the parent does not read: that is how workers are slowed down.
+/// Sends frames to the parent. Writes block while the parent is not reading, which provides backpressure.
 pub struct Output {
     stdout: Mutex<BufWriter<Box<dyn Write + Send>>>,
 }
@@ -24,23 +24,23 @@ impl Output {
         Self::to(Box::new(io::stdout()))
     }
 
-    /// Writes elsewhere.
+    /// Uses another writer.
     pub fn to(writer: Box<dyn Write + Send>) -> Self {
         Self {
             stdout: Mutex::new(BufWriter::with_capacity(1 << 18, writer)),
         }
     }
 
-    /// Sends one frame. If stdout is broken nobody is left to work for, and the process exits with 1.
+    /// Sends one frame. Exits with code 1 if stdout is closed.
     pub fn send(&self, header: Value, body: &[u8]) {
         let Value::Object(header) = header else {
             unreachable!("headers are written as object literals");
         };
-        // A writer that panicked in between left at most a broken frame, and panics are not caught while writing.
+        // A poisoned lock is harmless: a panic during a write ends the process.
         let mut stdout = self.stdout.lock().unwrap_or_else(PoisonError::into_inner);
         let sent = write_frame(&mut *stdout, &header, body).and_then(|()| stdout.flush());
         if let Err(error) = sent {
-            eprintln!("poster-native: stdout is broken, nobody reads the answers: {error}");
+            eprintln!("poster-native: cannot write to stdout: {error}");
             process::exit(1);
         }
     }
@@ -56,7 +56,7 @@ impl Output {
         );
     }
 
-    /// Says why the process ends.
+    /// Reports a fatal error.
     pub fn fatal(&self, failure: &Failure) {
         self.send(
             json!({
@@ -68,7 +68,7 @@ impl Output {
     }
 }
 
-/// The first characters of a text that somebody else wrote.
+/// Truncates an error text of unknown length.
 pub fn shorten(text: &str) -> String {
     text.chars().take(REASON_CHARS_MAX).collect()
 }

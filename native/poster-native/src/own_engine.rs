@@ -1,32 +1,32 @@
-//! Our own prover behind the engine's name: parameters, buffers, and the record that says where it may be trusted.
+//! Engine selection, and the own engine on the CPU.
 //!
-//! `auto` uses it for a proof type only after `self-test` has made a proof with it that was the stock prover's bit for bit, on this
-//! machine, with this version and this arithmetic. Whatever goes wrong later takes that trust back: the record is removed.
+//! `auto` uses the own engine for a proof type after `self-test` has matched bellperson's proof bit for bit. A record
+//! file stores that result for this machine, version and arithmetic. A later failure removes the record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
 use std::panic::{catch_unwind, AssertUnwindSafe};
-use std::path::PathBuf;
-use std::sync::Arc;
+use std::path::{Path, PathBuf};
 
 use frames::{challenges, parse_vanilla, Expected, PostKind, ProofType, Randomness, Sector};
 use post_prover::{
-    Arithmetic, Block, Circuit, Form, Parameters, Phase, Prover, Randomisers, PROOF_BYTES,
+    Arithmetic, Block, Circuit, Options, Phase, ProveError, Prover, Randomisers, PROOF_BYTES,
 };
 use proofs_core::{parameter_stem, Gpu};
-use serde_json::{json, Value};
+use serde_json::{json, Map, Value};
 
+use crate::job_error::{Code, JobError};
 use crate::key_folder::KeyFolder;
 
 /// Which prover makes the proofs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Engine {
-    /// The proving library's.
+    /// rust-fil-proofs with bellperson.
     Stock,
-    /// Ours, and the library's where ours fails.
+    /// Our prover, with the stock engine as fallback.
     Own,
-    /// Ours where its self-test was passed, else the library's.
+    /// `Own` after a passed self-test, otherwise `Stock`.
     Auto,
 }
 
@@ -52,7 +52,7 @@ impl Engine {
 pub struct Partition<'a> {
     /// Winning or window, and the size.
     pub proof_type: ProofType,
-    /// Of the deadline or the block.
+    /// The challenge randomness.
     pub randomness: &'a Randomness,
     /// Ascending.
     pub sectors: &'a [Sector],
@@ -60,17 +60,17 @@ pub struct Partition<'a> {
     pub vanilla: &'a [Vec<u8>],
 }
 
-/// The provers of one process, each with its parameters and buffers.
+/// The open provers of one process and their self-test records.
 pub struct OwnEngine {
     engine: Engine,
-    /// Decoded parameters and records; without it parameters are decoded into this process and nothing is trusted.
+    /// Folder of the self-test records.
     folder: Option<PathBuf>,
     /// Memory for multiples of one circuit's points, in bytes.
     multiples: u64,
-    /// With devices ours is our synthesis before the library's kernels, which is trusted on each device by a record of its own.
+    /// Each set of GPUs has its own self-test record.
     gpus: Vec<Gpu>,
-    provers: BTreeMap<u64, Prover>,
-    distrusted: BTreeSet<u64>,
+    provers: BTreeMap<u64, (Prover, PathBuf)>,
+    disabled: BTreeSet<u64>,
 }
 
 impl OwnEngine {
@@ -82,89 +82,77 @@ impl OwnEngine {
             multiples,
             gpus: gpus.to_vec(),
             provers: BTreeMap::new(),
-            distrusted: BTreeSet::new(),
+            disabled: BTreeSet::new(),
         }
     }
 
-    /// True if the next proof of that type is ours to make.
+    /// Whether the own engine should make the next proof of this type.
     pub fn is_chosen(&self, proof_type: ProofType) -> bool {
         let trusted = match self.engine {
             Engine::Stock => false,
             Engine::Own => true,
             Engine::Auto => self.is_recorded(proof_type),
         };
-        trusted && !self.distrusted.contains(&proof_type.number())
+        trusted && !self.disabled.contains(&proof_type.number())
     }
 
-    /// Loads what is not loaded.
-    pub fn load(&mut self, proof_type: ProofType, keys: &KeyFolder) -> Result<(), String> {
-        if self.provers.contains_key(&proof_type.number()) {
+    /// Opens the parameter file, unless a prover with the same options is already open.
+    pub fn load(
+        &mut self,
+        proof_type: ProofType,
+        keys: &KeyFolder,
+        resident: bool,
+    ) -> Result<(), JobError> {
+        let options = Options {
+            resident,
+            multiples_bytes: self.multiples,
+            ..Options::default()
+        };
+        let open = self.provers.get(&proof_type.number());
+        if open.is_some_and(|(prover, _)| prover.options() == options) {
             return Ok(());
         }
-        let parameters = self.parameters(proof_type, keys)?;
-        let prover = Prover::new(Circuit::of(proof_type), Arc::new(parameters));
-        self.provers.insert(proof_type.number(), prover);
+        let path = keys.parameters_path(proof_type)?;
+        let prover = Prover::open(&path, Circuit::of(proof_type), options)
+            .map_err(|error| with_path(error, &path))?;
+        self.provers.insert(proof_type.number(), (prover, path));
         Ok(())
     }
 
-    /// The installed file, made now if it is not there: 61 GB of 32 GiB sectors must not lie in the memory of each process. One that is there
-    /// and does not fit is an error: someone believes that it is used.
-    fn parameters(&self, proof_type: ProofType, keys: &KeyFolder) -> Result<Parameters, String> {
-        let source = keys
-            .parameters_path(proof_type)
-            .map_err(|error| error.reason)?;
-        let circuit = Circuit::of(proof_type);
-        let form = self.form(&circuit);
-        let Some(path) = self.points_file(proof_type, &form) else {
-            return Parameters::load(&source, &circuit, &form)
-                .map_err(|error| format!("{}: {error}", source.display()));
-        };
-        if !path.exists() {
-            self.install(proof_type, keys)?;
-        }
-        Parameters::open(&path, &source, &circuit, &form)
-            .map_err(|error| format!("{}: {error}; run self-test again", path.display()))
-    }
-
-    /// Makes a proof; the parameters must be loaded. `phase` is called at the beginning of each phase.
+    /// Makes a proof. Call [`Self::load`] first. The callbacks are those of [`Prover::prove`].
     pub fn prove(
-        &mut self,
+        &self,
         partition: &Partition<'_>,
         randomisers: &Randomisers,
-        phase: &mut dyn FnMut(Phase),
-    ) -> Result<[u8; PROOF_BYTES], String> {
-        let number = partition.proof_type.number();
-        let mut prover = self
-            .provers
-            .remove(&number)
-            .ok_or_else(|| "the parameters are not loaded".to_string())?;
-        let result = catch_unwind(AssertUnwindSafe(|| {
-            prove(&mut prover, partition, randomisers, phase)
-        }));
-        match result {
-            Ok(result) => {
-                self.provers.insert(number, prover);
-                result
-            }
-            // The buffers are in an unknown state: they go with the prover.
-            Err(_) => Err("a panic".to_string()),
-        }
+        on_phase: &mut dyn FnMut(Phase),
+        on_progress: &(dyn Fn(usize) + Sync),
+    ) -> Result<[u8; PROOF_BYTES], JobError> {
+        let (prover, path) = &self.provers[&partition.proof_type.number()];
+        let prove = || {
+            with_blocks(partition, &Circuit::of(partition.proof_type), |blocks| {
+                prover
+                    .prove(blocks, randomisers, on_phase, on_progress)
+                    .map_err(|error| with_path(error, path))
+            })
+        };
+        catch_unwind(AssertUnwindSafe(prove))
+            .unwrap_or_else(|_| Err(JobError::new(Code::Panic, "the prover panicked")))
     }
 
-    /// Gives all memory back; the next proof loads again.
+    /// Frees resident points. The next proof reopens the parameters.
     pub fn release(&mut self) {
         self.provers.clear();
     }
 
-    /// Whether there is memory to give back.
+    /// Whether any prover is open.
     #[cfg(test)]
     pub fn is_loaded(&self) -> bool {
         !self.provers.is_empty()
     }
 
-    /// No more proofs of that type by this process, nor by the next ones until the self-test is passed again.
-    pub fn distrust(&mut self, proof_type: ProofType) -> Result<(), String> {
-        self.distrusted.insert(proof_type.number());
+    /// Disables the own engine for this type in this process, and removes its self-test record.
+    pub fn disable(&mut self, proof_type: ProofType) -> Result<(), String> {
+        self.disabled.insert(proof_type.number());
         self.provers.remove(&proof_type.number());
         let Some(path) = self.record_file(proof_type) else {
             return Ok(());
@@ -177,32 +165,13 @@ impl OwnEngine {
         }
     }
 
-    /// Decodes the parameters into the folder, once.
-    pub fn install(&self, proof_type: ProofType, keys: &KeyFolder) -> Result<(), String> {
-        let source = keys
-            .parameters_path(proof_type)
-            .map_err(|error| error.reason)?;
-        let circuit = Circuit::of(proof_type);
-        let form = self.form(&circuit);
-        let path = self
-            .points_file(proof_type, &form)
-            .ok_or("no folder for decoded parameters")?;
-        let accept = |digest: &[u8]| {
-            keys.judge_parameters(proof_type, digest)
-                .map_err(|error| error.reason)
-        };
-        self.make_folder()?;
-        Parameters::install(&source, &path, &circuit, &form, &accept)
-            .map_err(|error| format!("{}: {error}", path.display()))
-    }
-
     /// Records that the self-test of a proof type was passed.
     pub fn record(&self, proof_type: ProofType) -> Result<(), String> {
         let path = self
             .record_file(proof_type)
             .ok_or("no folder for the record")?;
         self.make_folder()?;
-        fs::write(&path, self.conditions(proof_type).to_string())
+        fs::write(&path, self.conditions().to_string())
             .map_err(|error| format!("{}: {error}", path.display()))
     }
 
@@ -216,8 +185,12 @@ impl OwnEngine {
     fn is_recorded(&self, proof_type: ProofType) -> bool {
         self.record_file(proof_type)
             .and_then(|path| fs::read_to_string(path).ok())
-            .and_then(|text| serde_json::from_str::<Value>(&text).ok())
-            .is_some_and(|record| record == self.conditions(proof_type))
+            .and_then(|text| serde_json::from_str::<Map<String, Value>>(&text).ok())
+            .is_some_and(|mut record| {
+                // Release 0.1 also recorded the layout of its multiples.
+                record.remove("rounds");
+                Value::Object(record) == self.conditions()
+            })
     }
 
     fn record_file(&self, proof_type: ProofType) -> Option<PathBuf> {
@@ -226,40 +199,21 @@ impl OwnEngine {
             [gpu] => format!("gpu-{}.json", gpu.id),
             [first, others @ ..] => format!("gpu-{}+{}.json", first.id, others.len()),
         };
-        self.file(proof_type, &extension)
+        let stem = parameter_stem(proof_type).ok()?;
+        Some(self.folder.as_ref()?.join(format!("{stem}.{extension}")))
     }
 
-    fn conditions(&self, proof_type: ProofType) -> Value {
+    fn conditions(&self) -> Value {
         let mut conditions = conditions();
         if !self.gpus.is_empty() {
             let gpus = self.gpus.iter().map(|gpu| json!([gpu.name, gpu.id]));
             conditions["gpus"] = gpus.collect();
-        } else if let Some(rounds) = self.form(&Circuit::of(proof_type)).rounds() {
-            // Decoding other points takes too long for a job.
-            conditions["rounds"] = json!(rounds);
         }
         conditions
     }
-
-    fn form(&self, circuit: &Circuit) -> Form {
-        Form::new(Arithmetic::detect(), circuit, self.multiples)
-    }
-
-    /// With other multiples it is another file, so that a change of them is no damage.
-    fn points_file(&self, proof_type: ProofType, form: &Form) -> Option<PathBuf> {
-        match form.rounds() {
-            None => self.file(proof_type, "flat"),
-            Some(rounds) => self.file(proof_type, &format!("rounds-{rounds}.flat")),
-        }
-    }
-
-    fn file(&self, proof_type: ProofType, extension: &str) -> Option<PathBuf> {
-        let stem = parameter_stem(proof_type).ok()?;
-        Some(self.folder.as_ref()?.join(format!("{stem}.{extension}")))
-    }
 }
 
-/// What a passed self-test holds for.
+/// The conditions under which a self-test record is valid.
 fn conditions() -> Value {
     let processor = fs::read_to_string("/proc/cpuinfo")
         .ok()
@@ -278,26 +232,22 @@ fn conditions() -> Value {
     })
 }
 
-fn prove(
-    prover: &mut Prover,
-    partition: &Partition<'_>,
-    randomisers: &Randomisers,
-    phase: &mut dyn FnMut(Phase),
-) -> Result<[u8; PROOF_BYTES], String> {
-    let circuit = *prover.circuit();
-    with_blocks(partition, &circuit, |blocks| {
-        prover
-            .prove(blocks, randomisers, phase)
-            .map_err(|error| error.to_string())
-    })
+/// Adds the file's name to an error about parameters.
+fn with_path(error: ProveError, path: &Path) -> ProveError {
+    match error {
+        ProveError::Parameters(reason) => {
+            ProveError::Parameters(format!("{}: {reason}", path.display()))
+        }
+        other => other,
+    }
 }
 
 /// Parses the vanilla proofs into the blocks of a circuit.
 pub fn with_blocks<T>(
     partition: &Partition<'_>,
     circuit: &Circuit,
-    f: impl FnOnce(&[Block<'_>]) -> Result<T, String>,
-) -> Result<T, String> {
+    f: impl FnOnce(&[Block<'_>]) -> Result<T, ProveError>,
+) -> Result<T, JobError> {
     let mut parsed = Vec::with_capacity(partition.sectors.len());
     for (sector, bytes) in partition.sectors.iter().zip(partition.vanilla) {
         let challenges = challenges(partition.proof_type, partition.randomness, sector.number);
@@ -306,7 +256,8 @@ pub fn with_blocks<T>(
             sector: *sector,
             challenges: &challenges,
         };
-        let vanilla = parse_vanilla(&expected, bytes).map_err(|error| error.to_string())?;
+        let vanilla = parse_vanilla(&expected, bytes)
+            .map_err(|error| JobError::new(Code::BadVanilla, error.to_string()))?;
         parsed.push((sector, vanilla));
     }
     let blocks: Vec<Block<'_>> = parsed
@@ -324,7 +275,7 @@ pub fn with_blocks<T>(
         })
         .collect();
     debug_assert!(partition.proof_type.kind == PostKind::Window || parsed.len() == 1);
-    f(&blocks)
+    Ok(f(&blocks)?)
 }
 
 #[cfg(test)]
@@ -349,20 +300,13 @@ mod tests {
         engine(&["a"]).record(window).unwrap();
         assert!(engine(&["a"]).is_chosen(window));
         assert!(!engine(&["a"]).is_chosen(winning));
-        // Another one of the same model, both of them together, and the processors.
+        // Not valid for another GPU of the same model, for both together, or for the CPU.
         for others in [&["b"][..], &["a", "b"], &["b", "a"], &[]] {
             assert!(!engine(others).is_chosen(window), "{others:?}");
         }
-        // Other points, which nobody has decoded yet.
-        let folder = Some(folder.path().to_path_buf());
-        for (multiples, is_trusted) in [(0, true), (1, true), (1 << 30, false)] {
-            engine(&[]).record(window).unwrap();
-            let other = OwnEngine::new(Engine::Auto, folder.clone(), multiples, &[]);
-            assert_eq!(other.is_chosen(window), is_trusted, "{multiples}");
-        }
-        // One that is given up takes no trust from the other.
+        // Disabling one GPU does not affect the other.
         engine(&["b"]).record(window).unwrap();
-        engine(&["a"]).distrust(window).unwrap();
+        engine(&["a"]).disable(window).unwrap();
         assert!(!engine(&["a"]).is_chosen(window));
         assert!(engine(&["b"]).is_chosen(window));
     }

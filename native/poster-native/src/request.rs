@@ -1,4 +1,4 @@
-//! Requests of the parent: the common fields, and the shared values in them.
+//! Parses the fields that all modes' requests share.
 
 use frames::limits::INTEGER_MAX;
 use frames::{parse_sector_list, ProofType, Randomness, Sector};
@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 
 use crate::job_error::{Code, JobError};
 
-/// One frame from the parent, its `type` and `job` taken out.
+/// One frame from the parent.
 #[derive(Debug)]
 pub struct Request {
     /// The `type` field.

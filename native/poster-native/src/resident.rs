@@ -1,4 +1,4 @@
-//! The life of a resident mode: arguments, `ready`, requests until stdin ends.
+//! The main loop of a resident mode: parse arguments, send `ready`, and serve requests until stdin closes.
 
 use std::io;
 use std::process::{self, ExitCode};
@@ -18,12 +18,12 @@ use crate::system::die_with_parent;
 /// Requests that name no job.
 const FOR_ALL_JOBS: [&str; 2] = ["pause", "resume"];
 
-/// What a mode does with a request that it cannot serve.
+/// Why a mode rejects a request.
 #[derive(Debug)]
 pub enum Refusal {
-    /// The mode does not know this `type`: the two sides do not speak the same protocol.
+    /// Unknown `type`. This protocol mismatch is fatal.
     UnknownType,
-    /// The job fails, the process goes on.
+    /// Only the job fails.
     Job(JobError),
 }
 
@@ -33,8 +33,8 @@ impl From<JobError> for Refusal {
     }
 }
 
-/// A resident mode. Requests are handled on the thread that reads stdin: work belongs to other threads, so that the end of stdin is
-/// seen at once.
+/// A resident mode. Requests arrive on the thread that reads stdin. Slow work must run on other threads, so that a
+/// closed stdin is noticed at once.
 pub trait Mode {
     /// Serves one request, or queues it.
     fn handle(&self, request: Request) -> Result<(), Refusal>;
@@ -68,7 +68,7 @@ pub fn start(words: &[String], start: Start) -> ExitCode {
     }
 }
 
-/// The common beginning of every mode's start: parses `--threads` with the mode's own options, sets the library up and starts its threads.
+/// Parses `--threads` and the mode's options, configures rust-fil-proofs and starts the thread pool.
 pub fn prepare(
     words: &[String],
     valued: &[&str],
@@ -152,7 +152,7 @@ fn protocol(code: &'static str, reason: String) -> Failure {
     Failure {
         code,
         reason,
-        advice: "the two sides do not speak the same protocol: use a poster-native of the same release as the node",
+        advice: "protocol mismatch: use a poster-native from the same release as the node",
     }
 }
 

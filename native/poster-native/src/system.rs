@@ -1,36 +1,54 @@
-//! What the worker asks of the operating system.
+//! Operating system helpers.
 
 use std::fs;
 use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::process;
 use std::thread;
 
-/// Starts a thread without which the process could only hang. Library panics are caught where they are expected; any other is an
-/// error of this program, and the parent must see a dead child instead of a silent one.
+/// Starts a thread whose panic exits the process. Otherwise the parent would wait on a worker that can no longer
+/// respond.
 pub fn spawn_essential(work: impl FnOnce() + Send + 'static) {
     thread::spawn(move || {
         if catch_unwind(AssertUnwindSafe(work)).is_err() {
-            eprintln!("poster-native: a thread panicked, which is an error of this program; the process ends");
+            eprintln!("poster-native: exiting because a thread panicked; please report this bug");
             process::exit(101);
         }
     });
 }
 
-/// Lets the kernel kill this process when its parent dies, where the kernel can. The end of stdin does the same elsewhere, unless
-/// the parent has passed the other end of the pipe on.
+/// On Linux, asks the kernel to kill this process when its parent dies. A closed stdin also ends it, but another
+/// process may have inherited the pipe.
 pub fn die_with_parent() {
     #[cfg(target_os = "linux")]
     if let Err(error) =
         rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))
     {
-        log::warn!("the kernel does not tie this process to its parent: {error}");
+        log::warn!("cannot set the parent death signal: {error}");
     }
 }
 
-/// Peak resident memory of this process in MiB; `None` where `/proc` does not tell.
+/// Peak resident memory in MiB, or `None` without `/proc`.
 pub fn peak_rss_mib() -> Option<u64> {
     let status = fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find(|line| line.starts_with("VmHWM:"))?;
     let kib: u64 = line.split_whitespace().nth(1)?.parse().ok()?;
     Some(kib / 1024)
+}
+
+/// Major page faults and bytes read from storage by this process (proc_pid_stat(5), proc_pid_io(5)). Read-ahead causes no major
+/// faults, and some kernels do not count bytes, so both are needed.
+pub fn disk_reads() -> [Option<u64>; 2] {
+    let field = |file, after, index| {
+        let text = fs::read_to_string(file).ok()?;
+        text.rsplit_once(after)?
+            .1
+            .split_whitespace()
+            .nth(index)?
+            .parse()
+            .ok()
+    };
+    [
+        field("/proc/self/stat", ") ", 9),
+        field("/proc/self/io", "read_bytes:", 0),
+    ]
 }

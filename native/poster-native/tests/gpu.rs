@@ -1,5 +1,5 @@
-//! The build for GPUs with a driver that only pretends (`cuda-check/libcuda.c`): what the worker says where there is no GPU, and that the
-//! library never goes on without one unheard. `npm run check:cuda` runs these; they need the feature `cuda`.
+//! Tests the CUDA build against a stub driver (`cuda-check/libcuda.c`): a missing GPU and a CPU fallback are always
+//! reported. Run them with `npm run check:cuda`.
 #![cfg(feature = "cuda")]
 
 mod common;
@@ -10,7 +10,7 @@ use common::setup::Setup;
 use common::{request, Client, WINDOW};
 use serde_json::{json, Value};
 
-/// The first answer that is no phase.
+/// The first frame that is not a phase report.
 fn answer(prover: &mut Client) -> Value {
     loop {
         let answer = prover.next();
@@ -51,13 +51,12 @@ fn without_a_device_a_job_fails_at_once() {
 }
 
 #[test]
-fn a_proof_that_leaves_its_gpu_is_given_up() {
+fn a_cpu_fallback_fails_the_job() {
     is_given_up(&["--gpu"]);
 }
 
-/// Ours before the library's kernels: under `--gpu` it leaves the device no more unheard than the library's own does.
 #[test]
-fn our_synthesis_is_given_up_with_its_gpu() {
+fn a_cpu_fallback_fails_the_job_with_the_own_engine_too() {
     is_given_up(&["--engine", "own", "--gpu"]);
 }
 
@@ -78,7 +77,7 @@ fn is_given_up(arguments: &[&str]) {
 }
 
 #[test]
-fn a_proof_that_left_its_gpu_says_so() {
+fn a_proof_reports_its_cpu_fallback() {
     let setup = Setup::new();
     let mut prover = setup.prover(&[], &[("STANDIN_GPUS", "1")]);
     setup.send(&mut prover, 7);
@@ -90,7 +89,7 @@ fn a_proof_that_left_its_gpu_says_so() {
     prover.finish();
 }
 
-/// Where a GPU is not asked for the library's functions for CPUs take the kernels' place: all but the kernels runs as on a GPU.
+/// Without `--gpu`, bellperson's CPU code replaces the kernels. Everything else runs as on a GPU.
 #[test]
 fn the_next_job_is_synthesised_while_one_is_proven() {
     let setup = Setup::new();
@@ -118,7 +117,7 @@ fn the_next_job_is_synthesised_while_one_is_proven() {
         assert!(setup.verifies(proof));
     }
     for (job, next) in [(7, 8), (8, 9)] {
-        // Ahead of the end of the one before, and after none but that one's hand-over.
+        // Synthesis overlaps with the previous job's proof.
         assert!(phase(next, "synthesis", "end") < phase(job, "prove", "end"));
         assert!(phase(next, "read", "start") > phase(job, "synthesis", "end"));
         assert!(phase(next, "prove", "start") > phase(job, "prove", "end"));
@@ -127,9 +126,9 @@ fn the_next_job_is_synthesised_while_one_is_proven() {
     assert!(phase(9, "read", "start") > phase(7, "prove", "end"));
 }
 
-/// A second worker tells how long a proof takes: a whole one of its own.
+/// A whole proof by a second worker serves as the clock.
 #[test]
-fn a_paused_proof_stands_still_between_kernels() {
+fn a_paused_proof_waits_between_kernels() {
     let setup = Setup::new();
     let arguments = ["--engine", "own"];
     let environment = [("STANDIN_GPUS", "1")];
@@ -167,7 +166,7 @@ fn a_job_that_waits_for_the_device_is_dropped_alone() {
     let cancelled = prover.until("cancelled").pop().unwrap().0;
     assert_eq!(cancelled["exits"], json!(false));
     assert_eq!(prover.until("proof").pop().unwrap().0["job"], json!(7));
-    // Its memory and its number are free again, and nothing more is said of it.
+    // The job's memory and number are free again, and it sends no more frames.
     setup.send(&mut prover, 8);
     let answers = prover.until("proof");
     assert_eq!(answers[0].0["phase"], json!("read"));
@@ -176,7 +175,7 @@ fn a_job_that_waits_for_the_device_is_dropped_alone() {
 }
 
 #[test]
-fn a_self_test_that_leaves_its_gpu_is_not_passed() {
+fn a_cpu_fallback_fails_the_self_test() {
     let setup = Setup::new();
     for (count, code) in [("0", "no-gpu"), ("1", "gpu-fallback")] {
         let environment = [("STANDIN_GPUS", count)];

@@ -1,4 +1,4 @@
-//! Our prover behind `--engine`: trusted after its self-test only, and given up the moment a proof of it does not verify.
+//! Engine selection, memory modes and bad parameter files, through the worker protocol.
 
 mod common;
 
@@ -6,7 +6,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use common::setup::Setup;
-use common::text;
+use common::{text, Client};
 use serde_json::{json, Value};
 
 fn self_test(setup: &Setup) -> Value {
@@ -15,13 +15,13 @@ fn self_test(setup: &Setup) -> Value {
     report
 }
 
-/// Proves the partition; the answer's header. The proof verifies.
+/// Proves the partition, verifies the proof, and returns the response header.
 fn prove(setup: &Setup, engine: &str) -> Value {
-    prove_told(setup, engine).0
+    prove_with_engines(setup, engine).0
 }
 
-/// Also who was at work as each phase began, each prover once in a row.
-fn prove_told(setup: &Setup, engine: &str) -> (Value, Vec<Value>) {
+/// Also returns the sequence of engines that the phases reported.
+fn prove_with_engines(setup: &Setup, engine: &str) -> (Value, Vec<Value>) {
     let mut prover = setup.prover(&["--engine", engine], &[]);
     assert_eq!(prover.ready["engine"], engine);
     setup.send(&mut prover, 7);
@@ -32,12 +32,12 @@ fn prove_told(setup: &Setup, engine: &str) -> (Value, Vec<Value>) {
     let begun = answers
         .iter()
         .filter(|(header, _)| header["state"] == "start");
-    let mut told: Vec<Value> = begun.map(|(header, _)| header["engine"].clone()).collect();
-    told.dedup();
-    (header, told)
+    let mut engines: Vec<Value> = begun.map(|(header, _)| header["engine"].clone()).collect();
+    engines.dedup();
+    (header, engines)
 }
 
-/// A file of our prover.
+/// Finds a file in `--own-dir`.
 fn file(setup: &Setup, extension: &str) -> Option<PathBuf> {
     let mut entries = fs::read_dir(setup.own_dir()).unwrap();
     let path = entries.find_map(|entry| {
@@ -47,16 +47,51 @@ fn file(setup: &Setup, extension: &str) -> Option<PathBuf> {
     path
 }
 
-fn damage(path: &Path) {
+/// Gives the setup its own copy of the parameters, and returns the path of the `.params` file.
+fn copy_params(setup: &mut Setup) -> PathBuf {
+    let stem = proofs_core::parameter_stem(frames::ProofType::from_number(10).unwrap()).unwrap();
+    let shared = std::mem::replace(&mut setup.params, text(setup.folder.path()).to_string());
+    let [_, params] = ["vk", "params"].map(|extension| {
+        let name = format!("{stem}.{extension}");
+        let copy = setup.folder.path().join(&name);
+        fs::copy(Path::new(&shared).join(name), &copy).unwrap();
+        copy
+    });
+    params
+}
+
+/// Replaces the file, so that an existing mapping keeps the old content.
+fn edit(path: &Path, change: fn(&mut Vec<u8>)) {
     let mut bytes = fs::read(path).unwrap();
-    let middle = bytes.len() / 2;
-    bytes[middle] ^= 1;
+    change(&mut bytes);
+    fs::remove_file(path).unwrap();
     fs::write(path, bytes).unwrap();
+}
+
+/// All points stay on the curve, but proofs no longer verify. A second call undoes it.
+fn swap_last_points(path: &Path) {
+    edit(path, |bytes| {
+        bytes.last_chunk_mut::<384>().unwrap().rotate_left(192)
+    });
+}
+
+/// Runs one job. Returns the final frame and the phase frames.
+fn run(setup: &Setup, prover: &mut Client, fields: &[(&str, Value)]) -> (Value, Vec<Value>) {
+    setup.send_with(prover, 7, fields);
+    let mut phases = Vec::new();
+    loop {
+        let frame = prover.next();
+        if frame["type"] != "phase" {
+            return (frame, phases);
+        }
+        phases.push(frame);
+    }
 }
 
 #[test]
 fn auto_is_ours_only_between_a_passed_self_test_and_a_failure() {
-    let setup = Setup::new();
+    let mut setup = Setup::new();
+    let params = copy_params(&mut setup);
     let answer = prove(&setup, "auto");
     assert_eq!(
         (&answer["engine"], &answer["alarm"]),
@@ -65,20 +100,29 @@ fn auto_is_ours_only_between_a_passed_self_test_and_a_failure() {
 
     let report = self_test(&setup);
     assert_eq!(report["bitEqual"], json!(true));
-    let (answer, told) = prove_told(&setup, "auto");
+    let (answer, engines) = prove_with_engines(&setup, "auto");
     assert_eq!(
         (&answer["engine"], &answer["alarm"]),
         (&json!("own"), &Value::Null)
     );
-    // Nobody is while the job is read.
-    assert_eq!(told, [Value::Null, json!("own")]);
+    // The read phase has no engine yet.
+    assert_eq!(engines, [Value::Null, json!("own")]);
     assert_eq!(answer["phases"].as_object().unwrap().len(), 5);
 
-    // A wrong point makes a wrong proof: the job is done by the library, and trust is gone for the next process too.
-    damage(&file(&setup, "flat").unwrap());
-    let (answer, told) = prove_told(&setup, "auto");
+    // The stock engine maps the good file first, so only the own engine reads the wrong points.
+    let mut prover = setup.prover(&["--engine", "auto"], &[]);
+    run(&setup, &mut prover, &[("stock", json!(true))]);
+    swap_last_points(&params);
+    let (answer, phases) = run(&setup, &mut prover, &[]);
+    prover.finish();
+    swap_last_points(&params);
     assert_eq!(answer["engine"], json!("stock"));
-    assert_eq!(told, [Value::Null, json!("own"), json!("stock")]);
+    let mut engines: Vec<_> = phases
+        .iter()
+        .filter_map(|frame| frame["engine"].as_str())
+        .collect();
+    engines.dedup();
+    assert_eq!(engines, ["own", "stock"]);
     assert!(answer["alarm"]
         .as_str()
         .unwrap()
@@ -90,7 +134,7 @@ fn auto_is_ours_only_between_a_passed_self_test_and_a_failure() {
         (&json!("stock"), &Value::Null)
     );
 
-    // The self-test notices the damage, and installs anew.
+    // Another self-test enables it again.
     self_test(&setup);
     assert_eq!(prove(&setup, "auto")["engine"], json!("own"));
 }
@@ -104,42 +148,61 @@ fn a_record_of_another_machine_does_not_count() {
     conditions["processor"] = json!("another");
     fs::write(&record, conditions.to_string()).unwrap();
     assert_eq!(prove(&setup, "auto")["engine"], json!("stock"));
-    // Asked for by name it is used all the same, and its proofs are verified all the same.
+    // `--engine own` needs no record.
     assert_eq!(prove(&setup, "own")["engine"], json!("own"));
 }
 
-/// As with `engine = "own"` and no self-test: the decoded parameters lie in the file that all slots share, not in the memory of each.
 #[test]
-fn without_a_self_test_parameters_are_decoded_into_the_shared_file() {
-    let setup = Setup::new();
-    let answer = prove(&setup, "own");
-    assert_eq!(
-        (&answer["engine"], &answer["alarm"]),
-        (&json!("own"), &Value::Null)
-    );
-    assert!(file(&setup, "flat").is_some());
-    assert_eq!(file(&setup, "json"), None);
+fn low_memory_needs_no_self_test_or_second_file_and_never_runs_the_stock_engine() {
+    let mut setup = Setup::new();
+    let params = copy_params(&mut setup);
+    let mut prover = setup.prover(&["--engine", "auto"], &[]);
+    let fields = [("memory", json!("low")), ("stock", json!(true))];
+    swap_last_points(&params);
+    assert_eq!(run(&setup, &mut prover, &fields).0["code"], "proof-failed");
+    swap_last_points(&params);
+    assert_eq!(run(&setup, &mut prover, &fields).0["engine"], "own");
+    prover.finish();
+    assert!(!setup.own_dir().exists());
 }
 
-/// A share that is not mounted, say: the job fails, and ours is trusted as before.
 #[test]
-fn parameters_that_are_gone_take_no_trust_from_ours() {
-    let mut setup = Setup::new();
-    self_test(&setup);
-    let params = std::mem::replace(&mut setup.params, text(setup.folder.path()).to_string());
-    let mut prover = setup.prover(&["--engine", "auto"], &[]);
-    setup.send(&mut prover, 7);
-    let failed = loop {
-        let answer = prover.next();
-        if answer["type"] != "phase" {
-            break answer;
-        }
-    };
+fn progress_frames_are_sent_only_on_request() {
+    let setup = Setup::new();
+    let mut prover = setup.prover(&["--engine", "own"], &[]);
+    for fields in [&[][..], &[("progress", json!(true))]] {
+        let (_, phases) = run(&setup, &mut prover, fields);
+        assert_eq!(
+            phases.iter().any(|frame| frame["state"] == "progress"),
+            !fields.is_empty()
+        );
+    }
     prover.finish();
-    assert_eq!(
-        (&failed["type"], &failed["code"]),
-        (&json!("failed"), &json!("no-params"))
-    );
-    setup.params = params;
-    assert_eq!(prove(&setup, "auto")["engine"], json!("own"));
+}
+
+#[test]
+fn a_damaged_truncated_or_missing_file_fails_the_job_and_leaves_the_own_engine_enabled() {
+    let mut setup = Setup::new();
+    let params = copy_params(&mut setup);
+    let good = fs::read(&params).unwrap();
+    self_test(&setup);
+    let mut prover = setup.prover(&["--engine", "auto"], &[]);
+    let mut fails = |code: &str, words: &str| {
+        let (failed, _) = run(&setup, &mut prover, &[]);
+        assert_eq!(failed["code"], code);
+        let reason = failed["reason"].as_str().unwrap();
+        assert!(
+            reason.contains(words) && reason.contains(text(&params)),
+            "{reason}"
+        );
+    };
+    edit(&params, |bytes| *bytes.last_mut().unwrap() ^= 1);
+    fails("bad-params", "not on the curve");
+    edit(&params, |bytes| bytes.truncate(bytes.len() / 2));
+    fails("bad-params", "truncated");
+    fs::remove_file(&params).unwrap();
+    fails("no-params", "No such file");
+    fs::write(&params, good).unwrap();
+    assert_eq!(run(&setup, &mut prover, &[]).0["engine"], "own");
+    prover.finish();
 }

@@ -1,4 +1,4 @@
-//! What every mode does with a stream that it cannot read, and at the end of one.
+//! How every mode handles malformed input and a closed stdin.
 
 mod common;
 
@@ -143,14 +143,14 @@ fn a_killed_parent_takes_the_child_along() {
             .read_line(&mut line)
             .unwrap();
         let status = format!("/proc/{}/stat", line.trim());
-        // The child is tied to its parent before it says anything.
+        // The child sets its parent death signal before its first frame.
         let mut stdout = parent.stdout.take().unwrap();
         stdout.read_exact(&mut [0]).unwrap();
         assert!(Path::new(&status).exists());
         parent.kill().unwrap();
         parent.wait().unwrap();
         let start = Instant::now();
-        // Gone, or waiting for an init that does not collect it.
+        // The child has exited or is a zombie.
         while fs::read_to_string(&status).is_ok_and(|text| !text.contains(") Z ")) {
             assert!(start.elapsed() < SOON, "{words}: the child lives on");
             thread::sleep(Duration::from_millis(5));
@@ -158,7 +158,7 @@ fn a_killed_parent_takes_the_child_along() {
     }
 }
 
-/// The library starts its threads at first use and, if that fails, never again: such a worker would fail every job.
+/// bellperson starts its thread pool once, on first use. A worker in which that fails would fail every job.
 #[cfg(target_os = "linux")]
 #[test]
 fn no_worker_is_ready_without_its_threads() {
@@ -168,7 +168,7 @@ fn no_worker_is_ready_without_its_threads() {
             env!("CARGO_BIN_EXE_poster-native"),
             words.join(" ")
         );
-        // No stack fits, and there is memory left to say so.
+        // The limit is too small for a thread stack but large enough to report the error.
         let mut shell = Command::new("sh");
         shell
             .args(["-c", &line])

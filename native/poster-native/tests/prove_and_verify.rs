@@ -21,7 +21,7 @@ struct Setup {
 }
 
 impl Setup {
-    /// Two sectors, opened and spooled.
+    /// Two sectors with spooled vanilla proofs.
     fn new(proof_type: u64) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let mut sectors = seal(folder.path(), "4-5", &[]);
@@ -106,7 +106,7 @@ fn a_window_is_proven_and_only_it_verifies() {
     verifier.finish();
 }
 
-/// Whatever differs from what was proven is refused.
+/// Any change to the statement must fail verification.
 fn refuse_all(verifier: &mut Client, proof: &[u8], sectors: &[Sector]) {
     let refused = |verifier: &mut Client, header: Value, proof: &[u8], sectors: &[Sector]| {
         let answer = verify(verifier, header, proof, sectors);
@@ -254,7 +254,7 @@ fn in_a_pause_no_job_begins_and_each_can_be_dropped() {
         let (header, list) = setup.prove(job, WINDOW, &[0, 1]);
         prover.send(header, &list);
     }
-    // Unknown jobs first: time enough for one that would begin to say so.
+    // Cancel unknown jobs first, so that a wrongly started job has time to report a phase.
     for job in (1..1000).rev() {
         prover.send(json!({"type": "cancel", "job": job}), &[]);
         let dropped = json!({"type": "cancelled", "job": job, "exits": false});
@@ -269,7 +269,7 @@ fn in_a_pause_no_job_begins_and_each_can_be_dropped() {
 }
 
 #[test]
-fn in_a_pause_a_running_proof_ends_with_its_child_as_ever() {
+fn cancelling_a_paused_proof_exits_the_worker() {
     let setup = Setup::new(WINDOW);
     for is_cancelled in [true, false] {
         let mut prover = setup.prover();

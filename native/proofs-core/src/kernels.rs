@@ -1,9 +1,8 @@
-//! Our synthesis before the library's transforms and multi-exponentiations, which run on a GPU where the build and the machine have one.
+//! Proves our witness with bellperson's FFT and MSM kernels, which run on a GPU in the CUDA build.
 //!
-//! What the library's prover does behind its synthesis (bellperson, `groth16/prover/native.rs`), which takes nobody else's: the same
-//! public functions on the same values, so equal randomisers give equal proofs. Two things differ. C gets no transform on the coset
-//! (Z is constant there and transforms are linear), and points are decoded one vector ahead of the one in use instead of all five.
-//! And it can be pre-empted between its steps, which the library's own cannot.
+//! bellperson's prover (`groth16/prover/native.rs`) accepts no external witness, so this module calls the same public
+//! functions. It skips the coset FFT of C and the MSM over b_g1, decodes only one query ahead, and can pause between
+//! steps.
 
 use std::fs::File;
 use std::panic::resume_unwind;
@@ -18,27 +17,27 @@ use bellperson::multiexp::{multiexp, DensityTracker};
 use blstrs::{Bls12, G1Affine, G1Projective, G2Affine, G2Projective, Scalar};
 use ec_gpu_gen::multiexp_cpu::{FullDensity, SourceBuilder};
 use ec_gpu_gen::threadpool::Worker;
-use ff::PrimeField;
+use ff::{Field, PrimeField};
 use group::prime::PrimeCurveAffine;
 use group::Curve;
-use post_prover::{Assignment, Circuit, Density};
+use post_prover::{Assignment, Circuit, Density, Randomisers};
 use rayon::prelude::*;
 
-use crate::prove::{proof_bytes, randomiser, PROOF_BYTES};
+use crate::prove::{proof_bytes, PROOF_BYTES};
 use crate::{guarded, CoreError, MappedParameters};
 
-/// Little-endian numbers, as the library's multi-exponentiations take scalars.
+/// Little-endian scalars, as bellperson's MSMs take them.
 type Numbers = Arc<Vec<[u8; 32]>>;
 
-/// Whoever else wants the device has it between the steps of a proof: a kernel that runs cannot be interrupted.
+/// Lets a WinningPoSt take the device between the steps of a proof. A running kernel cannot be interrupted.
 pub trait Preemption {
-    /// Somebody wants it now.
+    /// Whether a pause is requested.
     fn is_wanted(&self) -> bool;
-    /// Returns when nobody does any more.
+    /// Blocks until the pause ends.
     fn wait(&self);
 }
 
-/// Nobody else does.
+/// Never pauses.
 impl Preemption for () {
     fn is_wanted(&self) -> bool {
         false
@@ -47,7 +46,7 @@ impl Preemption for () {
     fn wait(&self) {}
 }
 
-/// Proves assignments of one circuit with the library's kernels.
+/// Proves witnesses of one circuit with bellperson's kernels.
 pub struct KernelProver {
     parameters: Arc<MappedParameters>,
     a_density: Arc<DensityTracker>,
@@ -75,12 +74,11 @@ impl KernelProver {
         }
     }
 
-    /// Transforms and multi-exponentiations for given randomisers (r and s, little-endian). The rows' values are used up; the memory of
-    /// the assignment is given back to it.
+    /// Runs the FFTs and MSMs. The assignment's values are overwritten, but its buffers can be reused.
     pub fn prove(
         &self,
         assignment: &mut Assignment<[u8; 32]>,
-        randomisers: &[[u8; 32]; 2],
+        randomisers: &Randomisers,
         preemption: &dyn Preemption,
     ) -> Result<[u8; PROOF_BYTES], CoreError> {
         guarded(|| {
@@ -88,7 +86,7 @@ impl KernelProver {
             let aux = Arc::new(std::mem::take(&mut assignment.aux));
             let proof = self.prove_aux(assignment, &aux, randomisers, &mut turn);
             drop(turn);
-            // On a CPU the library may hold a copy for a moment longer.
+            // On a CPU, bellperson may still hold a reference for a moment.
             assignment.aux = Arc::try_unwrap(aux).unwrap_or_else(|aux| aux.to_vec());
             proof
         })
@@ -99,26 +97,26 @@ impl KernelProver {
         &self,
         assignment: &mut Assignment<[u8; 32]>,
         aux: &Numbers,
-        randomisers: &[[u8; 32]; 2],
+        randomisers: &Randomisers,
         turn: &mut Turn<'_>,
     ) -> anyhow::Result<[u8; PROOF_BYTES]> {
         let source = &self.parameters.0;
-        let [r, s] = [randomiser(&randomisers[0])?, randomiser(&randomisers[1])?];
+        let Randomisers { s, t } = randomisers;
         let inputs: Numbers = Arc::new(assignment.inputs.iter().map(Scalar::to_repr).collect());
         let aux_len = aux.len();
         let (a_total, b_total) = (self.a_density.total_density, self.b_density.total_density);
 
         let aux = || Arc::clone(aux);
         let a_density = Arc::clone(&self.a_density);
-        let b_density = || Arc::clone(&self.b_density);
-        let b_input_density = || Arc::clone(&self.b_input_density);
+        let b_density = Arc::clone(&self.b_density);
+        let b_input_density = Arc::clone(&self.b_input_density);
 
         let size = assignment.rows[0].len();
         let (h_bases, h) = beside(
             || Ok(source.get_h(size)?),
             || quotient(&mut assignment.rows, turn),
         )?;
-        // One lock of the library holds for all kernels on the device: this one goes before the one for G2 comes.
+        // bellperson has one lock for all kernels, so this kernel must be dropped before the G2 kernel is created.
         let mut kernel = LockedMultiexpKernel::<G1Affine>::new(true);
         turn.give_way(&mut kernel, LockedMultiexpKernel::new(true))?;
         let (l_bases, h) = beside(
@@ -131,20 +129,11 @@ impl KernelProver {
             || sum(l_bases, FullDensity, aux(), &mut kernel),
         )?;
         turn.give_way(&mut kernel, LockedMultiexpKernel::new(true))?;
-        let (b1_bases, a) = beside(
-            || Ok(source.get_b_g1(1, b_total)?),
+        let (b2_bases, a) = beside(
+            || Ok(source.get_b_g2(1, b_total)?),
             || {
                 let of_inputs = sum(a_bases.0, FullDensity, Arc::clone(&inputs), &mut kernel)?;
                 Ok(of_inputs + sum(a_bases.1, a_density, aux(), &mut kernel)?)
-            },
-        )?;
-        turn.give_way(&mut kernel, LockedMultiexpKernel::new(true))?;
-        let (b2_bases, b1) = beside(
-            || Ok(source.get_b_g2(1, b_total)?),
-            || {
-                let inputs = Arc::clone(&inputs);
-                let of_inputs = sum(b1_bases.0, b_input_density(), inputs, &mut kernel)?;
-                Ok(of_inputs + sum(b1_bases.1, b_density(), aux(), &mut kernel)?)
             },
         )?;
         drop(kernel);
@@ -152,11 +141,11 @@ impl KernelProver {
         turn.give_way(&mut kernel, LockedMultiexpKernel::new(true))?;
         let of_inputs = sum(
             b2_bases.0,
-            b_input_density(),
+            b_input_density,
             Arc::clone(&inputs),
             &mut kernel,
         )?;
-        let b2 = of_inputs + sum(b2_bases.1, b_density(), aux(), &mut kernel)?;
+        let b2 = of_inputs + sum(b2_bases.1, b_density, aux(), &mut kernel)?;
         drop(kernel);
 
         let key = source.get_vk(inputs.len())?;
@@ -166,18 +155,18 @@ impl KernelProver {
             "the verifying key's delta is infinity"
         );
         let a: G1Projective = a + key.alpha_g1;
-        let b1: G1Projective = b1 + key.beta_g1;
         let b2: G2Projective = b2 + key.beta_g2;
+        // r = 0 makes the MSM over b_g1 unnecessary, and t re-randomizes the proof (see post-prover's `proof.rs`).
         let proof = Proof::<Bls12> {
-            a: (a + key.delta_g1 * r).to_affine(),
-            b: (b2 + key.delta_g2 * s).to_affine(),
-            c: (h + l + a * s + b1 * r + key.delta_g1 * (r * s)).to_affine(),
+            a: (a * t.invert().expect("t is not zero")).to_affine(),
+            b: ((b2 + key.delta_g2 * s) * t).to_affine(),
+            c: (h + l + a * s).to_affine(),
         };
         proof_bytes(&proof)
     }
 }
 
-/// Which of `len` places are set.
+/// A density bitmap of length `len` with the given offsets set.
 fn tracker(len: usize, offsets: &[u32]) -> DensityTracker {
     let mut tracker = DensityTracker::new();
     for _ in 0..len {
@@ -217,7 +206,7 @@ fn quotient(rows: &mut [Vec<Scalar>; 3], turn: &mut Turn<'_>) -> anyhow::Result<
     Ok(Arc::new(numbers))
 }
 
-/// One multi-exponentiation, waited for: a second one beside it would only hold memory.
+/// Runs one MSM to completion. Starting the next one early would only use more memory.
 fn sum<G, S, Q, D>(
     bases: S,
     density: D,
@@ -246,7 +235,7 @@ fn beside<A: Send, B>(
     })
 }
 
-/// The device is this proof's, until somebody else wants it more.
+/// This proof's hold on the device.
 struct Turn<'a> {
     preemption: &'a dyn Preemption,
     priority: Priority,
@@ -260,8 +249,8 @@ impl<'a> Turn<'a> {
         })
     }
 
-    /// Between two steps. Whoever wants the device must find neither a lock of the library nor a kernel's memory taken: an unused
-    /// kernel, which has neither, takes the place of the one that was used.
+    /// Waits during a pause. Replacing the kernel with an unused one first releases bellperson's lock and the device
+    /// memory.
     fn give_way<K>(&mut self, kernel: &mut K, unused: K) -> anyhow::Result<()> {
         if self.preemption.is_wanted() {
             *kernel = unused;
@@ -273,8 +262,8 @@ impl<'a> Turn<'a> {
     }
 }
 
-/// The library's own wish to be served before sealing: kernels of a process that has not taken it leave the GPU. The library's type for
-/// it is private, its file is not; locks of files end with their process.
+/// bellperson's priority lock, which makes sealing processes leave the GPU. Its type is private, so we lock the same
+/// file. The lock is released when the process exits.
 struct Priority(#[allow(dead_code)] Option<File>);
 
 impl Priority {

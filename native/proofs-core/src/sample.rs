@@ -1,19 +1,23 @@
-//! The vanilla proof of a made-up sector, for measuring how long a proof takes before there is any work.
+//! The vanilla proof of a synthetic sector, for benchmarks and self-tests.
+
+use std::collections::BTreeMap;
 
 use blstrs::Scalar;
-use ff::PrimeField;
+use ff::{Field, PrimeField};
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use frames::{challenges, ProofType, Randomness, Sector, Word};
 use neptune::Poseidon;
+use rand::SeedableRng;
+use rand_chacha::ChaCha20Rng;
 
 use crate::comm_r;
 
-/// Every leaf of the sector: a scalar of full length, since the library skips zeros.
-const LEAF: Word = [0x11; 32];
 const COMM_C: Word = [0x22; 32];
 
-/// A sector of this number whose leaves are all equal, and its vanilla proof. Every row of its tree is constant too, so that one
-/// hash per level makes the path of any leaf: a fraction of a millisecond, whatever the size.
+/// A synthetic sector and its vanilla proof for this randomness.
+///
+/// Only the challenged paths are hashed. All other nodes are pseudorandom, as in sealed data: repeated values would make the proof
+/// faster than a real one.
 pub fn sample_vanilla(
     proof_type: ProofType,
     randomness: &Randomness,
@@ -21,17 +25,11 @@ pub fn sample_vanilla(
 ) -> (Sector, Vec<u8>) {
     let layout = proof_type.layout();
     let shape = layout.shape;
-    let mut rows = vec![Scalar::from_repr(LEAF).expect("the leaf is a field element")];
-    for _ in 0..shape.base_levels + usize::from(shape.sub) {
-        let row = [rows[rows.len() - 1]; 8];
-        rows.push(Poseidon::new_with_preimage(&row, &POSEIDON_CONSTANTS_8).hash());
-    }
-    if shape.top {
-        let row = [rows[rows.len() - 1]; 2];
-        rows.push(Poseidon::new_with_preimage(&row, &POSEIDON_CONSTANTS_2).hash());
-    }
-    let rows: Vec<Word> = rows.iter().map(Scalar::to_repr).collect();
-    let root = rows[rows.len() - 1];
+    let leaves = challenges(proof_type, randomness, number);
+    let mut arities = vec![8; shape.base_levels + usize::from(shape.sub)];
+    arities.extend(shape.top.then_some(2));
+    let rows = partial_tree(&leaves, &arities, number);
+    let root = rows[arities.len()][&0].to_repr();
     let sector = Sector {
         number,
         comm_r: comm_r(&COMM_C, &root).expect("both are field elements"),
@@ -42,52 +40,57 @@ pub fn sample_vanilla(
     bytes.extend(sector.comm_r);
     put(&mut bytes, 1);
     put(&mut bytes, layout.challenges as u64);
-    for leaf in challenges(proof_type, randomness, number) {
-        let mut path = Path {
-            bytes: &mut bytes,
-            rows: &rows,
-            rest: leaf,
-        };
-        let tag = u32::from(shape.sub) + u32::from(shape.top);
-        path.bytes.extend(tag.to_le_bytes());
+    for mut node in leaves {
+        let root_and_leaf = [root, rows[0][&node].to_repr()].concat();
+        bytes.extend((u32::from(shape.sub) + u32::from(shape.top)).to_le_bytes());
         if !shape.sub {
-            path.bytes.extend([root, LEAF].concat());
+            bytes.extend(&root_and_leaf);
         }
-        path.put(shape.base_levels, 8);
+        put(&mut bytes, shape.base_levels as u64);
+        for (level, arity) in arities.iter().enumerate() {
+            // The sub tree and the top tree each have a path of length one.
+            if level >= shape.base_levels {
+                put(&mut bytes, 1);
+            }
+            put(&mut bytes, arity - 1);
+            let first = node - node % arity;
+            for sibling in (first..first + arity).filter(|&index| index != node) {
+                bytes.extend(rows[level][&sibling].to_repr());
+            }
+            put(&mut bytes, node % arity);
+            node /= arity;
+        }
         if shape.sub {
-            path.put(1, 8);
-        }
-        if shape.top {
-            path.put(1, 2);
-        }
-        if shape.sub {
-            bytes.extend([root, LEAF].concat());
+            bytes.extend(&root_and_leaf);
         }
     }
     bytes.extend([COMM_C, root].concat());
     (sector, bytes)
 }
 
-/// Writes the path of one leaf, upwards.
-struct Path<'a> {
-    bytes: &'a mut Vec<u8>,
-    /// The node of each row that is not written yet, the lowest first.
-    rows: &'a [Word],
-    /// What is left of the leaf's index.
-    rest: u64,
-}
-
-impl Path<'_> {
-    fn put(&mut self, levels: usize, arity: u64) {
-        put(self.bytes, levels as u64);
-        for node in &self.rows[..levels] {
-            put(self.bytes, arity - 1);
-            self.bytes.extend(node.repeat(arity as usize - 1));
-            put(self.bytes, self.rest % arity);
-            self.rest /= arity;
+/// The nodes on the paths of `leaves` and their siblings, by level and index.
+fn partial_tree(leaves: &[u64], arities: &[u64], seed: u64) -> Vec<BTreeMap<u64, Scalar>> {
+    let mut rng = ChaCha20Rng::seed_from_u64(seed);
+    let mut rows = vec![BTreeMap::new(); arities.len() + 1];
+    let mut nodes = leaves.to_vec();
+    for (level, &arity) in arities.iter().enumerate() {
+        for node in &mut nodes {
+            *node /= arity;
+            let children: Vec<Scalar> = (*node * arity..(*node + 1) * arity)
+                .map(|child| {
+                    *rows[level]
+                        .entry(child)
+                        .or_insert_with(|| Scalar::random(&mut rng))
+                })
+                .collect();
+            let hash = match arity {
+                2 => Poseidon::new_with_preimage(&children, &POSEIDON_CONSTANTS_2).hash(),
+                _ => Poseidon::new_with_preimage(&children, &POSEIDON_CONSTANTS_8).hash(),
+            };
+            rows[level + 1].insert(*node, hash);
         }
-        self.rows = &self.rows[levels..];
     }
+    rows
 }
 
 fn put(bytes: &mut Vec<u8>, number: u64) {

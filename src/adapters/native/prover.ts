@@ -3,7 +3,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { ProofEngine, ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { MemoryMode, ProofEngine, ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { booleanField, type FrameHeader, frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
@@ -18,6 +18,7 @@ export interface ProverDialect {
 
 export class NativeProverSlot implements ProverSlot {
 	readonly name: string;
+	memory: MemoryMode | undefined;
 	readonly #child: NativeChild;
 	readonly #clock: Clock;
 	readonly #dialect: ProverDialect;
@@ -104,7 +105,8 @@ export class NativeProverSlot implements ProverSlot {
 			// It may look for files on a mount that hangs.
 			const request = await Promise.race([this.#dialect.request(job), onAbort.promise]);
 			if (request === undefined) throw cancelled(signal);
-			native.send(request.header, request.body).catch((cause) => answer.reject(lost(cause, isOurs())));
+			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
+			native.send(header, request.body).catch((cause) => answer.reject(lost(cause, isOurs())));
 			const made = await Promise.race([answer.promise, onAbort.promise]);
 			if (made !== undefined) return made;
 			await this.#cancel(native, idle.promise, isPosterError(signal.reason, HUNG));
@@ -174,6 +176,7 @@ function proveHeader({ statement, spool, stock }: ProofJob): FrameHeader {
 		randomness: statement.randomness,
 		spool: spool.path,
 		slots: statement.sectors.map((sector) => spool.slotOf(sector.number)),
+		progress: true,
 		...(stock === true && { stock }),
 	};
 }
@@ -182,6 +185,7 @@ function readPhase(header: FrameHeader): ProofPhase {
 	const phase = textField(header, 'phase');
 	const state = textField(header, 'state');
 	if (state === 'start') return { phase, state, ...readEngine(header) };
+	if (state === 'progress') return { phase, state, permille: numberField(header, 'permille') };
 	if (state === 'end') return { phase, state, ms: numberField(header, 'ms') };
 	throw frameError(`a phase in the state "${state}"`);
 }

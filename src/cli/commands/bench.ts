@@ -112,7 +112,8 @@ async function measure(
 			const proofTypes = chosen(all, size);
 			await workers.requireProvers();
 			const wanted = { config, members: 1, proofTypes, slotFilters };
-			checkResources(wanted, machine);
+			const memory = checkResources(wanted, machine);
+			workers.setMemoryMode(memory);
 			const selfTests: DeviceTested[] = [];
 			const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
 			const plan = planSelfTests({
@@ -120,6 +121,7 @@ async function measure(
 				...commands,
 				decoded: decodedFolder({ config, ...folders }),
 				scratch: scratch.path,
+				memory,
 				proofTypes,
 				winning: ofSizes(winning ?? [], size),
 				slotFilters,

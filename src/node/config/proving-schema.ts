@@ -99,9 +99,10 @@ export const prover = z
 			.max(64 * 1024 * GIB)
 			.optional()
 			.register(optionDocs, {
-				what: 'Memory that all built-in slots may use together, not counting the parameters.',
+				what: 'Memory that all built-in slots may use together.',
 				unit: 'bytes (default: all memory of the machine or its cgroup)',
-				trade: 'The node refuses to start if its slots need more. See docs/proving.md for what a slot needs.',
+				trade:
+					'Decides whether CPU slots keep the parameters in memory or stream them. The node refuses to start if its slots do not fit even when streaming (docs/proving.md).',
 				example: '137438953472',
 			}),
 		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
@@ -178,12 +179,12 @@ export const proofs = z
 			what: 'SNARK engine of the built-in slots: own (post-prover, see docs/proving.md) or stock (bellperson).',
 			unit: 'auto, stock or own',
 			trade:
-				'auto uses the own engine for a sector size after `poster-node bench prove --self-test` has passed on this machine or GPU, and falls back to stock if it fails. own skips the self-test. On a GPU the own engine replaces only the synthesis.',
+				'auto uses the own engine for a sector size after `poster-node bench prove --self-test` has passed on this machine or GPU, and falls back to stock if it fails. own skips the self-test. If stock does not fit into memory, CPU slots use the own engine without self-test or fallback. Every proof is verified. On a GPU the own engine uses the kernels of bellperson.',
 		}),
 		decoded: path.optional().register(optionDocs, {
-			what: 'Directory where the own engine keeps decoded parameters and self-test results.',
+			what: 'Directory for the self-test results of the own engine.',
 			unit: 'path (default: decoded/ in the home)',
-			trade: 'Decoded parameters are as large as the originals. All slots share them.',
+			trade: 'The .flat files that release 0.1 wrote here are unused and can be deleted.',
 			example: '"/var/lib/poster-node/decoded"',
 		}),
 		multiples_bytes: z
@@ -193,9 +194,9 @@ export const proofs = z
 			.default(0)
 			.register(optionDocs, {
 				what: 'Memory per proof type for precomputed multiples of the MSM bases, which speed up the own engine on CPUs.',
-				unit: 'bytes, in addition to the parameters; shared by all slots',
+				unit: 'bytes per CPU slot, in addition to the parameters',
 				trade:
-					'Helps only small circuits on few cores (docs/proving.md), not 32 GiB WindowPoSt, and can be slower with 8 or more threads. Each value creates a file in the decoded directory; old files can be deleted. After a change, auto uses the stock engine until `poster-node bench prove --self-test` passes again.',
+					'Helps only small circuits on few cores (docs/proving.md), not 32 GiB WindowPoSt, and can be slower with 8 or more threads. Each worker computes them during its first proof, which is then much slower. They are used only with resident parameters.',
 				example: '200000000',
 			}),
 		test_parameters: path.optional().register(optionDocs, {

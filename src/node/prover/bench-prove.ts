@@ -170,7 +170,7 @@ async function benchSlot(
 			partitionsPerHour: anHour(1, whole.p50Ms),
 			samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
 			inFlight: spare === undefined || both.length === 0 ? null : inFlightOf(spare, both, bothMs, whole),
-			stock: engine === 'own' ? await compared(whole) : null,
+			stock: engine === 'own' && slot.memory !== 'low' ? await compared(whole) : null,
 		};
 	} finally {
 		await rm(job.spool.path, { force: true });

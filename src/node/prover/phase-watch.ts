@@ -32,6 +32,8 @@ export class PhaseWatch {
 	readonly #clock: Clock;
 	readonly #options: PhaseWatchOptions;
 	readonly #begun = new Set<string>();
+	/** Usual duration of the current phase. */
+	#usual: Spread | undefined;
 	#cancel: () => void = () => undefined;
 
 	constructor(clock: Clock, options: PhaseWatchOptions) {
@@ -50,7 +52,8 @@ export class PhaseWatch {
 			return;
 		}
 		const { known, attempts } = this.#options;
-		const spread = known(engine)[phase];
+		if (state === 'start') this.#usual = known(engine)[phase];
+		const spread = this.#usual;
 		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.isAnew = true;
 		this.#begun.add(phase);
 		if (state === 'end' || spread === undefined || this.isAnew) return;

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import type { SelfTest } from '../../adapters/native/self-test.ts';
 import type { SlotFilter } from '../../core/api.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
+import type { MemoryMode } from '../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../config/config.ts';
 import { deviceEnv, keyArguments, multiplesArguments, slotName } from '../workers/builtin-provers.ts';
 import { takesSamples } from './slot-filters.ts';
@@ -27,6 +28,7 @@ export interface SelfTestFacts {
 	/** Winning types, which are proven on the processors. */
 	readonly winning: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
+	readonly memory: MemoryMode;
 }
 
 interface Device {
@@ -41,7 +43,9 @@ export function planSelfTests(facts: SelfTestFacts): readonly PlannedTest[] {
 	const tested = config.winning?.worker === undefined ? winning : [];
 	return devicesOf(config).flatMap(({ on, slot, names }) => {
 		const gpu = slot.kind === 'gpu';
-		const taken = proofTypes.filter((type) => names.some((name) => takesSamples(slotFilters, name, type)));
+		// With low memory the stock engine cannot run for comparison. The benchmark's verified proofs are the test.
+		const comparable = gpu || facts.memory !== 'low' ? proofTypes : [];
+		const taken = comparable.filter((type) => names.some((name) => takesSamples(slotFilters, name, type)));
 		return [...taken, ...(gpu ? [] : tested)].map((proofType) => ({
 			on,
 			command: gpu ? gpuCommand : command,

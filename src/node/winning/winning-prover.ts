@@ -11,7 +11,7 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofJob, ProofMade, ProverSlot } from '../../ports/prover.ts';
+import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { VanillaChecker } from '../../ports/vanilla.ts';
@@ -133,7 +133,7 @@ export class WinningProver {
 		const { proofType } = job.statement;
 		const hung = new AbortController();
 		const giveUp = (): void => hung.abort(new PosterError('prover-hung', 'the winning prover hangs', { advice: HUNG }));
-		const cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
 		// What is known was learned warm, mostly with the processor for itself: it measures no other proof.
 		const isJudged = pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
@@ -146,11 +146,17 @@ export class WinningProver {
 				giveUp();
 			},
 		});
+		const onPhase = (phase: ProofPhase): void => {
+			watch.heard(phase);
+			if (phase.state !== 'progress') return;
+			cancelTimeout();
+			cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+		};
 		const startedMs = clock.now();
 		try {
 			const stock = (this.#killed.get(proofType) ?? 0) >= DEATHS_TO_STOCK;
 			const ends = AbortSignal.any([signal, hung.signal]);
-			const made = await slot.prove({ ...job, stock }, (phase) => watch.heard(phase), ends);
+			const made = await slot.prove({ ...job, stock }, onPhase, ends);
 			if (isJudged) this.#hung = 0;
 			const before = this.#madeOf(proofType);
 			// After an alarm it is the other prover's first one.

@@ -43,7 +43,7 @@ export async function openWorkers(
 	const winningTypes = config.winning && (await unlessAborted(readWinningTypes(config, workers.verifier, log), signal));
 	await unlessAborted(workers.requireProvers(), signal);
 	const wanted = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
-	checkResources(wanted, machine);
+	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(workers.slots, wanted, machine);
 	if (slots.length < workers.slots.length) {
 		log.info({}, 'there is no memory for a GPU to have its next proof prepared meanwhile');

@@ -9,7 +9,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import type { ProverSlot } from '../../ports/prover.ts';
+import type { MemoryMode, ProverSlot } from '../../ports/prover.ts';
 import type { Config } from '../config/config.ts';
 import { coreList } from '../config/cpu-list.ts';
 import { unlessMissing } from '../home/files.ts';
@@ -52,7 +52,13 @@ const CONSTRAINTS: ReadonlyMap<PoStProofType, number> = new Map([
  * Beside the mapped parameters, which the system may drop: measured on a proof of 2,090,305 constraints, whose peak was
  * 2.51 GiB with 0.93 GiB of parameters. A 32 GiB partition follows from it: 100 GB.
  */
-const BYTES_PER_CONSTRAINT = 800;
+const STOCK_BYTES_PER_CONSTRAINT = 800;
+/** The own engine peaks during its FFTs: two vectors and the twiddle factors, 11 GB for a 32 GiB partition. */
+const STREAMING_BYTES_PER_CONSTRAINT = 88;
+/** Vanilla proofs, the verifying key and the threads' buckets. */
+const STREAMING_BASE_BYTES = 1e9;
+/** The decoded points that the own engine needs: 52 GB for a 32 GiB partition. */
+const RESIDENT_BYTES_PER_CONSTRAINT = 420;
 /** A proof that waits for its GPU: three words of 32 bytes a row, to the next power of two, and one a variable. */
 const SYNTHESIS_BYTES_PER_CONSTRAINT = 136;
 const CORES = '/sys/devices/system/cpu/online';
@@ -69,15 +75,10 @@ export async function thisMachine(): Promise<Machine> {
 	return { openFiles: await openFileLimit(), memoryBytes, cores: await coresAllowed() };
 }
 
-/** Throws `node-open-files`, `prover-memory`. */
-export function checkResources(wanted: Wanted, machine: Machine): void {
+/** Returns the fastest memory mode that fits. Throws `node-open-files` or `prover-memory`. */
+export function checkResources(wanted: Wanted, machine: Machine): MemoryMode {
 	checkOpenFiles(wanted, machine);
-	checkMemory(wanted, machine);
-}
-
-/** Bytes that one proof takes at its peak, beside the parameters. */
-export function proofMemoryBytes(proofType: PoStProofType): number {
-	return constraints(proofType) * BYTES_PER_CONSTRAINT;
+	return chooseMemoryMode(wanted, machine);
 }
 
 /**
@@ -117,26 +118,51 @@ export function slotsInMemory(slots: readonly ProverSlot[], wanted: Wanted, mach
 }
 
 function hasRoomForSpares(wanted: Wanted, machine: Machine): boolean {
-	const spares = ownSlots(wanted).filter(({ slot }) => hasSpare(wanted.config, slot));
-	const synthesised = spares.map(({ types }) => constraints(largest(types)) * SYNTHESIS_BYTES_PER_CONSTRAINT);
-	return sum([memoryOf(wanted), ...synthesised]) <= availableBytes(wanted, machine);
+	return neededBytes(wanted, chooseMemoryMode(wanted, machine)) + spareBytes(wanted) <= availableBytes(wanted, machine);
 }
 
-function checkMemory(wanted: Wanted, machine: Machine): void {
-	const needed = memoryOf(wanted);
+function spareBytes(wanted: Wanted): number {
+	const spares = ownSlots(wanted).filter(({ slot }) => hasSpare(wanted.config, slot));
+	return sum(spares.map(({ types }) => constraints(largest(types)) * SYNTHESIS_BYTES_PER_CONSTRAINT));
+}
+
+function chooseMemoryMode(wanted: Wanted, machine: Machine): MemoryMode {
 	const available = availableBytes(wanted, machine);
-	if (needed <= available) return;
+	// A GPU's spare slot gains more than resident parameters do.
+	if (neededBytes(wanted, 'resident') + spareBytes(wanted) <= available) return 'resident';
+	if (neededBytes(wanted, 'streaming') <= available) return 'streaming';
+	const needed = neededBytes(wanted, 'low');
+	if (needed <= available) return 'low';
 	const own = ownSlots(wanted);
-	const names = [...new Set(typesOf(wanted).map(circuitName))];
+	const types = [...own.map((slot) => slot.types), ownWinning(wanted)].flatMap((each) => largest(each) ?? []);
+	const names = [...new Set(types.map(circuitName))].join(', ');
 	throw new PosterError(
 		'prover-memory',
-		`${own.length} slots for ${names.join(', ')} need ${bytesText(needed)} of memory, there are ${bytesText(available)}`,
+		`the prover slots (${own.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
 		{
 			advice:
-				'Use fewer slots, keep them for smaller sectors with proof_types, lower [proofs] multiples_bytes if it is set, or say with [prover] memory_bytes what they may take.',
+				'Use fewer slots, limit them to smaller sectors with proof_types, lower [proofs] multiples_bytes, or raise [prover] memory_bytes. For 32 GiB sectors a CPU slot needs 12 GB. A GPU slot or engine = "stock" needs 100 GB.',
 			meta: { needed, available },
 		},
 	);
+}
+
+/** Peak memory when all slots and WinningPoSt prove at once, without spare slots. */
+function neededBytes(wanted: Wanted, mode: MemoryMode): number {
+	const { engine, multiplesBytes } = wanted.config.proofs;
+	const slots = ownSlots(wanted).map(({ slot, types }) => {
+		const stock = stockBytes(types);
+		if (engine === 'stock' || slot.kind === 'gpu' || mode === 'streaming') return stock;
+		if (mode === 'low')
+			return Math.min(stock, STREAMING_BASE_BYTES + constraints(largest(types)) * STREAMING_BYTES_PER_CONSTRAINT);
+		return stock + sum(types.map((type) => constraints(type) * RESIDENT_BYTES_PER_CONSTRAINT + multiplesBytes));
+	});
+	const winning = ownWinning(wanted);
+	return sum(slots) + stockBytes(winning) + (engine === 'stock' ? 0 : winning.length * multiplesBytes);
+}
+
+function stockBytes(types: readonly PoStProofType[]): number {
+	return constraints(largest(types)) * STOCK_BYTES_PER_CONSTRAINT;
 }
 
 /** Slots of the native worker, each with the types that it proves. */
@@ -148,26 +174,9 @@ function ownSlots({ config, proofTypes, slotFilters }: Wanted) {
 	});
 }
 
-/** What may be proven at the same time, without spare slots. */
-function typesOf(wanted: Wanted): readonly PoStProofType[] {
-	const each = [...ownSlots(wanted).map(({ types }) => types), ownWinning(wanted)];
-	return each.map(largest).filter((type) => type !== undefined);
-}
-
 /** Winning types of the native worker, which proves them on the processors. */
 function ownWinning({ config, winning = [] }: Wanted): readonly PoStProofType[] {
 	return config.winning?.worker === undefined ? winning : [];
-}
-
-/** Of all types: slots share them, and each type has as many as the config says at most. */
-function multiplesMemory(wanted: Wanted): number {
-	const { engine, multiplesBytes } = wanted.config.proofs;
-	const proven = ownSlots(wanted).flatMap(({ slot, types }) => (slot.kind === 'cpu' ? types : []));
-	return engine === 'stock' ? 0 : new Set([...proven, ...ownWinning(wanted)]).size * multiplesBytes;
-}
-
-function memoryOf(wanted: Wanted): number {
-	return sum(typesOf(wanted).map(proofMemoryBytes)) + multiplesMemory(wanted);
 }
 
 function availableBytes({ config }: Wanted, { memoryBytes }: Machine): number {
@@ -183,7 +192,7 @@ function sum(values: readonly number[]): number {
 }
 
 function largest(types: readonly PoStProofType[]): PoStProofType | undefined {
-	return types.toSorted((a, b) => proofMemoryBytes(b) - proofMemoryBytes(a))[0];
+	return types.toSorted((a, b) => constraints(b) - constraints(a))[0];
 }
 
 /** The soft limit, which Node has raised to the hard one at its start. */

@@ -8,7 +8,7 @@ import { NativeVanillaSource } from '../../adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../adapters/native/verifier.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { ProofJob, ProverSlot } from '../../ports/prover.ts';
+import type { MemoryMode, ProofJob, ProverSlot } from '../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../ports/vanilla.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { Config, ExternalProverConfig } from '../config/config.ts';
@@ -35,6 +35,8 @@ export interface Workers {
 	 * started and not waited for, so that one that cannot start is known before its first job.
 	 */
 	requireProvers(): Promise<void>;
+	/** Applies to all later proofs in built-in CPU slots. */
+	setMemoryMode(mode: MemoryMode): void;
 	close(): Promise<void>;
 }
 
@@ -78,6 +80,13 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 			const isAll = storage === undefined && chain === undefined;
 			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isAll }, components);
 		},
+		setMemoryMode: (memory) => {
+			for (const { config: slot, first } of own) {
+				if (slot.kind !== 'cpu' || slot.worker !== undefined) continue;
+				first.memory = memory;
+				components.log.info({ slot: first.name, memory }, 'chose the memory mode of a prover slot');
+			}
+		},
 		close: async () => {
 			await Promise.all([verifier, ...slots, winningSlot, checker, source].map(async (worker) => worker?.close()));
 		},
@@ -106,7 +115,10 @@ function openWinning(
 	clock: Clock,
 ): NativeProverSlot {
 	const line = worker ?? [...options.command, 'prove', ...proverArguments(options)];
-	return new NativeProverSlot('winning', open('prove-winning', line, { isForeign: worker !== undefined }), clock);
+	const slot = new NativeProverSlot('winning', open('prove-winning', line, { isForeign: worker !== undefined }), clock);
+	// WinningPoSt parameters take under 200 MB, and a block cannot wait for a disk.
+	if (worker === undefined) slot.memory = 'resident';
+	return slot;
 }
 
 function openSource(

@@ -5,7 +5,7 @@ use std::array::from_fn;
 
 use blst::{blst_fp, blst_fp_inverse};
 
-use super::{import, is_below, multiply_by, power_of_two, subtract_modulus, MODULUS};
+use super::{import, multiply_by, power_of_two, reduce_fully, MODULUS};
 
 const MASK: i64 = (1 << 52) - 1;
 
@@ -275,9 +275,7 @@ pub(super) unsafe fn invert_lanes(a: &Eight) -> Option<Eight> {
     let mut words = [[0u64; 6]; 8];
     store_wide(from_fn(|lane| words[lane].as_mut_ptr()), a);
     for element in &mut words {
-        while !is_below(element, &MODULUS) {
-            subtract_modulus(element);
-        }
+        reduce_fully(element);
         if *element == [0; 6] {
             return None;
         }

@@ -1,4 +1,4 @@
-//! The addition of eight points.
+//! Adds eight pairs of points at once.
 
 use std::arch::x86_64::_mm512_setzero_si512;
 use std::array::from_fn;
@@ -11,7 +11,7 @@ use super::{export, import};
 use crate::group::{Affine, G1, G2};
 use crate::lanes::Lanes;
 
-/// Coordinates as lazy reduction needs them: the functions for points know the bounds, and values only pass from one to the next.
+/// Coordinate arithmetic with lazy reduction. The bounds hold only for the order of calls in the point addition below.
 pub(crate) trait Coordinates: 'static {
     type Point: Affine;
     type Value: Copy;

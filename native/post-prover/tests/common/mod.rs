@@ -1,4 +1,4 @@
-//! Circuits with witnesses of any shape and count, their parameters, and the stock prover's answer.
+//! Test circuits of any shape, with witnesses, parameters and bellperson's proof.
 
 #![allow(dead_code)] // each test uses its part
 
@@ -21,7 +21,7 @@ use filecoin_proofs::{
 };
 use frames::{parse_vanilla, Expected, Layout, Sector, Shape, Vanilla, Word};
 use neptune::Poseidon;
-use post_prover::{Arithmetic, Block, Circuit, Form};
+use post_prover::{Block, Circuit, ProveError, Prover, Randomisers};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 use storage_proofs_core::api_version::ApiVersion;
@@ -35,8 +35,16 @@ pub mod assignment;
 pub mod points;
 use assignment::Assignment;
 
-/// Tests of one process make each file once, one after another.
+/// Ensures that concurrent tests generate each file only once.
 static MAKING: Mutex<()> = Mutex::new(());
+
+/// Fixed randomisers with which our proof equals bellperson's.
+pub fn comparable() -> Randomisers {
+    Randomisers {
+        s: -Scalar::from(77),
+        t: Scalar::ONE,
+    }
+}
 
 pub const fn shape(base_levels: usize, sub: bool, top: bool) -> Shape {
     Shape {
@@ -46,7 +54,7 @@ pub const fn shape(base_levels: usize, sub: bool, top: bool) -> Shape {
     }
 }
 
-/// A partition whose sectors are made up: random leaves in trees that are constant elsewhere.
+/// A partition of synthetic sectors. Nodes off the challenged paths are random, as in sealed data.
 pub struct Sample {
     pub circuit: Circuit,
     pub winning: bool,
@@ -79,9 +87,13 @@ impl Sample {
         }
     }
 
-    /// Points as this processor reads them, without multiples.
-    pub fn form(&self) -> Form {
-        Form::new(Arithmetic::detect(), &self.circuit, 0)
+    /// Our prover's proof.
+    pub fn prove(
+        &self,
+        prover: &Prover,
+        randomisers: &Randomisers,
+    ) -> Result<[u8; 192], ProveError> {
+        self.with_blocks(|blocks| prover.prove(blocks, randomisers, &mut |_| {}, &|_| {}))
     }
 
     pub fn parsed(&self) -> Vec<(&Sector, Vanilla<'_>)> {
@@ -166,8 +178,7 @@ impl Sample {
         path
     }
 
-    /// Path of a file that has the form of parameters and is no setup: distinct points in all places, made in seconds. A prover works
-    /// with it as with any other; nothing verifies.
+    /// Path of a well-formed parameter file with arbitrary distinct points. Proofs made with it do not verify.
     pub fn points_without_setup(&self) -> PathBuf {
         let _alone = MAKING.lock();
         let path = folder().join(self.key() + "-points.params");
@@ -179,9 +190,9 @@ impl Sample {
         path
     }
 
-    /// The stock prover's bytes.
-    pub fn stock(&self, parameters: &MappedParameters<Bls12>, r: Scalar, s: Scalar) -> Vec<u8> {
-        with_tree(self.circuit.shape, Prove(self, parameters, r, s))
+    /// bellperson's proof for r = 0.
+    pub fn stock(&self, parameters: &MappedParameters<Bls12>, s: Scalar) -> Vec<u8> {
+        with_tree(self.circuit.shape, Prove(self, parameters, Scalar::ZERO, s))
     }
 
     /// Cost of the stock synthesis by the given clock.
@@ -189,7 +200,7 @@ impl Sample {
         with_tree(self.circuit.shape, Synthesize(self, clock))
     }
 
-    /// The stock verifier's opinion.
+    /// Whether bellperson accepts the proof.
     pub fn verifies(&self, proof: &[u8]) -> bool {
         let key = VerifyingKey::<Bls12>::read(File::open(self.parameters()).unwrap()).unwrap();
         let proof = bellperson::groth16::Proof::read(proof).unwrap();
@@ -286,7 +297,7 @@ fn circuit<Tree: 'static + MerkleTreeTrait<Hasher = PoseidonHasher>>(
     }
 }
 
-/// What the stock prover's synthesis costs, by a clock: the same generic code on a constraint system that does the same work.
+/// Times bellperson's synthesis on an equivalent constraint system.
 struct Synthesize<'a>(&'a Sample, fn() -> f64);
 
 impl WithTree for Synthesize<'_> {
@@ -313,22 +324,18 @@ fn vanilla(shape: Shape, challenges: usize, number: u64) -> (Sector, Vec<u64>, V
         .iter()
         .map(|leaf| (*leaf, Scalar::random(&mut rng)))
         .collect();
-    let mut elsewhere = Scalar::random(&mut rng);
     let mut rows = Vec::new();
+    let mut nodes = challenges.clone();
     for &arity in &arities {
         let mut above = HashMap::new();
-        for node in row.keys() {
-            let parent = node / arity;
-            above.entry(parent).or_insert_with(|| {
-                let children: Vec<_> = (0..arity)
-                    .map(|child| *row.get(&(parent * arity + child)).unwrap_or(&elsewhere))
-                    .collect();
-                hash(&children)
-            });
+        for node in &mut nodes {
+            *node /= arity;
+            let children: Vec<_> = (*node * arity..(*node + 1) * arity)
+                .map(|child| *row.entry(child).or_insert_with(|| Scalar::random(&mut rng)))
+                .collect();
+            above.insert(*node, hash(&children));
         }
-        let elsewhere_above = hash(&vec![elsewhere; arity as usize]);
-        rows.push((row, elsewhere));
-        (row, elsewhere) = (above, elsewhere_above);
+        rows.push(std::mem::replace(&mut row, above));
     }
     let root = row[&0].to_repr();
     let comm_c = Scalar::random(&mut rng).to_repr();
@@ -358,7 +365,7 @@ fn arities(shape: Shape) -> Vec<u64> {
     arities
 }
 
-type Row = (HashMap<u64, Scalar>, Scalar);
+type Row = HashMap<u64, Scalar>;
 
 fn inclusion(
     shape: Shape,
@@ -372,7 +379,7 @@ fn inclusion(
     bytes.extend(tag.to_le_bytes());
     let ends = |bytes: &mut Vec<u8>| {
         bytes.extend(root);
-        bytes.extend(rows[0].0[&leaf].to_repr());
+        bytes.extend(rows[0][&leaf].to_repr());
     };
     if !shape.sub {
         ends(bytes);
@@ -386,9 +393,9 @@ fn inclusion(
         }
         bytes.extend((arity - 1).to_le_bytes());
         let (parent, index) = (node / arity, node % arity);
-        let (row, elsewhere) = &rows[level];
+
         for child in (0..arity).filter(|child| *child != index) {
-            let sibling = row.get(&(parent * arity + child)).unwrap_or(elsewhere);
+            let sibling = rows[level][&(parent * arity + child)];
             bytes.extend(sibling.to_repr());
         }
         bytes.extend(index.to_le_bytes());

@@ -1,4 +1,4 @@
-//! A file with the form of Groth16 parameters whose points belong to no setup: for measuring provers at sizes whose setup takes hours.
+//! Writes a well-formed parameter file with arbitrary points, for comparing provers without running a setup.
 
 use std::fs::File;
 use std::io::{BufWriter, Write};
@@ -13,7 +13,7 @@ use rand::SeedableRng;
 use rand_chacha::ChaCha20Rng;
 use rayon::prelude::*;
 
-/// Point i is one of `LOW` unrelated points plus one of as many as are needed.
+/// Each point is a sum of entries from two random tables. This is the length of the first.
 const LOW: usize = 4096;
 
 pub fn write(circuit: &Circuit, path: &Path) {

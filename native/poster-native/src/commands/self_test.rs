@@ -1,5 +1,5 @@
-//! `self-test`: one proof by our prover and one by the library's, of the same statement with the same randomisers. Only if they are
-//! equal does `--engine auto` use ours for that proof type on this machine.
+//! `self-test` proves one statement with both engines and matching randomisers. If the proofs are equal, `--engine
+//! auto` uses the own engine for that proof type on this machine.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -26,8 +26,8 @@ const MINER: u64 = 1000;
 /// Sectors of the statement, unless a partition has fewer; the rest is padding.
 const SECTORS: usize = 4;
 
-/// `--params DIR [--test-params] --own-dir DIR --proof-type N [--threads N] [--gpu]`: with the last ours is our synthesis before the library's
-/// kernels, and both proofs must be made on a GPU. `--multiples BYTES` as in the mode `prove`.
+/// `--params DIR [--test-params] --own-dir DIR --proof-type N [--threads N] [--multiples BYTES] [--gpu]`. With `--gpu`,
+/// both proofs must run on a GPU.
 pub fn run(words: &[String]) -> Result<(), Failure> {
     let (arguments, threads) = prepare(
         words,
@@ -45,7 +45,7 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     let on_gpu = arguments.has("gpu");
     let devices = if on_gpu { gpus() } else { Vec::new() };
     if on_gpu && devices.is_empty() {
-        return Err(left_gpu(
+        return Err(failure(
             Code::NoGpu,
             "the driver shows no GPU to this process",
         ));
@@ -53,11 +53,11 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     let multiples = arguments.number("multiples").map_err(Failure::arguments)?;
     let multiples = multiples.unwrap_or(0);
     let mut own = OwnEngine::new(Engine::Own, Some(folder), multiples, &devices);
-    // A record of an earlier version says nothing about this one, and this test may fail.
-    own.distrust(proof_type).map_err(Failure::io)?;
+    // Remove the old record first, because this test may fail.
+    own.disable(proof_type).map_err(Failure::io)?;
     if !on_gpu {
-        own.install(proof_type, &keys).map_err(Failure::library)?;
-        own.load(proof_type, &keys).map_err(Failure::library)?;
+        own.load(proof_type, &keys, multiples > 0)
+            .map_err(|error| Failure::library(error.reason))?;
     }
 
     let randomness = Randomness::from_bytes(RANDOMNESS).expect("the constant is masked");
@@ -68,7 +68,7 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     let (sectors, vanilla): (Vec<_>, Vec<_>) = (1..=count as u64)
         .map(|number| sample_vanilla(proof_type, &randomness, number))
         .unzip();
-    let randomisers = Randomisers::random();
+    let (randomisers, stock_randomisers) = Randomisers::comparable();
 
     let slices: Vec<&[u8]> = vanilla.iter().map(Vec::as_slice).collect();
     let library = |error: &dyn std::fmt::Display| Failure::library(error.to_string());
@@ -79,7 +79,7 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     let stock_device = watch();
     let start = Instant::now();
     let stock = PartitionCircuit::build(proof_type, MINER, &randomness, &slices)
-        .and_then(|circuit| circuit.prove_with(&parameters, &randomisers.words()))
+        .and_then(|circuit| circuit.prove_with(&parameters, &stock_randomisers))
         .map_err(|error| library(&error))?;
     let stock_ms = start.elapsed().as_millis() as u64;
     let partition = Partition {
@@ -96,9 +96,9 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
             .assign(&partition, &parameters, || {})
             .and_then(|assigned| kernels.prove(assigned, &randomisers, &()))
     } else {
-        own.prove(&partition, &randomisers, &mut |_| {})
+        own.prove(&partition, &randomisers, &mut |_| {}, &|_| {})
     };
-    let proof = proof.map_err(Failure::library)?;
+    let proof = proof.map_err(|error| Failure::library(error.reason))?;
     let own_ms = start.elapsed().as_millis() as u64;
     on_library_line(None);
     let was_on_gpu = |seen: &Mutex<Seen>| {
@@ -106,9 +106,9 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
         seen.was_on_gpu()
     };
     if on_gpu && !(was_on_gpu(&stock_device) && was_on_gpu(&own_device)) {
-        return Err(left_gpu(
+        return Err(failure(
             Code::GpuFallback,
-            "the library has left the GPU for the CPU",
+            "bellperson fell back from the GPU to the CPU",
         ));
     }
     let equal = proof == stock;
@@ -125,7 +125,7 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     own.record(proof_type).map_err(Failure::io)
 }
 
-/// Hears what the library says from now on.
+/// Collects bellperson's GPU events from now on.
 fn watch() -> Arc<Mutex<Seen>> {
     let seen = Arc::new(Mutex::new(Seen::default()));
     let listener = Arc::clone(&seen);
@@ -136,7 +136,7 @@ fn watch() -> Arc<Mutex<Seen>> {
     seen
 }
 
-fn left_gpu(code: Code, reason: &str) -> Failure {
+fn failure(code: Code, reason: &str) -> Failure {
     Failure {
         code: code.text(),
         reason: reason.to_string(),

@@ -1,4 +1,4 @@
-//! What the tests of the binary share: a client for its frames, sealed sectors, test parameters.
+//! Shared test helpers: a frame client, sealed sectors and test parameters.
 
 // Each test binary uses its own part of this module.
 #![allow(dead_code)]
@@ -127,7 +127,7 @@ impl Client {
         }
     }
 
-    /// What a child that has exited has still sent.
+    /// The frames left to read after the child has exited.
     pub fn rest(&mut self) -> Vec<Value> {
         self.answers
             .iter()
@@ -261,7 +261,7 @@ pub fn with(mut header: Value, name: &str, value: impl Into<Value>) -> Value {
     header
 }
 
-/// Opens sectors with a fresh child; all must open.
+/// Generates the sectors' vanilla proofs in a new child. All must succeed.
 pub fn open_all(storage: &Path, proof_type: u64, sectors: &[Sector]) -> Vec<Vec<u8>> {
     let mut client = Client::start(&["vanilla", "--storage", text(storage)]);
     client.send(request("open", 1, proof_type), &encode_sector_list(sectors));

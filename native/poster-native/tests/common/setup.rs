@@ -1,4 +1,4 @@
-//! A sealed partition of 2 KiB, opened into its spool, with test parameters.
+//! A sealed 2 KiB partition with spooled vanilla proofs and test parameters.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -44,9 +44,17 @@ impl Setup {
 
     /// Asks for a proof of the partition.
     pub fn send(&self, prover: &mut Client, job: u32) {
+        self.send_with(prover, job, &[]);
+    }
+
+    /// The same with more fields in the request.
+    pub fn send_with(&self, prover: &mut Client, job: u32, fields: &[(&str, Value)]) {
         let path = self.folder.path().join("spool");
         let header = with(request("prove", job, WINDOW), "spool", text(&path));
         let header = with(header, "slots", [0, 1]);
+        let header = fields.iter().fold(header, |header, (name, value)| {
+            with(header, name, value.clone())
+        });
         prover.send(header, &encode_sector_list(&self.sectors));
     }
 

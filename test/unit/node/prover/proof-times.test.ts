@@ -231,3 +231,29 @@ test('another device in the same slot is learned anew, and whoever watches hears
 	assert.deepEqual(heard, [1_000, 3_000, 3_000]);
 	assert.equal(times.whole('a', 10)?.proofs, 2);
 });
+
+test('a phase that reports progress is not hung however long it takes, but hangs once the reports stop', () => {
+	const clock = new ManualClock();
+	let hung = 0;
+	const known = () => ({ prove: { p50Ms: 60_000, p95Ms: 60_000, p99Ms: 60_000, proofs: 1 } });
+	const watch = new PhaseWatch(clock, { known, attempts: 0, hung: () => hung++ });
+	watch.heard({ phase: 'prove', state: 'start', engine: 'own' });
+	for (let i = 0; i < 100; i++) {
+		clock.advance(119_000);
+		watch.heard({ phase: 'prove', state: 'progress', permille: 0 });
+	}
+	assert.equal(hung, 0);
+	clock.advance(120_000);
+	assert.equal(hung, 1);
+});
+
+test('progress inside a phase counts with and without timings, and never goes back', () => {
+	const reports = [
+		{ phase: 'read', state: 'end' },
+		{ phase: 'prove', state: 'progress', permille: 500 },
+		{ phase: 'prove', state: 'progress', permille: 0 },
+		{ phase: 'prove', state: 'progress', permille: 1000 },
+	];
+	assert.deepEqual(reports.map(trackProgress({})), [0, 500, 500, 999]);
+	assert.deepEqual(reports.map(trackProgress({ read: { p50Ms: 2 }, prove: { p50Ms: 8 } })), [200, 600, 600, 999]);
+});

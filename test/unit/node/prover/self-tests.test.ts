@@ -15,7 +15,12 @@ const root = await mkdtemp(join(tmpdir(), 'poster-self-tests-'));
 after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;
 
-function plan(text: string, slotFilters: readonly SlotFilter[] = [], winning: readonly number[] = []) {
+function plan(
+	text: string,
+	slotFilters: readonly SlotFilter[] = [],
+	winning: readonly number[] = [],
+	memory = 'streaming',
+) {
 	return planSelfTests({
 		config: parseConfig(text, join(root, 'config.toml')),
 		command: ['cpu-worker'],
@@ -25,6 +30,7 @@ function plan(text: string, slotFilters: readonly SlotFilter[] = [], winning: re
 		proofTypes: [10, 13],
 		winning,
 		slotFilters,
+		memory,
 	});
 }
 
@@ -88,4 +94,8 @@ test('a self-test sees what its slot sees: its device alone, no settings, the lo
 		told.map(({ env }) => env.tmp === join(root, 'sealing')),
 		[true, true, false, false],
 	);
+});
+
+test('with low memory no WindowPoSt self-test runs the stock engine on the CPU', () => {
+	assert.deepEqual(places(plan('[prover]', [], [3], 'low')), [['cpu', 3]]);
 });

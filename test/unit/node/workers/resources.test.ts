@@ -18,29 +18,45 @@ function wanted(prover: string, proofTypes: readonly number[], members = 3) {
 }
 
 test('slots that need more memory than there is are refused, with what to do', () => {
-	checkResources(wanted('slots = 4', [10, 13]), plenty);
+	const stock = '\n[proofs]\nengine = "stock"';
+	checkResources(wanted(`slots = 4${stock}`, [10, 13]), plenty);
 	assert.throws(
-		() => checkResources(wanted('slots = 6', [10, 13]), plenty),
+		() => checkResources(wanted(`slots = 6${stock}`, [10, 13]), plenty),
 		(error) => {
 			assert.ok(isPosterError(error, 'prover-memory'));
-			assert.match(error.message, /6 slots for window 32GiB need 601\.3 GB of memory, there are 512\.0 GB/);
+			assert.match(error.message, /6 for window 32GiB\) need 601\.3 GB of memory, but only 512\.0 GB/);
 			assert.match(error.advice ?? '', /proof_types.*memory_bytes/);
 			return true;
 		},
 	);
 	checkResources(wanted('slots = 6', [10]), { ...plenty, memoryBytes: GB });
-	checkResources(wanted('slots = 6\nmemory_bytes = 700000000000', [13]), plenty);
+	checkResources(wanted(`slots = 6\nmemory_bytes = 700000000000${stock}`, [13]), plenty);
 });
 
-test('multiples of the parameters are counted once for the processors, whatever the slots', () => {
+test('a 32 GiB CPU slot gets the fastest memory mode that fits, and is refused below 12 GB', () => {
+	const mode = (prover, gb) => checkResources(wanted(prover, [13]), { ...plenty, memoryBytes: gb * GB });
+	assert.deepEqual(
+		[13, 22, 100, 137, 256].map((gb) => mode('slots = 1', gb)),
+		['low', 'low', 'low', 'streaming', 'resident'],
+	);
+	assert.equal(mode('slots = 1\nmemory_bytes = 16000000000', 256), 'low');
+	assert.throws(() => mode('slots = 1', 11), { code: 'prover-memory', message: /need 12\.0 GB/ });
+	assert.throws(() => mode('slots = 2', 22), { code: 'prover-memory' });
+	assert.throws(() => mode('slots = [{ kind = "gpu" }]', 64), { code: 'prover-memory' });
+});
+
+test('each CPU slot and the winning prover need memory for their own multiples', () => {
 	const config = (kind: string) =>
 		parseConfig(
 			`[prover]\nslots = [{ kind = "${kind}" }, { kind = "${kind}" }]\n[proofs]\nmultiples_bytes = 4000000000`,
 			'/c',
 		);
 	const cpu = { ...wanted('', [10]), config: config('cpu') };
-	checkResources(cpu, { ...plenty, memoryBytes: 4.1 * GB });
-	assert.throws(() => checkResources(cpu, { ...plenty, memoryBytes: 4 * GB }), { advice: /multiples_bytes/ });
+	assert.equal(checkResources(cpu, { ...plenty, memoryBytes: 8.1 * GB }), 'resident');
+	assert.equal(checkResources(cpu, { ...plenty, memoryBytes: 8 * GB }), 'streaming');
+	assert.throws(() => checkResources({ ...cpu, winning: [0] }, { ...plenty, memoryBytes: 4 * GB }), {
+		advice: /multiples_bytes/,
+	});
 	checkResources({ ...cpu, config: config('gpu') }, { ...plenty, memoryBytes: GB });
 });
 
@@ -123,6 +139,6 @@ test('a list of cores names so many threads', () => {
 	assert.equal(coresOf('0-7,16'), 9);
 	assert.equal(coresOf('0,0-1'), 2);
 	assert.equal(coresOf(undefined), undefined);
-	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "all" }]', '/c'), /is no list of cores/);
-	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "0-1,7-3" }]', '/c'), /a range that goes down/);
+	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "all" }]', '/c'), /expected a CPU list/);
+	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "0-1,7-3" }]', '/c'), /ranges must be ascending/);
 });

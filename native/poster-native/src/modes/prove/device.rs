@@ -1,4 +1,5 @@
-//! Where the library proves: it leaves a GPU for the CPU with no more than a log line, and a 32 GiB partition then takes hours.
+//! Detects GPU fallback. bellperson falls back to the CPU with only a log line, and a 32 GiB partition then takes
+//! hours.
 
 use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -9,18 +10,18 @@ use crate::job_error::{Code, JobError};
 use crate::logger::LibraryLine;
 use crate::output::Output;
 
-/// Exit code of a worker that was told to prove on a GPU and would go on without one: the library's call cannot be interrupted.
+/// Exit code after a fallback under `--gpu`. Exiting is the only way to interrupt bellperson.
 const EXIT_FALLBACK: i32 = 3;
 
-/// The devices of this process, and what is asked of them.
+/// The GPUs of this process.
 pub struct Devices {
     gpus: Vec<Gpu>,
-    /// A proof that leaves the GPU is given up.
+    /// Fail a proof that falls back to the CPU.
     required: bool,
 }
 
 impl Devices {
-    /// Asks the driver, once.
+    /// Lists the GPUs.
     pub fn open(required: bool) -> Self {
         Self {
             gpus: gpus(),
@@ -33,7 +34,7 @@ impl Devices {
         &self.gpus
     }
 
-    /// Refuses a job that can only be proven on the CPU.
+    /// Fails if a GPU is required but missing.
     pub fn check(&self) -> Result<(), JobError> {
         if self.required && self.gpus.is_empty() {
             let reason = "the driver shows no GPU to this process".to_string();
@@ -42,7 +43,7 @@ impl Devices {
         Ok(())
     }
 
-    /// Watches one proof of the library.
+    /// Starts watching one proof.
     pub fn watch(&self, job: u32, output: &Arc<Output>) -> Arc<Watch> {
         Arc::new(Watch {
             required: self.required,
@@ -53,7 +54,7 @@ impl Devices {
     }
 }
 
-/// What the library has said of the GPU during one proof.
+/// Watches bellperson's GPU events during one proof.
 pub struct Watch {
     required: bool,
     job: u32,
@@ -61,41 +62,41 @@ pub struct Watch {
     seen: Mutex<Seen>,
 }
 
-/// Kernels that were loaded, and the first sign of a proof that goes on without them.
+/// The kernels loaded so far, and the first reason for a fallback.
 #[derive(Default)]
 pub struct Seen {
-    transform_kernels: usize,
-    multiexp_kernels: usize,
+    fft_kernels: usize,
+    msm_kernels: usize,
     fallback: Option<String>,
 }
 
 impl Seen {
-    /// Takes a line; why the proof has left the GPU, if it has.
+    /// Records an event. Returns the reason if the proof has fallen back to the CPU.
     pub fn take(&mut self, line: &LibraryLine) -> Option<&str> {
         match line {
             LibraryLine::SynthesisEnd => {}
-            LibraryLine::TransformKernel => self.transform_kernels += 1,
-            LibraryLine::MultiexpKernel => self.multiexp_kernels += 1,
+            LibraryLine::FftKernel => self.fft_kernels += 1,
+            LibraryLine::MsmKernel => self.msm_kernels += 1,
             LibraryLine::Fallback(reason) => {
                 self.fallback.get_or_insert_with(|| reason.clone());
             }
         }
-        // The transforms come first, and a program for them that cannot be loaded is not even logged.
-        if self.transform_kernels == 0 && self.multiexp_kernels > 0 {
+        // The FFTs run first, and bellperson logs nothing if their kernel fails to load.
+        if self.fft_kernels == 0 && self.msm_kernels > 0 {
             self.fallback
-                .get_or_insert_with(|| "the transforms were not made on the GPU".to_string());
+                .get_or_insert_with(|| "the FFTs did not run on the GPU".to_string());
         }
         self.fallback.as_deref()
     }
 
-    /// Whether a whole proof was made on a GPU: kernels for the transforms and for multi-exponentiations over both groups.
+    /// Whether the FFTs and the MSMs over both groups all ran on a GPU.
     pub fn was_on_gpu(&self) -> bool {
-        self.fallback.is_none() && self.transform_kernels > 0 && self.multiexp_kernels > 1
+        self.fallback.is_none() && self.fft_kernels > 0 && self.msm_kernels > 1
     }
 }
 
 impl Watch {
-    /// Takes a line. If the proof must be made on a GPU and is not any more, the job fails and the process ends.
+    /// Records an event. After a fallback under `--gpu`, fails the job and exits.
     pub fn take(&self, line: &LibraryLine) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
         if let (true, Some(reason)) = (self.required, seen.take(line)) {

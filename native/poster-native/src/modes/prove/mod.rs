@@ -1,4 +1,4 @@
-//! Mode `prove`: one proof at a time, parameters mapped once. With GPUs the next one is synthesised meanwhile.
+//! Mode `prove` makes one proof at a time. With a GPU, it synthesizes the next one meanwhile.
 
 pub mod device;
 mod pause;
@@ -25,7 +25,7 @@ use device::Devices;
 use pause::Pause;
 use phases::Phases;
 use prover::Prover;
-use queue::{Job, Queue};
+use queue::{Job, Memory, Queue};
 
 struct Prove {
     output: Arc<Output>,
@@ -43,6 +43,10 @@ struct ProveFields {
     slots: Vec<u64>,
     #[serde(default)]
     stock: bool,
+    #[serde(default)]
+    memory: Memory,
+    #[serde(default)]
+    progress: bool,
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--own-dir DIR] [--multiples BYTES] [--gpu]`.
@@ -115,7 +119,7 @@ fn job(request: &Request, phases: Phases) -> Result<Job, JobError> {
     }
     Ok(Job {
         id: request.job,
-        phases: Arc::new(phases),
+        phases: Arc::new(phases.with_progress(fields.progress)),
         proof_type,
         miner: request::integer("minerId", fields.miner_id)?,
         randomness: request::randomness(&fields.randomness)?,
@@ -123,5 +127,6 @@ fn job(request: &Request, phases: Phases) -> Result<Job, JobError> {
         slots: fields.slots,
         sectors,
         stock: fields.stock,
+        memory: fields.memory,
     })
 }

@@ -1,26 +1,26 @@
-//! Lets all proofs of the process stand still while the parent wants the machine for a block. A process with kernels on a device cannot
-//! be stopped by signal: so whoever proves waits here, between phases and between the steps of one.
+//! Pauses proofs while the machine computes a WinningPoSt. A process with GPU kernels cannot safely be stopped by a
+//! signal, so the provers wait here between steps.
 
 use std::sync::{Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use proofs_core::Preemption;
 
-/// Whether proofs stand still.
+/// The pause state of the process.
 #[derive(Default)]
 pub struct Pause {
-    /// When they go on, whatever the parent says; `None` while they do.
+    /// When the pause expires, or `None` if there is no pause.
     until: Mutex<Option<Instant>>,
     over: Condvar,
 }
 
 impl Pause {
-    /// Begins, or lasts this long from now on: a `resume` that never comes must not cost a deadline.
+    /// Starts or extends the pause. It expires by itself, so that a lost `resume` cannot cost a deadline.
     pub fn begin(&self, longest: Duration) {
         *self.lock() = Some(Instant::now() + longest);
     }
 
-    /// Proofs go on.
+    /// Resumes proofs.
     pub fn end(&self) {
         *self.lock() = None;
         self.over.notify_all();
@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_pause_that_nobody_ends_is_over_by_itself() {
+    fn a_pause_expires_without_a_resume() {
         let pause = Pause::default();
         pause.begin(Duration::from_millis(1));
         pause.wait();

@@ -1,6 +1,8 @@
-//! Progress of one proof: told by the code that does the work, when it does it.
+//! Reports the phases and progress of one proof. Every report follows real work.
 
+use std::sync::mpsc::{channel, RecvTimeoutError};
 use std::sync::{Arc, Mutex, MutexGuard};
+use std::thread;
 use std::time::{Duration, Instant};
 
 use proofs_core::Preemption;
@@ -9,22 +11,29 @@ use serde_json::{json, Map, Value};
 use super::pause::Pause;
 use crate::output::Output;
 use crate::own_engine::Engine;
+use crate::system::disk_reads;
+
+/// Shortest time between two progress frames of a job.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Start and end of the phases of one proof.
 pub struct Phases {
     job: u32,
     output: Arc<Output>,
     pause: Arc<Pause>,
+    /// Whether the request asked for progress frames. Release 0.1 nodes reject them.
+    sends_progress: bool,
     state: Mutex<State>,
 }
 
 #[derive(Default)]
 struct State {
-    /// The job was dropped: nobody knows it any more.
+    /// The job was cancelled, so no more frames may be sent.
     silent: bool,
-    /// Which prover is at work, once that is settled.
+    /// The engine, once it is chosen.
     engine: Option<Engine>,
     current: Option<(&'static str, Instant)>,
+    progress_sent: Option<Instant>,
     times: Map<String, Value>,
 }
 
@@ -35,7 +44,16 @@ impl Phases {
             job,
             output,
             pause,
+            sends_progress: false,
             state: Mutex::default(),
+        }
+    }
+
+    /// Turns progress frames on or off.
+    pub fn with_progress(self, sends_progress: bool) -> Self {
+        Self {
+            sends_progress,
+            ..self
         }
     }
 
@@ -44,7 +62,7 @@ impl Phases {
         self.job
     }
 
-    /// What the steps of a phase wait for.
+    /// The process's pause state.
     pub fn pause(&self) -> &Pause {
         &self.pause
     }
@@ -54,15 +72,15 @@ impl Phases {
         self.lock().silent = true;
     }
 
-    /// This prover is at work from the next phase on.
-    pub fn by(&self, engine: Engine) {
+    /// Sets the engine that later phases report.
+    pub fn set_engine(&self, engine: Engine) {
         self.lock().engine = Some(engine);
     }
 
     /// Ends the current phase and starts the next, after a pause if there is one.
     pub fn start(&self, phase: &'static str) {
         self.end();
-        // Not under the lock: a job is dropped in a pause as well.
+        // Wait without the lock, so that a job can be cancelled during a pause.
         self.pause.wait();
         let mut state = self.lock();
         if state.silent {
@@ -75,6 +93,43 @@ impl Phases {
             header["engine"] = json!(engine.name());
         }
         self.output.send(header, &[]);
+    }
+
+    /// Reports that the current phase has advanced. `permille` is its finished share, or 0 if that is unknown.
+    pub fn progress(&self, permille: usize) {
+        let mut state = self.lock();
+        let Some((phase, _)) = state.current else {
+            return;
+        };
+        let is_due = state
+            .progress_sent
+            .is_none_or(|sent| sent.elapsed() >= PROGRESS_INTERVAL);
+        if self.sends_progress && is_due && !state.silent {
+            state.progress_sent = Some(Instant::now());
+            self.output.send(
+                json!({"type": "phase", "job": self.job, "phase": phase, "state": "progress", "permille": permille}),
+                &[],
+            );
+        }
+    }
+
+    /// Runs `work` and reports progress while the process reads from disk. bellperson maps the parameter file and reports nothing
+    /// while the kernel pages it in, so a cold file would look like a hung proof.
+    pub fn report_paging<T>(&self, work: impl FnOnce() -> T) -> T {
+        let mut before = disk_reads();
+        thread::scope(|scope| {
+            let (_running, finished) = channel::<()>();
+            scope.spawn(move || {
+                while finished.recv_timeout(PROGRESS_INTERVAL) == Err(RecvTimeoutError::Timeout) {
+                    let now = disk_reads();
+                    if now != before {
+                        self.progress(0);
+                    }
+                    before = now;
+                }
+            });
+            work()
+        })
     }
 
     /// Ends the current phase.

@@ -1,8 +1,7 @@
-//! The proving threads: read slots, keep parameters mapped, prove.
+//! The proving threads.
 //!
-//! A job has two stages. The first reads it and, where our synthesis goes before the library's kernels, synthesises it; the second is
-//! the rest. With GPUs each stage has a thread, so that processors work on one job while the device works on the one before. A job is
-//! handed over from hand to hand: no third one is in memory.
+//! A job has two stages. The first reads the vanilla proofs and, on a GPU, synthesizes the witness. The second proves.
+//! With a GPU each stage has its own thread. The channel between them has no buffer, so at most two jobs are in memory.
 
 #[cfg(test)]
 mod tests;
@@ -22,7 +21,7 @@ use serde_json::json;
 
 use super::device::{Devices, Watch};
 use super::phases::millis;
-use super::queue::{Job, Queue};
+use super::queue::{Job, Memory, Queue};
 use crate::job_error::{Code, JobError};
 use crate::kernel_engine::{Assigned, KernelEngine};
 use crate::key_folder::KeyFolder;
@@ -49,13 +48,13 @@ struct Prepared {
     took: Duration,
 }
 
-/// Who makes the proof.
+/// How a job is proven.
 enum Plan {
-    /// The library; with the alarm if ours was given up for it.
+    /// The stock engine, with the alarm text if the own engine has just failed.
     Stock(Option<String>),
-    /// Ours, all of it.
+    /// The own engine on the CPU.
     Own,
-    /// The library's kernels, after our synthesis.
+    /// bellperson's kernels on our witness.
     Kernels(Assigned),
 }
 
@@ -64,12 +63,12 @@ struct Proven {
     engine: Engine,
     /// The whole proof was made on a GPU.
     gpu: bool,
-    /// Why our prover was given up.
+    /// Why the own engine was disabled.
     alarm: Option<String>,
 }
 
 impl Prover {
-    /// A prover without parameters: they are mapped at the first job that needs them.
+    /// Parameters are opened by the first job that needs them.
     pub fn new(folder: KeyFolder, own: OwnEngine, devices: Devices, output: Arc<Output>) -> Self {
         Self {
             output,
@@ -111,7 +110,7 @@ impl Prover {
         !self.devices.gpus().is_empty()
     }
 
-    /// The first stage of the next job; a failure is answered here.
+    /// Runs the first stage of the next job, and reports a failure.
     fn prepare_next(&self, queue: &Queue) -> Option<Prepared> {
         let job = queue.next();
         let start = Instant::now();
@@ -133,21 +132,23 @@ impl Prover {
         self.devices.check()?;
         job.phases.start("read");
         let vanilla = read_vanilla(job)?;
-        let plan = if job.stock || !lock(&self.own).is_chosen(job.proof_type) {
+        let plan = if job.memory == Memory::Low {
+            Plan::Own
+        } else if job.stock || !lock(&self.own).is_chosen(job.proof_type) {
             Plan::Stock(None)
         } else if !self.has_devices() {
             Plan::Own
         } else {
             match self.assign(job, &vanilla) {
                 Ok(assigned) => Plan::Kernels(assigned),
-                Err(reason) => Plan::Stock(Some(self.give_up_own(job.proof_type, &reason)?)),
+                Err(error) => Plan::Stock(Some(self.disable_own(job, error)?)),
             }
         };
         job.phases.end();
         Ok((vanilla, plan))
     }
 
-    /// The second stage, and the answer.
+    /// Runs the second stage and sends the result.
     fn prove_prepared(&self, queue: &Queue, prepared: Prepared) {
         let Prepared {
             job,
@@ -192,8 +193,8 @@ impl Prover {
                 gpu: device.was_on_gpu(),
                 alarm: None,
             }),
-            Err(reason) => {
-                let alarm = self.give_up_own(job.proof_type, &reason)?;
+            Err(error) => {
+                let alarm = self.disable_own(job, error)?;
                 self.prove_stock(job, vanilla, Some(alarm))
             }
         }
@@ -205,10 +206,10 @@ impl Prover {
         vanilla: Vec<Vec<u8>>,
         alarm: Option<String>,
     ) -> Result<Proven, JobError> {
-        // A slot is admitted with the memory of the library's proof, which leaves none for our buffers beside it.
+        // The slot's memory budget may not cover our buffers in addition to the stock engine.
         lock(&self.own).release();
         self.kernels.release();
-        job.phases.by(Engine::Stock);
+        job.phases.set_engine(Engine::Stock);
         job.phases.start("params");
         let parameters = self.parameters(job.proof_type)?;
         job.phases.start("circuit");
@@ -226,30 +227,37 @@ impl Prover {
         })
     }
 
-    fn prove_own(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<[u8; PROOF_BYTES], String> {
-        job.phases.by(Engine::Own);
+    fn prove_own(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<[u8; PROOF_BYTES], JobError> {
+        job.phases.set_engine(Engine::Own);
         job.phases.start("params");
+        // The key verifies the proof at the end. A missing key must fail now.
+        lock(&self.folder).key(job.proof_type)?;
         let mut own = lock(&self.own);
-        own.load(job.proof_type, &lock(&self.folder))?;
+        own.load(
+            job.proof_type,
+            &lock(&self.folder),
+            job.memory == Memory::Resident,
+        )?;
         job.phases.start("circuit");
         own.prove(
             &partition(job, vanilla),
             &Randomisers::random(),
             &mut |phase| match phase {
                 Phase::Synthesis => job.phases.start("synthesis"),
-                Phase::Transforms => job.phases.start("prove"),
-                // Most of a proof is still to come.
-                Phase::Multiexp => job.phases.pause().wait(),
+                Phase::Fft => job.phases.start("prove"),
+                Phase::Msm => {}
+            },
+            &|permille| {
+                job.phases.pause().wait();
+                job.phases.progress(permille);
             },
         )
     }
 
-    fn assign(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Assigned, String> {
-        job.phases.by(Engine::Own);
+    fn assign(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Assigned, JobError> {
+        job.phases.set_engine(Engine::Own);
         job.phases.start("params");
-        let parameters = self
-            .parameters(job.proof_type)
-            .map_err(|error| error.reason)?;
+        let parameters = self.parameters(job.proof_type)?;
         job.phases.start("circuit");
         self.kernels
             .assign(&partition(job, vanilla), &parameters, || {
@@ -262,7 +270,7 @@ impl Prover {
         job: &Job,
         assigned: Assigned,
         device: &Arc<Watch>,
-    ) -> Result<[u8; PROOF_BYTES], String> {
+    ) -> Result<[u8; PROOF_BYTES], JobError> {
         job.phases.start("prove");
         watched(job, device, || {
             self.kernels
@@ -270,28 +278,39 @@ impl Prover {
         })
     }
 
-    /// Our proof counts only if it verifies.
-    fn verified(&self, job: &Job, proof: [u8; PROOF_BYTES]) -> Result<[u8; PROOF_BYTES], String> {
-        let key = lock(&self.folder)
-            .key(job.proof_type)
-            .map_err(|error| error.reason)?;
+    /// Returns the proof if it verifies.
+    fn verified(&self, job: &Job, proof: [u8; PROOF_BYTES]) -> Result<[u8; PROOF_BYTES], JobError> {
+        let key = lock(&self.folder).key(job.proof_type)?;
         let (sectors, randomness) = (&job.sectors, &job.randomness);
-        match verify_proof(job.proof_type, job.miner, randomness, sectors, &proof, &key) {
-            Ok(true) => Ok(proof),
-            Ok(false) => Err("its proof does not verify".to_string()),
-            Err(error) => Err(format!("its proof does not verify: {error}")),
-        }
+        let reason =
+            match verify_proof(job.proof_type, job.miner, randomness, sectors, &proof, &key) {
+                Ok(true) => return Ok(proof),
+                Ok(false) => "the proof does not verify".to_string(),
+                Err(error) => format!("the proof does not verify: {error}"),
+            };
+        Err(JobError::new(Code::ProofFailed, reason))
     }
 
-    /// The words of the alarm. Parameters that are gone are no fault of ours: without them the library cannot prove either.
-    fn give_up_own(&self, proof_type: ProofType, reason: &str) -> Result<String, JobError> {
-        self.parameters(proof_type)?;
-        let mut alarm = format!(
-            "the own prover is given up for proof type {}: {reason}",
-            proof_type.number()
+    /// Disables the own engine after a failure and returns the alarm text. Returns an error instead if the stock engine cannot take
+    /// over, because it does not fit into memory or would need the same bad parameters.
+    fn disable_own(&self, job: &Job, error: JobError) -> Result<String, JobError> {
+        // Resident points may be the cause.
+        lock(&self.own).release();
+        let is_bad_file = matches!(
+            error.code,
+            Code::NoParams | Code::BadParams | Code::KeyRefused
         );
-        if let Err(error) = lock(&self.own).distrust(proof_type) {
-            alarm += &format!("; its record stays: {error}");
+        if is_bad_file || job.memory == Memory::Low {
+            return Err(error);
+        }
+        let proof_type = job.proof_type;
+        let mut alarm = format!(
+            "the own engine is disabled for proof type {}: {}",
+            proof_type.number(),
+            error.reason
+        );
+        if let Err(error) = lock(&self.own).disable(proof_type) {
+            alarm += &format!("; its self-test record could not be removed: {error}");
         }
         log::error!("{alarm}");
         Ok(alarm)
@@ -323,7 +342,7 @@ fn partition<'a>(job: &'a Job, vanilla: &'a [Vec<u8>]) -> Partition<'a> {
     }
 }
 
-/// Runs the library and hears what it says.
+/// Runs a bellperson call, and turns its log events and disk reads into frames.
 fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
     let (phases, device) = (Arc::clone(&job.phases), Arc::clone(device));
     on_library_line(Some(Arc::new(move |line| match line {
@@ -332,12 +351,12 @@ fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
             device.take(&line);
         }
     })));
-    let result = call();
+    let result = job.phases.report_paging(call);
     on_library_line(None);
     result
 }
 
-/// Reads the slots and parses each strictly. The Merkle check was done before a proof came into its slot.
+/// Reads and parses the vanilla proofs. Mode `check` verified their Merkle paths before it spooled them.
 fn read_vanilla(job: &Job) -> Result<Vec<Vec<u8>>, JobError> {
     let layout = job.proof_type.layout();
     let file = File::open(&job.spool)

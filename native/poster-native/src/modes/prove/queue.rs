@@ -1,4 +1,4 @@
-//! The proofs that wait, those that are prepared, and the one that runs.
+//! The queue of waiting, prepared and running proofs.
 
 use std::collections::VecDeque;
 use std::path::PathBuf;
@@ -13,17 +13,30 @@ use super::phases::Phases;
 use crate::job_error::{Code, JobError};
 use crate::output::Output;
 
+/// How much memory a proof on the CPU may use. The node chooses, because only it knows all slots of the machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Memory {
+    /// The own engine keeps its points in memory between proofs.
+    Resident,
+    /// The own engine streams its points from the parameter file.
+    #[default]
+    Streaming,
+    /// Streaming, on a machine too small for the stock engine. The own engine needs no self-test and has no fallback.
+    Low,
+}
+
 /// One proof to make.
 pub struct Job {
     /// The parent's number.
     pub id: u32,
-    /// Its progress, and its identity: the parent may use the number of a dropped job again.
+    /// Also identifies the job, because the parent may reuse a cancelled job's number.
     pub phases: Arc<Phases>,
     /// Winning or window, and the size.
     pub proof_type: ProofType,
     /// Actor id.
     pub miner: u64,
-    /// Of the deadline or the block.
+    /// The challenge randomness.
     pub randomness: Randomness,
     /// The file that mode `check` has written.
     pub spool: PathBuf,
@@ -31,11 +44,13 @@ pub struct Job {
     pub slots: Vec<u64>,
     /// Ascending.
     pub sectors: Vec<Sector>,
-    /// Made by the library, whatever the engine.
+    /// Use the stock engine regardless of `--engine`, unless memory is low.
     pub stock: bool,
+    /// How much memory the proof may use.
+    pub memory: Memory,
 }
 
-/// A short queue: the node keeps the long one.
+/// A short queue. Scheduling is the node's job.
 #[derive(Default)]
 pub struct Queue {
     state: Mutex<State>,
@@ -45,7 +60,7 @@ pub struct Queue {
 #[derive(Default)]
 struct State {
     waiting: VecDeque<Job>,
-    /// Read or synthesised ahead, or about to be: one that waits for the device at most, and the next.
+    /// Jobs in or past the first stage: at most one waiting for the GPU, and the next one.
     prepared: Vec<Arc<Phases>>,
     running: Option<u32>,
 }
@@ -83,7 +98,7 @@ impl Queue {
         Ok(())
     }
 
-    /// Drops a job that does not run. A running one cannot be interrupted in the library, but the process can end, and does.
+    /// Cancels a job. If it is running, the process exits, because bellperson cannot be interrupted.
     pub fn cancel(&self, id: u32, output: &Output) {
         let mut state = self.lock();
         let exits = state.running == Some(id);
@@ -134,7 +149,7 @@ impl Queue {
         }
     }
 
-    /// Marks the running job as over. Its last frame is sent under the lock: a cancel comes either before it, or finds no such job.
+    /// Finishes the running job. Its last frame is sent under the lock, so that it cannot race with a cancel.
     pub fn finish(&self, send_last: impl FnOnce()) {
         let mut state = self.lock();
         send_last();
@@ -195,6 +210,7 @@ mod tests {
             slots: Vec::new(),
             sectors: Vec::new(),
             stock: false,
+            memory: Memory::default(),
         }
     }
 
@@ -205,7 +221,7 @@ mod tests {
         let dropped = queue.next();
         assert_eq!(queue.add(job(1)).unwrap_err().code, Code::DuplicateJob);
         queue.cancel(1, &output());
-        // Another job under the same number is not taken for it.
+        // A new job with the same number is a different job.
         queue.add(job(1)).unwrap();
         let again = queue.next();
         assert!(!queue.run(&dropped));
@@ -213,7 +229,7 @@ mod tests {
         assert!(queue.run(&again));
     }
 
-    /// The parent may be told of a dropped job no more, in whatever phase it was.
+    /// No frame may follow a cancel, in any phase.
     #[test]
     fn a_dropped_job_is_silent() {
         let (queue, written) = (Queue::default(), Written::default());

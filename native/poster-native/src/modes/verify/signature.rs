@@ -106,7 +106,7 @@ fn verify_secp256k1(
         EcdsaSignature::from_slice(compact).map_err(|_| "r or s is out of range".to_string())?;
     let mut recovery =
         RecoveryId::from_byte(recovery).ok_or_else(|| "v is not 0..3".to_string())?;
-    // The chain takes a high s too; k256 does not. (r, n - s) with the other parity recovers the same key.
+    // The chain accepts a high s, but k256 does not. (r, n - s) with the other parity recovers the same key.
     if let Some(normalized) = parsed.normalize_s() {
         parsed = normalized;
         recovery = RecoveryId::new(!recovery.is_y_odd(), recovery.is_x_reduced());
@@ -117,7 +117,7 @@ fn verify_secp256k1(
     if address_payload(&key) == address {
         Ok(())
     } else {
-        Err("the signature is of another address".to_string())
+        Err("the signature belongs to another address".to_string())
     }
 }
 
@@ -130,7 +130,7 @@ fn verify_bls(key: &[u8; 48], signature: &[u8; 96], message: &[u8]) -> Result<()
     let key = PublicKey::key_validate(key)
         .map_err(|error| format!("the public key is not valid: {error:?}"))?;
     let signature = BlsSignature::from_bytes(signature)
-        .map_err(|error| format!("the signature is no point: {error:?}"))?;
+        .map_err(|error| format!("the signature is not a curve point: {error:?}"))?;
     // The key was validated above; the signature's group is checked here.
     match signature.verify(true, message, BLS_TAG, &[], &key, false) {
         BLST_ERROR::BLST_SUCCESS => Ok(()),

@@ -1,4 +1,4 @@
-//! Our synthesis before the library's kernels, when it goes wrong. In this build kernels are the library's functions for CPUs.
+//! Fallback from the GPU path to the stock engine. In this build, bellperson's kernels run on the CPU.
 
 use std::env;
 use std::io::{self, Write};
@@ -56,11 +56,12 @@ fn job(output: Arc<Output>, randomness: Randomness, sector: Sector) -> Job {
         slots: vec![0],
         sectors: vec![sector],
         stock: false,
+        memory: Memory::default(),
     }
 }
 
 #[test]
-fn a_proof_of_ours_that_does_not_verify_is_made_good_by_the_library() {
+fn the_stock_engine_redoes_a_proof_that_does_not_verify() {
     let folder = tempfile::tempdir().unwrap();
     let keys = || KeyFolder::open(&test_params(&folder), true).map_err(|error| error.reason);
     let window = ProofType::from_number(10).unwrap();
@@ -82,7 +83,7 @@ fn a_proof_of_ours_that_does_not_verify_is_made_good_by_the_library() {
     let [asked, other] = [1, 2].map(|number| sample_vanilla(window, &randomness, number));
     let queue = Queue::default();
     queue.add(job(output, randomness, asked.0)).unwrap();
-    // A true proof of another sector.
+    // A valid witness for the wrong sector.
     let partition = Partition {
         proof_type: window,
         randomness: &randomness,
@@ -109,14 +110,14 @@ fn a_proof_of_ours_that_does_not_verify_is_made_good_by_the_library() {
     let proof: [u8; PROOF_BYTES] = body.try_into().unwrap();
     let key = keys().unwrap().key(window).unwrap();
     assert!(verify_proof(window, 1000, &randomness, &[asked.0], &proof, &key).unwrap());
-    // Neither by this process any more, nor by the next one.
+    // The own engine is disabled for this process and for later ones.
     assert!(!lock(&prover.own).is_chosen(window));
     assert!(!own().is_chosen(window));
 }
 
-/// 19 GB, or two times 17 GB on a GPU, beside its own 100 GB for 32 GiB sectors.
+/// For 32 GiB sectors our buffers would add up to 52 GB to the stock engine's 100 GB.
 #[test]
-fn the_library_proves_without_our_buffers_in_memory() {
+fn the_stock_engine_runs_without_our_buffers_in_memory() {
     let folder = tempfile::tempdir().unwrap();
     let open_keys = || KeyFolder::open(&test_params(&folder), true).map_err(|error| error.reason);
     let keys = open_keys().unwrap();
@@ -134,7 +135,7 @@ fn the_library_proves_without_our_buffers_in_memory() {
     let (sector, vanilla) = sample_vanilla(window, &randomness, 1);
     let vanilla = vec![vanilla];
 
-    lock(&prover.own).load(window, &keys).unwrap();
+    lock(&prover.own).load(window, &keys, true).unwrap();
     let partition = Partition {
         proof_type: window,
         randomness: &randomness,

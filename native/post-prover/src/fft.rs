@@ -1,37 +1,45 @@
-//! The quotient polynomial: from the rows' values of A, B and C to the coefficients of h = (A·B - C) / Z.
+//! Computes the quotient polynomial h = (A·B - C) / Z from the values of A, B and C.
 //!
-//! Six transforms instead of seven: over the coset Z is constant and the transforms are linear, so C needs no values there and its
-//! coefficients are subtracted at the end. Inverse transforms go from natural to bit-reversed order and forward ones back, so nothing
-//! is ever permuted until the result is written. Two layers are done per pass, passes go depth first into blocks that fit the cache.
+//! It takes six FFTs instead of the usual seven. Z is constant on the coset and FFTs are linear, so C's coefficients
+//! can be subtracted at the end. Inverse FFTs produce bit-reversed order and forward FFTs consume it, so only the
+//! result is permuted. Each pass does two layers (radix 4), and the recursion is depth first to stay in the cache.
 
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use rayon::prelude::*;
 
+use crate::buffer::Buffer;
 use crate::shared::SharedSlice;
-use crate::Signed;
+use crate::{ProveError, Signed};
 
 /// Butterflies that one parallel task does.
 const TASK: usize = 1 << 10;
 
-/// log2 of the levels that share the large twiddle table with a stride; smaller levels have tables of their own.
+/// This many top levels share the largest twiddle table, with a stride. Lower levels have their own tables.
 const STRIDED_LEVELS: u32 = 4;
 
 /// Twiddles and coset powers of one domain.
-pub(crate) struct Domain {
+pub(crate) struct Domain<'a> {
     log: u32,
-    /// `tables[level]` holds w^0 ..= w^(2^level / 2) of the root of order 2^level; empty where the table of the domain serves.
+    /// Receives finished work, in the unit of [`Domain::work`].
+    advance: &'a (dyn Fn(usize) + Sync),
+    /// `tables[level]` holds w^0 ..= w^(2^level / 2) for the root of order 2^level. It is empty for strided levels.
     tables: Vec<Vec<Scalar>>,
-    /// Powers of the coset generator by the halves of a bit-reversed position, one factor from each; divided by the domain's size.
+    /// Powers of the coset generator, divided by the domain's size. See [`reversed_powers`].
     coset: [Vec<Scalar>; 2],
-    /// The same of its inverse, divided by the size and by Z's value on the coset.
+    /// Powers of its inverse, divided by the size and by Z's value on the coset.
     coset_inverse: [Vec<Scalar>; 2],
     /// 1 / (size · Z on the coset).
     quotient_scale: Scalar,
 }
 
-impl Domain {
-    pub(crate) fn new(log: u32) -> Self {
+impl<'a> Domain<'a> {
+    /// The work of [`Domain::quotient`]: elements times layers, over all six FFTs.
+    pub(crate) fn work(log: u32) -> usize {
+        (6 * log as usize) << log
+    }
+
+    pub(crate) fn new(log: u32, advance: &'a (dyn Fn(usize) + Sync)) -> Self {
         assert!(log <= Scalar::S, "no root of that order");
         let generator = Scalar::MULTIPLICATIVE_GENERATOR;
         let size = 1u64 << log;
@@ -45,6 +53,7 @@ impl Domain {
         });
         Self {
             log,
+            advance,
             tables: tables.collect(),
             coset: reversed_powers(generator, log, size_inverse),
             coset_inverse: reversed_powers(
@@ -56,45 +65,44 @@ impl Domain {
         }
     }
 
-    /// Consumes the values in `a`, `b` and `c` (each as long as the domain) and leaves the coefficients of h in `b`'s memory. The last
-    /// coefficient is zero for satisfied rows and not part of h.
-    pub(crate) fn quotient<'b>(
+    /// Takes the values of A and B and returns the coefficients of h as [`Signed`]. `write_c` writes the values of C once B's memory is
+    /// free. The last coefficient is zero if the constraints hold, and is not part of h.
+    pub(crate) fn quotient(
         &self,
-        a: &mut [Scalar],
-        b: &'b mut [Scalar],
-        c: &mut [Scalar],
-    ) -> &'b mut [Signed] {
-        for values in [&*a, &*b, &*c] {
-            assert_eq!(values.len(), 1 << self.log);
-        }
+        mut first: Buffer,
+        mut second: Buffer,
+        write_c: impl FnOnce(&mut [Scalar]) -> Result<(), ProveError>,
+    ) -> Result<Buffer, ProveError> {
+        let (a, b) = (first.view_mut::<Scalar>(), second.view_mut::<Scalar>());
         for values in [&mut *a, &mut *b] {
+            assert_eq!(values.len(), 1 << self.log);
             self.inverse(values);
             self.scale(values, &self.coset);
             self.forward(values);
         }
-        self.inverse(c);
-        a.par_chunks_mut(TASK)
-            .zip(b.par_chunks(TASK))
-            .for_each(|(a, b)| {
-                for (a, b) in a.iter_mut().zip(b) {
-                    *a *= b;
-                }
-            });
+        a.par_iter_mut().zip(&*b).for_each(|(a, b)| *a *= b);
         self.inverse(a);
         self.scale(a, &self.coset_inverse);
-        // SAFETY: both types are transparent wrappers of four words with no invalid values.
-        let h = unsafe { std::slice::from_raw_parts_mut(b.as_mut_ptr().cast::<Signed>(), b.len()) };
-        let (a, c): (&[Scalar], &[Scalar]) = (a, c);
-        h.par_chunks_mut(TASK).enumerate().for_each(|(task, h)| {
-            for (offset, h) in h.iter_mut().enumerate() {
-                let position = reverse(task * TASK + offset, self.log);
-                *h = Signed::from(&(a[position] - c[position] * self.quotient_scale));
-            }
-        });
-        h
+        let c = b;
+        write_c(c)?;
+        self.inverse(c);
+        a.par_iter_mut()
+            .zip(&*c)
+            .for_each(|(a, c)| *a -= c * self.quotient_scale);
+        // A plain copy lets the CPU overlap the cache misses of the permutation.
+        let a = &*a;
+        c.par_iter_mut()
+            .enumerate()
+            .for_each(|(index, h)| *h = a[reverse(index, self.log)]);
+        first
+            .view_mut::<Signed>()
+            .par_iter_mut()
+            .zip(&*c)
+            .for_each(|(signed, h)| *signed = h.into());
+        Ok(first)
     }
 
-    /// Coefficients times the size, in bit-reversed order.
+    /// Inverse FFT. Leaves the coefficients in bit-reversed order, multiplied by the domain's size.
     fn inverse(&self, values: &mut [Scalar]) {
         let shared = SharedSlice::new(values);
         let mut level = self.log;
@@ -107,7 +115,7 @@ impl Domain {
         self.blocks(level, |block| self.inverse_block(&shared, block, level));
     }
 
-    /// Values at the roots of unity in natural order, from coefficients in bit-reversed order.
+    /// Forward FFT, from coefficients in bit-reversed order to values in natural order.
     fn forward(&self, values: &mut [Scalar]) {
         let shared = SharedSlice::new(values);
         let mut level = self.log;
@@ -123,7 +131,7 @@ impl Domain {
         }
     }
 
-    /// Blocks of this size are too few to give every thread several: the threads share a pass.
+    /// True if this level has too few blocks to keep all threads busy, so that they must share each pass.
     fn is_shared(&self, level: u32) -> bool {
         (1 << (self.log - level)) < 8 * rayon::current_num_threads()
     }
@@ -136,12 +144,16 @@ impl Domain {
                 step((index / quarter) << level, index % quarter);
             }
         });
+        (self.advance)(2 << self.log);
     }
 
     fn blocks(&self, level: u32, run: impl Fn(usize) + Sync) {
         (0..1usize << (self.log - level))
             .into_par_iter()
-            .for_each(|block| run(block << level));
+            .for_each(|block| {
+                run(block << level);
+                (self.advance)((level as usize) << level);
+            });
     }
 
     fn inverse_block(&self, values: &SharedSlice<'_, Scalar>, block: usize, level: u32) {
@@ -183,7 +195,7 @@ impl Domain {
         let w0 = &large[(2 * quarter - i) * large_stride];
         let w1 = &large[(quarter - i) * large_stride];
         let w2 = &small[(quarter - i) * small_stride];
-        // SAFETY: every (block, i) names four places of its own.
+        // SAFETY: each (block, i) addresses four elements that no other step of this pass touches.
         unsafe {
             let [p0, p1, p2, p3] = places(values, block + i, quarter);
             let (y0, y2) = (*p0 + *p2, (*p2 - *p0) * w0);
@@ -204,7 +216,7 @@ impl Domain {
         let w0 = &large[i * large_stride];
         let w1 = &large[(i + quarter) * large_stride];
         let w2 = &small[i * small_stride];
-        // SAFETY: every (block, i) names four places of its own.
+        // SAFETY: as in `inverse_step`.
         unsafe {
             let [p0, p1, p2, p3] = places(values, block + i, quarter);
             let (t1, t3) = (*p1 * w2, *p3 * w2);
@@ -329,9 +341,16 @@ mod tests {
             for i in 0..size {
                 assert_eq!(product[i] + product[size + i], Scalar::ZERO);
             }
-            let (mut a, mut b, mut c) = (a, b, c);
-            let h = Domain::new(log).quotient(&mut a, &mut b, &mut c).to_vec();
-            assert_eq!(h, expected, "2^{log}");
+            let [a, b] = [a, b].map(|values| {
+                let mut buffer = Buffer::new::<Scalar>(size).unwrap();
+                buffer.view_mut().copy_from_slice(&values);
+                buffer
+            });
+            let h = Domain::new(log, &|_| {}).quotient(a, b, |values| {
+                values.copy_from_slice(&c);
+                Ok(())
+            });
+            assert_eq!(h.unwrap().view::<Signed>(), expected, "2^{log}");
         }
     }
 

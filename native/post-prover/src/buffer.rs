@@ -1,0 +1,48 @@
+//! Large zeroed buffers that go back to the operating system as soon as they are dropped.
+
+use std::slice;
+
+use blstrs::Scalar;
+use memmap2::MmapMut;
+
+use crate::group::{G1, G2};
+use crate::{ProveError, Signed};
+
+/// Plain old data.
+///
+/// # Safety
+/// The type must have no padding, and every bit pattern must be a valid value.
+pub(crate) unsafe trait Pod: Copy {}
+
+// SAFETY: each of these is an integer or an array of integers.
+unsafe impl Pod for u8 {}
+unsafe impl Pod for Scalar {}
+unsafe impl Pod for Signed {}
+unsafe impl Pod for G1 {}
+unsafe impl Pod for G2 {}
+
+/// An anonymous mapping that can be viewed as a slice of any [`Pod`] type.
+pub(crate) struct Buffer(MmapMut);
+
+impl Buffer {
+    /// Allocates room for `len` values of `T`.
+    pub(crate) fn new<T: Pod>(len: usize) -> Result<Self, ProveError> {
+        let bytes = len * size_of::<T>();
+        let map = MmapMut::map_anon(bytes).map_err(|_| ProveError::Memory(bytes))?;
+        // Huge pages save page faults and TLB misses. A kernel without them refuses the advice, which is harmless.
+        #[cfg(target_os = "linux")]
+        let _ = map.advise(memmap2::Advice::HugePage);
+        Ok(Self(map))
+    }
+
+    pub(crate) fn view<T: Pod>(&self) -> &[T] {
+        // SAFETY: the mapping is page-aligned and initialized, and `T` is plain data.
+        unsafe { slice::from_raw_parts(self.0.as_ptr().cast(), self.0.len() / size_of::<T>()) }
+    }
+
+    pub(crate) fn view_mut<T: Pod>(&mut self) -> &mut [T] {
+        let len = self.0.len() / size_of::<T>();
+        // SAFETY: as in `view`.
+        unsafe { slice::from_raw_parts_mut(self.0.as_mut_ptr().cast(), len) }
+    }
+}

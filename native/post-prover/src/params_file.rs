@@ -1,0 +1,158 @@
+//! Reads a Groth16 `.params` file.
+//!
+//! The file holds the verifying key and then five queries. Each query is a big-endian u32 count followed by uncompressed points.
+//! There is no subgroup check: the published digest covers that, and the caller verifies every proof.
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use blst::{blst_fp, blst_fp_from_uint64, blst_fp_mul};
+
+use crate::buffer::{Buffer, Pod};
+use crate::error::{bad_parameters, ProveError};
+use crate::group::{Affine, G1, G2};
+use crate::{ifma, plain, Arithmetic, Circuit};
+
+const G1_BYTES: usize = size_of::<G1>();
+const G2_BYTES: usize = size_of::<G2>();
+
+/// The verifying key starts with alpha_g1, beta_g1, beta_g2, gamma_g2, delta_g1 and delta_g2. One point per public input follows.
+const KEY_FIXED: usize = 3 * G1_BYTES + 3 * G2_BYTES;
+
+/// Size of one read. Each read reports progress, so that a slow mount does not look like a hung proof.
+const READ_BYTES: usize = 8 << 20;
+
+/// The vectors of points, in file order.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Query {
+    H,
+    L,
+    A,
+    BG1,
+    BG2,
+}
+
+impl Query {
+    const ALL: [Self; 5] = [Self::H, Self::L, Self::A, Self::BG1, Self::BG2];
+
+    pub(crate) fn point_bytes(self) -> usize {
+        match self {
+            Self::BG2 => G2_BYTES,
+            _ => G1_BYTES,
+        }
+    }
+}
+
+/// The points of the verifying key that the prover needs, in blst's form.
+pub(crate) struct Key {
+    pub(crate) alpha_g1: G1,
+    pub(crate) beta_g2: G2,
+    pub(crate) delta_g2: G2,
+}
+
+/// An open file whose length and counts match the circuit.
+pub(crate) struct ParamsFile {
+    file: File,
+    /// Offset of each query's first point.
+    starts: [usize; 5],
+}
+
+impl ParamsFile {
+    pub(crate) fn open(path: &Path, circuit: &Circuit) -> Result<Self, ProveError> {
+        let file = File::open(path)?;
+        let counts = circuit.parameter_counts();
+        let mut end = KEY_FIXED + 4 + G1_BYTES * circuit.inputs();
+        let starts = Query::ALL.map(|query| {
+            let start = end + 4;
+            end = start + counts[query as usize] * query.point_bytes();
+            start
+        });
+        let found = file.metadata()?.len();
+        if found != end as u64 {
+            return Err(bad_parameters(format!(
+                "the file has {found} bytes instead of {end}: it is truncated or made for another circuit"
+            )));
+        }
+        let inputs = (KEY_FIXED + 4, circuit.inputs());
+        for (start, expected) in starts.into_iter().zip(counts).chain([inputs]) {
+            let mut count = [0; 4];
+            file.read_exact_at(&mut count, start as u64 - 4)?;
+            if u32::from_be_bytes(count) as usize != expected {
+                return Err(bad_parameters("the point counts do not match the circuit"));
+            }
+        }
+        Ok(Self { file, starts })
+    }
+
+    pub(crate) fn key(&self) -> Result<Key, ProveError> {
+        Ok(Key {
+            alpha_g1: self.key_point(0)?,
+            beta_g2: self.key_point(2 * G1_BYTES)?,
+            delta_g2: self.key_point(KEY_FIXED - G2_BYTES)?,
+        })
+    }
+
+    fn key_point<P: Affine + Pod>(&self, offset: usize) -> Result<P, ProveError> {
+        let mut buffer = self.read_at(offset, size_of::<P>(), &|| {})?;
+        decode::<P>(buffer.view_mut(), Arithmetic::Plain)?;
+        let point = Some(buffer.view::<P>()[0]).filter(P::is_on_curve);
+        point.ok_or_else(|| bad_parameters("a point of the verifying key is not on the curve"))
+    }
+
+    /// Reads `count` encoded points of a query, starting at index `first`.
+    pub(crate) fn read(
+        &self,
+        query: Query,
+        first: usize,
+        count: usize,
+        on_read: &dyn Fn(),
+    ) -> Result<Buffer, ProveError> {
+        let offset = self.starts[query as usize] + first * query.point_bytes();
+        self.read_at(offset, count * query.point_bytes(), on_read)
+    }
+
+    fn read_at(&self, offset: usize, len: usize, on_read: &dyn Fn()) -> Result<Buffer, ProveError> {
+        let mut buffer = Buffer::new::<u8>(len)?;
+        for (index, part) in buffer.view_mut().chunks_mut(READ_BYTES).enumerate() {
+            let offset = offset + index * READ_BYTES;
+            self.file.read_exact_at(part, offset as u64)?;
+            on_read();
+        }
+        Ok(buffer)
+    }
+}
+
+/// Converts points in place from the file's encoding to the Montgomery form of `arithmetic`, with one multiplication per element.
+///
+/// Elements are big-endian, and G2 stores the imaginary part first. No parameter is the point at infinity, so its flag is an error.
+/// The caller checks the curve equation.
+pub(crate) fn decode<P: Affine>(
+    points: &mut [P],
+    arithmetic: Arithmetic,
+) -> Result<(), ProveError> {
+    // A Montgomery multiplication by R^2 converts into Montgomery form.
+    let mut factor = blst_fp::default();
+    // SAFETY: blst reads six words.
+    unsafe { blst_fp_from_uint64(&mut factor, plain::ONE.l.as_ptr()) };
+    if arithmetic == Arithmetic::Ifma {
+        ifma::import(&mut factor.l);
+    }
+    for point in points {
+        if *point == P::ZERO {
+            return Err(bad_parameters("a point is all zeros"));
+        }
+        for coordinate in point.elements().chunks_exact_mut(P::WORDS / 6) {
+            coordinate.as_flattened_mut().reverse();
+            for element in coordinate {
+                let l = element.map(u64::from_be);
+                if !ifma::is_reduced(&l) {
+                    return Err(bad_parameters("a coordinate is not a field element"));
+                }
+                // SAFETY: `blst_fp` is six words.
+                unsafe { blst_fp_mul(element.as_mut_ptr().cast(), &blst_fp { l }, &factor) };
+            }
+        }
+    }
+    Ok(())
+}
