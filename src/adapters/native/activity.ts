@@ -1,15 +1,15 @@
-/**
- * Whether a process sleeps, by what Linux counts of it: processor time in ticks and pages that it touched for the first
- * time (proc_pid_stat(5)).
- */
+/** Detects an idle process from its CPU time and page fault counters (proc_pid_stat(5)). */
 import { readdirSync, readFileSync } from 'node:fs';
 
-/** Threads that have something to do: they run or wait for a core, or for a disk. */
+/** Thread states: runnable, or waiting for a disk. */
 const AWAKE = /^[RD]/;
-/** Indices behind the name: minor faults, major faults, time in the program, time in the kernel. */
+/** Field indices after the command name: minflt, majflt, utime, stime. */
 const COUNTERS = [7, 9, 11, 12];
 
-/** What it did so far: the same text twice means nothing in between. Undefined while a thread has work, and where nobody tells. */
+/**
+ * A snapshot of the counters. Two equal snapshots mean that the process was idle. Undefined if a thread is active or
+ * /proc is unavailable.
+ */
 export function activityOf(pid: number): string | undefined {
 	try {
 		const threads = readdirSync(`/proc/${pid}/task`);
@@ -18,12 +18,12 @@ export function activityOf(pid: number): string | undefined {
 		const fields = statOf(`/proc/${pid}`).split(' ');
 		return COUNTERS.map((index) => fields[index]).join(' ');
 	} catch {
-		// Another system, or a thread that ended just now.
+		// Not Linux, or a thread has just exited.
 		return undefined;
 	}
 }
 
-/** Behind the name of the program, which may hold anything. */
+/** The fields after the command name, which may itself contain spaces and parentheses. */
 function statOf(folder: string): string {
 	const text = readFileSync(`${folder}/stat`, 'latin1');
 	return text.slice(text.lastIndexOf(') ') + 2);

@@ -1,6 +1,6 @@
 /**
- * Finds or builds `poster-native`, the Rust worker. A built binary is kept outside the clone, under a name that is the
- * hash of its sources: a second clone of the same version builds nothing, another version never picks a stale one.
+ * Finds or builds `poster-native`, the Rust worker. Binaries are cached by the hash of their sources, so clones share a
+ * build and never use a stale one.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -15,7 +15,7 @@ export interface BuildProgress {
 	/** Crates compiled so far and in all. */
 	readonly done: number;
 	readonly total: number;
-	/** Milliseconds left, extrapolated from the crates done; undefined until there is something to go by. */
+	/** Estimated time left. Undefined until a few crates are compiled. */
 	readonly leftMs: number | undefined;
 }
 
@@ -24,12 +24,12 @@ export interface NativeBuildOptions {
 	readonly sources: string;
 	/** Where binaries and cargo's target folder are kept; see `defaultCacheDir`. */
 	readonly cacheDir: string;
-	/** The build for NVIDIA GPUs: a binary of its own, since it does not start without their driver. @default false */
+	/** Build for NVIDIA GPUs. This is a separate binary, because it cannot start without the driver. @default false */
 	readonly cuda?: boolean;
 	/** A ready binary that is used as it is (environment variables POSTER_NATIVE and POSTER_NATIVE_CUDA). */
 	readonly binary?: string | undefined;
 	readonly onProgress?: (progress: BuildProgress) => void;
-	/** Ends a build at once, with everything it started. */
+	/** Kills the build and its compilers. */
 	readonly signal?: AbortSignal | undefined;
 }
 
@@ -49,7 +49,7 @@ export async function ensureNative(options: NativeBuildOptions): Promise<string>
 	const built = join(options.cacheDir, 'native', hash, cuda ? 'poster-native-cuda' : 'poster-native');
 	if (await isExecutable(built)) return built;
 	if (cuda) await requireNvcc();
-	// A folder of its own: with other features all would be built anew each time, kernels (minutes of nvcc) included.
+	// Separate target folders, because a change of features rebuilds everything, including minutes of nvcc.
 	const target = join(options.cacheDir, cuda ? 'target-cuda' : 'target');
 	await mkdir(target, { recursive: true });
 	await cargoBuild(target, options);
@@ -77,11 +77,11 @@ async function requireExecutable(path: string): Promise<string> {
 	});
 }
 
-/** Cargo would miss it too, behind minutes of compiling. */
+/** Fails early. Cargo would notice a missing nvcc only after minutes of compiling. */
 async function requireNvcc(): Promise<void> {
 	const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
 	for (const folder of folders) if (await isExecutable(join(folder, 'nvcc'))) return;
-	throw new PosterError('native-no-nvcc', 'there is no nvcc in PATH to build the native worker for GPUs with', {
+	throw new PosterError('native-no-nvcc', 'cannot build the GPU worker: nvcc is not in PATH', {
 		advice:
 			'Install the CUDA toolkit and put its bin folder into PATH, name a ready binary with POSTER_NATIVE_CUDA or [native] gpu_worker, or use CPU slots.',
 	});
@@ -111,14 +111,14 @@ async function cargoBuild(target: string, options: NativeBuildOptions): Promise<
 		cwd: sources,
 		env: { ...process.env, CARGO_TARGET_DIR: target },
 		stdio: ['ignore', 'pipe', 'pipe'],
-		// Cargo leaves its compilers behind when it is killed alone. Without a signal it shares the terminal's ctrl-c.
+		// A process group lets the signal kill the compilers too. Without a signal, cargo receives the terminal's Ctrl-C.
 		detached: signal !== undefined,
 	});
 	const end = (): void => killGroup(cargo);
 	signal?.addEventListener('abort', end, { once: true });
 	const startedMs = performance.now();
 	const crates = new Set<string>();
-	/** Those that were compiled now; the others were there from an earlier build and cost nothing. */
+	/** Crates that were not cached. */
 	let compiled = 0;
 	let errors = '';
 	cargo.stderr.on('data', (chunk: Buffer) => {
@@ -156,13 +156,13 @@ async function cargoBuild(target: string, options: NativeBuildOptions): Promise<
 	}
 }
 
-/** The group that a detached child leads. */
+/** Kills a detached child's process group. */
 function killGroup({ pid }: ChildProcess): void {
 	if (pid === undefined) return;
 	try {
 		process.kill(-pid, 'SIGKILL');
 	} catch (error) {
-		// It has ended by itself.
+		// The group has already exited.
 		if (!hasCode(error, 'ESRCH')) throw error;
 	}
 }

@@ -1,6 +1,6 @@
 /**
- * The lines of a Damocles ext-prover (venus-shared `ext_prover`): one JSON object each way per proof, after a line that
- * says it is ready. Turned into the frames of our own provers, so that everything behind the pipe is the same.
+ * Translates the line protocol of a Damocles ext-prover (venus-shared `ext_prover`) to frames. After a ready line, each
+ * proof is one JSON line in each direction.
  */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -54,14 +54,14 @@ function answer(line: string): NativeFrame {
 	if (typeof output !== 'object' || output === null) throw frameError('an answer without output');
 	const { faults = [], proofs } = output as { faults?: unknown; proofs?: unknown };
 	if (!Array.isArray(faults) || !Array.isArray(proofs)) throw frameError('an output without proofs or faults');
-	// A proof that leaves sectors out would fault them: they are asked of others first.
-	if (faults.length > 0) return failed(job, 'faults', `it cannot read ${faults.length} sectors`);
+	// Accepting skipped sectors here would fault them, although other nodes may be able to read them.
+	if (faults.length > 0) return failed(job, 'faults', `the external prover cannot read ${faults.length} sectors`);
 	const proof = proofs.length === 1 ? proofBytes(proofs[0]) : undefined;
-	if (proof?.length !== PROOF_BYTES) throw frameError(`${proofs.length} proofs, or one of another length`);
+	if (proof?.length !== PROOF_BYTES) throw frameError(`${proofs.length} proofs instead of one of ${PROOF_BYTES} bytes`);
 	return { header: { type: 'proof', job, phases: {} }, body: proof };
 }
 
-/** The Go parent is answered in base64, the Rust parent with an array. */
+/** Provers written for the Go parent send base64. Those for the Rust parent send an array. */
 function proofBytes(value: unknown): Uint8Array | undefined {
 	if (typeof value === 'string') return Buffer.from(value, 'base64');
 	const isBytes = Array.isArray(value) && value.every((byte) => Number.isInteger(byte) && byte >= 0 && byte <= 255);
@@ -78,7 +78,7 @@ function parse(line: string): FrameHeader {
 		const value: unknown = JSON.parse(line);
 		if (typeof value === 'object' && value !== null) return value as FrameHeader;
 	} catch (cause) {
-		throw frameError('a line that is no JSON', cause);
+		throw frameError('a line that is not JSON', cause);
 	}
-	throw frameError('a line that is no object');
+	throw frameError('a line that is not an object');
 }

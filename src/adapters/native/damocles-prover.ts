@@ -1,4 +1,4 @@
-/** Puts a job to a Damocles ext-prover: it reads the sectors of this machine itself and gets their paths, no vanilla proofs. */
+/** Builds requests for a Damocles ext-prover. It takes local sector paths instead of vanilla proofs. */
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { FIRST_WINDOW_TYPE, SECTOR_SIZES } from '../../domain/parameters.ts';
 import type { ProofJob } from '../../ports/prover.ts';
@@ -11,7 +11,7 @@ const NO_BODY = new Uint8Array(0);
 export function damoclesDialect(folders: readonly string[]): ProverDialect {
 	return {
 		request: async (job) => ({ header: { type: 'prove', task: await taskOf(folders, job) }, body: NO_BODY }),
-		leaves: 'none',
+		cancels: 'none',
 	};
 }
 

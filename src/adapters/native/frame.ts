@@ -1,5 +1,5 @@
 /**
- * Frames of the native worker's pipes (docs/native-protocol.md 1): u32 LE total ‖ u32 LE header length ‖ JSON ‖ body.
+ * Frames of the native worker's pipes (docs/native-protocol.md): u32 LE total ‖ u32 LE header length ‖ JSON ‖ body.
  * The decoder copies a byte at most once and holds only bytes that arrived: a prefix alone allocates nothing.
  */
 import { PosterError } from '../../domain/errors.ts';
@@ -13,10 +13,10 @@ export interface NativeFrame {
 	readonly body: Uint8Array;
 }
 
-/** How requests become bytes on a worker's stdin, and the bytes on its stdout answers: frames, or another program's lines. */
+/** The encoding on a worker's stdin and stdout. */
 export interface WireFormat {
 	decoder(): { push(chunk: Buffer): Iterable<NativeFrame> };
-	/** In the order in which they are written. */
+	/** Returns the pieces to write, in order. */
 	encode(header: FrameHeader, body: Uint8Array): readonly Uint8Array[];
 }
 
@@ -59,7 +59,7 @@ export class FrameDecoder {
 		}
 	}
 
-	/** True between frames: the end of the stream is in order only then. */
+	/** True between frames, where the stream may end cleanly. */
 	get idle(): boolean {
 		return this.#held === 0;
 	}
@@ -85,7 +85,7 @@ export class FrameDecoder {
 		return joined;
 	}
 
-	/** Removes the first bytes: a view when they lie in one chunk, else one copy of exactly them. */
+	/** Removes the first bytes. Copies them only if they span several chunks. */
 	#take(bytes: number): Buffer {
 		const parts: Buffer[] = [];
 		let missing = bytes;
@@ -118,16 +118,16 @@ function parseHeader(bytes: Buffer): FrameHeader {
 		throw frameError('a header that is not JSON', cause);
 	}
 	if (typeof value !== 'object' || value === null || Array.isArray(value))
-		throw frameError('a header that is no object');
+		throw frameError('a header that is not an object');
 	return value as FrameHeader;
 }
 
-/** Of a frame that our own worker would not send. */
+/** Advice for a protocol error of the built-in worker. */
 export const FRAME_ADVICE = 'The binary is not a poster-native of this version: unset POSTER_NATIVE, or rebuild it.';
 
 /** A frame or field that docs/native-protocol.md does not allow. */
 export function frameError(what: string, cause?: unknown): PosterError {
-	return new PosterError('native-protocol', `the worker's pipe carried ${what}`, { cause, advice: FRAME_ADVICE });
+	return new PosterError('native-protocol', `worker protocol error: ${what}`, { cause, advice: FRAME_ADVICE });
 }
 
 /** Field of a header that must be a string. */

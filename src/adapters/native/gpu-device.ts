@@ -1,15 +1,12 @@
 /**
- * A GPU with the slots that share its worker, and what is the device's rather than a job's:
+ * The state of one GPU, shared by the slots of its worker.
  *
- * - Its faults. The device goes out of service when they repeat, since each costs a job minutes that a deadline may not
- *   have, and gets another try later. A fault: the worker died, saw no device, or would have gone on without it
- *   (docs/native-protocol.md, `--gpu`). Any proof that was made clears the count.
- * - Whether its second slot is of use: only our own prover works on the next job while the device is busy, and it is
- *   trusted by proof type. The slot is in service from our first proof on, and not while the last one of any type is one
- *   that the library made in its place: a slot is in service for all types or for none.
- * - Whose death it was. Two jobs in one process die together: by a crash of which nobody knows whose it was, or because a
- *   proof was cancelled or left the GPU, which ends the process. Whoever lost its worker so says that it waits, and is
- *   proven again with the worker to itself, once; only what dies alone is told as a death.
+ * - A crash, a missing device or a CPU fallback is a fault. Each costs minutes, so repeated faults take the GPU out of
+ * service for a while. A successful proof resets the count.
+ * - The spare slot synthesizes the next job, which only the own engine can do. It is in service while the own engine
+ * made the latest proof of every type.
+ * - Two jobs in one process die together. Each is retried once with the worker to itself, and only a job that crashes
+ * alone is reported as crashed.
  */
 import { assert, isPosterError, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -20,9 +17,9 @@ import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/pr
 import { CANCELLED } from './native-child.ts';
 import { cancelled } from './prover.ts';
 
-/** Codes of a failed job that are the device's, not the job's. */
+/** Failure codes that count against the device. */
 const DEVICE_CODES: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
-/** Exit codes of a worker that ended for one job's sake: a cancelled proof, a proof that left the GPU. */
+/** Exit codes of a deliberate exit: a cancelled proof or a CPU fallback. */
 const ENDED_FOR_A_JOB: ReadonlySet<unknown> = new Set([0, 3]);
 
 type Changed = Parameters<ProverSlot['watch']>[0];
@@ -31,7 +28,7 @@ type OnPhase = Parameters<ProverSlot['prove']>[1];
 
 /** A job in the worker. */
 interface Running {
-	/** Another one died with it, and counted the fault. */
+	/** Another job died in the same crash and has already counted the fault. */
 	diedTogether: boolean;
 }
 
@@ -44,18 +41,18 @@ export class GpuDevice {
 	readonly #running = new Set<Running>();
 	/** One job has the worker to itself. */
 	#isTaken = false;
-	/** Ends with the next job that leaves the worker. */
+	/** Resolves when the next job leaves the worker. */
 	#left = Promise.withResolvers<void>();
 	#faults = 0;
 	/** Why the device is out of service; undefined while it is not. */
 	#demoted: { readonly why: unknown } | undefined;
 	#worker: Parameters<Changed> = [true];
-	/** Whether the last proof of a type was our prover's, where it was not the library's by the core's wish. */
+	/** Whether the own engine made the latest proof of each type. Jobs forced to the stock engine do not count. */
 	readonly #ours = new Map<PoStProofType, boolean>();
 	readonly #watchers: (() => void)[] = [];
 	#stopTimer: () => void = () => undefined;
 
-	/** Slots of one worker: the device's own, and one for the next job where there is to be one. */
+	/** Takes the main slot and, optionally, the spare slot of one worker. */
 	constructor(slots: readonly [ProverSlot, ...ProverSlot[]], clock: Clock, log: Log) {
 		const [first] = slots;
 		this.#name = first.name;
@@ -73,10 +70,10 @@ export class GpuDevice {
 		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
 		const made =
 			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
-		assert(made !== undefined, 'a job that has the worker to itself loses it for no other');
+		assert(made !== undefined, 'a job that runs alone is not retried');
 		this.#faults = 0;
-		const isOurs = made.engine === 'own';
-		if (isOurs || job.stock !== true) this.#ours.set(job.statement.proofType, isOurs);
+		const isOwnEngine = made.engine === 'own';
+		if (isOwnEngine || job.stock !== true) this.#ours.set(job.statement.proofType, isOwnEngine);
 		this.#changed();
 		return made;
 	}
@@ -86,7 +83,7 @@ export class GpuDevice {
 		this.#watchers.push(changed);
 	}
 
-	/** What a slot tells of itself: a second one that is of no use is out of service for no reason. */
+	/** A slot's service state. An unusable spare slot has no reason attached, so it raises no alarm. */
 	state(isSpare: boolean): Parameters<Changed> {
 		if (isSpare && (this.#ours.size === 0 || [...this.#ours.values()].includes(false))) return [false];
 		return this.#demoted === undefined ? this.#worker : [false, this.#demoted.why];
@@ -96,7 +93,7 @@ export class GpuDevice {
 		this.#stopTimer();
 	}
 
-	/** Undefined if it lost its worker for another job's sake, or together with one. */
+	/** Returns undefined if another job may have caused the worker's exit. */
 	async #attempt(
 		prove: Prove,
 		waits: () => void,
@@ -113,7 +110,7 @@ export class GpuDevice {
 		} catch (error) {
 			const isLost = isPosterError(error, 'prover-crashed', 'prover-unavailable');
 			const isShared = !isAlone && this.slots.length > 1 && isLost;
-			if (isShared && endedForAJob(error)) return undefined;
+			if (isShared && exitedDeliberately(error)) return undefined;
 			if (isShared && (running.diedTogether || this.#running.size > 1)) {
 				if (!running.diedTogether) this.#fault(error);
 				for (const other of this.#running) other.diedTogether = true;
@@ -147,11 +144,11 @@ export class GpuDevice {
 		this.#demoted = { why: error };
 		this.#log.error(
 			{ slot: this.#name, faults: this.#faults, error },
-			'the GPU fails again and again: out of service for a while; look at nvidia-smi and at the kernel log',
+			'the GPU failed repeatedly and is temporarily out of service; check nvidia-smi and the kernel log',
 		);
 		this.#stopTimer = this.#clock.after(limits.gpuDemotedMs, () => {
 			this.#demoted = undefined;
-			// One more fault is enough to send it back.
+			// One more fault takes it out of service again.
 			this.#faults = limits.gpuFaults - 1;
 			this.#changed();
 		});
@@ -202,8 +199,8 @@ class GpuSlot implements ProverSlot {
 	}
 }
 
-/** The job that it ended for was told by itself. */
-function endedForAJob({ cause }: PosterError): boolean {
+/** Whether the worker exited deliberately. The job that caused the exit gets its own error. */
+function exitedDeliberately({ cause }: PosterError): boolean {
 	return isPosterError(cause, CANCELLED) || (isPosterError(cause) && ENDED_FOR_A_JOB.has(cause.meta['exitCode']));
 }
 

@@ -1,7 +1,6 @@
 /**
- * A native worker that is always there: started, restarted with growing pauses when it dies, and the jobs in it. A
- * death costs the jobs that were in it, each told once with the reason; nothing is repeated here, since only the
- * caller knows whether its input is to blame.
+ * Supervises a native worker: starts it, restarts it with backoff, and routes frames to jobs. A crash fails each open
+ * job once. Retries are up to the caller, which knows whether its input may be the cause.
  */
 import { rm } from 'node:fs/promises';
 import { PosterError } from '../../domain/errors.ts';
@@ -20,9 +19,9 @@ export interface NativeComponents {
 
 /** Calls go to one listener per job, in the order of the frames. */
 export interface JobListener {
-	/** A throw is a violation of the protocol: the process is ended, all its jobs are lost. */
+	/** Throwing counts as a protocol violation, which kills the process and fails all its jobs. */
 	frame(frame: NativeFrame): void;
-	/** The job is over without an answer: `native-failed` (the worker said so, meta.code) or the cause of an exit. */
+	/** The job failed: `native-failed` with the worker's code in meta.code, or the cause of an exit. */
 	lost(cause: PosterError): void;
 }
 
@@ -32,7 +31,7 @@ export interface NativeJob {
 	send(header: FrameHeader, body?: Uint8Array): Promise<void>;
 	/** Forgets the job: later frames of it are ignored. Idempotent. */
 	close(): void;
-	/** Resolves when the job's process is gone, or was killed and does not end. */
+	/** Resolves when the process has exited or has proved unkillable. */
 	readonly exited: Promise<unknown>;
 	/** Kills the job's process, and with it every job in it. */
 	kill(cause: PosterError): void;
@@ -43,9 +42,9 @@ interface Running {
 	readonly hello: FrameHeader;
 }
 
-/** One death costs a job and a moment; the second one without a word in between says that it will not work now. */
+/** Consecutive exits, with no job frame in between, after which the worker is out of service. */
 const DEATHS_OUT_OF_SERVICE = 2;
-/** Code of the cause with which a worker is killed that cannot be told to leave a proof. */
+/** Error code for a worker that is killed to cancel a proof. */
 export const CANCELLED = 'prover-cancelled';
 
 export class NativeChild {
@@ -54,18 +53,18 @@ export class NativeChild {
 	readonly #options: WorkerOptions;
 	readonly #jobs = new Map<number, JobListener>();
 	readonly #closing = new AbortController();
-	/** The process, or the attempt to have one: pause before it included. */
+	/** The running process, or the pending start including its backoff. */
 	#current: Promise<Running> | undefined;
 	#process: WorkerProcess | undefined;
-	/** Processes that were killed and are still there. */
-	readonly #left = new Set<Promise<void>>();
+	/** Killed processes that have not exited. */
+	readonly #unkillable = new Set<Promise<void>>();
 	#closed: Promise<void> | undefined;
 	/** Deaths since the last frame of a job. */
 	#failures = 0;
 	#lastJob = 0;
 	#deaths = 0;
 	#inService = true;
-	/** Pauses that are not over, by what ends them: slots that share this process are paused each for itself. */
+	/** Resume functions of the active pauses. Slots that share the process pause it independently. */
 	readonly #pauses = new Set<() => void>();
 	/** Why it is out of service, if it is. */
 	#why: unknown;
@@ -77,7 +76,7 @@ export class NativeChild {
 		this.#options = options;
 	}
 
-	/** The running process's `ready` header. Rejects if the attempt to start it that is under way fails. */
+	/** Returns the `ready` header. Rejects if the current start attempt fails. */
 	async start(signal?: AbortSignal): Promise<FrameHeader> {
 		return (await this.#running(signal)).hello;
 	}
@@ -86,25 +85,27 @@ export class NativeChild {
 		return this.#process?.pid;
 	}
 
-	/** Of the running process: the same text twice means that it slept in between. Undefined where that is not known. */
+	/** See `activityOf`. */
 	get activity(): string | undefined {
 		return this.#process?.activity;
 	}
 
-	/** Times that a process which had started ended, whatever for. */
+	/** How often a ready process has exited, for any reason. */
 	get deaths(): number {
 		return this.#deaths;
 	}
 
-	/** Tells when the worker is given up until it starts again, at once if it is already, when the reason changes, and when it has. */
+	/**
+	 * Reports each change of the service state or its reason. Reports at once if the worker is already out of service.
+	 */
 	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
 		this.#watchers.push(changed);
 		if (!this.#inService) changed(false, this.#why);
 	}
 
 	/**
-	 * Lets the process stand still until the returned function, and that of every other pause, is called, and one that
-	 * becomes ready meanwhile as soon as it is. Undefined if the one that is ready cannot.
+	 * Pauses the process until every pause's resume function has been called. A process that starts meanwhile is paused
+	 * when it is ready. Returns undefined if the worker cannot pause.
 	 */
 	pause(): (() => void) | undefined {
 		if (this.#process?.isPausable === false) return undefined;
@@ -123,7 +124,7 @@ export class NativeChild {
 		if (process.end !== undefined) throw process.end;
 		if (this.#jobs.size >= limits.nativeJobs) {
 			throw new PosterError('native-busy', `the native worker has ${this.#jobs.size} jobs`, {
-				advice: 'This machine is overloaded: it is asked again when some are done.',
+				advice: 'This machine is overloaded. The request is retried when some jobs have finished.',
 			});
 		}
 		const id = this.#freeJob();
@@ -139,7 +140,10 @@ export class NativeChild {
 		};
 	}
 
-	/** One frame there, one frame back. Rejects like `open` and with what ends a job; a worker that is stuck is killed. */
+	/**
+	 * Sends one request and awaits one response. Rejects like `open` or with the job's failure. Kills the worker on
+	 * timeout.
+	 */
 	async request(
 		header: FrameHeader,
 		body: Uint8Array,
@@ -170,7 +174,7 @@ export class NativeChild {
 
 	async #close(): Promise<void> {
 		this.#closing.abort(new PosterError('native-stopped', 'the native worker was stopped'));
-		// An attempt that is under way sees the abort and ends its own process.
+		// A pending start sees the abort and stops its own process.
 		await this.#current?.catch(() => undefined);
 		await this.#process?.stop();
 		await rm(this.#options.scratch, { recursive: true, force: true });
@@ -183,7 +187,7 @@ export class NativeChild {
 		return signal === undefined ? this.#current : unlessAborted(this.#current, signal);
 	}
 
-	/** One attempt. Whatever becomes of it, the next one is prepared when it fails or its process dies. */
+	/** Makes one start attempt, and schedules the next if it fails. */
 	#launch(pauseMs: number): Promise<Running> {
 		const attempt = this.#attempt(pauseMs);
 		attempt.catch((cause: unknown) => {
@@ -205,8 +209,8 @@ export class NativeChild {
 				frame: (frame) => this.#dispatch(frame),
 				exited: (cause, gone) => {
 					this.#process = undefined;
-					if (gone !== undefined) this.#left.add(gone);
-					void gone?.then(() => this.#left.delete(gone));
+					if (gone !== undefined) this.#unkillable.add(gone);
+					void gone?.then(() => this.#unkillable.delete(gone));
 					if (started) this.#died(cause);
 				},
 			},
@@ -220,7 +224,7 @@ export class NativeChild {
 			process.kill(
 				new PosterError('native-start-timeout', `${command} did not become ready in ${readyMs} ms`, {
 					advice:
-						'The machine is overloaded, the disk with the parameters is slow, or it is another program: see the lines before.',
+						'Check the preceding log lines. The machine may be overloaded, the parameter disk slow, or the command wrong.',
 					meta: { command },
 				}),
 			);
@@ -244,11 +248,11 @@ export class NativeChild {
 		this.#deaths++;
 		const lost = [...this.#jobs.values()];
 		this.#jobs.clear();
-		// Ended on our word, since it knows no other way to leave a proof: that says nothing about its health.
+		// A kill that cancels a proof does not count as a failure.
 		const wasCancelled = cause.code === CANCELLED;
 		if (wasCancelled) this.#failures = 0;
 		if (!this.#closing.signal.aborted) {
-			// Exit code 0: a cancelled proof, which ends in no other way.
+			// The worker exits with code 0 to cancel a proof.
 			if (cause.meta['exitCode'] === 0 || wasCancelled) this.#log.info({ jobs: lost.length }, 'native worker ended');
 			else this.#log.warn({ error: cause, jobs: lost.length }, 'native worker died');
 			this.#restart(cause);
@@ -257,7 +261,7 @@ export class NativeChild {
 	}
 
 	#restart(cause: unknown): void {
-		if (this.#left.size > (this.#options.isReplaceable === true ? limits.nativeLeft : 0)) {
+		if (this.#unkillable.size > (this.#options.isReplaceable === true ? limits.nativeLeft : 0)) {
 			this.#restartLater(cause);
 			return;
 		}
@@ -268,17 +272,17 @@ export class NativeChild {
 		if (this.#failures >= DEATHS_OUT_OF_SERVICE) this.#setInService(false, cause);
 	}
 
-	/** When one of those that were killed is gone: memory and device are still held. */
+	/** Delays the restart until a killed process exits, because it still holds its memory and device. */
 	#restartLater(cause: unknown): void {
-		const why = new PosterError('native-unkillable', 'the native worker was killed and does not end', {
+		const why = new PosterError('native-unkillable', 'the native worker did not exit after SIGKILL', {
 			cause,
-			advice: 'A driver or a disk hangs: see dmesg. Where it does not come back, only a restart of the machine helps.',
+			advice: 'A driver or disk is hung: see dmesg. If it does not recover, reboot the machine.',
 		});
 		const refused = Promise.reject<Running>(why);
 		refused.catch(() => undefined);
 		this.#current = refused;
 		this.#setInService(false, why);
-		void Promise.race(this.#left).then(() => {
+		void Promise.race(this.#unkillable).then(() => {
 			if (!this.#closing.signal.aborted) this.#restart(why);
 		});
 	}
@@ -294,7 +298,7 @@ export class NativeChild {
 		this.#failures = 0;
 		const id = numberField(frame.header, 'job');
 		const listener = this.#jobs.get(id);
-		// A job that was closed while its answer was on the way.
+		// The job was closed while this frame was in flight.
 		if (listener === undefined) return;
 		if (frame.header['type'] !== 'failed') {
 			listener.frame(frame);
@@ -322,9 +326,9 @@ function messageOf(why: unknown): string | undefined {
 	return why instanceof Error ? why.message : undefined;
 }
 
-/** The reason for killing a worker that owes an answer for too long. */
+/** The error for a worker that has stopped responding. */
 export function stuck(silentMs: number): PosterError {
-	return new PosterError('native-stuck', `the native worker gave no answer for ${silentMs} ms`, {
-		advice: 'It is ended and started anew. If it repeats, look at the disks and the memory of this machine.',
+	return new PosterError('native-stuck', `the native worker did not respond for ${silentMs} ms`, {
+		advice: 'The worker is being restarted. If this repeats, check the disks and memory of this machine.',
 	});
 }

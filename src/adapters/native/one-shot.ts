@@ -1,10 +1,10 @@
-/** Runs a one-shot command of the native worker (docs/native-protocol.md 6): every line of its answer is one JSON object. */
+/** Runs a one-shot command of the native worker, which prints one JSON object per line (docs/native-protocol.md). */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { PosterError } from '../../domain/errors.ts';
 
-/** By default those of this process. */
+/** Both default to those of this process. */
 export interface OneShotPlace {
 	readonly cwd?: string;
 	readonly env?: NodeJS.ProcessEnv;

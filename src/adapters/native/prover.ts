@@ -1,4 +1,6 @@
-/** Port `ProverSlot` over `poster-native prove`: one slot is one process, so that a fault on one device costs one job. */
+/**
+ * `ProverSlot` over `poster-native prove`. Each device has its own process, so a fault affects only that device's jobs.
+ */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
@@ -8,12 +10,12 @@ import { booleanField, type FrameHeader, frameError, type NativeFrame, numberFie
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
 
-/** How a job is put to the program behind a slot. */
+/** How a prover program takes and cancels jobs. */
 export interface ProverDialect {
-	/** Rejects `prover-failed` for a job that cannot be put. */
+	/** Builds the request. Rejects with `prover-failed` if that is impossible. */
 	request(job: ProofJob): Promise<{ readonly header: FrameHeader; readonly body: Uint8Array }>;
-	/** Which proofs it lets go of when it is told to, so that it is ready for the next one; it is killed to leave others. */
-	readonly leaves: 'any' | 'unhung' | 'none';
+	/** Which proofs the program can cancel on request. For all others it is killed. */
+	readonly cancels: 'any' | 'unhung' | 'none';
 }
 
 export class NativeProverSlot implements ProverSlot {
@@ -47,7 +49,7 @@ export class NativeProverSlot implements ProverSlot {
 		}
 	}
 
-	/** Names of the devices that its worker proves on; none on the CPU. Rejects like a start of the worker, or the signal's reason. */
+	/** Names of the worker's GPUs. Rejects if the worker fails to start or the signal aborts. */
 	async gpus(signal?: AbortSignal): Promise<readonly string[]> {
 		return readGpus(await this.#child.start(signal));
 	}
@@ -74,10 +76,10 @@ export class NativeProverSlot implements ProverSlot {
 
 	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
 		const answer = Promise.withResolvers<ProofMade>();
-		const isOurs = (): boolean => job.stock !== true && ENGINES_OF_OURS.has(native.hello['engine']);
-		/** The cancelled job was over before the worker heard of it: then it does not end. */
+		const isOwnEngine = (): boolean => job.stock !== true && OWN_ENGINE_SETTINGS.has(native.hello['engine']);
+		/** Resolves if the worker stays alive after a cancel, because the job was not running. */
 		const idle = Promise.withResolvers<void>();
-		// It may be settled before anybody waits for it.
+		// It may reject before it is awaited.
 		answer.promise.catch(() => undefined);
 		const native = await this.#open(
 			{
@@ -89,10 +91,10 @@ export class NativeProverSlot implements ProverSlot {
 					else if (!booleanField(frame.header, 'exits')) idle.resolve();
 				},
 				lost: (cause) => {
-					const error = lost(cause, isOurs());
+					const error = lost(cause, isOwnEngine());
 					answer.reject(error);
-					// It failed before the worker heard of a cancel, to which no answer comes any more.
-					if (isPosterError(error, 'prover-failed') && !isLast(error)) idle.resolve();
+					// The job failed before the cancel arrived, so the cancel gets no response.
+					if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) idle.resolve();
 				},
 			},
 			signal,
@@ -102,17 +104,18 @@ export class NativeProverSlot implements ProverSlot {
 		signal.addEventListener('abort', abort, { once: true });
 		try {
 			if (signal.aborted) abort();
-			// It may look for files on a mount that hangs.
+			// Building the request may block on a hung mount.
 			const request = await Promise.race([this.#dialect.request(job), onAbort.promise]);
 			if (request === undefined) throw cancelled(signal);
 			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
-			native.send(header, request.body).catch((cause) => answer.reject(lost(cause, isOurs())));
+			native.send(header, request.body).catch((cause) => answer.reject(lost(cause, isOwnEngine())));
 			const made = await Promise.race([answer.promise, onAbort.promise]);
 			if (made !== undefined) return made;
 			await this.#cancel(native, idle.promise, isPosterError(signal.reason, HUNG));
 			throw cancelled(signal);
 		} catch (error) {
-			if (isLast(error)) await this.#orKill(native, native.exited, 'the worker did not end after leaving its GPU');
+			if (isGpuFallback(error))
+				await this.#orKill(native, native.exited, 'the worker did not exit after a CPU fallback');
 			throw error;
 		} finally {
 			signal.removeEventListener('abort', abort);
@@ -133,20 +136,20 @@ export class NativeProverSlot implements ProverSlot {
 	}
 
 	/**
-	 * The worker ends itself, since a call of the library cannot be interrupted; if it does not, it is killed. The slot
-	 * is free only when the old process is gone: two of them would share one device. Of a proof that hangs our worker is not
-	 * asked: it would drop the job, and have no thread left for the next one.
+	 * Cancels a job. The worker exits, because a running proof cannot be interrupted, and is killed if it does not. The
+	 * slot stays busy until the process is gone, so that two never share a device. A hung built-in worker is killed at
+	 * once: it might acknowledge the cancel while its proving thread stays stuck.
 	 */
 	async #cancel(native: NativeJob, idle: Promise<void>, isHung: boolean): Promise<void> {
-		const why = isHung ? 'the proof hangs' : 'the worker did not end a cancelled proof by itself';
-		const { leaves } = this.#dialect;
+		const why = isHung ? 'the proof hangs' : 'the worker ignored a cancel';
+		const { cancels } = this.#dialect;
 		// A failed write means that the process is gone, as wanted.
-		if (leaves === 'any' || (leaves === 'unhung' && !isHung)) native.send({ type: 'cancel' }).catch(() => undefined);
+		if (cancels === 'any' || (cancels === 'unhung' && !isHung)) native.send({ type: 'cancel' }).catch(() => undefined);
 		else native.kill(new PosterError(CANCELLED, why));
 		await this.#orKill(native, Promise.race([native.exited, idle]), why);
 	}
 
-	/** Its end was our wish or is its own word: as a death it would count against its health. */
+	/** Kills the worker unless `ended` resolves in time. The kill counts as a cancel, not as a crash. */
 	async #orKill(native: NativeJob, ended: Promise<unknown>, why: string): Promise<void> {
 		const stopKill = this.#clock.after(limits.nativeCancelMs, () => native.kill(new PosterError(CANCELLED, why)));
 		await ended;
@@ -154,19 +157,19 @@ export class NativeProverSlot implements ProverSlot {
 	}
 }
 
-/** Code of the reason for which a proof is given up that stands still. */
+/** Abort code for a hung proof. */
 const HUNG = 'prover-hung';
-/** Under these a proof may be made by our own prover. */
-const ENGINES_OF_OURS: ReadonlySet<unknown> = new Set(['auto', 'own']);
+/** Settings under which the own engine may run. */
+const OWN_ENGINE_SETTINGS: ReadonlySet<unknown> = new Set(['auto', 'own']);
 
-/** docs/prover-protocol.md: the vanilla proofs lie in a file. */
+/** The frame protocol of docs/prover-protocol.md. Vanilla proofs are passed in a spool file. */
 const OWN_DIALECT: ProverDialect = {
 	request: async (job) => ({ header: proveHeader(job), body: encodeSectorList(job.statement.sectors) }),
-	leaves: 'unhung',
+	cancels: 'unhung',
 };
 
-/** One of others that speaks the same: by its word it has let go of the job, and other jobs may be in its process. */
-export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, leaves: 'any' };
+/** An external prover's process may hold other jobs, so it is always asked to cancel first. */
+export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, cancels: 'any' };
 
 function proveHeader({ statement, spool, stock }: ProofJob): FrameHeader {
 	return {
@@ -199,7 +202,7 @@ function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofMade
 		proof: new Uint8Array(body),
 		phaseMs: Object.fromEntries(Object.keys(phases).map((name) => [name, numberField(phases as FrameHeader, name)])),
 		...(typeof header['peakRssMb'] === 'number' && { peakRssMb: header['peakRssMb'] }),
-		// A worker with GPUs says when a proof was not made on them.
+		// A GPU worker reports `gpu: false` after a CPU fallback.
 		device: gpus.length > 0 && header['gpu'] !== false ? gpus.join(', ') : 'cpu',
 		...readEngine(header),
 		...(typeof header['alarm'] === 'string' && { alarm: header['alarm'].slice(0, limits.errorChars) }),
@@ -215,8 +218,8 @@ function readGpus(hello: FrameHeader): string[] {
 	return Array.isArray(gpus) ? gpus.map(String) : [];
 }
 
-/** It said so and ends: the next job would be given to a process that is on its way out. */
-function isLast(error: unknown): boolean {
+/** The worker exits after this error, so the next job must wait for a new process. */
+function isGpuFallback(error: unknown): boolean {
 	return isPosterError(error, 'prover-failed') && error.meta['code'] === 'gpu-fallback';
 }
 
@@ -224,16 +227,16 @@ export function cancelled(signal: AbortSignal): PosterError {
 	return new PosterError('prover-cancelled', 'the proof was cancelled', { cause: signal.reason });
 }
 
-/** A worker that says why it gave a job up did so for the job's sake; one that is gone says nothing about the job. */
+/** Maps the loss of a job to a slot error. Only a `failed` frame blames the job itself. */
 function lost(cause: PosterError, ownEngine: boolean): PosterError {
-	// It was asked to end, or did so by its own word: the job that it did so for is told by itself, and is not this one.
-	const isInnocent = cause.code === CANCELLED || cause.meta['exitCode'] === 0;
+	// A deliberate exit was caused by another job.
+	const isDeliberate = cause.code === CANCELLED || cause.meta['exitCode'] === 0;
 	const init = cause.advice === undefined ? { cause } : { cause, advice: cause.advice };
 	if (isPosterError(cause, 'native-failed')) {
 		return new PosterError('prover-failed', cause.message, { ...init, meta: cause.meta });
 	}
-	if (isInnocent) {
-		return new PosterError('prover-unavailable', 'the proving worker ended for the sake of another proof', init);
+	if (isDeliberate) {
+		return new PosterError('prover-unavailable', 'the proving worker exited because of another job', init);
 	}
 	return new PosterError('prover-crashed', 'the proving worker died', { ...init, meta: { ownEngine } });
 }

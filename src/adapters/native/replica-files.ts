@@ -1,4 +1,4 @@
-/** Where the replica and the cache of a sector of this machine lie, for a prover that reads them itself. */
+/** Locates a local sector's replica and cache, for provers that read the files themselves. */
 import { access } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';

@@ -1,4 +1,4 @@
-/** The job that a slot is measured with: `poster-native sample-vanilla`, one made-up sector padded to a partition. */
+/** Creates a benchmark job: one synthetic sector, which the prover pads to a full partition. */
 import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -12,10 +12,7 @@ import { type FrameHeader, numberField, textField } from './frame.ts';
 
 const run = promisify(execFile);
 
-/**
- * `command` is the native worker without its mode. Whoever asked removes the spool, a file in `folder`. Rejects
- * `sample-failed`.
- */
+/** `command` is the worker without a mode. The caller removes the spool file. Rejects with `sample-failed`. */
 export async function makeSample(
 	command: readonly string[],
 	folder: string,
@@ -42,7 +39,7 @@ export async function makeSample(
 	} catch (cause) {
 		throw new PosterError('sample-failed', `no sample of proof type ${proofType} could be made`, {
 			cause,
-			advice: 'Its parameters are damaged or of another size: see the reason, and fetch them again.',
+			advice: 'Check that the home directory is writable and its disk is not full.',
 		});
 	}
 }

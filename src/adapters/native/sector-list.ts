@@ -1,4 +1,6 @@
-/** The sector list in the body of a job: per sector u64 LE number ‖ 32 bytes comm_r, ascending (docs/native-protocol.md 1). */
+/**
+ * The sector list in a request body: u64 LE number ‖ 32-byte comm_r per sector, ascending (docs/native-protocol.md).
+ */
 import type { Hex32, SectorNumber } from '../../domain/ids.ts';
 
 const ENTRY_BYTES = 40;

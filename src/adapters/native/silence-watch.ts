@@ -1,6 +1,6 @@
 /**
- * Notices a worker that owes answers and gives none to anybody: a disk that hangs takes one of its threads after the
- * other. What a single job waits tells nothing, since jobs wait for each other.
+ * Detects a worker that has pending jobs but responds to none, as when a hung disk blocks all its threads. A per-job
+ * timeout would not work, because jobs queue behind each other.
  */
 import type { MonoMs } from '../../domain/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -8,7 +8,7 @@ import type { Clock } from '../../ports/clock.ts';
 export class SilenceWatch {
 	readonly #clock: Clock;
 	readonly #silenceMs: number;
-	/** What to tell each job that waits. */
+	/** Timeout callbacks of the pending jobs. */
 	readonly #waiting = new Set<() => void>();
 	#heardAt: MonoMs;
 	#cancel: () => void = () => undefined;
@@ -19,12 +19,12 @@ export class SilenceWatch {
 		this.#heardAt = clock.now();
 	}
 
-	/** The worker said something, to whomever. */
+	/** Call on every response, for any job. */
 	heard(): void {
 		this.#heardAt = this.#clock.now();
 	}
 
-	/** A job waits from now on, until the returned function is called; `silent` is called at most once. */
+	/** Registers a pending job until the returned function is called. `silent` is called at most once. */
 	wait(silent: () => void): () => void {
 		if (this.#waiting.size === 0) {
 			this.heard();

@@ -4,7 +4,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 
-/** How the worker begins a line that somebody should read. */
+/** Lines with these prefixes are logged as warnings. */
 const TROUBLE = /^(WARN|ERROR) /;
 
 export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
@@ -33,6 +33,6 @@ export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
 		for (const part of parts) emit(part.slice(0, limits.nativeStderrLineChars));
 	});
 	stderr.on('end', () => emit(rest));
-	// The process's own exit tells what went wrong; a broken stderr pipe adds nothing to it.
+	// The exit of the process reports the cause.
 	stderr.on('error', (cause) => log.debug({ error: cause }, 'native worker stderr broke'));
 }

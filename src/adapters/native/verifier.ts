@@ -1,4 +1,4 @@
-/** Port `Verifier` over `poster-native verify`: proofs and message signatures are judged in a process of their own. */
+/** `Verifier` over `poster-native verify`, which checks proofs and message signatures in a separate process. */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { PROOF_BYTES, proofTypeOf } from '../../domain/proof.ts';
@@ -7,7 +7,7 @@ import { booleanField, type FrameHeader, frameError, numberField, textField } fr
 import type { NativeChild } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
 
-/** Codes of a failed job that speak about what was to be verified: such a statement has no valid proof. */
+/** Failure codes that mean an invalid statement, for which no proof can be valid. */
 const WRONG_STATEMENT: ReadonlySet<unknown> = new Set(['bad-sector-list', 'bad-randomness', 'unsupported-proof-type']);
 const NO_KEY: ReadonlySet<unknown> = new Set(['no-key', 'key-refused']);
 /** A secp256k1 payload is 20 bytes, a BLS public key 48; signatures are 65 and 96. */
@@ -88,11 +88,11 @@ function unavailable(cause: unknown): PosterError {
 	if (failed !== undefined && NO_KEY.has(failed.meta['code'])) {
 		return new PosterError('verifier-no-key', failed.message, { cause, ...advice });
 	}
-	// A worker that cannot start says why, and nobody looks for it in the causes.
+	// Put the reason for a failed start into the message, where the operator will see it.
 	const why = isPosterError(cause, 'native-fatal', 'native-spawn', 'native-exited', 'native-refused')
 		? `: ${cause.message}`
 		: '';
-	return new PosterError('verifier-unavailable', `the verifier gave no verdict${why}`, { cause, ...advice });
+	return new PosterError('verifier-unavailable', `the verifier is unavailable${why}`, { cause, ...advice });
 }
 
 function wrongStatement(error: unknown): Verdict {
@@ -110,7 +110,7 @@ function readKeys(answer: FrameHeader): readonly VerifyingKey[] {
 	const keys = answer['keys'];
 	if (!Array.isArray(keys)) throw frameError('a keys frame without keys');
 	return keys.map((value: unknown) => {
-		if (typeof value !== 'object' || value === null) throw frameError('a key that is no object');
+		if (typeof value !== 'object' || value === null) throw frameError('a key that is not an object');
 		const key = value as FrameHeader;
 		const kind = textField(key, 'kind') === 'winning' ? 'winning' : 'window';
 		const proofType = proofTypeOf(kind, numberField(key, 'sectorSize'));

@@ -1,6 +1,5 @@
 /**
- * One life of a native worker: from spawn to exit. Its bytes in, its frames out, one reason for its end. Whoever
- * restarts it is `NativeChild`.
+ * One worker process from spawn to exit: its pipes, its signals and the cause of its exit. `NativeChild` restarts it.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import { mkdir, rm } from 'node:fs/promises';
@@ -19,43 +18,43 @@ const NO_BODY = new Uint8Array(0);
 export interface WorkerOptions {
 	/** Executable and arguments. */
 	readonly command: readonly [string, ...string[]];
-	/** Whole environment of the child, but for TMPDIR and RUST_BACKTRACE. */
+	/** The child's environment. TMPDIR and RUST_BACKTRACE are overridden. */
 	readonly env: Readonly<Record<string, string | undefined>>;
-	/** Folder of this child alone, emptied at each start: its empty working directory and its TMPDIR lie in it. */
+	/** Private folder for the child's working directory and TMPDIR. It is emptied at each start. */
 	readonly scratch: string;
 	/**
-	 * Scheduling priority, -20 to 19. Its session keeps the share of any other (autogroup): with less of it, proofs and
-	 * checks came too late beside busy neighbours.
+	 * Nice level, -20 to 19. The session's autogroup weight is left alone: lowering it makes proofs late on a busy
+	 * machine.
 	 */
 	readonly nice: number;
-	/** Instead of one in `scratch`: a folder shared with another program, whose lock files then count for both. */
+	/** A TMPDIR shared with a sealing process, so that both see the same GPU locks. */
 	readonly tmpDir?: string | undefined;
 	/** From the start to `ready`. @default limits.nativeStartMs */
 	readonly readyMs?: number | undefined;
 	/** @default FRAMES */
 	readonly format?: WireFormat;
-	/** A program that the config names in the place of ours: what it ends with says nothing of our version. */
+	/** A third-party program from the config. Its errors must not advise rebuilding poster-native. */
 	readonly isForeign?: boolean | undefined;
 	/**
-	 * A signal may let it stand still: with kernels on a device it could not, and only Linux ends a process that stands still
-	 * when the node dies. One that says in `ready` that it pauses is asked to instead. @default false
+	 * Pause with SIGSTOP instead of a `pause` frame. That is unsafe with GPU kernels, and only Linux kills a stopped
+	 * process when the node dies. @default false
 	 */
 	readonly isStoppable?: boolean | undefined;
-	/** A new one may run beside killed ones that do not end: they hold neither a device nor much memory. @default false */
+	/** A new process may start while killed ones linger, because they hold no device and little memory. @default false */
 	readonly isReplaceable?: boolean | undefined;
 }
 
 export interface WorkerEvents {
 	/** A frame that carries a job. A throw counts as a violation of the protocol and ends the process. */
 	frame(frame: NativeFrame): void;
-	/** Once, after `ready` or instead of it. `gone`: it was killed, is still there, and ends then. */
+	/** Called once. If the process is unkillable, `gone` resolves when it finally exits. */
 	exited(cause: PosterError, gone?: Promise<void>): void;
 }
 
 export class WorkerProcess {
 	/** Header of the `ready` frame; rejects with the cause of the exit if it never comes. */
 	readonly ready: Promise<FrameHeader>;
-	/** Also resolves when it was killed and does not end. */
+	/** Also resolves if the process is unkillable. */
 	readonly exited: Promise<PosterError>;
 	readonly #child: ChildProcessWithoutNullStreams;
 	readonly #clock: Clock;
@@ -71,11 +70,11 @@ export class WorkerProcess {
 	#cancelGiveUp: (() => void) | undefined;
 	#hello: FrameHeader | undefined;
 	#end: PosterError | undefined;
-	/** Why we ended it, or what it said before it went; wins over the bare exit code. */
+	/** The reason for our kill, or the worker's `fatal` frame. It takes precedence over the exit code. */
 	#cause: PosterError | undefined;
 	#drain: PromiseWithResolvers<void> | undefined;
 
-	/** Errors: only those of the file system; a command that cannot be run rejects `ready`. */
+	/** Rejects only with file system errors. A command that cannot run rejects `ready`. */
 	static async spawn(options: WorkerOptions, events: WorkerEvents, clock: Clock, log: Log): Promise<WorkerProcess> {
 		const cwd = join(options.scratch, 'cwd');
 		const tmp = join(options.scratch, 'tmp');
@@ -83,9 +82,9 @@ export class WorkerProcess {
 		await mkdir(cwd, { recursive: true });
 		await mkdir(tmp, { recursive: true });
 		const [file, ...args] = options.command;
-		// Damaged sectors make the library panic, which is caught and answered: a backtrace costs a second of CPU each.
+		// Damaged sectors cause caught panics in rust-fil-proofs, and each backtrace would cost a CPU second.
 		const env = { ...options.env, RUST_BACKTRACE: '0', TMPDIR: options.tmpDir ?? tmp };
-		// A session of its own: ctrl-c in a terminal reaches the node alone, which ends its workers in order.
+		// A separate session keeps Ctrl-C away from the worker, so that the node can shut it down gracefully.
 		const child = spawn(file, args, { cwd, env, stdio: 'pipe', detached: true });
 		const worker = new WorkerProcess(child, options, events, clock, log.child({ pid: child.pid ?? 0 }));
 		worker.#lowerPriority(options.nice);
@@ -109,7 +108,7 @@ export class WorkerProcess {
 		this.#log = log;
 		this.ready = this.#ready.promise;
 		this.exited = this.#exited.promise;
-		// Nobody may be waiting for `ready` any more when the process ends; `exited` tells the same cause.
+		// `ready` may have no listener left. `exited` reports the same cause.
 		this.ready.catch(() => undefined);
 		this.#listen();
 	}
@@ -118,7 +117,7 @@ export class WorkerProcess {
 		return this.#child.pid;
 	}
 
-	/** As `activityOf`. Undefined too where another process or a device may do the work for it. */
+	/** See `activityOf`. Undefined if a GPU or another process may be doing the work. */
 	get activity(): string | undefined {
 		const { pid, gpus } = this.#hello ?? {};
 		const isAlone = pid === this.pid && Array.isArray(gpus) && gpus.length === 0;
@@ -130,7 +129,7 @@ export class WorkerProcess {
 		return this.#end;
 	}
 
-	/** Resolves when the pipe takes more: a full pipe is the child's backpressure. Rejects with the cause of the exit. */
+	/** Resolves when the pipe can take more. Rejects with the cause of an exit. */
 	async write(header: FrameHeader, body: Uint8Array = NO_BODY): Promise<void> {
 		if (this.#end !== undefined) throw this.#end;
 		const pieces = this.#format.encode(header, body);
@@ -144,11 +143,11 @@ export class WorkerProcess {
 		await this.#drain.promise;
 	}
 
-	/** Ends stdin, which ends the child at once; then SIGTERM, then SIGKILL. Resolves like `exited`. */
+	/** Closes stdin, then escalates to SIGTERM and SIGKILL. Resolves like `exited`. */
 	async stop(): Promise<void> {
 		const cause = new PosterError('native-stopped', 'the native worker was stopped');
 		this.#cause ??= cause;
-		// One that is stopped does not see the end of its stdin.
+		// A stopped process would not notice that stdin is closed.
 		if (this.#isStoppable) this.#child.kill('SIGCONT');
 		this.#child.stdin.end();
 		const cancelTerm = this.#clock.after(limits.nativeStopMs, () => this.#child.kill('SIGTERM'));
@@ -164,8 +163,8 @@ export class WorkerProcess {
 	}
 
 	/**
-	 * Lets the process stand still, or go on. One that is not ready is left alone: it may not yet have asked the kernel to
-	 * end it with this one.
+	 * Pauses or resumes the process. Does nothing before `ready`, because the worker may not have set its parent death
+	 * signal yet.
 	 */
 	setPaused(paused: boolean): void {
 		if (this.isPausable !== true || this.#end !== undefined) return;
@@ -174,7 +173,7 @@ export class WorkerProcess {
 		else this.write({ type: paused ? 'pause' : 'resume' }).catch(() => undefined);
 	}
 
-	/** SIGKILL, for a child that does not do what it was told. It stays as long as the system does something for it. */
+	/** Sends SIGKILL. A process in uninterruptible sleep can outlast it. */
 	kill(cause: PosterError): void {
 		if (this.#end !== undefined) return;
 		this.#cause ??= cause;
@@ -185,20 +184,20 @@ export class WorkerProcess {
 	#giveUp(cause: PosterError): void {
 		this.#log.error(
 			{ error: cause },
-			'a native worker was killed and does not end: a disk or a driver hangs (see dmesg)',
+			'a native worker did not exit after SIGKILL: a disk or driver is hung (see dmesg)',
 		);
 		this.#child.unref();
 		this.#finish(cause, this.#gone.promise);
 	}
 
-	/** What it started and left behind would hold on to the device and to its files: a script that starts a prover, say. */
+	/** Kills leftover children, such as a prover started by a wrapper script. They would keep holding the device. */
 	#killSession(): void {
 		if (this.pid === undefined) return;
 		try {
 			process.kill(-this.pid, 'SIGKILL');
 		} catch (cause) {
-			// Nothing is left, as a rule.
-			if (!hasCode(cause, 'ESRCH')) this.#log.warn({ error: cause }, 'what a worker left cannot be ended');
+			// ESRCH means that none are left.
+			if (!hasCode(cause, 'ESRCH')) this.#log.warn({ error: cause }, 'cannot kill the child processes of a worker');
 		}
 	}
 
@@ -211,7 +210,7 @@ export class WorkerProcess {
 		try {
 			setPriority(this.pid, nice);
 		} catch (cause) {
-			// The child may be gone already; then its exit says so. It runs, at worst, at our own priority.
+			// The child has already exited, or keeps the node's priority.
 			this.#log.debug({ error: cause }, 'native worker priority could not be set');
 		}
 	}
@@ -220,7 +219,7 @@ export class WorkerProcess {
 		const { stdin, stdout, stderr } = this.#child;
 		logStderr(stderr, this.#log, this.#clock);
 		stdout.on('data', (chunk: Buffer) => this.#read(chunk));
-		// Broken pipes are the shadow of an exit, which carries the reason.
+		// Broken pipes follow an exit, which reports the cause.
 		stdout.on('error', (cause) => this.#log.debug({ error: cause }, 'native worker stdout broke'));
 		stdin.on('error', (cause) => this.#log.debug({ error: cause }, 'native worker stdin broke'));
 		stdin.on('drain', () => {
@@ -257,9 +256,9 @@ export class WorkerProcess {
 		if (!(cause instanceof PosterError)) {
 			return new PosterError('native-protocol', 'a frame of the worker could not be handled', { cause, advice });
 		}
-		// What our own worker would not send says nothing of its version where it is none of ours.
-		const isOfOthers = this.#isForeign && cause.advice === FRAME_ADVICE;
-		return isOfOthers ? new PosterError(cause.code, cause.message, { cause: cause.cause, advice }) : cause;
+		// Advice about poster-native's version does not apply to a third-party program.
+		const isThirdParty = this.#isForeign && cause.advice === FRAME_ADVICE;
+		return isThirdParty ? new PosterError(cause.code, cause.message, { cause: cause.cause, advice }) : cause;
 	}
 
 	#dispatch(frame: NativeFrame): void {
@@ -271,7 +270,7 @@ export class WorkerProcess {
 			});
 		} else if (this.#hello === undefined) {
 			if (type !== 'ready') {
-				throw new PosterError('native-protocol', `the native worker began with "${type}"`, {
+				throw new PosterError('native-protocol', `the native worker sent "${type}" instead of "ready"`, {
 					advice: this.#advice.protocol,
 				});
 			}
@@ -306,27 +305,27 @@ interface Advice {
 const NATIVE_ADVICE: Advice = {
 	spawn: 'POSTER_NATIVE must name a poster-native binary for this machine; unset it to build one.',
 	protocol:
-		'It is another program, or of another version: unset POSTER_NATIVE and [native] worker, and it is built from the sources.',
+		'The worker is the wrong program or version. Unset POSTER_NATIVE and [native] worker to build it from source.',
 };
 const FOREIGN_ADVICE: Advice = {
 	spawn: 'The config must name an executable for this machine, as `worker` or `bin`.',
 	protocol:
-		'It must speak as docs/native-protocol.md or docs/prover-protocol.md says, and write nothing else on stdout.',
+		'The program must follow docs/native-protocol.md or docs/prover-protocol.md and write nothing else to stdout.',
 };
 
-/** `bad-arguments` of docs/native-protocol.md, also by the exit code alone. */
+/** Recognizes a `bad-arguments` exit, from the frame or the exit code. */
 function refusalIn(cause: PosterError): PosterError | undefined {
 	const { code, exitCode } = cause.meta;
 	if (code !== 'bad-arguments' && exitCode !== FATAL_EXIT) return undefined;
-	return new PosterError('native-refused', `the native worker refuses what it is started with: ${cause.message}`, {
+	return new PosterError('native-refused', `the native worker rejected its arguments: ${cause.message}`, {
 		cause,
 		advice:
-			'It is of another version than this program: build the native part again (`npm run build:native`), or unset POSTER_NATIVE and [native] worker.',
+			'The worker is from another version. Run `npm run build:native`, or unset POSTER_NATIVE and [native] worker.',
 		meta: cause.meta,
 	});
 }
 
-/** Ends a worker that cannot go on, mostly with a frame that says why. */
+/** Exit code after a fatal error. */
 const FATAL_EXIT = 2;
 
 function spawnError(file: string, advice: string, cause: Error): PosterError {
@@ -338,8 +337,8 @@ function exitError(code: number | null, signal: NodeJS.Signals | null): PosterEr
 	return new PosterError('native-exited', `the native worker ended ${how}`, {
 		advice:
 			signal === 'SIGKILL'
-				? 'Somebody killed it: mostly the system, for want of memory (see dmesg).'
-				: 'Its own lines in the log say why.',
+				? 'The usual cause is that the machine ran out of memory (see dmesg).'
+				: "See the worker's stderr lines in the log.",
 		meta: { exitCode: code, signal },
 	});
 }

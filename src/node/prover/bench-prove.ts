@@ -1,6 +1,6 @@
 /**
- * Measures what the slots of a machine take for a partition, outside of a running node, and leaves it to the node as its
- * first estimate. Every proof is verified: a fast wrong one counts nothing.
+ * Benchmarks each slot while the node is stopped, and saves the timings as its first estimates. Every proof is
+ * verified.
  */
 import { rm } from 'node:fs/promises';
 import { openStore } from '../../adapters/level/store.ts';
@@ -24,10 +24,10 @@ const HOUR_MS = 3_600_000;
 export interface BenchStep {
 	readonly slot: string;
 	readonly proof: string;
-	/** Of how many, this one included; the proof that warms the slot up is number 0. */
+	/** Counts from 1. The warm-up proof is number 0. */
 	readonly repetition: number;
 	readonly repetitions: number;
-	/** The library makes it, to compare. */
+	/** The stock engine runs for comparison. */
 	readonly stock: boolean;
 	/** The phase that begins; null when the proof is verified. */
 	readonly phase: string | null;
@@ -38,32 +38,32 @@ export interface BenchResult {
 	readonly proofType: PoStProofType;
 	/** `window 32GiB` */
 	readonly proof: string;
-	/** Of the circuit: a partition that is not full takes as long. */
+	/** The circuit's sector count. A partial partition takes equally long. */
 	readonly sectors: number;
 	readonly device: string;
-	/** Which prover made them; null where the program does not tell. */
+	/** Null if the worker does not report it. */
 	readonly engine: ProofEngine | null;
 	/** The first proof of the slot, which starts the program and reads the parameters. */
 	readonly firstMs: number;
 	readonly repetitions: number;
 	readonly whole: Spread;
 	readonly phases: Readonly<Record<string, Spread>>;
-	/** Most memory that the program had; null where it does not tell. */
+	/** The worker's peak memory, if it reports that. */
 	readonly peakRssMb: number | null;
 	/** This slot alone, one proof after another. */
 	readonly partitionsPerHour: number;
 	/** Milliseconds of each proof and each phase, in their order. */
 	readonly samples: readonly BenchSample[];
-	/** With the spare slot of the device; null where it has none, or where the library made the proofs. */
+	/** Throughput with the GPU's spare slot. Null without one, or with the stock engine. */
 	readonly inFlight: InFlight | null;
-	/** The library in the same slot; null where it made the proofs itself, or nobody tells who did. */
+	/** The stock engine's timings. Null unless the own engine ran and the stock engine fits into memory. */
 	readonly stock: StockResult | null;
 }
 
 export interface StockResult {
 	readonly whole: Spread;
 	readonly phases: Readonly<Record<string, Spread>>;
-	/** Median of our proofs by the median of the library's. */
+	/** The own engine's median time divided by the stock engine's. */
 	readonly ratio: number;
 }
 
@@ -72,14 +72,14 @@ export interface BenchSample {
 	readonly phaseMs: Readonly<Record<string, number>>;
 }
 
-/** Two proofs on one device at all times, but for the end of the last one. */
+/** Timings with two jobs in flight on one GPU. */
 export interface InFlight {
 	readonly spare: string;
 	readonly whole: Spread;
 	readonly partitionsPerHour: number;
-	/** By how much that is more than one after another. */
+	/** Throughput relative to sequential proofs. */
 	readonly speedup: number;
-	/** Of both slots. A proof waits for the device: it takes longer than alone. */
+	/** Samples of both slots, including time spent waiting for the GPU. */
 	readonly samples: readonly (BenchSample & { readonly slot: string })[];
 }
 
@@ -92,7 +92,7 @@ export interface BenchOptions {
 	readonly signal: AbortSignal;
 }
 
-/** Slot by slot and type by type, nothing at the same time. Rejects `bench-refused`, `prover-…`, the signal's reason. */
+/** Runs one slot and type at a time. Rejects with `bench-refused`, `prover-…` or the signal's reason. */
 export async function benchProve(clock: Clock, options: BenchOptions): Promise<readonly BenchResult[]> {
 	const results: BenchResult[] = [];
 	for (const slot of options.workers.slots) {
@@ -113,7 +113,7 @@ async function benchSlot(
 ): Promise<BenchResult> {
 	const proof = circuitName(proofType);
 	const job = await workers.sample(proofType, signal);
-	/** Phases as they follow one another. */
+	/** Phase names in order of appearance. */
 	const order = new Set<string>();
 	const one = async (repetition: number, place: ProverSlot = slot, stock = false) => {
 		const step = { slot: place.name, proof, repetition, repetitions, stock };
@@ -135,7 +135,7 @@ async function benchSlot(
 		for (let n = 1; n <= repetitions; n++) samples.push(await one(n, place, stock));
 		return samples;
 	};
-	/** Behind our own proofs, whose peak of memory is that of the process. */
+	/** Runs last, because it would raise the peak memory reported for the own engine. */
 	const compared = async (own: Spread): Promise<StockResult> => {
 		await one(0, slot, true);
 		const samples = await inRow(slot, true);
@@ -167,7 +167,7 @@ async function benchSlot(
 			whole,
 			phases: phasesOf(samples, order),
 			peakRssMb: Math.max(0, ...samples.map(({ peakRssMb = 0 }) => peakRssMb)) || null,
-			partitionsPerHour: anHour(1, whole.p50Ms),
+			partitionsPerHour: perHour(1, whole.p50Ms),
 			samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
 			inFlight: spare === undefined || both.length === 0 ? null : inFlightOf(spare, both, bothMs, whole),
 			stock: engine === 'own' && slot.memory !== 'low' ? await compared(whole) : null,
@@ -188,17 +188,17 @@ function inFlightOf(spare: ProverSlot, samples: InFlight['samples'], tookMs: num
 	return {
 		spare: spare.name,
 		whole: spreadOf(samples.map(({ ms }) => ms)),
-		partitionsPerHour: anHour(samples.length, tookMs),
+		partitionsPerHour: perHour(samples.length, tookMs),
 		speedup: Math.round((100 * samples.length * alone.p50Ms) / tookMs) / 100,
 		samples: samples.map(({ slot, ms, phaseMs }) => ({ slot, ms, phaseMs })),
 	};
 }
 
-function anHour(proofs: number, tookMs: number): number {
+function perHour(proofs: number, tookMs: number): number {
 	return Math.round((HOUR_MS * 10 * proofs) / tookMs) / 10;
 }
 
-/** What the node of this home begins with. Rejects `home-in-use` while it runs, `store-…`. */
+/** Saves the timings in the node's store. Rejects with `home-in-use` or `store-…`. */
 export async function keepBench(home: Home, results: readonly BenchResult[], log: Log): Promise<void> {
 	const lock = await lockHome(home.paths.lock);
 	try {
@@ -207,7 +207,7 @@ export async function keepBench(home: Home, results: readonly BenchResult[], log
 			const times = await ProofTimes.load(store, log);
 			for (const { slot, proofType, device, engine, samples: alone, inFlight } of results) {
 				const by = { device, ...(engine !== null && { engine }) };
-				// In a node two will be in flight as well: its estimates are of proofs that wait for the device.
+				// A running node also keeps two jobs in flight, so its estimates must include the wait for the GPU.
 				const samples = [...alone.map((sample) => ({ ...sample, slot })), ...(inFlight?.samples ?? [])];
 				for (const sample of samples) await times.learn(sample.slot, proofType, { ...sample, ...by });
 				const key = keys.durations(proofType);
@@ -225,7 +225,7 @@ export async function keepBench(home: Home, results: readonly BenchResult[], log
 
 function refused(slot: string, proof: string, detail: string | undefined): PosterError {
 	return new PosterError('bench-refused', `a proof of ${proof} from ${slot} does not verify: ${detail ?? 'wrong'}`, {
-		advice: 'Nothing was kept. Check the parameters (`poster-node params verify`), then the prover of that slot.',
+		advice: 'No timings were saved. Check the parameters (`poster-node params verify`), then the prover of that slot.',
 		meta: { slot, proof },
 	});
 }

@@ -1,8 +1,9 @@
 /**
- * Measures one proof of every type of which no duration is known, so that the node knows before its first deadline what
- * it can promise. Real work goes first: a measurement is given up as soon as its slot is wanted, or one that shares its
- * device, and made anew in the next free one, until a real proof has told the same. It never runs beside a real proof in
- * one process, which its end would cost that proof.
+ * The start-up benchmark: proves one sample of each type without known timings, so that the node has an estimate before
+ * its first deadline.
+ *
+ * A real job preempts the benchmark, which restarts in the next free slot unless a real proof has supplied the timing.
+ * It never shares a process with a real proof, because cancelling it would kill both.
  */
 import type { Event } from '../../core/api.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
@@ -21,7 +22,7 @@ import { engineEvents } from './proving.ts';
 export interface MeasuringPorts {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
-	/** A job of one made-up sector, as slow to prove as a full partition; its file is removed here. */
+	/** Creates a synthetic job that takes as long as a full partition. */
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
 	readonly clock: Clock;
 	readonly log: Log;
@@ -30,18 +31,18 @@ export interface MeasuringPorts {
 
 export interface MeasuringOptions {
 	readonly proofTypes: readonly PoStProofType[];
-	/** Those whose duration is known from an earlier run. */
+	/** Types with timings from an earlier run. */
 	readonly known: Iterable<PoStProofType>;
-	/** Whether the slot proves samples of the type. @default every slot all of them */
+	/** Whether the slot can prove samples of the type. @default always */
 	readonly takes?: (slot: string, proofType: PoStProofType) => boolean;
-	/** Hears what each measured proof took. */
+	/** Receives each benchmark's timings. */
 	readonly learn?: (slot: string, proofType: PoStProofType, done: ProofDone) => Promise<void>;
 	/** @default never */
 	readonly pausedMs?: PausedMs;
 	readonly enqueue: (event: Event) => void;
 }
 
-/** What was measured, without what the slot stood still. */
+/** A benchmark result. Its time excludes pauses. */
 interface Measured extends ProofMade {
 	readonly ms: number;
 	readonly slot: string;
@@ -75,12 +76,12 @@ export class Measuring {
 		this.slots = this.#shared;
 	}
 
-	/** Goes on in the background; `fatal` hears of what is no failure of a measurement. */
+	/** Runs in the background. `fatal` receives unexpected errors. */
 	start(fatal: (error: unknown) => void): void {
 		this.#running ??= this.#run().catch(fatal);
 	}
 
-	/** Ends a measurement that runs. Idempotent. */
+	/** Cancels a running benchmark. Idempotent. */
 	async stop(): Promise<void> {
 		this.#stop.abort(new PosterError('prover-cancelled', 'the node stops'));
 		this.#stopped.resolve();
@@ -113,34 +114,34 @@ export class Measuring {
 			const { ok, detail } = await verifier.verifyPost(job.statement, done.proof, signal);
 			if (!ok) {
 				const error = new PosterError('measure-refused', `the measured proof does not verify: ${detail}`, {
-					advice: 'This machine proves wrongly: check its parameters, its memory and its GPU before it takes part.',
+					advice: 'This machine produces invalid proofs. Check its parameters, memory and GPU.',
 				});
-				this.#tell(done.slot, error);
+				this.#reportFailure(done.slot, error);
 				throw error;
 			}
 			for (const event of engineEvents(done.slot, proofType, done)) this.#options.enqueue(event);
-			// The next real proof tells what the library takes.
+			// The time includes the own engine's failed attempt. The next real proof supplies a valid one.
 			if (done.alarm !== undefined) return;
 			const { partitionSectors: sectors } = proofShape(proofType);
 			log.info({ proofType, sectors, ms: done.ms, slot: done.slot }, 'measured a proof');
-			// Together they take as long each as one after the other, if nothing is gained.
+			// Assume the worst case: two jobs in flight each take twice as long.
 			const inFlight =
 				done.engine === 'own' ? 1 + this.#shared.filter(({ spareOf }) => spareOf === done.slot).length : 1;
 			this.#options.enqueue({ type: 'measured', proofType, sectors, ms: done.ms * inFlight });
-			// The phases that stood still are not told.
+			// Phase times include pauses, so they would be wrong.
 			if (!done.wasPaused) await this.#options.learn?.(done.slot, proofType, done);
 		} finally {
 			await dropJob(job, log);
 		}
 	}
 
-	/** The slot would fail at real work as well. */
-	#tell(slot: string, { message, advice }: PosterError): void {
+	/** Raises an alarm, because the slot would also fail real jobs. */
+	#reportFailure(slot: string, { message, advice }: PosterError): void {
 		const reason = message.slice(0, limits.errorChars);
 		this.#options.enqueue({ type: 'measure-failed', slot, reason, ...(advice !== undefined && { advice }) });
 	}
 
-	/** Undefined when a real proof of the type was faster. */
+	/** Returns undefined if a real proof of this type finished first. */
 	async #prove(job: ProofJob): Promise<Measured | undefined> {
 		const { clock } = this.#ports;
 		const { signal } = this.#stop;
@@ -159,7 +160,7 @@ export class Measuring {
 			const late = new AbortController();
 			const stopWaiting = clock.after(limits.measureMs, () => late.abort(tooSlow()));
 			const made = await slot
-				.measure(job, (phase) => stopwatch.heard(phase), AbortSignal.any([signal, late.signal]))
+				.measure(job, (phase) => stopwatch.onPhase(phase), AbortSignal.any([signal, late.signal]))
 				.catch((cause: unknown) => {
 					const error: unknown = late.signal.aborted ? late.signal.reason : cause;
 					if (late.signal.aborted) {
@@ -168,8 +169,9 @@ export class Measuring {
 						const estimate = { proofType, device: '', p50Ms: ms, p95Ms: ms, p99Ms: ms };
 						enqueue({ type: 'slot-time', slot: slot.name, estimate });
 					}
-					// One without a worker is out of service, and told as that.
-					if (isPosterError(error, 'prover-failed', 'prover-crashed', 'prover-hung')) this.#tell(slot.name, error);
+					// A slot without a worker already has an out-of-service alarm.
+					if (isPosterError(error, 'prover-failed', 'prover-crashed', 'prover-hung'))
+						this.#reportFailure(slot.name, error);
 					throw error;
 				})
 				.finally(stopWaiting);
@@ -182,20 +184,24 @@ export class Measuring {
 }
 
 function tooSlow(): PosterError {
-	return new PosterError('prover-hung', 'a proof takes longer than there is from a challenge to its close', {
-		advice:
-			'Look at the device (nvidia-smi, the kernel log); if it is well it is too slow for this size: leave the slot out.',
-	});
+	return new PosterError(
+		'prover-hung',
+		'the benchmark proof did not finish within the time from challenge to deadline close',
+		{
+			advice:
+				'Check the machine load, the parameter disk and the GPU (nvidia-smi, kernel log). If all are healthy, this slot is too slow for the sector size.',
+		},
+	);
 }
 
 const ignore = (): void => undefined;
 
-/** What the slots of one device, or of one program, share: real jobs in them or about to be, which displace a measurement in one of them. */
+/** Counts the real jobs of all slots that share a device or process. */
 class Device {
 	#jobs = 0;
 	#idle = Promise.withResolvers<void>();
-	/** Ends the measurement that runs; resolves when the device is free of it. */
-	displace: (() => Promise<void>) | undefined;
+	/** Cancels the running benchmark, and resolves when the device is free. */
+	preempt: (() => Promise<void>) | undefined;
 
 	get isBusy(): boolean {
 		return this.#jobs > 0;
@@ -217,7 +223,7 @@ class Device {
 	}
 }
 
-/** A slot whose real work displaces a measurement. */
+/** A slot in which real jobs preempt the benchmark. */
 class SharedSlot implements ProverSlot {
 	readonly name: string;
 	readonly spareOf: string | undefined;
@@ -244,7 +250,7 @@ class SharedSlot implements ProverSlot {
 	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
 		this.device.begins();
 		try {
-			await this.device.displace?.();
+			await this.device.preempt?.();
 			const made = await this.#slot.prove(job, onPhase, signal);
 			this.#proven(job.statement.proofType);
 			return made;
@@ -253,7 +259,7 @@ class SharedSlot implements ProverSlot {
 		}
 	}
 
-	/** Undefined when real work displaced it. */
+	/** Returns undefined if a real job preempted the benchmark. */
 	async measure(
 		job: ProofJob,
 		onPhase: (phase: ProofPhase) => void,
@@ -261,7 +267,7 @@ class SharedSlot implements ProverSlot {
 	): Promise<ProofMade | undefined> {
 		const wanted = new AbortController();
 		const run = this.#slot.prove(job, onPhase, AbortSignal.any([signal, wanted.signal]));
-		this.device.displace = () => {
+		this.device.preempt = () => {
 			wanted.abort(new PosterError('prover-cancelled', 'real work needs the slot'));
 			return run.then(ignore, ignore);
 		};
@@ -271,7 +277,7 @@ class SharedSlot implements ProverSlot {
 			if (wanted.signal.aborted) return undefined;
 			throw error;
 		} finally {
-			this.device.displace = undefined;
+			this.device.preempt = undefined;
 		}
 	}
 

@@ -1,11 +1,9 @@
 /**
- * Notices a proof that hangs: a phase that takes twice the p95 of what it took in this slot before. Only frames of the
- * code that does the work move it; before the first proof nothing is known, and nothing is judged. Nor is it when a phase
- * of our worker begins a second time: then our own prover has failed, and the library makes the same proof. A proof that waits for a
- * worker begins anew, and is judged like a first one from its next phase on.
+ * Detects a hung proof: a phase that reports no progress for twice its usual p95 in this slot.
  *
- * Phases of a few seconds may take many times as long on a busy machine. They hang after twice their p95 only if their
- * program slept for the second half of that time, else after `limits.hedgeLeastMs`.
+ * There is no timeout without earlier timings, or after a fallback to the stock engine. Short phases vary widely on a
+ * busy machine, so they time out before `limits.hedgeLeastMs` only if the worker was idle for the second half of the
+ * wait.
  */
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -13,17 +11,17 @@ import type { ProofEngine, ProofPhase } from '../../ports/prover.ts';
 import { isReading, type Spread } from './proof-times.ts';
 
 const HUNG_TIMES = 2;
-/** What a timer takes. */
+/** The longest delay that setTimeout accepts. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 
 export interface PhaseWatchOptions {
-	/** What the phases of a healthy proof take in this slot, made by this prover if it is known who makes it. */
+	/** Usual phase durations for an engine in this slot. */
 	readonly known: (engine: ProofEngine | undefined) => Readonly<Record<string, Spread>>;
-	/** Attempts at the same work that failed before: each one is given twice the time, since the machine may only be slow. */
+	/** Failed attempts at this job. Each doubles the timeout, because the machine may only be slow. */
 	readonly attempts: number;
 	/** As `ProverSlot.activity`. @default not known */
 	readonly activity?: () => string | undefined;
-	/** Milliseconds that the prover was made to stand still so far: they are nobody's fault. @default never */
+	/** Total time paused so far, which extends the timeout. @default 0 */
 	readonly pausedMs?: () => number;
 	readonly hung: (phase: string) => void;
 }
@@ -41,28 +39,28 @@ export class PhaseWatch {
 		this.#options = options;
 	}
 
-	/** True from the moment on at which the worker begins the proof again: with another prover, of which nothing is known. */
-	isAnew = false;
+	/** True once the worker has restarted the proof with the stock engine. */
+	hasFallenBack = false;
 
-	heard({ phase, state, engine }: ProofPhase): void {
+	onPhase({ phase, state, engine }: ProofPhase): void {
 		this.#cancel();
 		if (state === 'waits') {
 			this.#begun.clear();
-			this.isAnew = false;
+			this.hasFallenBack = false;
 			return;
 		}
 		const { known, attempts } = this.#options;
 		if (state === 'start') this.#usual = known(engine)[phase];
 		const spread = this.#usual;
-		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.isAnew = true;
+		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.hasFallenBack = true;
 		this.#begun.add(phase);
-		if (state === 'end' || spread === undefined || this.isAnew) return;
+		if (state === 'end' || spread === undefined || this.hasFallenBack) return;
 		const factor = HUNG_TIMES * 2 ** Math.min(attempts, limits.failedDoublings);
-		const patienceMs = Math.min(factor * spread.p95Ms, LONGEST_TIMER_MS);
+		const timeoutMs = Math.min(factor * spread.p95Ms, LONGEST_TIMER_MS);
 		const hung = (): void => this.#options.hung(phase);
-		if (patienceMs >= limits.hedgeLeastMs || isReading(phase))
-			this.#wait(Math.max(patienceMs, limits.hedgeLeastMs), hung);
-		else this.#waitAwake(Math.max(patienceMs, limits.hungLeastMs), hung);
+		if (timeoutMs >= limits.hedgeLeastMs || isReading(phase))
+			this.#wait(Math.max(timeoutMs, limits.hedgeLeastMs), hung);
+		else this.#waitAwake(Math.max(timeoutMs, limits.hungLeastMs), hung);
 	}
 
 	#waitAwake(ms: number, hung: () => void): void {

@@ -1,11 +1,8 @@
-/**
- * What a proof took, for the estimates that learn from it: without what its slot was made to stand still, and, where it
- * lost its worker or waited for one, without all that came before its phases began anew.
- */
+/** Times a proof for the estimates. Excludes pauses, and restarts when the job loses its worker. */
 import type { Clock } from '../../ports/clock.ts';
 import type { ProofPhase } from '../../ports/prover.ts';
 
-/** For how many milliseconds a slot was made to stand still for blocks so far. */
+/** Total time that a slot has been paused for WinningPoSt. */
 export type PausedMs = (slot: string) => number;
 
 export class ProofStopwatch {
@@ -23,7 +20,7 @@ export class ProofStopwatch {
 		this.#pausedMs = this.#soFarMs();
 	}
 
-	heard({ state }: ProofPhase): void {
+	onPhase({ state }: ProofPhase): void {
 		if (this.#waits) {
 			this.#startedMs = this.#clock.now();
 			this.#pausedMs = this.#soFarMs();
@@ -31,7 +28,7 @@ export class ProofStopwatch {
 		this.#waits = state === 'waits';
 	}
 
-	/** Milliseconds that the slot stood still meanwhile: no proof's fault, and no part of its time. */
+	/** Time paused since the start. */
 	get pausedMs(): number {
 		return this.#soFarMs() - this.#pausedMs;
 	}

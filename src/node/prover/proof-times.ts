@@ -1,6 +1,6 @@
 /**
- * How long proofs and their phases take here, by slot and proof type: the newest of each, kept over restarts. From them
- * follow the progress that is told, when a phase hangs, and the figures that people and `bench prove` see.
+ * Stores recent proof and phase durations per slot and proof type. Progress estimates, hang detection and `status` use
+ * them.
  */
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
@@ -16,15 +16,15 @@ import type { Store } from '../../ports/store.ts';
 
 const PREFIX = 't/';
 /**
- * The library takes up to 3 times as long as our own prover (docs/proving.md), and it may be at work whoever made the last
- * proof: after an alarm, an upgrade or while a self-test runs.
+ * Bound on how much slower the stock engine is. It can take over at any time: after an alarm, after an upgrade, or
+ * during a self-test.
  */
-const LIBRARY_TIMES = 4;
-/** The phase that is long in a new process, and the one that is the same whoever proves. */
+const STOCK_SLOWDOWN = 4;
+/** `params` is slow in a new process. `read` is the same for both engines. */
 const LOADING = 'params';
 const READING = 'read';
 
-/** It may sleep until a disk, or another process that decodes the same parameters, has done its part. */
+/** In these phases an idle worker may just be waiting for a disk. */
 export function isReading(phase: string): boolean {
 	return phase === LOADING || phase === READING;
 }
@@ -34,24 +34,24 @@ export interface Spread {
 	readonly p50Ms: number;
 	readonly p95Ms: number;
 	readonly p99Ms: number;
-	/** Of how many proofs. */
+	/** Sample count. */
 	readonly proofs: number;
 }
 
-/** What one slot takes for one proof type, as `/status` tells it. */
+/** One slot's timings for one proof type, as shown in `/status`. */
 export interface SlotTimes {
 	readonly slot: string;
 	/** `window 32GiB` */
 	readonly proof: string;
 	readonly device: string;
-	/** Which prover makes them; null where the program does not tell. */
+	/** Null if the worker does not report it. */
 	readonly engine: ProofEngine | null;
 	readonly whole: Spread;
 	readonly phases: Readonly<Record<string, Spread>>;
 }
 
-/** The newest last. */
-const Known = z.object({
+/** The stored format. Samples are ordered oldest first. */
+const Samples = z.object({
 	slot: z.string(),
 	proofType: z.int(),
 	device: z.string(),
@@ -59,7 +59,7 @@ const Known = z.object({
 	whole: z.array(z.number()).max(limits.durations),
 	phases: z.record(z.string(), z.array(z.number()).max(limits.durations)),
 });
-type Known = z.infer<typeof Known>;
+type Samples = z.infer<typeof Samples>;
 
 export interface ProofDone {
 	readonly ms: number;
@@ -68,20 +68,20 @@ export interface ProofDone {
 	readonly engine?: ProofEngine;
 }
 
-export type TimesHeard = (slot: string, estimate: ProofEstimate) => void;
+export type EstimateListener = (slot: string, estimate: ProofEstimate) => void;
 
 export class ProofTimes {
 	readonly #store: Store;
 	readonly #log: Log;
-	readonly #known = new Map<string, Known>();
-	#heard: TimesHeard | undefined;
+	readonly #known = new Map<string, Samples>();
+	#listener: EstimateListener | undefined;
 
-	/** With what earlier runs of the node learned. */
+	/** Loads the timings of earlier runs. */
 	static async load(store: Store, log: Log): Promise<ProofTimes> {
 		const times = new ProofTimes(store, log);
 		for await (const [key, value] of store.entries(PREFIX)) {
-			const known = Known.safeParse(parseJson(Buffer.from(value).toString('utf8')));
-			// Of an older version of this program: learned anew.
+			const known = Samples.safeParse(parseJson(Buffer.from(value).toString('utf8')));
+			// Unreadable timings are simply measured again.
 			if (known.success) times.#known.set(key, known.data);
 			else log.warn({ key }, 'stored proof times cannot be read');
 		}
@@ -97,10 +97,10 @@ export class ProofTimes {
 		const { ms, phaseMs, device, engine = null } = done;
 		const key = keyOf(slot, proofType);
 		const last = this.#known.get(key);
-		// What one prover or device takes says nothing about another one.
+		// Discard the samples of another engine or device.
 		const before = last?.engine === engine && last.device === device ? last : undefined;
 		const phases = Object.entries(phaseMs).slice(0, limits.proofPhases);
-		const known: Known = {
+		const known: Samples = {
 			slot,
 			proofType,
 			device,
@@ -109,25 +109,25 @@ export class ProofTimes {
 			phases: Object.fromEntries(phases.map(([name, took]) => [name, added(before?.phases[name], took)])),
 		};
 		this.#known.set(key, known);
-		this.#tell(known);
+		this.#notify(known);
 		try {
 			await this.#store.write([{ type: 'put', key, value: Buffer.from(JSON.stringify(known)) }]);
 		} catch (error) {
-			// Known in this run all the same; the next proof is written again.
+			// The timings stay in memory, and the next proof writes them again.
 			if (!isPosterError(error)) throw error;
 			this.#log.warn({ error, code: error.code, slot }, 'proof times could not be stored');
 		}
 	}
 
-	/** `heard` is told what is known, and then each change. */
-	watch(heard: TimesHeard): void {
-		this.#heard = heard;
-		for (const known of this.#known.values()) this.#tell(known);
+	/** Reports all current estimates, and then each change. */
+	watch(listener: EstimateListener): void {
+		this.#listener = listener;
+		for (const known of this.#known.values()) this.#notify(known);
 	}
 
-	#tell({ slot, proofType, device, whole }: Known): void {
+	#notify({ slot, proofType, device, whole }: Samples): void {
 		const { p50Ms, p95Ms, p99Ms } = spreadOf(whole);
-		this.#heard?.(slot, { proofType, device: device.slice(0, limits.deviceChars), p50Ms, p95Ms, p99Ms });
+		this.#listener?.(slot, { proofType, device: device.slice(0, limits.deviceChars), p50Ms, p95Ms, p99Ms });
 	}
 
 	/** Undefined before the first proof of this slot and type. */
@@ -136,16 +136,17 @@ export class ProofTimes {
 		return known && spreadOf(known.whole);
 	}
 
-	/** Of each phase, in their order; empty before the first proof. */
+	/** Empty before the first proof. */
 	phases(slot: string, proofType: PoStProofType): Readonly<Record<string, Spread>> {
 		return spreads(this.#known.get(keyOf(slot, proofType))?.phases ?? {});
 	}
 
 	/**
-	 * What each phase takes at most in a healthy proof that is made by `engine`. Where nobody tells who makes it, or the
-	 * library does after ours: no phase of the library takes longer than its whole proof, but one may take many times what
-	 * it takes us, as synthesis does. Parameters are there at once, but in a new process: the library then looks at all of
-	 * them, and ours reads them into memory where there is no file.
+	 * Upper bounds on the phases of a healthy proof by `engine`.
+	 *
+	 * If the timings are the own engine's but the stock engine may be running, a single phase such as synthesis can be
+	 * many times slower. Each phase is then bounded by a whole stock proof. The same bound covers `params`, which is slow
+	 * in a new process.
 	 */
 	bounds(slot: string, proofType: PoStProofType, engine?: ProofEngine): Readonly<Record<string, Spread>> {
 		const known = this.#known.get(keyOf(slot, proofType));
@@ -155,13 +156,13 @@ export class ProofTimes {
 			if (engine === 'own') return {};
 			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(known.whole) } : phases;
 		}
-		const whole = spreadOf(known.whole.map((ms) => ms * LIBRARY_TIMES));
+		const whole = spreadOf(known.whole.map((ms) => ms * STOCK_SLOWDOWN));
 		if (engine === 'own') return { ...phases, [LOADING]: whole };
 		const either = ([name, own]: [string, Spread]): [string, Spread] => [name, name === READING ? own : whole];
 		return Object.fromEntries(Object.entries(phases).map(either));
 	}
 
-	/** Whether the newest proof was our own prover's. */
+	/** Whether the own engine made the latest proof. */
 	isOwn(slot: string, proofType: PoStProofType): boolean {
 		return this.#known.get(keyOf(slot, proofType))?.engine === 'own';
 	}

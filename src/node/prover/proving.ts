@@ -1,4 +1,4 @@
-/** Carries out what the core decides about proofs: prove in a slot, cancel, verify. */
+/** Executes the core's `prove`, `prove-cancel` and `verify` effects. */
 import type { EffectOf, Event, SlotOut } from '../../core/api.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -29,14 +29,14 @@ export interface ProvingPorts {
 }
 
 export interface ProvingOptions {
-	/** The spool that a complete gather left, closed for writing. Rejects `spool-missing`. */
+	/** Returns the finished spool of a job. Rejects with `spool-missing`. */
 	readonly spool: (work: WorkItem, signal: AbortSignal) => Promise<Spool>;
 	readonly times: StepTimes;
 	readonly proofTimes: ProofTimes;
 	readonly enqueue: (event: Event) => void;
 	/** @default never */
 	readonly pausedMs?: PausedMs;
-	/** Hears of every phase of a proof. */
+	/** Receives every phase report. */
 	readonly progressed: Pick<EventHub, 'emit'>;
 }
 
@@ -53,7 +53,7 @@ export class Proving {
 	readonly #options: ProvingOptions;
 	/** By slot. */
 	readonly #running = new Map<string, { readonly work: WorkId; readonly abort: AbortController }>();
-	/** What the newest proof of each slot took: learned when it verifies. */
+	/** Each slot's latest proof. Its timings are saved once it verifies. */
 	readonly #made = new Map<string, Made>();
 
 	constructor(ports: ProvingPorts, options: ProvingOptions) {
@@ -61,28 +61,28 @@ export class Proving {
 		this.#options = options;
 	}
 
-	/** Tells the core which slots are in service, and why the others are not, whenever that changes. */
+	/** Reports every change in the slots' service state to the core. */
 	watchSlots(): void {
 		const { slots, log } = this.#ports;
-		/** Undefined while the reason changes, and where nothing is wrong: a slot that is of no use for now. */
+		/** Slots that are out of service. An undefined value raises no alarm. */
 		const out = new Map<string, SlotOut | undefined>();
-		const tell = (): void => {
+		const report = (): void => {
 			const names = slots.map(({ name }) => name).filter((name) => !out.has(name));
-			const told = [...out.values()].filter((slot) => slot !== undefined);
-			this.#options.enqueue({ type: 'slots', slots: names, out: told });
+			const failed = [...out.values()].filter((slot) => slot !== undefined);
+			this.#options.enqueue({ type: 'slots', slots: names, out: failed });
 		};
 		for (const slot of slots) {
 			slot.watch((inService, why) => {
 				if (!inService && out.get(slot.name) !== undefined) {
-					// An alarm keeps the reason that it was raised for: it is over before the one with the new reason.
+					// An alarm keeps its first reason, so clear it before raising it with the new one.
 					out.set(slot.name, undefined);
-					tell();
+					report();
 				}
 				if (inService) out.delete(slot.name);
 				else out.set(slot.name, why === undefined ? undefined : outFor(slot.name, why));
 				const reason = out.get(slot.name)?.reason;
 				log[reason === undefined ? 'info' : 'warn']({ slot: slot.name, inService, reason }, 'a slot changed');
-				tell();
+				report();
 			});
 		}
 	}
@@ -97,16 +97,16 @@ export class Proving {
 		const stopwatch = new ProofStopwatch(clock, name, this.#options.pausedMs);
 		const wasOwn = proofTimes.isOwn(name, work.proofType);
 		const slot = this.#ports.slots.find((candidate) => candidate.name === name);
-		const isOneOfMany = this.#ports.slots.length > 1;
+		const hasSeveralSlots = this.#ports.slots.length > 1;
 		const watch = new PhaseWatch(clock, {
 			known: (engine) => proofTimes.bounds(name, work.proofType, engine),
 			attempts,
 			pausedMs: () => stopwatch.pausedMs,
 			activity: () => slot?.activity,
 			hung: (phase) => {
-				const why = `the phase ${phase} takes more than twice its usual time in ${name}`;
+				const why = `the phase ${phase} made no progress for twice its usual duration in ${name}`;
 				if (clock.now() - startedMs < spareMs) abort.abort(new PosterError(HUNG, why));
-				else log.warn({ work: work.id, slot: name, phase }, 'a proof hangs, and another one would come too late');
+				else log.warn({ work: work.id, slot: name, phase }, 'a proof seems hung, but it is too late to restart it');
 			},
 		});
 		try {
@@ -118,13 +118,13 @@ export class Proving {
 			const made = await slot.prove(
 				{ statement, spool, stock },
 				(phase) => {
-					stopwatch.heard(phase);
-					watch.heard(phase);
+					stopwatch.onPhase(phase);
+					watch.onPhase(phase);
 					if (phase.state === 'waits') permilleOf = track();
 					const permille = permilleOf(phase);
 					progressed.emit('progress', { work: work.id, slot: name, phase: phase.phase, state: phase.state, permille });
-					// The core knows only what proofs took here, whoever made them, and in which slot.
-					const anew = wasOwn || isOneOfMany || watch.isAnew ? ({ anew: true } as const) : {};
+					// The core's timings mix engines and slots. `anew` turns off its hang detection where they may not apply.
+					const anew = wasOwn || hasSeveralSlots || watch.hasFallenBack ? ({ anew: true } as const) : {};
 					enqueue({ type: 'prove-progress', work: work.id, slot: name, phase: phase.phase, permille, ...anew });
 				},
 				abort.signal,
@@ -132,23 +132,23 @@ export class Proving {
 			const { ms: proveMs, pausedMs } = stopwatch;
 			this.#running.delete(name);
 			times.set(work.id, 'prove', proveMs);
-			// With the attempt of our own prover before it the time is nobody's; and the phases that stood still are not told.
+			// Timings are not representative after an engine fallback or a pause.
 			if (made.alarm === undefined && pausedMs === 0) {
 				this.#made.set(name, { proofType: work.proofType, done: { ms: proveMs, ...made }, proof: made.proof });
 			}
 			const measure = {
 				...(wasOwn && made.engine === 'stock' && ({ anew: true } as const)),
-				// In a pause some stand still later than told, or not at all.
+				// A worker may pause late or not at all, so the paused time is not exact.
 				...((made.alarm !== undefined || pausedMs > 0) && ({ untimed: true } as const)),
 			};
 			enqueue({ type: 'proved', work: work.id, slot: name, proof: made.proof, proveMs, ...measure });
 			for (const event of engineEvents(name, work.proofType, made)) enqueue(event);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			// The slot tells that the proof was cancelled, whoever did it.
+			// The slot reports every abort as a cancel.
 			const code = isPosterError(abort.signal.reason, HUNG) ? HUNG : error.code;
 			log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
-			// Before the answer: the core may give the slot its next work on it.
+			// Delete first: the core may answer the event with the slot's next job.
 			this.#running.delete(name);
 			const ownEngine = error.meta['ownEngine'] === true;
 			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(ownEngine && { ownEngine }) });
@@ -157,7 +157,7 @@ export class Proving {
 		}
 	}
 
-	/** These slots stand still for a block, or did until now: the core is not to take that for hanging. */
+	/** Reports progress for paused slots, so that the core does not consider them hung. */
 	stoodStill(slots: ReadonlySet<string>): void {
 		for (const [slot, { work }] of this.#running) {
 			if (!slots.has(slot)) continue;
@@ -170,7 +170,7 @@ export class Proving {
 		const running = this.#running.get(slot);
 		if (running?.work !== work) return;
 		const code = hung === true ? HUNG : 'prover-cancelled';
-		running.abort.abort(new PosterError(code, 'the core gave the proof up'));
+		running.abort.abort(new PosterError(code, 'the core cancelled the proof'));
 	}
 
 	/** Effect `verify`. */
@@ -192,10 +192,10 @@ export class Proving {
 		}
 	}
 
-	/** A wrong proof may have been made in no time. */
-	async #learn(judged: Uint8Array, ok: boolean): Promise<void> {
+	/** Saves timings only for valid proofs, because a wrong proof can be arbitrarily fast. */
+	async #learn(verified: Uint8Array, ok: boolean): Promise<void> {
 		for (const [slot, { proof, proofType, done }] of this.#made) {
-			if (Buffer.compare(proof, judged) !== 0) continue;
+			if (Buffer.compare(proof, verified) !== 0) continue;
 			this.#made.delete(slot);
 			if (ok) await this.#options.proofTimes.learn(slot, proofType, done);
 		}
@@ -213,7 +213,7 @@ function outFor(slot: string, why: unknown): SlotOut {
 	return { slot, reason, ...(isPosterError(why) && why.advice !== undefined && { advice: why.advice }) };
 }
 
-/** What the core is to know of our own prover after a proof: nothing where it had no part in it. */
+/** The events that raise or clear the `own-prover` alarm after a proof. */
 export function engineEvents(slot: string, proofType: PoStProofType, { engine, alarm }: ProofMade): readonly Event[] {
 	if (alarm !== undefined) return [{ type: 'own-prover', slot, proofType, failure: alarm }];
 	return engine === 'own' ? [{ type: 'own-prover', slot, proofType, failure: null }] : [];

@@ -1,6 +1,5 @@
 /**
- * Which self-tests `bench prove --self-test` runs: each proof type once on the processors and once on every GPU, where
- * an own slot of that kind proves it. A program that is named for a slot makes its proofs in its own way.
+ * Plans `bench prove --self-test`: each proof type once on the CPU and once per GPU, where a built-in slot proves it.
  */
 import { join } from 'node:path';
 import type { SelfTest } from '../../adapters/native/self-test.ts';
@@ -25,7 +24,7 @@ export interface SelfTestFacts {
 	readonly scratch: string;
 	/** Window types to test, if a slot takes them. */
 	readonly proofTypes: readonly PoStProofType[];
-	/** Winning types, which are proven on the processors. */
+	/** WinningPoSt types, which are proven on the CPU. */
 	readonly winning: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 	readonly memory: MemoryMode;
@@ -60,7 +59,7 @@ export function planSelfTests(facts: SelfTestFacts): readonly PlannedTest[] {
 	});
 }
 
-/** The processors first: winning proofs are made there, whatever the slots are. */
+/** The CPU is always included, because WinningPoSt runs there. */
 function devicesOf({ prover }: Config): readonly Device[] {
 	const cpu: Device = { on: 'cpu', slot: { kind: 'cpu' }, names: [] };
 	const gpus = new Map<number | undefined, Device>();

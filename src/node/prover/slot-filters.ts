@@ -1,4 +1,4 @@
-/** What each slot of this node takes, from the config and from the keys and parameters that are here. */
+/** Decides which jobs each slot accepts, from the config and the installed keys and parameters. */
 import type { SlotFilter } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -9,9 +9,9 @@ import { slotNames } from '../workers/builtin-provers.ts';
 import { externalSlotNames } from '../workers/external-provers.ts';
 
 export interface ProvableTypes {
-	/** Window types whose parameters are here. */
+	/** WindowPoSt types with installed parameters. */
 	readonly own: readonly PoStProofType[];
-	/** Window types whose verifying key is here and accepted: without it nothing that others prove can be checked. */
+	/** WindowPoSt types with an accepted verifying key. External provers need only these. */
 	readonly verifiable: readonly PoStProofType[];
 }
 
@@ -26,7 +26,7 @@ interface Takes {
 	readonly miners?: readonly ActorId[] | undefined;
 }
 
-/** Throws `prover-no-key` for a slot that is to prove what this node cannot check, or has no parameters for. */
+/** Throws `prover-no-key` if a slot is configured for a type whose files are missing. */
 export function planSlots(config: Pick<Config, 'prover' | 'proofs'>, { own, verifiable }: ProvableTypes): SlotPlan {
 	const { prover } = config;
 	const filters: SlotFilter[] = [];
@@ -45,15 +45,15 @@ export function planSlots(config: Pick<Config, 'prover' | 'proofs'>, { own, veri
 		add(externalSlotNames(entry, index), entry, verifiable, entry.protocol === 'damocles');
 	}
 	const proofTypes = [...new Set(filters.flatMap((filter) => filter.proofTypes ?? []))].sort((a, b) => a - b);
-	return { slotFilters: filters.filter((filter) => says(filter, proofTypes)), proofTypes };
+	return { slotFilters: filters.filter((filter) => restricts(filter, proofTypes)), proofTypes };
 }
 
 /** A slot that takes everything needs no filter. */
-function says({ proofTypes, miners, readsOwnStorage }: SlotFilter, all: readonly PoStProofType[]): boolean {
+function restricts({ proofTypes, miners, readsOwnStorage }: SlotFilter, all: readonly PoStProofType[]): boolean {
 	return miners !== null || readsOwnStorage || (proofTypes?.length ?? all.length) < all.length;
 }
 
-/** Whether a slot may be measured with a made-up sector of this type: one that reads real sectors may not. */
+/** Whether a slot can prove a synthetic sector of this type. A slot that reads sector files cannot. */
 export function takesSamples(filters: readonly SlotFilter[], slot: string, proofType: PoStProofType): boolean {
 	const filter = filters.find((known) => known.slot === slot);
 	if (filter === undefined) return true;
@@ -63,10 +63,10 @@ export function takesSamples(filters: readonly SlotFilter[], slot: string, proof
 function impossible([slot = '']: readonly string[], type: PoStProofType): PosterError {
 	return new PosterError(
 		'prover-no-key',
-		`the slot ${slot} is to prove ${circuitName(type)}, whose files are not here`,
+		`the slot ${slot} is configured for ${circuitName(type)}, but the parameter files are missing`,
 		{
 			advice:
-				'An own slot needs parameters and verifying key in the folder of [proofs], a prover of others the key, which its proofs are checked with: see `poster-node params fetch`.',
+				'Run `poster-node params fetch`. A built-in slot needs the parameters and the verifying key. An external prover needs only the key.',
 			meta: { slot, proofType: type },
 		},
 	);

@@ -1,9 +1,9 @@
-/** A vanilla proof of one sector that came from a member: checked in full, then in a file for as long as it is used. */
+/** Checks a peer's vanilla proof of one sector, and keeps it in a spool file while it is used. */
 import { PosterError } from '../../domain/errors.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Spool, VanillaChecker } from '../../ports/vanilla.ts';
 
-/** Rejects `winning-vanilla` for a proof that does not hold, `check-…` and `spool-…`, and what `use` rejects with. */
+/** Rejects with `winning-vanilla` for an invalid proof, with `check-…` or `spool-…`, or with the error of `use`. */
 export async function withChecked<T>(
 	checker: VanillaChecker,
 	path: string,
@@ -16,8 +16,8 @@ export async function withChecked<T>(
 	try {
 		const verdict = await session.check(sector.number, vanilla);
 		if (!verdict.ok) {
-			throw new PosterError('winning-vanilla', `the opened sector does not hold: ${verdict.detail}`, {
-				advice: 'The holder has another sector, or a damaged one: look at its disks.',
+			throw new PosterError('winning-vanilla', `the vanilla proof is invalid: ${verdict.detail}`, {
+				advice: 'The storage node has a wrong or damaged copy of the sector. Check its disks.',
 				meta: { code: verdict.code },
 			});
 		}

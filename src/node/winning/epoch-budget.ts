@@ -1,11 +1,11 @@
-/** How often something may be done within the time of an epoch, by name. A sliding window: no chain is needed for it. */
+/** A rate limit per key over a sliding window of one epoch. It needs no chain access. */
 import type { Clock } from '../../ports/clock.ts';
 
 export class EpochBudget {
 	readonly #clock: Clock;
 	readonly #most: number;
 	readonly #epochMs: () => number;
-	/** When it was done, the oldest first; only what is within the window is kept. */
+	/** Times of the requests within the window, oldest first. */
 	readonly #done = new Map<string, number[]>();
 
 	/** At most `most` times for each name within `epochMs()`. */
@@ -15,7 +15,7 @@ export class EpochBudget {
 		this.#epochMs = epochMs;
 	}
 
-	/** Counts it; false when the budget is used up. */
+	/** Counts one request. Returns false if the limit is reached. */
 	take(name: string): boolean {
 		const now = this.#clock.now();
 		const since = now - this.#epochMs();

@@ -1,20 +1,20 @@
-/** Tries several ways to the same end, some at a time, until one succeeds: the others are given up then. */
+/** Hedged requests: runs several attempts and aborts the rest when one succeeds. */
 import { PosterError } from '../../domain/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 
-export interface Way<T> {
+export interface Attempt<T> {
 	readonly go: (signal: AbortSignal) => Promise<T>;
-	/** After so long without an answer the next way begins beside it. */
+	/** The next attempt starts if this one has not finished by then. */
 	readonly patienceMs: number;
 }
 
 /**
- * Begins the ways in their order, `width` of them at first, the next one when one fails or is silent for too long. Rejects
- * with the last failure when all have failed, or with the signal's reason.
+ * Starts `width` attempts, and one more whenever one fails or is slow. Rejects with the last failure or the signal's
+ * reason.
  */
 export async function firstGood<T>(
 	clock: Clock,
-	ways: readonly Way<T>[],
+	attempts: readonly Attempt<T>[],
 	width: number,
 	signal: AbortSignal,
 ): Promise<T> {
@@ -22,29 +22,31 @@ export async function firstGood<T>(
 	const done = new AbortController();
 	const until = AbortSignal.any([signal, done.signal]);
 	const end = (): void =>
-		done.abort(new PosterError('winning-given-up', 'another one was first', { advice: 'Nothing is to be done.' }));
+		done.abort(
+			new PosterError('winning-given-up', 'another attempt finished first', { advice: 'No action is needed.' }),
+		);
 	const result = Promise.withResolvers<T>();
 	const abort = (): void => result.reject(signal.reason);
 	signal.addEventListener('abort', abort, { once: true });
-	const left = [...ways];
+	const left = [...attempts];
 	let running = 0;
 	const next = (): void => {
-		const way = left.shift();
-		if (way === undefined || until.aborted) return;
+		const attempt = left.shift();
+		if (attempt === undefined || until.aborted) return;
 		running++;
 		let replaced = false;
 		const replace = (): void => {
 			if (!replaced) next();
 			replaced = true;
 		};
-		const cancelPatience = clock.after(way.patienceMs, replace);
+		const cancelPatience = clock.after(attempt.patienceMs, replace);
 		until.addEventListener('abort', cancelPatience, { once: true });
 		const good = (value: T): void => {
 			result.resolve(value);
-			// At once: a way that fails in the same moment makes room for nobody.
+			// Abort now, so that a simultaneous failure does not start another attempt.
 			end();
 		};
-		way.go(until).then(good, (error: unknown) => {
+		attempt.go(until).then(good, (error: unknown) => {
 			cancelPatience();
 			running--;
 			replace();
@@ -52,14 +54,14 @@ export async function firstGood<T>(
 		});
 	};
 	for (let i = 0; i < width; i++) next();
-	if (running === 0) result.reject(new PosterError('winning-nobody', 'there is nobody to ask', { advice: NOBODY }));
+	if (running === 0) result.reject(new PosterError('winning-nobody', 'no peer is available', { advice: NOBODY }));
 	try {
 		return await result.promise;
 	} finally {
 		signal.removeEventListener('abort', abort);
-		// Node keeps `until`, and all that listens to it, as long as it may still abort.
+		// Node retains a composite signal and its listeners until it aborts.
 		end();
 	}
 }
 
-const NOBODY = 'See `poster-node status`: are the others connected, and do they have a [winning] section?';
+const NOBODY = 'Check with `poster-node status` that the peers are connected, and that they have a [winning] section.';

@@ -1,7 +1,4 @@
-/**
- * Lets the window provers of this machine stand still while a block is proven, as far as they can. Each goes on from where
- * it was: nothing is lost.
- */
+/** Pauses this machine's WindowPoSt slots during a WinningPoSt. They resume without losing work. */
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { ProverSlot } from '../../ports/prover.ts';
@@ -11,35 +8,35 @@ type Slot = Pick<ProverSlot, 'name' | 'pause'>;
 export class WindowPause {
 	readonly #clock: Clock;
 	readonly #slots: readonly Slot[];
-	readonly #told: (slots: ReadonlySet<string>) => void;
-	/** Of the pauses that are over, by slot. */
+	readonly #report: (slots: ReadonlySet<string>) => void;
+	/** Total length of the finished pauses, by slot. */
 	readonly #pausedMs = new Map<string, number>();
-	/** Those that stand still, and since when; undefined while they go on. */
+	/** The active pause. */
 	#current: { readonly slots: ReadonlySet<string>; readonly sinceMs: number } | undefined;
-	/** Before it no other pause begins. */
+	/** The earliest start of the next pause. */
 	#earliestMs = Number.NEGATIVE_INFINITY;
 
-	/** `told` hears of them when they stop, every `limits.winningTellMs` while they stand still, and when they go on. */
-	constructor(clock: Clock, slots: readonly Slot[], told: (slots: ReadonlySet<string>) => void) {
+	/** `report` is called when a pause starts, every `limits.winningTellMs` during it, and when it ends. */
+	constructor(clock: Clock, slots: readonly Slot[], report: (slots: ReadonlySet<string>) => void) {
 		this.#clock = clock;
 		this.#slots = slots;
-		this.#told = told;
+		this.#report = report;
 	}
 
-	/** They stand still. */
+	/** Whether a pause is active. */
 	get isOn(): boolean {
 		return this.#current !== undefined;
 	}
 
-	/** Milliseconds that the slot has stood still so far. */
+	/** Total time that the slot has been paused. */
 	pausedMs(slot: string): number {
 		const beforeMs = this.#pausedMs.get(slot) ?? 0;
 		return this.#current?.slots.has(slot) === true ? beforeMs + this.#clock.now() - this.#current.sinceMs : beforeMs;
 	}
 
 	/**
-	 * It ends with the returned function, after `limits.winningPauseMs` at the latest. None begins before they have gone on
-	 * for as long as they stood still the last time: however many blocks are asked for, half of the time is theirs.
+	 * Pauses until the returned function is called, at most for `limits.winningPauseMs`. Each pause is followed by an
+	 * equally long time without one, so WindowPoSt always gets half of the time.
 	 */
 	begin(): () => void {
 		const startedMs = this.#clock.now();
@@ -56,7 +53,7 @@ export class WindowPause {
 			if (isOver) return;
 			isOver = true;
 			cancelTimeout();
-			cancelTell();
+			cancelTick();
 			for (const [slot, resume] of resumes) {
 				resume();
 				this.#pausedMs.set(slot, this.pausedMs(slot));
@@ -64,15 +61,15 @@ export class WindowPause {
 			this.#current = undefined;
 			const endedMs = this.#clock.now();
 			this.#earliestMs = endedMs + (endedMs - startedMs);
-			this.#told(slots);
+			this.#report(slots);
 		};
 		const cancelTimeout = this.#clock.after(limits.winningPauseMs, end);
-		let cancelTell = (): void => undefined;
-		const tell = (): void => {
-			cancelTell = this.#clock.after(limits.winningTellMs, tell);
-			this.#told(slots);
+		let cancelTick = (): void => undefined;
+		const tick = (): void => {
+			cancelTick = this.#clock.after(limits.winningTellMs, tick);
+			this.#report(slots);
 		};
-		tell();
+		tick();
 		return end;
 	}
 }

@@ -1,7 +1,6 @@
 /**
- * The winning side of a prover: a worker of its own whose parameters stay resident, so that a block never waits behind a
- * window proof. While it proves the window provers of this machine stand still: a process that is stopped keeps its work,
- * and the whole processor is the block's. One proof at a time, one more in line.
+ * Proves WinningPoSt in a separate worker with resident parameters, so that a block never waits for a WindowPoSt. The
+ * WindowPoSt slots are paused meanwhile. One proof runs at a time, and one more may queue.
  */
 import { join } from 'node:path';
 import type { Event } from '../../core/api.ts';
@@ -34,7 +33,7 @@ export interface WinningProverPorts {
 
 export interface WinningProverOptions {
 	readonly proofTypes: readonly PoStProofType[];
-	/** For the files of the proofs under way. */
+	/** Folder for spool files. */
 	readonly folder: string;
 	readonly enqueue: (event: Event) => void;
 }
@@ -42,24 +41,24 @@ export interface WinningProverOptions {
 const ignore = (): void => undefined;
 /** Proofs of a type after which a worker is warm. */
 const WARM = 2;
-/** From so many deaths on the library proves a type, until the node is started anew. */
+/** After this many crashes, a type uses the stock engine until the node restarts. */
 const DEATHS_TO_STOCK = 2;
-const HUNG = 'Its worker is ended and started anew. If it repeats, look at the memory of this machine.';
+const HUNG = 'The worker is being restarted. If this repeats, check the memory of this machine.';
 
 export class WinningProver {
 	readonly #ports: WinningProverPorts;
 	readonly #options: WinningProverOptions;
 	readonly #turn = new Semaphore(1);
 	readonly #stop = new AbortController();
-	/** Proofs of each type by the same prover since the worker was started; ask `#madeOf`. */
+	/** Proofs per type by the current engine and process. Read it through `#madeOf`. */
 	readonly #made = new Map<PoStProofType, number>();
-	/** Of the worker, when `#made` was last looked at. */
+	/** The worker's exit count when `#made` was last read. */
 	#deaths = 0;
-	/** Proofs that hung since one was in time: each one is given twice the time, since the machine may only be slow. */
+	/** Consecutive hung proofs. Each doubles the timeout, because the machine may only be slow. */
 	#hung = 0;
-	/** Deaths of the worker that our own prover may be to blame for, by type. */
+	/** Crashes per type that the own engine may have caused. */
 	readonly #killed = new Map<PoStProofType, number>();
-	/** Jobs that have or want the worker. */
+	/** Running and queued jobs. */
 	#jobs = 0;
 	#files = 0;
 	#warming: Promise<void> = Promise.resolve();
@@ -69,7 +68,7 @@ export class WinningProver {
 		this.#options = options;
 	}
 
-	/** Makes one proof of each type in the background, so that the first block finds everything in memory. */
+	/** Warms up each type in the background, so that the first block finds its parameters in memory. */
 	start(fatal: (error: unknown) => void): void {
 		this.#warming = this.#warmUp().catch(fatal);
 	}
@@ -79,10 +78,11 @@ export class WinningProver {
 		await this.#warming;
 	}
 
-	/** Usual milliseconds of a proof that would begin now. Throws `winning-no-params`, `winning-cold`, `winning-busy`. */
+	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
 	offer(proofType: PoStProofType): number {
-		if (!this.#options.proofTypes.includes(proofType)) throw refusal('winning-no-params', 'of another size');
-		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'proving for others');
+		if (!this.#options.proofTypes.includes(proofType))
+			throw refusal('winning-no-params', 'no parameters for this sector size');
+		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
 		const usual = this.#ports.proofTimes.whole(this.#ports.slot.name, proofType);
 		if (usual === undefined || !this.#isWarm(proofType)) throw refusal('winning-cold', 'not warm yet');
 		return usual.p95Ms;
@@ -92,24 +92,24 @@ export class WinningProver {
 	async prove(challenge: WinningChallenge, vanilla: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
 		signal.throwIfAborted();
 		const { proofType, miner, randomness, sector } = challenge;
-		if (!this.#options.proofTypes.includes(proofType)) throw refusal('winning-no-params', 'of another size');
-		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'proving for others');
+		if (!this.#options.proofTypes.includes(proofType))
+			throw refusal('winning-no-params', 'no parameters for this sector size');
+		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
 		this.#jobs++;
 		const path = join(this.#options.folder, `winning-${this.#files++}.vanilla`);
 		const statement = { proofType, miner, randomness, sectors: [sector] };
 		const run = withChecked(this.#ports.checker, path, challenge, vanilla, (spool) =>
 			this.#run({ statement, spool }, signal),
 		).finally(() => this.#jobs--);
-		// A proof that nobody waits for any more goes on to its end: leaving it would end the worker, and warming it up
-		// again costs more.
+		// An abandoned proof runs to completion. Cancelling it would kill the worker, and warming up again costs more.
 		run.catch(ignore);
 		return (await unlessAborted(run, signal)).proof;
 	}
 
-	/** `signal`: nobody waits any more. Window proofs go on then. */
+	/** WindowPoSt resumes as soon as `signal` aborts. */
 	async #run(job: ProofJob, signal: AbortSignal): Promise<ProofMade> {
 		const { pause } = this.#ports;
-		// Before its turn: a warm-up that has to end first gets the whole processor, too.
+		// Pause before queueing, so that a running warm-up also gets all cores.
 		const resumes = [pause.begin()];
 		const resume = (): void => {
 			for (const each of resumes) each();
@@ -134,10 +134,10 @@ export class WinningProver {
 		const hung = new AbortController();
 		const giveUp = (): void => hung.abort(new PosterError('prover-hung', 'the winning prover hangs', { advice: HUNG }));
 		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
-		// What is known was learned warm, mostly with the processor for itself: it measures no other proof.
-		const isJudged = pause.isOn && this.#isWarm(proofType);
+		// The timings apply only to a warm worker that has the CPU to itself.
+		const hasTimeouts = pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
-			known: (engine) => (isJudged ? proofTimes.bounds(slot.name, proofType, engine) : {}),
+			known: (engine) => (hasTimeouts ? proofTimes.bounds(slot.name, proofType, engine) : {}),
 			attempts: this.#hung,
 			activity: () => slot.activity,
 			hung: () => {
@@ -147,7 +147,7 @@ export class WinningProver {
 			},
 		});
 		const onPhase = (phase: ProofPhase): void => {
-			watch.heard(phase);
+			watch.onPhase(phase);
 			if (phase.state !== 'progress') return;
 			cancelTimeout();
 			cancelTimeout = clock.after(limits.winningProofMs, giveUp);
@@ -157,18 +157,18 @@ export class WinningProver {
 			const stock = (this.#killed.get(proofType) ?? 0) >= DEATHS_TO_STOCK;
 			const ends = AbortSignal.any([signal, hung.signal]);
 			const made = await slot.prove({ ...job, stock }, onPhase, ends);
-			if (isJudged) this.#hung = 0;
+			if (hasTimeouts) this.#hung = 0;
 			const before = this.#madeOf(proofType);
-			// After an alarm it is the other prover's first one.
+			// After a fallback, this was the stock engine's first proof.
 			const isFirst = before === 0 || made.alarm !== undefined;
 			this.#made.set(proofType, isFirst ? 1 : before + 1);
 			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
-			// What a first proof takes, with reading the parameters, is no measure.
+			// A first proof includes reading the parameters, so its time is not representative.
 			if (!isFirst) await proofTimes.learn(slot.name, proofType, { ms: clock.now() - startedMs, ...made });
 			return made;
 		} catch (error) {
-			const isOurs = isPosterError(error, 'prover-crashed') && error.meta['ownEngine'] === true;
-			if (isOurs) this.#killed.set(proofType, (this.#killed.get(proofType) ?? 0) + 1);
+			const isOwnEngine = isPosterError(error, 'prover-crashed') && error.meta['ownEngine'] === true;
+			if (isOwnEngine) this.#killed.set(proofType, (this.#killed.get(proofType) ?? 0) + 1);
 			throw error;
 		} finally {
 			cancelTimeout();
@@ -176,7 +176,7 @@ export class WinningProver {
 		}
 	}
 
-	/** A worker that died, idle or at work, was started anew since, and has nothing in memory. */
+	/** A restarted worker is cold, so its counts reset. */
 	#madeOf(proofType: PoStProofType): number {
 		const { deaths = 0 } = this.#ports.slot;
 		if (deaths !== this.#deaths) this.#made.clear();
@@ -184,12 +184,12 @@ export class WinningProver {
 		return this.#made.get(proofType) ?? 0;
 	}
 
-	/** The first proof reads the parameters, the second one tells what a proof takes. */
+	/** The first proof reads the parameters, and the second is timed. */
 	#isWarm(proofType: PoStProofType): boolean {
 		return this.#madeOf(proofType) >= WARM;
 	}
 
-	/** Again and again, since a worker that dies is cold. */
+	/** Keeps running, because a restarted worker needs a new warm-up. */
 	async #warmUp(): Promise<void> {
 		const { clock, log } = this.#ports;
 		const { signal } = this.#stop;
@@ -211,8 +211,8 @@ export class WinningProver {
 		const job = await this.#ports.sample(proofType, signal);
 		let alarm: string | undefined;
 		try {
-			// Window proofs go on: nobody waits for these. A block that comes waits for one of them at most; to give it up
-			// would end the worker, and with it what is in memory of all types.
+			// Warm-ups do not pause WindowPoSt. A block waits for at most one of them, because cancelling it would kill the
+			// worker.
 			for (let i = 0; i < WARM; i++) alarm = await this.#warmOnce(job, signal);
 		} finally {
 			await dropJob(job, this.#ports.log);
@@ -221,7 +221,7 @@ export class WinningProver {
 		this.#ports.log.info({ proofType }, 'winning PoSt is warm');
 	}
 
-	/** Answers with the alarm: what comes after it is cold. A block in between may have been what was missing. */
+	/** Proves the sample unless a real block has warmed the worker meanwhile. Returns the alarm of an engine fallback. */
 	async #warmOnce(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
 		const giveBack = await this.#turn.take(signal);
 		try {
@@ -233,7 +233,7 @@ export class WinningProver {
 }
 
 function refusal(code: string, why: string): PosterError {
-	return new PosterError(code, `this node does not prove it: ${why}`, {
-		advice: 'Others are asked; see [winning] in its config and docs/winning-post.md.',
+	return new PosterError(code, `this node cannot prove the WinningPoSt: ${why}`, {
+		advice: 'Other provers are tried. See the [winning] section and docs/winning-post.md.',
 	});
 }

@@ -1,6 +1,6 @@
 /**
- * Asks the mesh for the winning PoSt of a block: the sector from whoever holds it, the proof of two provers that are warm,
- * and the first one that verifies counts. It is handed to whoever asked; who signs a block is no matter of the mesh.
+ * Gets a WinningPoSt from the mesh: fetches the vanilla proof, asks two warm provers, and returns the first proof that
+ * verifies. Signing the block is the caller's job.
  */
 import { join } from 'node:path';
 import {
@@ -24,7 +24,7 @@ import type { Verifier } from '../../ports/verifier.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
 import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
-import { firstGood, type Way } from './first-good.ts';
+import { type Attempt, firstGood } from './first-good.ts';
 import type { WinningProver } from './winning-prover.ts';
 import { openSector } from './winning-server.ts';
 
@@ -33,17 +33,17 @@ export interface WinningRequestsParts {
 	readonly streams: Streams;
 	readonly checker: VanillaChecker;
 	readonly verifier: Verifier;
-	/** This node's own means, where it has them. */
+	/** This node's storage and prover, if it has those roles. */
 	readonly local: LocalSectors | undefined;
 	readonly prover: WinningProver | undefined;
-	/** For each miner. */
+	/** Rate limit per miner. */
 	readonly budget: EpochBudget;
 	/** Types whose verifying key is here. */
 	readonly proofTypes: readonly PoStProofType[];
-	/** Who holds the sector, and who may prove for the miner; this node too if it does. */
+	/** The nodes that store the sector, and those that may prove for the miner. Both may include this node. */
 	readonly holders: (challenge: WinningChallenge) => readonly NodeId[];
 	readonly provers: (miner: ActorId) => readonly NodeId[];
-	/** For the files of requests under way. */
+	/** Folder for spool files. */
 	readonly folder: string;
 	readonly clock: Clock;
 	readonly log: Log;
@@ -112,18 +112,18 @@ export class WinningRequests {
 			});
 		}
 		if (this.#running >= limits.winningRequests) {
-			throw new PosterError('winning-too-many', `${this.#running} winning proofs are asked for already`, {
-				advice: 'Ask again when one of them is over.',
+			throw new PosterError('winning-too-many', `${this.#running} WinningPoSt requests are already running`, {
+				advice: 'Retry when one of them has finished.',
 			});
 		}
 		if (budget.take(String(miner))) return;
-		throw new PosterError('winning-budget', 'more winning proofs than an epoch may have', {
-			advice: 'A miner needs one for each epoch that it wins; [winning] per_epoch bounds them.',
+		throw new PosterError('winning-budget', 'too many WinningPoSt requests for this miner in one epoch', {
+			advice: 'A miner needs one proof per epoch that it wins. [winning] per_epoch sets the limit.',
 			meta: { miner },
 		});
 	}
 
-	/** Checked here as well: a proof of a sector that does not hold would cost two provers their time. */
+	/** Fetches and checks the vanilla proof. An invalid one would waste the time of two provers. */
 	async #vanilla(challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
 		const { holders, checker, folder } = this.#parts;
 		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> => {
@@ -133,8 +133,14 @@ export class WinningRequests {
 			return vanilla;
 		};
 		const patienceMs = limits.winningPatienceMs;
-		const ways = holders(challenge).map((peer) => ({ go: (until: AbortSignal) => open(peer, until), patienceMs }));
-		return this.#first(ways, limits.winningHolders, signal, 'winning-no-holder', 'no holder opens the sector');
+		const attempts = holders(challenge).map((peer) => ({ go: (until: AbortSignal) => open(peer, until), patienceMs }));
+		return this.#first(
+			attempts,
+			limits.winningHolders,
+			signal,
+			'winning-no-holder',
+			'no storage node supplied the vanilla proof',
+		);
 	}
 
 	async #open(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
@@ -143,7 +149,7 @@ export class WinningRequests {
 		return decodeVanillaAnswer(await this.#ask(peer, { kind: 'open', challenge }, signal), challenge);
 	}
 
-	/** Who is warm, the fastest first. */
+	/** The warm provers, fastest first. */
 	async #offers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
 		const { self, provers, prover, log } = this.#parts;
 		const asked = provers(miner).slice(0, limits.winningOffers);
@@ -154,7 +160,7 @@ export class WinningRequests {
 				return [{ peer, usualMs: decodeOfferAnswer(answer) }];
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
-				log.debug({ peer, code: error.code, meta: error.meta }, 'no offer of a winning PoSt');
+				log.debug({ peer, code: error.code, meta: error.meta }, 'peer cannot prove a WinningPoSt now');
 				return [];
 			}
 		});
@@ -167,7 +173,7 @@ export class WinningRequests {
 		offers: readonly Offer[],
 		signal: AbortSignal,
 	): Promise<{ readonly proof: Uint8Array; readonly peer: NodeId }> {
-		const ways = offers.map(({ peer, usualMs }) => ({
+		const attempts = offers.map(({ peer, usualMs }) => ({
 			go: async (until: AbortSignal) => {
 				const proof = await this.#ofProver(peer, challenge, vanilla, until);
 				await this.#verify(peer, challenge, proof, until);
@@ -176,7 +182,7 @@ export class WinningRequests {
 			patienceMs: Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
 		}));
 		const code = offers.length === 0 ? 'winning-no-prover' : 'winning-failed';
-		return this.#first(ways, limits.winningProvers, signal, code, 'no prover made the proof');
+		return this.#first(attempts, limits.winningProvers, signal, code, 'no prover made the proof');
 	}
 
 	async #ofProver(
@@ -195,9 +201,9 @@ export class WinningRequests {
 		const statement = { proofType, miner, randomness, sectors: [sector] };
 		const { ok, detail } = await this.#parts.verifier.verifyPost(statement, proof, signal);
 		if (ok) return;
-		this.#parts.log.error({ peer, detail }, 'a winning PoSt of a member does not verify');
+		this.#parts.log.error({ peer, detail }, "a peer's WinningPoSt does not verify");
 		throw new PosterError('winning-bad-proof', `the proof of ${peer} does not verify`, {
-			advice: 'That machine proves wrongly: check its parameters, its memory and its GPU.',
+			advice: "Check that machine's parameters, memory and GPU.",
 			meta: { peer },
 		});
 	}
@@ -208,14 +214,14 @@ export class WinningRequests {
 	}
 
 	async #first<T>(
-		ways: readonly Way<T>[],
+		attempts: readonly Attempt<T>[],
 		width: number,
 		signal: AbortSignal,
 		code: string,
 		message: string,
 	): Promise<T> {
 		try {
-			return await firstGood(this.#parts.clock, ways, width, signal);
+			return await firstGood(this.#parts.clock, attempts, width, signal);
 		} catch (cause) {
 			signal.throwIfAborted();
 			if (!isPosterError(cause)) throw cause;
@@ -225,10 +231,10 @@ export class WinningRequests {
 }
 
 const ADVICE =
-	'See docs/winning-post.md: who holds the sector, and which provers have a [winning] section and are warm?';
+	'Check that a connected node stores the sector, and that a prover with a [winning] section is warm (docs/winning-post.md).';
 
 function tooLate(): PosterError {
-	return new PosterError('winning-timeout', `no winning PoSt within ${limits.winningMs} ms`, {
-		advice: 'Too late for a block. `poster-node status` on the provers tells what a proof takes there.',
+	return new PosterError('winning-timeout', `no WinningPoSt within ${limits.winningMs} ms`, {
+		advice: 'That is too late for a block. `poster-node status` on each prover shows its proof times.',
 	});
 }

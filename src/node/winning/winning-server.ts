@@ -1,6 +1,6 @@
 /**
- * Answers members that need a winning PoSt: opens the sector, says how soon a proof could be made, proves. Only for miners
- * that the roster gives both sides, within a budget for each member and miner; nobody here signs anything.
+ * Serves peers' WinningPoSt requests: vanilla proofs, time estimates and SNARKs. The roster must assign the miner to
+ * both nodes, and requests are rate limited.
  */
 import {
 	decodeWinningAsk,
@@ -23,11 +23,11 @@ import type { WinningProver } from './winning-prover.ts';
 export interface WinningServerParts {
 	/** Undefined without the storage role. */
 	readonly local: LocalSectors | undefined;
-	/** Undefined where no winning parameters are. */
+	/** Undefined without WinningPoSt parameters. */
 	readonly prover: WinningProver | undefined;
-	/** For each member and miner. */
+	/** Rate limit per peer and miner. */
 	readonly budget: EpochBudget;
-	/** Whether this node works for the miner, and the roster lets the member do so. */
+	/** Whether both this node and the peer serve the miner. */
 	readonly serves: (peer: NodeId, miner: ActorId) => boolean;
 	readonly clock: Clock;
 	readonly metrics: Metrics;
@@ -63,9 +63,9 @@ export class WinningServer {
 	async #answer(peer: NodeId, ask: WinningAsk, signal: AbortSignal): Promise<Uint8Array | number> {
 		const { local, prover, serves, budget, clock } = this.#parts;
 		const miner = ask.kind === 'offer' ? ask.miner : ask.challenge.miner;
-		if (!serves(peer, miner)) throw refused('winning-not-served', 'this node does not do that for the member');
+		if (!serves(peer, miner)) throw refused('winning-not-served', 'this node does not serve that miner for the peer');
 		if (ask.kind === 'offer') return present(prover).offer(ask.proofType);
-		if (!budget.take(`${ask.kind} ${peer} ${miner}`)) throw refused('winning-budget', 'that was asked too often');
+		if (!budget.take(`${ask.kind} ${peer} ${miner}`)) throw refused('winning-budget', 'too many requests in one epoch');
 		if (ask.kind === 'prove') return present(prover).prove(ask.challenge, ask.vanilla, signal);
 		return openSector(local, ask.challenge, clock, signal);
 	}
@@ -76,8 +76,8 @@ export class WinningServer {
 }
 
 /**
- * The own disk's vanilla proof. A disk that does not answer may only be waking up: it is asked again until the signal ends.
- * Rejects `winning-not-here` with the worker's reason, or the signal's.
+ * Generates a local sector's vanilla proof. Retries an unavailable disk until the signal aborts, because it may be
+ * spinning up. Rejects with `winning-not-here` or the signal's reason.
  */
 export async function openSector(
 	local: LocalSectors | undefined,
@@ -85,24 +85,26 @@ export async function openSector(
 	clock: Clock,
 	signal: AbortSignal,
 ): Promise<Uint8Array> {
-	if (local === undefined) throw refused('winning-not-here', 'this node holds no sectors');
+	if (local === undefined) throw refused('winning-not-here', 'this node has no storage role');
 	for (;;) {
 		const groups = await Array.fromAsync(local.open({ proofType, miner, randomness, sectors: [sector] }, signal));
 		const record = groups.flat()[0];
 		assert(record !== undefined, 'each sector is answered');
 		if ('proof' in record) return record.proof;
 		if (record.failure !== 'unavailable') {
-			throw refused('winning-not-here', `the sector cannot be opened: ${record.failure}`);
+			throw refused('winning-not-here', `cannot generate the vanilla proof: ${record.failure}`);
 		}
 		await clock.sleep(limits.winningReopenMs, signal);
 	}
 }
 
 function present(prover: WinningProver | undefined): WinningProver {
-	if (prover === undefined) throw refused('winning-no-params', 'this node proves no winning PoSt');
+	if (prover === undefined) throw refused('winning-no-params', 'this node has no WinningPoSt prover');
 	return prover;
 }
 
 function refused(code: string, message: string): PosterError {
-	return new PosterError(code, message, { advice: 'See docs/winning-post.md: roster, [winning] section, disks.' });
+	return new PosterError(code, message, {
+		advice: 'Check the roster, the [winning] section and the disks (docs/winning-post.md).',
+	});
 }

@@ -1,4 +1,4 @@
-/** The provers of this program ([prover] slots): which processes run, with which arguments, and the slots that they make. */
+/** The worker processes and slots for `[prover] slots`. */
 import { availableParallelism } from 'node:os';
 import { GpuDevice } from '../../adapters/native/gpu-device.ts';
 import type { NativeComponents } from '../../adapters/native/native-child.ts';
@@ -15,14 +15,14 @@ export interface NativeCommands {
 	readonly command: readonly string[];
 	/** The same for GPU slots. @default command */
 	readonly gpuCommand?: readonly string[] | undefined;
-	/** Folder of our own prover, unless the config names another. */
+	/** Default folder for self-test records. */
 	readonly decoded: string;
 }
 
 export interface OwnProver {
 	readonly config: ProverSlotConfig;
 	readonly first: NativeProverSlot;
-	/** The first one, and the spare one of a GPU. */
+	/** The main slot and, for a GPU, the spare slot. */
 	readonly slots: readonly ProverSlot[];
 }
 
@@ -59,12 +59,12 @@ export function multiplesArguments({ proofs: { multiplesBytes } }: Pick<Config, 
 	return multiplesBytes === 0 ? [] : ['--multiples', String(multiplesBytes)];
 }
 
-/** What the native worker is told of parameters and keys. */
+/** The worker's arguments for parameters and keys. */
 export function keyArguments({ proofs: { params, testParameters } }: Pick<Config, 'proofs'>): readonly string[] {
 	return testParameters === undefined ? ['--params', params] : ['--params', testParameters, '--test-params'];
 }
 
-/** Where our own prover has its decoded parameters and the records of its self-tests. */
+/** The folder of the self-test records. */
 export function decodedFolder({ config, decoded }: Pick<NativeCommands, 'config' | 'decoded'>): string {
 	return config.proofs.decoded ?? decoded;
 }
@@ -73,20 +73,20 @@ export function slotName({ kind, device }: ProverSlotConfig, index: number): str
 	return device === undefined ? `${kind}-${index}` : `${kind}-${index}-device-${device}`;
 }
 
-/** Of one entry of the config: its slot, and the spare one of a GPU on which our prover may go before the kernels. */
+/** The slot names of one config entry, including a GPU's spare slot. */
 export function slotNames(config: Pick<Config, 'proofs'>, slot: ProverSlotConfig, index: number): readonly string[] {
 	const name = slotName(slot, index);
 	return hasSpare(config, slot) ? [name, `${name}-ahead`] : [name];
 }
 
-/** The library alone would only let the next job wait. */
+/** Only the own engine can synthesize the next job while the GPU is busy. */
 export function hasSpare({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: ProverSlotConfig): boolean {
 	return kind === 'gpu' && worker === undefined && proofs.engine !== 'stock';
 }
 
-/** One process sees one device: the driver hides the others from it. */
+/** Restricts a worker to its own device. */
 export function deviceEnv({ kind, device }: Pick<ProverSlotConfig, 'kind' | 'device'>): Record<string, string> {
 	if (kind === 'cpu') return { BELLMAN_NO_GPU: '1' };
-	// In the order that nvidia-smi shows; the driver's own puts the fastest first.
+	// Number devices as nvidia-smi does. By default, CUDA puts the fastest first.
 	return { CUDA_DEVICE_ORDER: 'PCI_BUS_ID', ...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device) }) };
 }

@@ -1,4 +1,4 @@
-/** The external provers (docs/prover-protocol.md): which processes run, and the slots that they make. */
+/** The processes and slots of external provers (docs/prover-protocol.md). */
 import { basename } from 'node:path';
 import { DAMOCLES_LINES } from '../../adapters/native/damocles-lines.ts';
 import { damoclesDialect } from '../../adapters/native/damocles-prover.ts';
@@ -19,8 +19,8 @@ export type OpenChild = (
 ) => NativeChild;
 
 /**
- * The slots of one entry, `concurrency` of them. A prover of frames is one process that takes as many jobs at a time; of
- * a Damocles prover each slot has its own, since only its death ends a proof that is not wanted any more.
+ * Creates `concurrency` slots for one entry. With the frame protocol they share a process. Each Damocles slot has its
+ * own, because cancelling a proof means killing the process.
  */
 export function externalSlots(
 	entry: ExternalProverConfig,
@@ -50,7 +50,7 @@ export function externalSlots(
 	});
 }
 
-/** As they stand in records, claims and logs. */
+/** The names used in records, claims and logs. */
 export function externalSlotNames({ bin, concurrency }: ExternalProverConfig, index: number): readonly string[] {
 	const name = `external-${index}-${basename(bin).slice(0, 32)}`;
 	return Array.from({ length: concurrency }, (_, k) => (concurrency === 1 ? name : `${name}-${k}`));

@@ -1,4 +1,4 @@
-/** The files by which a sealing process and the proofs of a GPU slot take turns: the proving library creates them in `lock_dir`. */
+/** Checks bellperson's lock files in `lock_dir`, through which a GPU slot and a sealing process share a GPU. */
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
@@ -7,8 +7,8 @@ import type { Config } from '../config/config.ts';
 const LOCKS = ['bellman.priority.lock', 'bellman.gpu.lock'];
 
 /**
- * Rejects `config-locks` when one cannot be opened as the library does: each proof would fail at it. Looking at modes would not
- * tell, where the kernel refuses to create what another user has in a shared folder.
+ * Rejects with `config-locks` if a lock file cannot be opened, since every proof would then fail. File modes are not
+ * enough to tell: the kernel may refuse O_CREAT on another user's file in a shared directory.
  */
 export async function checkGpuLocks({ prover }: Pick<Config, 'prover'>): Promise<void> {
 	for (const { kind, lockDir } of prover?.slots ?? []) {
@@ -23,7 +23,7 @@ async function openOnce(path: string, folder: string): Promise<void> {
 	} catch (error) {
 		throw new PosterError('config-locks', `[prover] lock_dir: ${path} cannot be written`, {
 			cause: error,
-			advice: `The users of this node and of the sealing process both have to write it; a systemd unit needs ReadWritePaths=${folder}`,
+			advice: `Both this node and the sealing process need write access. A systemd unit needs ReadWritePaths=${folder}`,
 			meta: { option: '[prover] lock_dir', path },
 		});
 	}

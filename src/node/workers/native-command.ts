@@ -1,4 +1,4 @@
-/** Which programs are the native worker: of the config, of the environment, or built from the sources of this package. */
+/** Finds the native worker: from the config, from the environment, or by building it. */
 import { resolve } from 'node:path';
 import { defaultCacheDir, ensureNative } from '../../adapters/native/build.ts';
 import type { NodeLog } from '../../adapters/observe/log.ts';
@@ -7,7 +7,7 @@ import { makeFolder } from '../home/files.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
 
-/** A node that only carries messages verifies nothing, and needs no worker and no keys. */
+/** A relay-only node needs no worker and no keys. */
 export function verifies(config: Config): boolean {
 	return configuredRoles(config).length > 0 || config.winning !== undefined;
 }

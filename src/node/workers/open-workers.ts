@@ -1,4 +1,4 @@
-/** Starts the workers of a node when the machine has what they need, and asks them what they can prove and verify. */
+/** Starts a node's workers, checks the machine's resources, and finds the proof types that it can prove and verify. */
 import { join } from 'node:path';
 import type { NodeLog } from '../../adapters/observe/log.ts';
 import type { Roster } from '../../domain/roster.ts';
@@ -46,7 +46,7 @@ export async function openWorkers(
 	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(workers.slots, wanted, machine);
 	if (slots.length < workers.slots.length) {
-		log.info({}, 'there is no memory for a GPU to have its next proof prepared meanwhile');
+		log.info({}, 'not enough memory for spare GPU slots: synthesis will not overlap with proving');
 	}
 	return { workers: { ...workers, slots }, ...keys, winningTypes };
 }

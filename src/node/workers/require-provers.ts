@@ -1,4 +1,4 @@
-/** Waits for the provers of a node to start, so that one that cannot prove is known before its first job. */
+/** Waits for a node's provers to start, so that a broken one is reported before its first job. */
 import type { NativeComponents } from '../../adapters/native/native-child.ts';
 import type { NativeProverSlot } from '../../adapters/native/prover.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -8,16 +8,16 @@ import type { OwnProver } from './builtin-provers.ts';
 
 export interface StartedProvers {
 	readonly own: readonly OwnProver[];
-	/** These, and own slots with a program of somebody else, are started and not waited for. */
+	/** Third-party programs are started but not awaited. */
 	readonly external: readonly NativeProverSlot[];
-	/** If it is our own program. */
+	/** Set only for the built-in worker. */
 	readonly winning: NativeProverSlot | undefined;
-	/** To prove is all that the node is for. */
-	readonly isAll: boolean;
+	/** The node has no storage or chain role. */
+	readonly isProverOnly: boolean;
 }
 
 export async function requireProvers(
-	{ own, external, winning, isAll }: StartedProvers,
+	{ own, external, winning, isProverOnly }: StartedProvers,
 	{ clock, log }: NativeComponents,
 ): Promise<void> {
 	const [foreign, ours] = [own.filter(isForeign), own.filter((prover) => !isForeign(prover))];
@@ -27,22 +27,22 @@ export async function requireProvers(
 	if (winning !== undefined) required.push(requireStart(winning, clock));
 	for (const slot of [...foreign.map(({ first }) => first), ...external]) startForeign(slot);
 	const lost = (await Promise.all(required)).filter((error) => error !== undefined);
-	// A device that is gone takes the others of the machine, its storage and its full node from nobody.
-	if (lost[0] !== undefined && isAll && lost.length === own.length + external.length) throw lost[0];
-	for (const error of lost) log.error({ error }, 'a GPU is not there: its slot goes out of service until it is');
+	// A missing GPU stops the node only if it has no other slot or role.
+	if (lost[0] !== undefined && isProverOnly && lost.length === own.length + external.length) throw lost[0];
+	for (const error of lost) log.error({ error }, 'GPU not found: its slot is out of service until the GPU is back');
 }
 
 function isForeign({ config }: OwnProver): boolean {
 	return config.worker !== undefined;
 }
 
-/** What ends it in another way may be over in a moment: it is started again. */
+/** Only rejected arguments are fatal. Other failures may be temporary, and the worker is restarted. */
 async function requireStart(slot: NativeProverSlot, clock: Clock): Promise<undefined> {
 	const patience = new AbortController();
 	const cancel = clock.after(limits.nativeRefusalMs, () =>
 		patience.abort(
-			new PosterError('native-start-timeout', `the worker of ${slot.name} is not waited for any longer`, {
-				advice: 'The node starts without it: its own lines in the log say why it is not ready.',
+			new PosterError('native-start-timeout', `the worker of ${slot.name} is not ready yet`, {
+				advice: 'The node starts without it. See its stderr lines in the log.',
 			}),
 		),
 	);
@@ -55,12 +55,12 @@ async function requireStart(slot: NativeProverSlot, clock: Clock): Promise<undef
 	}
 }
 
-/** A failure is in the log, and puts the slot out of service when it repeats. */
+/** A failure is logged, and repeated failures take the slot out of service. */
 function startForeign(slot: NativeProverSlot): void {
 	slot.gpus().catch(() => undefined);
 }
 
-/** Resolves to what is wrong with a slot whose worker finds no device, or dies or hangs over its driver. */
+/** Returns the error if the worker finds no GPU, crashes or hangs during start-up. */
 async function findGpu(slot: NativeProverSlot): Promise<PosterError | undefined> {
 	try {
 		if ((await slot.gpus()).length > 0) return undefined;
@@ -68,13 +68,9 @@ async function findGpu(slot: NativeProverSlot): Promise<PosterError | undefined>
 		if (!isPosterError(error) || error.code === 'native-refused') throw error;
 		return error;
 	}
-	return new PosterError(
-		'prover-no-gpu',
-		`the slot ${slot.name} is a GPU, and its native worker would prove on the CPU`,
-		{
-			advice:
-				'The driver shows it no device, or it is built without GPU support: see nvidia-smi, `device` of the slot and [native] gpu_worker, or use CPU slots.',
-			meta: { slot: slot.name },
-		},
-	);
+	return new PosterError('prover-no-gpu', `the slot ${slot.name} is configured as a GPU, but its worker found none`, {
+		advice:
+			'Check nvidia-smi, the `device` of the slot, and that [native] gpu_worker is a CUDA build. Or use CPU slots.',
+		meta: { slot: slot.name },
+	});
 }

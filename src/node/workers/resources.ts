@@ -1,6 +1,5 @@
 /**
- * Refuses at start what cannot work: fewer open files than the mesh needs connections, less memory than the slots need
- * for their proofs. Found out in the middle of a deadline it would cost the proof.
+ * Checks memory, cores and the open file limit at start-up, so that a shortage does not first show during a deadline.
  */
 import { readFile } from 'node:fs/promises';
 import { totalmem } from 'node:os';
@@ -17,11 +16,11 @@ import { bytesText } from '../runtime/bytes-text.ts';
 import { hasSpare, slotName } from './builtin-provers.ts';
 
 export interface Machine {
-	/** Most files that this process may have open; undefined where the system does not tell. */
+	/** The open file limit, if known. */
 	readonly openFiles: number | undefined;
-	/** Of the machine, or of the control group that this process lives in. */
+	/** Total memory, or the cgroup's limit if that is lower. */
 	readonly memoryBytes: number;
-	/** Absent where the system does not tell. */
+	/** The usable cores, if known. */
 	readonly cores?: ReadonlySet<number> | undefined;
 }
 
@@ -31,11 +30,11 @@ export interface Wanted {
 	readonly members: number;
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
-	/** What this node proves of winning PoSt, one at a time. @default nothing */
+	/** WinningPoSt types that this node proves, one at a time. @default none */
 	readonly winning?: readonly PoStProofType[];
 }
 
-/** Constraints of a circuit, which the memory of its proof grows with. */
+/** Constraints per circuit. Memory use is proportional to them. */
 const CONSTRAINTS: ReadonlyMap<PoStProofType, number> = new Map([
 	[0, 90_750],
 	[1, 230_670],
@@ -49,8 +48,8 @@ const CONSTRAINTS: ReadonlyMap<PoStProofType, number> = new Map([
 	[14, 129_887_900],
 ]);
 /**
- * Beside the mapped parameters, which the system may drop: measured on a proof of 2,090,305 constraints, whose peak was
- * 2.51 GiB with 0.93 GiB of parameters. A 32 GiB partition follows from it: 100 GB.
+ * Excludes the mapped parameters, which the kernel can evict. Measured: 2,090,305 constraints peaked at 2.51 GiB with
+ * 0.93 GiB of parameters. That extrapolates to 100 GB for a 32 GiB partition.
  */
 const STOCK_BYTES_PER_CONSTRAINT = 800;
 /** The own engine peaks during its FFTs: two vectors and the twiddle factors, 11 GB for a 32 GiB partition. */
@@ -59,10 +58,10 @@ const STREAMING_BYTES_PER_CONSTRAINT = 88;
 const STREAMING_BASE_BYTES = 1e9;
 /** The decoded points that the own engine needs: 52 GB for a 32 GiB partition. */
 const RESIDENT_BYTES_PER_CONSTRAINT = 420;
-/** A proof that waits for its GPU: three words of 32 bytes a row, to the next power of two, and one a variable. */
+/** A witness that waits for its GPU: three 32-byte values per domain element and one per variable. */
 const SYNTHESIS_BYTES_PER_CONSTRAINT = 136;
 const CORES = '/sys/devices/system/cpu/online';
-/** Cores of a container, where it was given some. */
+/** The cgroup's cpuset, if there is one. */
 const CONTAINER_CORES = '/sys/fs/cgroup/cpuset.cpus.effective';
 /** Store, control API, logs and the pipes of the workers. */
 const OWN_FILES = 256;
@@ -82,22 +81,17 @@ export function checkResources(wanted: Wanted, machine: Machine): MemoryMode {
 }
 
 /**
- * Throws `prover-cores`. The system would take the cores of a list that are there, and as many threads as the list names
- * would share them: asked before any worker is started.
+ * Throws `prover-cores`. taskset ignores missing cores, so the slot would silently run too many threads on the rest.
  */
 export function checkCores(config: Pick<Config, 'prover'>, { cores }: Machine): void {
 	if (cores === undefined) return;
 	for (const { cpus } of [...(config.prover?.slots ?? []), ...(config.prover?.external ?? [])]) {
 		const missing = cpus === undefined ? [] : [...coreList(cpus)].filter((core) => !cores.has(core));
 		if (missing.length === 0) continue;
-		throw new PosterError(
-			'prover-cores',
-			`cpus = "${cpus}" names cores that are not there: ${missing[0]} is the first`,
-			{
-				advice: `${cores.size} cores may be used here: \`cat ${CORES}\`, and in a container \`cat ${CONTAINER_CORES}\`, list them. Correct cpus of that slot, or leave it out.`,
-				meta: { missing: missing.length, cores: cores.size },
-			},
-		);
+		throw new PosterError('prover-cores', `cpus = "${cpus}" includes core ${missing[0]}, which is not available`, {
+			advice: `${cores.size} cores may be used here: \`cat ${CORES}\`, and in a container \`cat ${CONTAINER_CORES}\`, list them. Correct cpus of that slot, or leave it out.`,
+			meta: { missing: missing.length, cores: cores.size },
+		});
 	}
 }
 
@@ -112,7 +106,7 @@ function checkOpenFiles({ config, members }: Wanted, { openFiles }: Machine): vo
 	});
 }
 
-/** The slots without the spare ones of GPUs, unless there is memory for all of them. */
+/** Drops the GPUs' spare slots unless there is memory for all of them. */
 export function slotsInMemory(slots: readonly ProverSlot[], wanted: Wanted, machine: Machine): readonly ProverSlot[] {
 	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpares(wanted, machine));
 }
@@ -174,7 +168,7 @@ function ownSlots({ config, proofTypes, slotFilters }: Wanted) {
 	});
 }
 
-/** Winning types of the native worker, which proves them on the processors. */
+/** WinningPoSt types of the built-in worker, which proves them on the CPU. */
 function ownWinning({ config, winning = [] }: Wanted): readonly PoStProofType[] {
 	return config.winning?.worker === undefined ? winning : [];
 }

@@ -1,4 +1,4 @@
-/** The native children of one node: which modes run, with which arguments, in whose scratch folder. */
+/** Creates the worker processes that a node's roles need. */
 import { join } from 'node:path';
 import { NativeChecker } from '../../adapters/native/checker.ts';
 import { NativeChild, type NativeComponents } from '../../adapters/native/native-child.ts';
@@ -20,19 +20,18 @@ export interface Workers {
 	readonly verifier: Verifier;
 	/** Empty without the prover role. */
 	readonly slots: readonly ProverSlot[];
-	/** Makes winning proofs, a process of its own; undefined without [prover] and [winning]. */
+	/** The separate WinningPoSt worker. It needs both [prover] and [winning]. */
 	readonly winning: ProverSlot | undefined;
-	/** The job that slots are measured with; its spool is the caller's. Rejects `sample-failed`. */
+	/** Creates a benchmark job. The caller removes its spool file. Rejects with `sample-failed`. */
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
-	/** Undefined without what takes sectors from others: prover, submitter, winning PoSt. Starts with its first use. */
+	/** Checks vanilla proofs from peers for the prover, the submitter and WinningPoSt. Starts on first use. */
 	readonly checker: VanillaChecker | undefined;
 	/** Undefined without the storage role. */
 	readonly source: VanillaSource | undefined;
 	/**
-	 * Rejects `native-refused` when the native worker does not know what this version starts its provers with: they would
-	 * be restarted for ever. Rejects `prover-no-gpu`, or as their workers end, when every slot is said to be a GPU, none has
-	 * one, and the node is there for nothing else: on the CPU it would prove so slowly that deadlines are missed. A slot with a program of its own is that program's matter: it is
-	 * started and not waited for, so that one that cannot start is known before its first job.
+	 * Waits for the built-in provers. Rejects with `native-refused` if a worker rejects its arguments, because restarts
+	 * cannot fix that. Rejects with `prover-no-gpu` or the worker's error if the node has only GPU slots, none works, and
+	 * it has no storage or chain role.
 	 */
 	requireProvers(): Promise<void>;
 	/** Applies to all later proofs in built-in CPU slots. */
@@ -77,8 +76,8 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		checker,
 		source,
 		requireProvers: () => {
-			const isAll = storage === undefined && chain === undefined;
-			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isAll }, components);
+			const isProverOnly = storage === undefined && chain === undefined;
+			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
 		},
 		setMemoryMode: (memory) => {
 			for (const { config: slot, first } of own) {
@@ -139,14 +138,14 @@ function openSource(
 
 type Command = readonly [string, ...string[]];
 
-/** `taskset` becomes the command itself, so that its process id is the worker's. */
+/** `taskset` execs the command, so the process id is the worker's. */
 function bound(line: Command, cpus: string | undefined): Command {
 	return cpus === undefined ? line : ['taskset', '-c', cpus, ...line];
 }
 
 /**
- * Own slots weigh 1; of equal weights they go first, and spare ones last: every device has a job before one has its next.
- * The core takes free slots in this order.
+ * Orders slots as the core should fill them. Built-in slots have weight 1 and win ties. Spare slots lose ties, so that
+ * every device gets a job before any gets a second.
  */
 function byWeight(
 	own: readonly ProverSlot[],

@@ -1,4 +1,4 @@
-/** Who hangs and who has work is told apart by what Linux counts. */
+/** Linux's process counters distinguish idle from busy workers. */
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,7 +8,7 @@ import { activityOf } from '../../../../src/adapters/native/activity.ts';
 const children: ChildProcess[] = [];
 after(() => children.forEach((child) => void child.kill('SIGKILL')));
 
-/** Says a line when it has begun. */
+/** Prints a line once it has started. */
 async function program(script: string): Promise<number> {
 	const child = spawn(process.execPath, ['-e', script]);
 	children.push(child);
@@ -17,7 +17,7 @@ async function program(script: string): Promise<number> {
 	return child.pid;
 }
 
-test('one that sleeps has done nothing the next time, one that works has', {
+test('the counters stay equal only for an idle process', {
 	skip: process.platform !== 'linux',
 }, async () => {
 	const sleeping = await program('console.log(1); setTimeout(() => {}, 1e9)');

@@ -19,7 +19,7 @@ async function endless(t: TestContext, name: string): Promise<EndlessProgram & {
 	return { ...program, root };
 }
 
-test('a build that is told to end ends at once, its compilers with it', async (t) => {
+test('aborting a build kills cargo and its compilers', async (t) => {
 	const { root, bin, pids } = await endless(t, 'cargo');
 	await writeFile(join(root, 'Cargo.lock'), '');
 	const path = process.env['PATH'];
@@ -50,7 +50,7 @@ test('a build for GPUs without nvcc is refused before anything is compiled', asy
 	assert.deepEqual(await pids(), []);
 });
 
-test('a one-shot command that is told to end ends at once', async (t) => {
+test('aborting a one-shot command kills it', async (t) => {
 	const { path, pids } = await endless(t, 'poster-native');
 	const ending = new AbortController();
 	const reason = new Error('told');

@@ -1,4 +1,4 @@
-/** Provers of other people behind a slot: one that speaks our frames, and one that speaks Damocles' lines. */
+/** External provers with the frame protocol and the Damocles protocol. */
 import assert from 'node:assert/strict';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -63,7 +63,7 @@ proverCompliance('example prover', async () => ({
 	job,
 }));
 
-test('slots that share a prover prove at the same time, and one that is given up as hanging leaves the other alone', async (t) => {
+test('slots of one prover run concurrently, and aborting a hung job spares the other', async (t) => {
 	await patiently('one is cancelled while both run', async (ms) => {
 		const shared = child('example-prover.ts', [String(ms)]);
 		const [first, second] = ['a', 'b'].map((name) => new NativeProverSlot(name, shared, systemClock, FOREIGN_DIALECT));
@@ -91,7 +91,7 @@ test('slots that share a prover prove at the same time, and one that is given up
 	});
 });
 
-test('a shared TMPDIR is the one that was named: lock files of other programs count', async (t) => {
+test('an external prover gets the configured TMPDIR', async (t) => {
 	const worker = child('native-worker.ts', ['echo'], { tmpDir: '/tmp' });
 	t.after(() => worker.close());
 	assert.equal((await worker.request({ type: 'ask' }, new Uint8Array(0))).header['tmp'], '/tmp');
@@ -114,7 +114,7 @@ for (const behaviour of ['array', 'base64']) {
 	});
 }
 
-test('sectors that lie elsewhere are told before the Damocles prover is asked', async (t) => {
+test('a job with remote sectors fails before it reaches a Damocles prover', async (t) => {
 	const { slot } = damocles(t, 'array', [join(root, 'nowhere')]);
 	await assert.rejects(slot.prove(job, ignore, never), (error) => {
 		assert.ok(isPosterError(error, 'prover-failed'));
@@ -123,7 +123,7 @@ test('sectors that lie elsewhere are told before the Damocles prover is asked', 
 	});
 });
 
-test('a proof whose files are looked for on a mount that hangs can be given up', async (t) => {
+test('a job can be cancelled while its file lookup hangs', async (t) => {
 	const asked = Promise.withResolvers<void>();
 	const request = (): Promise<never> => {
 		asked.resolve();
@@ -131,7 +131,7 @@ test('a proof whose files are looked for on a mount that hangs can be given up',
 	};
 	const worker = child('example-prover.ts', []);
 	t.after(() => worker.close());
-	const slot = new NativeProverSlot('external-0', worker, systemClock, { request, leaves: 'none' });
+	const slot = new NativeProverSlot('external-0', worker, systemClock, { request, cancels: 'none' });
 	const stop = new AbortController();
 	const proven = slot.prove(job, ignore, stop.signal);
 	await asked.promise;
@@ -157,16 +157,16 @@ test('faults and errors of a Damocles prover cost the job, not the process', asy
 	}
 });
 
-test('two proofs for one partition are not chosen from', async (t) => {
+test('a response with two proofs is rejected', async (t) => {
 	const { slot } = damocles(t, 'two-proofs');
 	await assert.rejects(slot.prove(job, ignore, never), { code: 'prover-crashed' });
 });
 
-test('a Damocles prover that is to leave a proof is ended, and stays in service', { timeout: 120_000 }, async (t) => {
+test('cancelling kills a Damocles prover but keeps its slot in service', { timeout: 120_000 }, async (t) => {
 	const { process } = damocles(t, 'hangs');
 	const dialect = damoclesDialect([storage]);
 	const request = await dialect.request(job);
-	// The files are found at once: it has the proof when it is told to leave it.
+	// The file lookup is immediate, so the prover has the job before the cancel.
 	const slot = new NativeProverSlot('external-0', process, systemClock, { ...dialect, request: async () => request });
 	slot.watch((inService) => assert.ok(inService, 'it went out of service'));
 	for (let i = 0; i < 3; i++) {
@@ -180,7 +180,7 @@ test('a Damocles prover that is to leave a proof is ended, and stays in service'
 	}
 });
 
-test('whoever does not say the word, or says it too late, is not used', async (t) => {
+test('a prover with a wrong or late ready line is not used', async (t) => {
 	const chatty = damocles(t, 'chatty');
 	await assert.rejects(chatty.slot.prove(job, ignore, never), (error) => {
 		assert.ok(isPosterError(error, 'prover-unavailable'));
@@ -194,7 +194,7 @@ test('whoever does not say the word, or says it too late, is not used', async (t
 	});
 });
 
-test('a line without an end is not waited for', () => {
+test('an overlong line is rejected', () => {
 	const decoder = DAMOCLES_LINES.decoder();
 	assert.throws(() => [...decoder.push(Buffer.alloc(limits.externalLineBytes + 1, 'x'))], { code: 'native-protocol' });
 	const byBytes = DAMOCLES_LINES.decoder();

@@ -66,7 +66,7 @@ for (const [what, bytes] of [
 	});
 }
 
-test('what is sent keeps the bounds of the protocol', () => {
+test('outgoing frames respect the size limits', () => {
 	assert.throws(() => frameHead({ type: 'x', text: 'y'.repeat(limits.nativeHeaderBytes) }, 0), {
 		code: 'native-protocol',
 	});

@@ -1,7 +1,4 @@
-/**
- * A device that fails again and again is left alone for a while; a job's own failures do not count against it, and nobody
- * is blamed for a worker that another job ended.
- */
+/** Which failures count against a GPU, and which against a job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
@@ -30,12 +27,12 @@ const exited = (exitCode: number | null): PosterError =>
 	});
 const crash = exited(null);
 
-/** What follows from an end has followed. */
+/** Waits for pending callbacks. */
 const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 class Slot implements ProverSlot {
 	readonly name: string;
-	/** Jobs in it, each with its end. */
+	/** The running jobs. */
 	readonly jobs: PromiseWithResolvers<ProofMade>[] = [];
 	started = 0;
 	changed: Parameters<ProverSlot['watch']>[0] = ignore;
@@ -61,7 +58,7 @@ class Slot implements ProverSlot {
 	async close(): Promise<void> {}
 }
 
-/** One slot: its next outcomes, and what it told. */
+/** One slot with scripted outcomes and recorded state changes. */
 function alone() {
 	const clock = new ManualClock();
 	const inner = new Slot('gpu-0');
@@ -87,7 +84,7 @@ test('repeated faults of a device take it out of service, and it gets another tr
 	assert.deepEqual(told, [false]);
 	clock.advance(1);
 	assert.deepEqual(told, [false, true]);
-	// It has to prove itself first.
+	// One more fault takes it out of service again.
 	await run(fallback);
 	assert.deepEqual(told, [false, true, false]);
 	clock.advance(limits.gpuDemotedMs);
@@ -96,14 +93,14 @@ test('repeated faults of a device take it out of service, and it gets another tr
 	assert.deepEqual(told, [false, true, false, true]);
 });
 
-test('a proof between two faults clears them, and what is the job’s is no fault', async () => {
+test('a proof resets the fault count, and job errors do not count', async () => {
 	const { told, run } = alone();
 	const others = Array.from({ length: limits.gpuFaults }, () => [badJob, cancelled]).flat();
 	for (const outcome of [fallback, fallback, undefined, fallback, fallback, ...others]) await run(outcome);
 	assert.deepEqual(told, []);
 });
 
-test('a worker that is gone as well comes back only when both are well', async () => {
+test('a slot returns to service only when both GPU and worker are healthy', async () => {
 	const { clock, inner, told, run } = alone();
 	for (const fault of [crash, crash, crash]) await run(fault);
 	inner.changed(false, crash);
@@ -130,20 +127,20 @@ function pair() {
 	return { clock, a, b, first, spare, told, prove, run };
 }
 
-test('the spare slot is of use while the newest proof is our prover’s, and nothing is wrong while it is not', async () => {
+test('the spare slot is in service only after a proof by the own engine, and raises no alarm', async () => {
 	const { told, first, spare, run } = pair();
 	assert.deepEqual([first.spareOf, spare.spareOf], [undefined, 'gpu-0']);
 	assert.deepEqual(told, [['gpu-0-ahead', false, undefined]]);
 	await run('stock', false);
 	await run('own', false);
-	// That one was to be the library's.
+	// That job was forced to the stock engine.
 	await run('stock', true);
 	assert.deepEqual(told.slice(1), [['gpu-0-ahead', true, undefined]]);
 	await run('stock', false);
 	assert.deepEqual(told.slice(2), [['gpu-0-ahead', false, undefined]]);
 });
 
-test('our prover is trusted by proof type: one type that the library still proves leaves the spare slot out, whatever the others do', async () => {
+test('one proof type on the stock engine keeps the spare slot out of service', async () => {
 	const { told, run } = pair();
 	told.length = 0;
 	await run('own', false, 10);
@@ -157,7 +154,7 @@ test('our prover is trusted by proof type: one type that the library still prove
 	assert.deepEqual(told.at(-1), ['gpu-0-ahead', true, undefined]);
 });
 
-test('a device that is out of service is so with both of its slots, and says why', async () => {
+test('a failed GPU takes both slots out of service, with the reason', async () => {
 	const { clock, a, told, first, prove, run } = pair();
 	await run('own', false);
 	told.length = 0;
@@ -189,7 +186,7 @@ for (const [what, theirs, end] of [
 		new PosterError('prover-crashed', 'gone', { cause: new PosterError('prover-cancelled', 'killed') }),
 	],
 ] as const) {
-	test(`a job whose worker ended because the other one ${what} is proven again, alone, and nobody hears of it`, async () => {
+	test(`a job is silently retried alone when the other job ${what}`, async () => {
 		const { a, b, first, spare, prove } = pair();
 		const left = prove(first);
 		const lost = prove(spare);
@@ -210,7 +207,7 @@ for (const [what, theirs, end] of [
 	});
 }
 
-test('the end of a worker for a job’s sake is no fault of the device, also where that job is over before', async () => {
+test('a deliberate worker exit is not a GPU fault, even after its job has ended', async () => {
 	const { a, b, told, first, spare, prove } = pair();
 	for (let n = 0; n < limits.gpuFaults; n++) {
 		const left = assert.rejects(prove(first), cancelled);
@@ -251,7 +248,7 @@ test('two that die together are proven again one after the other, and only the o
 	);
 });
 
-test('two deaths of both and one of a job are three faults', async () => {
+test('two shared crashes and one single crash count as three faults', async () => {
 	const { a, b, told, first, spare, prove } = pair();
 	for (let n = 0; n < 2; n++) {
 		const both = [assert.rejects(prove(first), badJob), assert.rejects(prove(spare), badJob)];

@@ -69,7 +69,7 @@ describe('a native child', { concurrency: 4 }, () => {
 	const SHARING = '/proc/sys/kernel/sched_autogroup_enabled';
 	const isShared = existsSync(SHARING) && readFileSync(SHARING, 'latin1').trim() === '1';
 	const sessions = { skip: isShared ? false : 'this system does not share by session' };
-	test('where the system shares by session, a child is a session with a share like any other', sessions, async (t) => {
+	test('a child gets its own session with the default autogroup weight', sessions, async (t) => {
 		const { native } = child(t, 'echo');
 		const { header } = await native.request({ type: 'ask' }, NOTHING);
 		const shareOf = (pid: number): string => readFileSync(`/proc/${pid}/autogroup`, 'latin1').trim();
@@ -112,7 +112,7 @@ describe('a native child', { concurrency: 4 }, () => {
 
 	const linux = { skip: process.platform !== 'linux' };
 	const stoppable = { isStoppable: true };
-	test('a child is stopped when it is ready, not before: it could outlive a node that is killed', linux, async (t) => {
+	test('a child is paused only once it is ready, so that it cannot outlive a killed node', linux, async (t) => {
 		const { native: starting } = child(t, 'never-ready', hurried(60_000), stoppable);
 		const unready = assert.rejects(starting.start(), { code: 'native-stopped' });
 		await until('it runs', () => starting.pid !== undefined);
@@ -150,7 +150,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		},
 	);
 
-	test('a child that may not be stopped is asked to pause, until the last who share it are done', async (t) => {
+	test('a child that cannot take SIGSTOP is paused by frame until all pauses end', async (t) => {
 		const { native } = child(t, 'pauses');
 		const heard = async (): Promise<unknown> => (await native.request({ type: 'ask' }, NOTHING)).header['heard'];
 		assert.deepEqual(await heard(), []);
@@ -166,7 +166,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		assert.deepEqual(await heard(), ['pause', 'resume']);
 	});
 
-	test('one that cannot pause goes on, and says so', async (t) => {
+	test('pause returns undefined for a child that cannot pause', async (t) => {
 		const { native } = child(t, 'echo');
 		await native.start();
 		assert.equal(native.pause(), undefined);
@@ -213,17 +213,17 @@ describe('a native child', { concurrency: 4 }, () => {
 		['refuses', 'native-fatal'],
 		['refuses-mutely', 'native-exited'],
 	] as const) {
-		test(`${behaviour}: of a program of somebody else it says nothing about our version`, async (t) => {
+		test(`${behaviour}: a third-party program is not reported as a version mismatch`, async (t) => {
 			const { native } = childOf(t, [process.execPath, WORKER, behaviour], systemClock, { isForeign: true });
 			await assert.rejects(native.start(), (error: PosterError) => {
 				assert.equal(error.code, code);
-				assert.doesNotMatch(error.advice ?? '', /native part|POSTER_NATIVE/);
+				assert.doesNotMatch(error.advice ?? '', /build:native|POSTER_NATIVE/);
 				return true;
 			});
 		});
 	}
 
-	test('what is wrong with a program of somebody else is not looked for in our own', async (t) => {
+	test('errors of a third-party program give no advice about poster-native', async (t) => {
 		const { native: none } = childOf(t, [join(root, 'none')], systemClock, { isForeign: true });
 		await assert.rejects(none.start(), { code: 'native-spawn', advice: /`worker` or `bin`/ });
 		const { native: other } = childOf(t, [process.execPath, WORKER, 'no-ready'], systemClock, { isForeign: true });
@@ -232,7 +232,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		await assert.rejects(garbage.start(), { code: 'native-protocol', advice: /prover-protocol/ });
 	});
 
-	test('a command that does not exist is told as such', async (t) => {
+	test('a missing command is reported', async (t) => {
 		const { native } = childOf(t, [join(root, 'none')]);
 		await assert.rejects(native.start(), (error: PosterError) => {
 			assert.equal(error.code, 'native-spawn');
@@ -241,7 +241,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		});
 	});
 
-	test('the pauses between starts double up to their bound', async (t) => {
+	test('the restart backoff doubles up to its limit', async (t) => {
 		const pauses: number[] = [];
 		const enough = Promise.withResolvers<void>();
 		const clock = {
@@ -276,7 +276,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		assert.deepEqual(told, ['native-exited', true]);
 	});
 
-	test('a worker that stays out of service for another reason says so', async (t) => {
+	test('a new reason for being out of service is reported', async (t) => {
 		const marker = join(root, 'second-reason');
 		const line = `test -e ${marker} && exit 7; exit 1`;
 		const { native } = childOf(t, ['/bin/sh', '-c', line]);
@@ -292,7 +292,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		);
 	});
 
-	test('who watches a worker that is out of service already is told so: it may not have started with the node', async (t) => {
+	test('a late watcher learns at once that the worker is out of service', async (t) => {
 		const { native } = child(t, 'exit-at-start');
 		const out = Promise.withResolvers<void>();
 		native.watch(() => out.resolve());
@@ -316,7 +316,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		assert.deepEqual(told, []);
 	});
 
-	test('a job that the child gives up is told why, with advice; the child lives on', async (t) => {
+	test('a failed job gets the reason and advice, and the child keeps running', async (t) => {
 		const { native } = child(t, 'failed');
 		const { pid } = await native.start();
 		await assert.rejects(native.request({ type: 'ask', fail: 'no-key' }, NOTHING), (error: PosterError) => {
@@ -326,7 +326,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		assert.equal((await native.start())['pid'], pid);
 	});
 
-	test('a worker that owes an answer for too long is killed', async (t) => {
+	test('an unresponsive worker is killed', async (t) => {
 		const clock = { ...systemClock };
 		const { native } = child(t, 'mute', clock);
 		await native.start();

@@ -1,4 +1,4 @@
-/** One slot over one child: which prover made a proof, and how soon a dead or a silent prover is known. */
+/** A slot over one worker: engine reports, cancelling and crash detection. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -55,7 +55,7 @@ function slotOf(
 	return { slot: new NativeProverSlot('cpu-0', child, clock), child, log };
 }
 
-test('which prover made a proof is told, and why ours was given up', async (t) => {
+test('a proof reports its engine and any fallback alarm', async (t) => {
 	const phases: ProofPhase[] = [];
 	const own = await slotOf(t, 'proves-own', 'auto').slot.prove(job, (phase) => phases.push(phase), never);
 	assert.deepEqual([own.engine, own.alarm], ['own', undefined]);
@@ -70,7 +70,7 @@ test('which prover made a proof is told, and why ours was given up', async (t) =
 	assert.equal(asked.alarm, 'given up, asked for stock: true', 'the worker hears that the library is to make it');
 });
 
-test('a death is blamed on our prover only where it may have been at work', async (t) => {
+test('a crash is attributed to the own engine only if it may have been running', async (t) => {
 	for (const [engine, stock, ownEngine] of [
 		['auto', false, true],
 		['own', false, true],
@@ -86,7 +86,7 @@ test('a death is blamed on our prover only where it may have been at work', asyn
 	}
 });
 
-test('a killed prover is known by its exit, before any time has passed', async (t) => {
+test('a killed prover is detected at once by its exit', async (t) => {
 	const clock = new ManualClock();
 	const { slot, child } = slotOf(t, 'mute', 'auto', clock);
 	await child.start();
@@ -97,7 +97,7 @@ test('a killed prover is known by its exit, before any time has passed', async (
 	assert.equal(slot.deaths, 1, 'what it kept in memory is gone');
 });
 
-test('a killed prover whose pipes something else keeps open is known within a second', async (t) => {
+test('a killed prover is detected within a second even if its pipes stay open', async (t) => {
 	const clock = new ManualClock();
 	const { slot, child, log } = slotOf(t, 'parent', 'auto', clock);
 	await child.start();
@@ -114,7 +114,7 @@ test('a killed prover whose pipes something else keeps open is known within a se
 	await run;
 });
 
-test('what a prover started goes with it: it would hold on to the device', {
+test('a prover’s child processes are killed with it', {
 	skip: process.platform !== 'linux',
 }, async (t) => {
 	const script = `sleep 600 & echo "started $!" >&2; exec ${process.execPath} ${WORKER} mute auto`;
@@ -130,7 +130,7 @@ test('what a prover started goes with it: it would hold on to the device', {
 	await until('it is gone', async () => (await alive([pid])).length === 0);
 });
 
-test('a prover that does not hear of a cancel is ended, and the slot free, within a second', async (t) => {
+test('a prover that ignores a cancel is killed within a second', async (t) => {
 	const clock = new ManualClock();
 	const { slot, child } = slotOf(t, 'mute', 'auto', clock);
 	await child.start();
@@ -163,7 +163,7 @@ test('a worker outlives a job that it drops, but not one that hangs', async (t) 
 	assert.throws(() => process.kill(pid, 0), 'no process is left');
 });
 
-test('a worker that left its GPU and ends is given no other job', async (t) => {
+test('a worker that is exiting after a CPU fallback gets no new job', async (t) => {
 	const { slot } = slotOf(t, 'leaves-gpu');
 	const leaves = (error: unknown): boolean =>
 		isPosterError(error, 'prover-failed') && error.meta['code'] === 'gpu-fallback';
@@ -172,7 +172,7 @@ test('a worker that left its GPU and ends is given no other job', async (t) => {
 	await assert.rejects(slot.prove(job, ignore, never), leaves);
 });
 
-test('a worker that left its GPU and does not end is killed', async (t) => {
+test('a worker that does not exit after a CPU fallback is killed', async (t) => {
 	const clock = new ManualClock();
 	const { slot, child } = slotOf(t, 'leaves-gpu-and-stays', 'stock', clock);
 	await child.start();
@@ -185,11 +185,11 @@ test('a worker that left its GPU and does not end is killed', async (t) => {
 	assert.throws(() => process.kill(pid, 0), 'no process is left');
 });
 
-/** One letter, as the system tells it: T is stopped. */
+/** The process state from /proc. T means stopped. */
 const stateOf = async (pid: number): Promise<string | undefined> =>
 	/\) (\w)/.exec(await readFile(`/proc/${pid}/stat`, 'utf8'))?.[1];
 
-test('a prover stands still where it is and goes on, and one that stands still can be ended', async (t) => {
+test('a prover can be paused, resumed, and closed while paused', async (t) => {
 	const { slot, child } = slotOf(t, 'proves-own', 'auto');
 	await child.start();
 	const pid = child.pid ?? 0;

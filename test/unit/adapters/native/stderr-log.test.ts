@@ -6,7 +6,7 @@ import { logStderr } from '../../../../src/adapters/native/stderr-log.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 
-test('what the worker warns of is a warning, also where only warnings are logged', async () => {
+test('worker warnings are logged at level warn', async () => {
 	const log = memoryLog();
 	const stderr = Readable.from(['WARN vanilla: /x is no folder\nplain\nERR', 'OR a\nWARNING b\n']);
 	logStderr(stderr, log, systemClock);

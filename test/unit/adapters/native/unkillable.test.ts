@@ -1,4 +1,4 @@
-/** Workers that no signal ends, since the system does something for them that does not end: a disk or a driver hangs. */
+/** Workers that survive SIGKILL because a disk or driver is hung. */
 import assert from 'node:assert/strict';
 import { ChildProcess } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -50,7 +50,7 @@ async function hanging(t: TestContext, behaviour: string, isReplaceable: boolean
 	return { child, clock, release };
 }
 
-test('a worker that no signal ends is replaced: what waits is told, and the next job has one', async (t) => {
+test('an unkillable worker fails its jobs and is replaced', async (t) => {
 	const { child, clock } = await hanging(t, 'mute', true);
 	const { pid } = child;
 	const asked = assert.rejects(child.request({ type: 'ask' }, new Uint8Array(0)), { code: 'native-stuck' });
@@ -72,7 +72,7 @@ const job: ProofJob = {
 	spool: { path: join(root, 'spool'), slotOf: () => 0 },
 };
 
-test('a prover that no signal ends holds memory and device: its slot is out of service until it is gone', async (t) => {
+test('an unkillable prover keeps its slot out of service until it exits', async (t) => {
 	const { child, clock, release } = await hanging(t, 'mute', false);
 	const slot = new NativeProverSlot('gpu-0', child, clock);
 	const told: (boolean | string)[] = [];
@@ -97,7 +97,7 @@ test('a prover that no signal ends holds memory and device: its slot is out of s
 	assert.deepEqual(told, ['native-unkillable', true]);
 });
 
-test('a node that stops does not wait for a worker that no signal ends', async (t) => {
+test('shutdown does not wait for an unkillable worker', async (t) => {
 	const { child, clock } = await hanging(t, 'stubborn', false);
 	const closed = child.close();
 	await until('its end is waited for', () => clock.timers > 1);

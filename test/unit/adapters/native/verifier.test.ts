@@ -33,7 +33,7 @@ test('a verifier that cannot start says why, with the advice of its worker', asy
 	});
 });
 
-test('who asks for the keys hears that the worker is of another version; a verdict is merely not to be had', async (t) => {
+test('a version mismatch is reported by keys() and makes verification unavailable', async (t) => {
 	const verifier = await verifierOf(t, 'refuses');
 	await assert.rejects(verifier.keys(), { code: 'native-refused' });
 	const verdict = verifier.verifySignature(1, new Uint8Array(20), new Uint8Array(1), new Uint8Array(65));

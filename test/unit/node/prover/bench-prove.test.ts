@@ -45,7 +45,7 @@ function options(change: Partial<BenchOptions> = {}, steps: BenchStep[] = []): B
 	};
 }
 
-test('every slot is measured with what it takes, warmed up first, its phases in their order', async () => {
+test('each slot is warmed up and benchmarked for its proof types, with phases in order', async () => {
 	const steps: BenchStep[] = [];
 	const results = await benchProve(systemClock, options({}, steps));
 	assert.deepEqual(
@@ -68,7 +68,7 @@ test('every slot is measured with what it takes, warmed up first, its phases in 
 	assert.equal(files.length, 3);
 });
 
-test('a device that takes two proofs is measured with both, where our prover makes them', async () => {
+test('a GPU is also benchmarked with two jobs in flight when the own engine runs', async () => {
 	const [slot, spare] = [new FakeProverSlot('a'), new FakeProverSlot('a-ahead', 'a')];
 	const workers = { slots: [slot, spare], sample, verifier: new FakeVerifier() };
 	const steps: BenchStep[] = [];
@@ -89,7 +89,7 @@ test('a device that takes two proofs is measured with both, where our prover mak
 	assert.equal(result.whole.proofs, 2, 'those alone are another matter');
 });
 
-test('where our prover makes the proofs the library makes as many after them, and its share of the time is told', async () => {
+test('the own engine is compared with the same number of stock proofs', async () => {
 	let now = 0;
 	const clock = { ...systemClock, now: () => now as MonoMs };
 	class Timed extends FakeProverSlot {
@@ -116,13 +116,13 @@ test('where our prover makes the proofs the library makes as many after them, an
 	assert.deepEqual([...new Set(byLibrary)], [0, 1, 2]);
 });
 
-test('a proof that does not verify is no measurement', async () => {
+test('an invalid proof fails the benchmark', async () => {
 	const workers = { slots: [new FakeProverSlot('a')], sample, verifier: new FakeVerifier() };
 	workers.verifier.verifyPost = async () => ({ ok: false, detail: 'it is another proof' });
 	await assert.rejects(benchProve(systemClock, options({ workers })), { code: 'bench-refused' });
 });
 
-test('what was measured is what the node begins with, and a running node is not disturbed', async () => {
+test('results are saved for the node, unless it is running', async () => {
 	const home = await createHome(join(root, 'home'), {
 		identity: Ed25519Identity.generate(),
 		meshKey: new Uint8Array(32),

@@ -118,14 +118,14 @@ function begun(fake: FakeProverSlot): Promise<void> {
 	return promise;
 }
 
-test('real work displaces a measurement at once, and tells the duration in its place', async (t) => {
+test('a real job preempts the benchmark and supplies the timing', async (t) => {
 	const { measuring, samples, measured, failed, start, slot } = setUp(t);
 	const { fake, shared } = slot();
 	const measurement = begun(fake);
 	fake.hold();
 	start();
 	await measurement;
-	// The gate stays shut for whoever is in the slot: only a displaced measurement lets the real job begin.
+	// The gate stays closed, so the real job starts only if the benchmark is preempted.
 	const phases: string[] = [];
 	const real = shared.prove(await sample(10), ({ phase }) => phases.push(phase), never);
 	await until('the real job is in its last phase', () => phases.at(-1) === 'prove');
@@ -136,14 +136,14 @@ test('real work displaces a measurement at once, and tells the duration in its p
 	await measuring.stop();
 });
 
-test('whether the program sleeps is told of the slot behind', (t) => {
+test('a wrapped slot exposes its worker’s activity', (t) => {
 	const { fake, shared } = setUp(t).slot();
 	assert.equal(shared.activity, undefined);
 	Object.assign(fake, { activity: 'asleep' });
 	assert.equal(shared.activity, 'asleep');
 });
 
-test('a displaced measurement is made in another slot', async (t) => {
+test('a preempted benchmark restarts in another slot', async (t) => {
 	const { measured, start, slot } = setUp(t, { slots: 2 });
 	const { fake, shared } = slot();
 	const measurement = begun(fake);
@@ -156,7 +156,7 @@ test('a displaced measurement is made in another slot', async (t) => {
 	await real;
 });
 
-test('a program with several slots is not measured beside a real proof: to end it might cost that proof', async (t) => {
+test('a benchmark never shares a process with a real proof', async (t) => {
 	const { measured, samples, start, slot } = setUp(t, { slots: 2, proofTypes: [11], program: {} });
 	const { fake, shared } = slot(1);
 	fake.hold();
@@ -170,7 +170,7 @@ test('a program with several slots is not measured beside a real proof: to end i
 	await until('it is measured', () => measured().length === 1);
 });
 
-test('a measurement that hangs is given up when no deadline would have waited for it, and its slot is told', async (t) => {
+test('a benchmark times out after a full challenge window and raises an alarm', async (t) => {
 	const clock = new ManualClock();
 	const { events, start, slot } = setUp(t, { clock });
 	const { fake } = slot();
@@ -197,7 +197,7 @@ test('while every slot has real work a measurement waits', async (t) => {
 	assert.equal(failed(), 0);
 });
 
-test('a spare slot is not measured: what it takes is what its device takes', async (t) => {
+test('a spare slot is not benchmarked', async (t) => {
 	const { start, slot, measured, events } = setUp(t, { slots: 2, spare: 1, proofTypes: [10, 11] });
 	const { fake, shared } = slot(0);
 	fake.hold();
@@ -211,7 +211,7 @@ test('a spare slot is not measured: what it takes is what its device takes', asy
 	assert.deepEqual(measured(), [11]);
 });
 
-test('a device is not measured beside a real proof in its spare slot, and one that comes there displaces a measurement', async (t) => {
+test('a real job in a spare slot blocks or preempts the benchmark of its GPU', async (t) => {
 	const { measuring, samples, start, slot, measured } = setUp(t, { slots: 2, spare: 1, proofTypes: [11] });
 	const [{ fake: first }, { fake: spare, shared }] = [slot(0), slot(1)];
 	spare.hold();
@@ -238,7 +238,7 @@ test('a device is not measured beside a real proof in its spare slot, and one th
 	await measuring.stop();
 });
 
-test('what a device that takes two proofs may need for each is told before two were made, and one is learned as it was', async (t) => {
+test('the first estimate for a GPU allows for two jobs in flight', async (t) => {
 	const learned: number[] = [];
 	const learn = async (...[, , { ms }]: Parameters<NonNullable<MeasuringOptions['learn']>>): Promise<void> => {
 		learned.push(ms);
@@ -264,7 +264,7 @@ test('what a device that takes two proofs may need for each is told before two w
 	assert.deepEqual(learned, [700, 700]);
 });
 
-test('what a slot stood still for a block is no part of a measurement, and its phases are not learned', async (t) => {
+test('a benchmark excludes paused time and then saves no phase timings', async (t) => {
 	for (const [name, ms, learns] of [
 		['slot-0', 2_000, []],
 		['another', 5_000, [5_000]],
@@ -308,7 +308,7 @@ for (const [what, breakIt, code, isTheSlots] of [
 		true,
 	],
 ] as const satisfies readonly (readonly [string, (setup: ReturnType<typeof setUp>) => void, string, boolean])[]) {
-	test(`a measurement that ${what} is counted and told, also as the slot’s where it is, and the next type is measured`, async (t) => {
+	test(`a benchmark that ${what} is counted and reported, and the next type still runs`, async (t) => {
 		const setup = setUp(t, { proofTypes: [10, 13] });
 		breakIt(setup);
 		setup.start();

@@ -13,7 +13,7 @@ import { systemClock } from '../../../support/system-clock.ts';
 
 const done = (ms: number) => ({ ms, phaseMs: { read: 1, prove: ms - 1 }, device: 'cpu' });
 
-test('times are kept by slot and type, the newest alone, and found again by the next run', async () => {
+test('recent timings are stored per slot and type and survive a restart', async () => {
 	const store = new MemoryStore();
 	const times = await ProofTimes.load(store, memoryLog());
 	for (let n = 1; n <= limits.durations + 36; n++) await times.learn('cpu-0', 10, done(n * 100));
@@ -33,7 +33,7 @@ test('times are kept by slot and type, the newest alone, and found again by the 
 	}
 });
 
-test('times that cannot be read are learned anew', async () => {
+test('unreadable timings are discarded', async () => {
 	const store = new MemoryStore();
 	for (const [key, text] of [
 		['t/a/10', 'rubbish'],
@@ -45,7 +45,7 @@ test('times that cannot be read are learned anew', async () => {
 	assert.deepEqual(times.all(), []);
 });
 
-test('progress is that of the phases that ended, and 0 while nothing is known', async () => {
+test('finished phases count by their usual duration, or not at all without timings', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	assert.equal(trackProgress(times.phases('a', 10))({ phase: 'prove', state: 'end', ms: 1 }), 0);
 	await times.learn('a', 10, { ms: 1000, phaseMs: { synthesis: 250, prove: 750 }, device: 'cpu' });
@@ -61,7 +61,7 @@ test('progress is that of the phases that ended, and 0 while nothing is known', 
 	);
 });
 
-/** A clock whose one timer is told. */
+/** A clock that records its timers. */
 function watchedClock() {
 	const timers: { readonly ms: number; cancelled: boolean; readonly run: () => void }[] = [];
 	const clock: Clock = {
@@ -77,14 +77,14 @@ function watchedClock() {
 	return { clock, timers };
 }
 
-test('a short phase hangs after twice its p95 if its program slept, else after some seconds', () => {
+test('a short phase times out after twice its p95 only if the worker was idle', () => {
 	const hungAfter = (activity: () => string | undefined, p95Ms = 2_000, phase = 'prove'): number => {
 		const clock = new ManualClock();
 		let hungMs = 0;
 		const known = () => ({ [phase]: { p50Ms: 1, p95Ms, p99Ms: p95Ms, proofs: 1 } });
 		const watch = new PhaseWatch(clock, { known, attempts: 0, activity, hung: () => (hungMs = clock.now() - startMs) });
 		const startMs = clock.now();
-		watch.heard({ phase, state: 'start' });
+		watch.onPhase({ phase, state: 'start' });
 		for (let i = 0; i < 100; i++) clock.advance(500);
 		return hungMs;
 	};
@@ -126,11 +126,11 @@ test('a phase may take twice its p95, at least some seconds; each attempt twice 
 			hung: (phase) => hung.push(phase),
 		});
 	const first = watchOf(0);
-	first.heard({ phase: 'synthesis', state: 'start' });
-	first.heard({ phase: 'synthesis', state: 'end', ms: 1 });
-	first.heard({ phase: 'unknown', state: 'start' });
-	first.heard({ phase: 'prove', state: 'start' });
-	watchOf(2).heard({ phase: 'prove', state: 'start' });
+	first.onPhase({ phase: 'synthesis', state: 'start' });
+	first.onPhase({ phase: 'synthesis', state: 'end', ms: 1 });
+	first.onPhase({ phase: 'unknown', state: 'start' });
+	first.onPhase({ phase: 'prove', state: 'start' });
+	watchOf(2).onPhase({ phase: 'prove', state: 'start' });
 	assert.deepEqual(
 		timers.map(({ ms }) => ms),
 		[limits.hungLeastMs / 2, 120_000, 480_000],
@@ -146,16 +146,16 @@ test('a phase may take twice its p95, at least some seconds; each attempt twice 
 	assert.equal(timers[1]?.cancelled, true);
 });
 
-test('a phase of our worker that begins again is the library making the proof: nothing is known of it, and nothing judged', () => {
+test('there is no timeout after a fallback to the stock engine', () => {
 	const known = () => ({ prove: { p50Ms: 1, p95Ms: 60_000, p99Ms: 60_000, proofs: 1 } });
 	for (const engine of ['own', undefined] as const) {
 		const { clock, timers } = watchedClock();
 		const watch = new PhaseWatch(clock, { known, attempts: 0, hung: () => assert.fail('it was given up') });
-		const begin = (): void => watch.heard({ phase: 'prove', state: 'start', ...(engine && { engine }) });
+		const begin = (): void => watch.onPhase({ phase: 'prove', state: 'start', ...(engine && { engine }) });
 		begin();
-		assert.equal(watch.isAnew, false);
+		assert.equal(watch.hasFallenBack, false);
 		begin();
-		assert.equal(watch.isAnew, engine === 'own');
+		assert.equal(watch.hasFallenBack, engine === 'own');
 		assert.deepEqual(
 			timers.map(({ cancelled }) => cancelled),
 			engine === 'own' ? [true] : [true, false],
@@ -164,7 +164,7 @@ test('a phase of our worker that begins again is the library making the proof: n
 	}
 });
 
-test('what one prover takes is forgotten when the other one makes the proofs', async () => {
+test('timings reset when the engine changes', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	const done = { ms: 1_000, phaseMs: { prove: 1_000 }, device: 'cpu' };
 	await times.learn('a', 10, { ...done, engine: 'own' });
@@ -176,7 +176,7 @@ test('what one prover takes is forgotten when the other one makes the proofs', a
 	);
 });
 
-test('what a prover takes bounds its own phases, and none of the other one, whoever told that it is at work', async () => {
+test('an engine’s phase timings bound only that engine', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	const done = { ms: 10_000, phaseMs: { read: 5, params: 1, synthesis: 94, prove: 9_900 }, device: 'cpu' };
 	const bounds = (engine?: ProofEngine): object =>
@@ -188,14 +188,14 @@ test('what a prover takes bounds its own phases, and none of the other one, whoe
 	const loose = { read: 5, params: 40_000, synthesis: 40_000, prove: 40_000 };
 	assert.deepEqual([bounds(), bounds('stock')], [loose, loose]);
 	await times.learn('a', 10, { ...done, engine: 'stock' });
-	// In a new process the library looks at all of its parameters.
+	// A new stock worker indexes all its parameters.
 	const loading = { ...done.phaseMs, params: 10_000 };
 	assert.deepEqual([bounds(), bounds('stock')], [loading, loading]);
 	assert.deepEqual(bounds('own'), {}, 'nothing is known of ours any more');
 	assert.deepEqual(times.bounds('b', 10), {});
 });
 
-test('a proof of ours hangs after twice what its phase takes us, where the worker tells that it is ours', async () => {
+test('the own engine’s timings apply when the worker reports that engine', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	await times.learn('a', 10, {
 		ms: 60_000,
@@ -208,7 +208,7 @@ test('a proof of ours hangs after twice what its phase takes us, where the worke
 		let hung = false;
 		const known = (told: ProofEngine | undefined) => times.bounds('a', 10, told);
 		const watch = new PhaseWatch(clock, { known, attempts: 0, hung: () => (hung = true) });
-		watch.heard({ phase: 'prove', state: 'start', ...(engine !== undefined && { engine }) });
+		watch.onPhase({ phase: 'prove', state: 'start', ...(engine !== undefined && { engine }) });
 		while (!hung) clock.advance(1_000);
 		return clock.now();
 	};
@@ -217,7 +217,7 @@ test('a proof of ours hangs after twice what its phase takes us, where the worke
 	assert.equal(hungAfter(), 480_000);
 });
 
-test('another device in the same slot is learned anew, and whoever watches hears what is known and each change', async () => {
+test('timings reset when the device changes, and the watcher gets every estimate', async () => {
 	const times = await ProofTimes.load(new MemoryStore(), memoryLog());
 	const learn = (ms: number, device: string) => times.learn('a', 10, { ms, phaseMs: {}, device });
 	await learn(1_000, 'fast');
@@ -237,10 +237,10 @@ test('a phase that reports progress is not hung however long it takes, but hangs
 	let hung = 0;
 	const known = () => ({ prove: { p50Ms: 60_000, p95Ms: 60_000, p99Ms: 60_000, proofs: 1 } });
 	const watch = new PhaseWatch(clock, { known, attempts: 0, hung: () => hung++ });
-	watch.heard({ phase: 'prove', state: 'start', engine: 'own' });
+	watch.onPhase({ phase: 'prove', state: 'start', engine: 'own' });
 	for (let i = 0; i < 100; i++) {
 		clock.advance(119_000);
-		watch.heard({ phase: 'prove', state: 'progress', permille: 0 });
+		watch.onPhase({ phase: 'prove', state: 'progress', permille: 0 });
 	}
 	assert.equal(hung, 0);
 	clock.advance(120_000);

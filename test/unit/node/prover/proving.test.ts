@@ -21,7 +21,7 @@ import { systemClock } from '../../../support/system-clock.ts';
 import { until } from '../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../support/work-items.ts';
 
-/** What the core hears of the slots. */
+/** The slot events sent to the core. */
 async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event[]> {
 	const events: Event[] = [];
 	const proving = new Proving(
@@ -44,7 +44,7 @@ async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event
 	return events;
 }
 
-test('the core hears which slots are in service, in their order, and why the others are not, whenever that changes', async () => {
+test('the core gets every change of the slots’ service state, with reasons', async () => {
 	const slots = ['a', 'b', 'c'].map((name) => new FakeProverSlot(name));
 	const events = await watched(slots);
 	slots[1]?.setInService(false, new PosterError('native-refused', 'no', { advice: 'build' }));
@@ -66,7 +66,7 @@ test('the core hears which slots are in service, in their order, and why the oth
 	]);
 });
 
-test('a slot that is of no use for now is none of the core’s, and no alarm is raised for it', async () => {
+test('an unusable spare slot is withdrawn without an alarm', async () => {
 	const slots = ['a', 'b'].map((name) => new FakeProverSlot(name));
 	const events = await watched(slots);
 	const [, spare] = slots;
@@ -83,7 +83,7 @@ test('a slot that is of no use for now is none of the core’s, and no alarm is 
 	assert.deepEqual(events, [out([]), out(['gone']), out([]), out([]), back]);
 });
 
-test('a proof that is given up while its spool is awaited ends at once', async () => {
+test('a proof cancelled while waiting for its spool ends at once', async () => {
 	const events: Event[] = [];
 	const work = workOf(fakeManifest(1, 2));
 	const proving = new Proving(
@@ -114,7 +114,7 @@ test('a proof that is given up while its spool is awaited ends at once', async (
 	}
 });
 
-/** One slot with a gathered work, and what it told the core. */
+/** One slot with a gathered job, and the events sent to the core. */
 async function oneSlot(
 	t: TestContext,
 	clock: Clock,
@@ -142,7 +142,7 @@ async function oneSlot(
 			...options,
 		},
 	);
-	/** As the core does, it has the proof verified. */
+	/** Verifies the proof, as the core would. */
 	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
 		const told = events.length;
 		const job = { work, slot: 'a', skipped: Bitfield.empty, stock: false } as const;
@@ -161,7 +161,7 @@ async function oneSlot(
 	return { events, work, slot, proofTimes, proving, prove };
 }
 
-/** A clock whose timers run at once, and what they were to wait for. */
+/** A clock that fires timers at once and records their delays. */
 function hastyClock() {
 	const waits: number[] = [];
 	const clock: Clock = {
@@ -191,7 +191,7 @@ test('a phase that hangs when another attempt would come too late is left to run
 	);
 });
 
-test('a phase that hangs is given up as such, its slot is free again, and the next attempt has twice the time', async (t) => {
+test('a hung proof is aborted, frees its slot, and doubles the next timeout', async (t) => {
 	const { clock, waits } = hastyClock();
 	const { slot, proofTimes, work, events, prove } = await oneSlot(t, clock);
 	slot.hold();
@@ -205,7 +205,7 @@ test('a phase that hangs is given up as such, its slot is free again, and the ne
 	assert.deepEqual(waits, [120_000, 240_000]);
 });
 
-test('a proof of the library after our own prover’s is neither judged nor counted by what those took', async (t) => {
+test('the own engine’s timings do not apply to a stock proof', async (t) => {
 	const { slot, proofTimes, work, events, prove } = await oneSlot(t, systemClock);
 	const { prove: make } = slot;
 	const anew = (): unknown[] => events.splice(0).flatMap((event) => ('anew' in event ? [event.type] : []));
@@ -222,7 +222,7 @@ test('a proof of the library after our own prover’s is neither judged nor coun
 	assert.deepEqual(anew(), []);
 });
 
-test('what a proof took is learned when it verifies, not before', async (t) => {
+test('timings are saved only after the proof verifies', async (t) => {
 	const { slot, proofTimes, work, prove } = await oneSlot(t, systemClock);
 	const { prove: make } = slot;
 	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), proof: new Uint8Array(192) });
@@ -233,19 +233,19 @@ test('what a proof took is learned when it verifies, not before', async (t) => {
 	assert.equal(proofTimes.whole('a', work.proofType)?.proofs, 1);
 });
 
-test('of several slots each is judged by what proofs take in it: the core is told that it does not know', async (t) => {
-	for (const [others, isJudged] of [
+test('with several slots, the core leaves hang detection to each slot', async (t) => {
+	for (const [others, hasTimeouts] of [
 		[[], true],
 		[[new FakeProverSlot('b')], false],
 	] as const) {
 		const { events, prove } = await oneSlot(t, systemClock, { others });
 		await prove();
 		const told = events.filter((event) => event.type === 'prove-progress');
-		assert.ok(told.length > 0 && told.every((event) => (event.anew === undefined) === isJudged));
+		assert.ok(told.length > 0 && told.every((event) => (event.anew === undefined) === hasTimeouts));
 	}
 });
 
-test('what a slot stood still for a block is neither part of its proof’s time nor learned, and the core hears of it', async (t) => {
+test('a pause is reported to the core and excluded from timings', async (t) => {
 	const clock = new ManualClock();
 	const pausedMs = new Map<string, number>();
 	const { slot, proofTimes, proving, work, events, prove } = await oneSlot(t, clock, {

@@ -1,4 +1,4 @@
-/** Our prover is compared with the library's on each device that a slot proves on, and where that slot would run. */
+/** The engines are compared on each device, in the environment of its slot. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -53,13 +53,13 @@ test('each type is tested once on the processors and once on every device that p
 	assert.deepEqual(plan(program), [], 'a program of its own is no matter of ours');
 });
 
-test('a self-test makes the multiples that the slots will look for', () => {
+test('a self-test uses the configured multiples', () => {
 	const [cpu] = plan('[prover]\n[proofs]\nmultiples_bytes = 1000');
 	assert.deepEqual(cpu?.keys.slice(-2), ['--multiples', '1000']);
 	assert.equal(plan('[prover]')[0]?.keys.includes('--multiples'), false);
 });
 
-test('winning proofs are made on the processors, also beside GPU slots alone', () => {
+test('WinningPoSt is tested on the CPU even with only GPU slots', () => {
 	const gpu = '[prover]\nslots = [{ kind = "gpu", proof_types = ["window-2KiB"] }]\n[winning]\n';
 	const filters = [{ slot: 'gpu-0', proofTypes: [10], miners: null, readsOwnStorage: false }];
 	assert.deepEqual(places(plan(gpu, filters, [0])), [
@@ -69,7 +69,7 @@ test('winning proofs are made on the processors, also beside GPU slots alone', (
 	assert.deepEqual(places(plan(`${gpu}worker = ["/w"]\n`, filters, [0])), [['gpu-0', 10]]);
 });
 
-test('a self-test sees what its slot sees: its device alone, no settings, the locks of a sealing process', async () => {
+test('a self-test gets its slot’s device, empty working directory and lock directory', async () => {
 	const slots = '[prover]\nslots = [{ kind = "gpu", device = 3, lock_dir = "sealing" }, { kind = "gpu", device = 4 }]';
 	const tests = plan(slots);
 	for (const { on: _, ...planned } of tests) {

@@ -10,7 +10,7 @@ test('slots that take everything need no filter', () => {
 	assert.deepEqual(plan('slots = 2', [10, 13], [10, 13]), { slotFilters: [], proofTypes: [10, 13] });
 });
 
-test('an own slot proves what it has parameters for, a prover of others whatever can be verified here', () => {
+test('a built-in slot needs parameters, and an external prover only the verifying key', () => {
 	const { slotFilters, proofTypes } = plan('external = [{ bin = "/p" }]', [10], [10, 13]);
 	assert.deepEqual(proofTypes, [10, 13]);
 	assert.deepEqual(slotFilters, [{ slot: 'cpu-0', proofTypes: [10], miners: null, readsOwnStorage: false }]);
@@ -18,7 +18,7 @@ test('an own slot proves what it has parameters for, a prover of others whatever
 	assert.equal(takesSamples(slotFilters, 'external-0-p', 13), true);
 });
 
-test('sizes and miners of a slot are what the config says, each place of a prover alike', () => {
+test('configured sizes and miners apply to every slot of a prover', () => {
 	const text =
 		'slots = 0\nexternal = [{ bin = "/p", protocol = "damocles", concurrency = 2, proof_types = ["window-32GiB"], miners = ["f01000"] }]';
 	const { slotFilters, proofTypes } = plan(text, [], [10, 13]);
@@ -44,7 +44,7 @@ test('the spare slot of a GPU takes what its slot takes', () => {
 	]);
 });
 
-test('what cannot be checked here is not proven for us', () => {
+test('a proof type without a verifying key is refused', () => {
 	const text = 'slots = 0\nexternal = [{ bin = "/p", proof_types = ["window-64GiB"] }]';
 	assert.throws(() => plan(text, [], [13]), { code: 'prover-no-key' });
 	assert.throws(() => plan('slots = [{ proof_types = ["window-64GiB"] }]', [13], [13, 14]), { code: 'prover-no-key' });

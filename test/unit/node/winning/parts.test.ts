@@ -1,4 +1,4 @@
-/** The small parts of winning PoSt: who is asked when, how often, and for how long others stand still. */
+/** Hedged requests, rate limits and pauses for WinningPoSt. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
@@ -12,7 +12,7 @@ import { until } from '../../../support/until.ts';
 
 const never = new AbortController().signal;
 
-/** A way that ends when it is told to. */
+/** An attempt that the test settles. */
 function way(name: string, begun: string[]) {
 	const end = Promise.withResolvers<string>();
 	const aborted: { signal?: AbortSignal } = {};
@@ -24,10 +24,10 @@ function way(name: string, begun: string[]) {
 	return { go: run, patienceMs: 2_000, end, aborted };
 }
 
-test('so many ways at a time; one that fails makes room for the next, the first success ends the others', async () => {
+test('a failed attempt starts the next, and the first success aborts the rest', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => way(name, begun)) as [Way, Way, Way, Way];
+	const [a, b, c, d] = ['a', 'b', 'c', 'd'].map((name) => way(name, begun)) as [Attempt, Attempt, Attempt, Attempt];
 	const result = firstGood(clock, [a, b, c, d], 2, never);
 	assert.deepEqual(begun, ['a', 'b']);
 	a.end.reject(new Error('no'));
@@ -39,9 +39,9 @@ test('so many ways at a time; one that fails makes room for the next, the first 
 	assert.deepEqual(begun, ['a', 'b', 'c'], 'nobody else is troubled');
 	assert.equal(clock.timers, 0);
 });
-type Way = ReturnType<typeof way>;
+type Attempt = ReturnType<typeof way>;
 
-test('when all fail the last failure is told; with nobody to ask that is; a caller that gives up waits for none', async () => {
+test('firstGood rejects when all attempts fail, when there are none, and on abort', async () => {
 	const clock = new ManualClock();
 	const fails = (code: string) => ({ go: () => Promise.reject(new Error(code)), patienceMs: 1 });
 	await assert.rejects(firstGood(clock, [fails('one'), fails('two')], 1, never), /two/);
@@ -52,7 +52,7 @@ test('when all fail the last failure is told; with nobody to ask that is; a call
 	await assert.rejects(waiting, /enough/);
 });
 
-test('when all have failed the signal that they had is over, so that nothing is kept for it', async () => {
+test('the shared signal is aborted after all attempts fail', async () => {
 	const only = way('only', []);
 	const result = firstGood(new ManualClock(), [only], 1, never);
 	only.end.reject(new Error('no'));
@@ -60,10 +60,16 @@ test('when all have failed the signal that they had is over, so that nothing is 
 	assert.equal(only.aborted.signal?.aborted, true);
 });
 
-test('ways that are silent for too long make room for others, once each, and may still be the first', async () => {
+test('a slow attempt starts one more and can still win', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c, d, e] = ['a', 'b', 'c', 'd', 'e'].map((name) => way(name, begun)) as [Way, Way, Way, Way, Way];
+	const [a, b, c, d, e] = ['a', 'b', 'c', 'd', 'e'].map((name) => way(name, begun)) as [
+		Attempt,
+		Attempt,
+		Attempt,
+		Attempt,
+		Attempt,
+	];
 	const result = firstGood(clock, [a, { ...b, patienceMs: 9_000 }, c, d, e], 2, never);
 	clock.advance(1_999);
 	assert.deepEqual(begun, ['a', 'b']);
@@ -81,10 +87,10 @@ test('ways that are silent for too long make room for others, once each, and may
 	assert.equal(clock.timers, 0);
 });
 
-test('nobody is asked any more once one was good, or the caller gave up', async () => {
+test('no attempt starts after a success or an abort', async () => {
 	const clock = new ManualClock();
 	const begun: string[] = [];
-	const [a, b, c] = ['a', 'b', 'c'].map((name) => way(name, begun)) as [Way, Way, Way];
+	const [a, b, c] = ['a', 'b', 'c'].map((name) => way(name, begun)) as [Attempt, Attempt, Attempt];
 	const result = firstGood(clock, [a, b, c], 2, never);
 	a.end.resolve('a');
 	b.end.reject(new Error('given up'));
@@ -92,7 +98,7 @@ test('nobody is asked any more once one was good, or the caller gave up', async 
 	await setImmediate();
 	assert.deepEqual(begun.splice(0), ['a', 'b']);
 	const stop = new AbortController();
-	const [d, e] = ['d', 'e'].map((name) => way(name, begun)) as [Way, Way];
+	const [d, e] = ['d', 'e'].map((name) => way(name, begun)) as [Attempt, Attempt];
 	const left = firstGood(clock, [d, e], 1, stop.signal);
 	stop.abort(new Error('enough'));
 	d.end.reject(stop.signal.reason);
@@ -101,7 +107,7 @@ test('nobody is asked any more once one was good, or the caller gave up', async 
 	assert.deepEqual(begun, ['d']);
 });
 
-test('a budget is for each name, and comes back with the time of an epoch', () => {
+test('the rate limit is per key and recovers after an epoch', () => {
 	const clock = new ManualClock();
 	const budget = new EpochBudget(clock, 2, () => 30_000);
 	assert.deepEqual([budget.take('a'), budget.take('a'), budget.take('a'), budget.take('b')], [true, true, false, true]);
@@ -111,7 +117,7 @@ test('a budget is for each name, and comes back with the time of an epoch', () =
 	assert.deepEqual([budget.take('a'), budget.take('a'), budget.take('a')], [true, true, false]);
 });
 
-test('slots stand still until the block is proven, at most for their limit, and only those that can', () => {
+test('pausable slots pause until the proof is done or the limit expires', () => {
 	const clock = new ManualClock();
 	const told: string[] = [];
 	const slot = {
@@ -142,7 +148,7 @@ test('slots stand still until the block is proven, at most for their limit, and 
 	assert.equal(clock.timers, 0);
 });
 
-test('however many blocks are asked for, window proofs go on for half of the time', () => {
+test('WindowPoSt gets half of the time under constant WinningPoSt load', () => {
 	const clock = new ManualClock();
 	const pause = new WindowPause(clock, [{ name: 'a', pause: () => () => undefined }], () => undefined);
 	for (let i = 0; i < 1_000; i++) {
@@ -155,13 +161,13 @@ test('however many blocks are asked for, window proofs go on for half of the tim
 	assert.ok(pausedMs >= 700_000 / 3);
 });
 
-test('a phase is given the time again that its slot stood still', () => {
+test('a pause extends the phase timeout', () => {
 	const clock = new ManualClock();
 	let pausedMs = 0;
 	let hung = 0;
 	const known = () => ({ prove: { p50Ms: 1, p95Ms: 60_000, p99Ms: 60_000, proofs: 1 } });
 	const watch = new PhaseWatch(clock, { known, attempts: 0, pausedMs: () => pausedMs, hung: () => hung++ });
-	watch.heard({ phase: 'prove', state: 'start' });
+	watch.onPhase({ phase: 'prove', state: 'start' });
 	pausedMs = 20_000;
 	clock.advance(120_000);
 	assert.equal(hung, 0);

@@ -1,4 +1,4 @@
-/** Winning PoSt between an asker, holders and provers that may lie, be busy or vanish. */
+/** WinningPoSt requests with faulty, busy or missing peers. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -79,7 +79,7 @@ async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
 		serve(name, { local: localOf(committed, source) });
 		holders.push(nodeId(name));
 	};
-	/** A member that answers what a test wants. */
+	/** A peer with scripted responses. */
 	const answering = (name: string, to: NodeId[], answer: (kind: string) => Uint8Array | Promise<Uint8Array>): void => {
 		joined(name).onCall(WINNING_PROTOCOL, limits.winningBytes, async (_peer, bytes) =>
 			answer(decodeWinningAsk(bytes).kind),
@@ -138,12 +138,12 @@ async function proverOf(clock: Clock = systemClock) {
 	return { slot, prover, told, proofTimes };
 }
 
-/** The second proof tells what one takes: it is warm then. */
+/** A prover is warm after two proofs. */
 async function proveTwice(prover: WinningProver): Promise<void> {
 	for (let i = 0; i < 2; i++) await prover.prove(challenge, vanilla, never);
 }
 
-test('the sector comes past holders that lie or lack it, the proof past provers that lie, are cold or gone', async () => {
+test('a request succeeds despite faulty storage nodes and faulty, cold or missing provers', async () => {
 	const mesh = await setUp();
 	mesh.holders.push(nodeId('gone'));
 	mesh.answering('lies', mesh.holders, () => encodeWinningAnswer(new Uint8Array(vanilla.length)));
@@ -172,7 +172,7 @@ test('the sector comes past holders that lie or lack it, the proof past provers 
 	);
 });
 
-test('two silent holders and two silent provers that say they are the fastest do not use up the block', async () => {
+test('a request finishes in time despite two silent storage nodes and two silent provers', async () => {
 	const soon = hurried(20);
 	const after: Clock['after'] = (ms, run) => (ms < limits.winningMs ? soon : systemClock).after(ms, run);
 	const mesh = await setUp({ clock: { ...systemClock, after } });
@@ -202,7 +202,7 @@ test('a disk that sleeps is asked again until it answers', async () => {
 	assert.deepEqual([...decodeVanillaAnswer(await answer, challenge)], [...vanilla]);
 });
 
-test('with no holder, and with no warm prover, that is said', async () => {
+test('a missing storage node and a missing warm prover have distinct errors', async () => {
 	const mesh = await setUp();
 	mesh.holder('lacks', []);
 	await assert.rejects(mesh.requests.prove(challenge, never), { code: 'winning-no-holder' });
@@ -213,7 +213,7 @@ test('with no holder, and with no warm prover, that is said', async () => {
 	await assert.rejects(mesh.requests.prove({ ...challenge, proofType: 0 }, never), { code: 'winning-no-key' });
 });
 
-test('more than the budget is neither asked for nor served', async () => {
+test('both client and server enforce the rate limit', async () => {
 	const mesh = await setUp({ perEpoch: 2 });
 	mesh.holder('lacks', []);
 	for (const code of ['winning-no-holder', 'winning-no-holder', 'winning-budget']) {
@@ -232,7 +232,7 @@ test('more than the budget is neither asked for nor served', async () => {
 	);
 });
 
-test('a member is served for its miners only, and garbage is its own fault', async () => {
+test('a peer is served only for its miners, and malformed requests are rejected', async () => {
 	const mesh = await setUp();
 	mesh.serve('strict', { local: undefined, serves: (peer, of) => peer === nodeId('me') && of !== miner });
 	const call = (bytes: Uint8Array) =>
@@ -242,7 +242,7 @@ test('a member is served for its miners only, and garbage is its own fault', asy
 	await assert.rejects(call(encodeCbor([9, 9])), { code: 'stream-bad-request' });
 });
 
-test('window proofs stand still while a block is proven; one more waits in line, a third is refused', async () => {
+test('a WinningPoSt pauses WindowPoSt, a second one queues, and a third is refused', async () => {
 	const { slot, prover, told } = await proverOf();
 	slot.hold();
 	const first = prover.prove(challenge, vanilla, never);
@@ -257,7 +257,7 @@ test('window proofs stand still while a block is proven; one more waits in line,
 	assert.throws(() => prover.offer(0), { code: 'winning-no-params' });
 });
 
-test('whoever asked and went away keeps no window proof waiting, and the prover stays warm', async () => {
+test('an aborted request resumes WindowPoSt and leaves the prover warm', async () => {
 	const { slot, prover, told } = await proverOf();
 	slot.hold();
 	const gone = new AbortController();
@@ -267,20 +267,20 @@ test('whoever asked and went away keeps no window proof waiting, and the prover 
 	await assert.rejects(run, /another one/);
 	assert.deepEqual(told, ['stopped', 'goes on']);
 	slot.release();
-	// Behind it in line: it went on to its end, else the worker would have ended.
+	// This queues behind the abandoned proof, which must finish for the worker to survive.
 	await prover.prove(challenge, vanilla, never);
 	assert.equal(slot.deaths, 0);
 	assert.ok(prover.offer(3) >= 0);
 });
 
-test('nothing is begun for whoever gave up already', async () => {
+test('an already aborted request starts no work', async () => {
 	const { slot, prover, told } = await proverOf();
 	slot.prove = () => assert.fail('it was proven');
 	await assert.rejects(prover.prove(challenge, vanilla, AbortSignal.abort(new Error('too late'))), /too late/);
 	assert.deepEqual(told, []);
 });
 
-test('what does not hold reaches no prover, and leaves no file', async () => {
+test('an invalid vanilla proof reaches no prover and leaves no file', async () => {
 	const { slot, prover } = await proverOf();
 	slot.prove = () => assert.fail('it was proven');
 	const bad = Buffer.from(vanilla);
@@ -291,7 +291,7 @@ test('what does not hold reaches no prover, and leaves no file', async () => {
 	}
 });
 
-test('only a warm proof with the processor for itself is taken for hanging, and the next one has twice the time', async () => {
+test('phase timeouts apply only to a warm prover during a pause, and double after a hang', async () => {
 	const clock = new ManualClock();
 	const { slot, prover, proofTimes } = await proverOf(clock);
 	await proofTimes.learn('winning', 3, { ms: 6_000, phaseMs: { prove: 6_000 }, device: 'fake' });
@@ -322,7 +322,7 @@ test('only a warm proof with the processor for itself is taken for hanging, and 
 	await assert.rejects(Promise.resolve(warm), { code: 'prover-cancelled' });
 	slot.release();
 	await proveTwice(prover);
-	// Window proofs go on for as long as they stood still.
+	// The next pause must wait as long as the last one lasted.
 	const [unpaused] = await begun();
 	clock.advance(60_000);
 	slot.release();
@@ -367,7 +367,7 @@ test('a prover warms itself up, and again after its worker died', async (t) => {
 	await until('warm again', warm);
 });
 
-test('a warm-up goes on to its end, whatever members send: no offer is made before, and a block waits for one proof', async (t) => {
+test('requests do not interrupt a warm-up, and wait for at most one of its proofs', async (t) => {
 	const { slot, prover, told } = await proverOf();
 	slot.hold();
 	const proven: string[] = [];
@@ -391,7 +391,7 @@ test('a warm-up goes on to its end, whatever members send: no offer is made befo
 	assert.ok(prover.offer(3) >= 0, 'the block’s was the second');
 });
 
-test('a type over which our prover dies is left to the library', async (t) => {
+test('repeated crashes switch a proof type to the stock engine', async (t) => {
 	const { slot, prover } = await proverOf(hurried(20));
 	const { prove } = slot;
 	const asked: boolean[] = [];

@@ -14,7 +14,7 @@ const root = await mkdtemp(join(tmpdir(), 'poster-externals-'));
 after(() => rm(root, { recursive: true, force: true }));
 const program = (name: string): string => resolve(import.meta.dirname, '../../../fakes', name);
 
-test('slots stand in the order of their weights, and a prover of others proves what lies on this machine', async (t) => {
+test('slots are ordered by weight, and an external prover proves local sectors', async (t) => {
 	const node = JSON.stringify(process.execPath);
 	const text = `
 [storage]

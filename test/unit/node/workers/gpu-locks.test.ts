@@ -12,7 +12,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const check = (slots: string): Promise<void> =>
 	checkGpuLocks(parseConfig(`[prover]\nslots = ${slots}`, join(root, 'config.toml')));
 
-test('a GPU slot whose proofs could not take the locks of its lock_dir is refused, and the locks of others stay', async () => {
+test('an unwritable lock_dir is refused, and existing lock files are kept', async () => {
 	const held = join(root, 'good', 'bellman.gpu.lock');
 	await mkdir(join(root, 'good'));
 	await writeFile(held, 'of a sealing process');
@@ -21,7 +21,7 @@ test('a GPU slot whose proofs could not take the locks of its lock_dir is refuse
 	);
 	assert.equal(await readFile(held, 'utf8'), 'of a sealing process');
 	for (const name of ['bellman.priority.lock', 'bellman.gpu.lock']) {
-		// A folder in its place refuses root as well, unlike a mode.
+		// Unlike a file mode, a directory at that path also stops root.
 		await mkdir(join(root, name, name), { recursive: true });
 		const message = `[prover] lock_dir: ${join(root, name, name)} cannot be written`;
 		await assert.rejects(check(`[{ kind = "gpu", lock_dir = "${name}" }]`), { code: 'config-locks', message });

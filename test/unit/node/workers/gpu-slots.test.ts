@@ -1,4 +1,4 @@
-/** The slots of GPUs as a node has them: what their worker is started with, and two jobs in one process. */
+/** How GPU workers are started, and how two jobs share one process. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -47,7 +47,7 @@ function jobOf(fate: 'quick' | 'held' | 'dies' | 'leaves'): ProofJob {
 	};
 }
 
-test('the worker of a GPU slot sees its device alone, hears the engine, and waits in an empty folder', async (t) => {
+test('a GPU worker gets only its device, the engine setting and an empty directory', async (t) => {
 	const file = join(root, 'told');
 	const slots = '[{ kind = "gpu", device = 2 }, { kind = "gpu", device = 0, lock_dir = "/locks" }]';
 	const text = `[prover]\nslots = ${slots}\n[proofs]\nengine = "own"\ndecoded = "/decoded"\n`;
@@ -67,7 +67,7 @@ test('the worker of a GPU slot sees its device alone, hears the engine, and wait
 	}
 });
 
-test('spare slots come after all others, and there are none where only the library proves', (t) => {
+test('spare slots come last and do not exist with the stock engine', (t) => {
 	const names = (text: string): unknown =>
 		workers(t, text, [join(FAKES, 'gpu-worker.ts')]).slots.map(({ name, spareOf }) => [name, spareOf]);
 	const slots = '[prover]\nslots = [{ kind = "gpu", device = 0 }, { kind = "gpu", device = 1 }]\n';
@@ -135,7 +135,7 @@ test('a job that is cancelled while it waits for the device costs the other one 
 	assert.deepEqual(held, ['synthesis', 'prove'], 'in the same process');
 });
 
-test('while either slot of a device is to stand still nothing goes there', async (t) => {
+test('pausing either slot pauses the GPU', async (t) => {
 	const [first, spare] = device(t);
 	await outcome(first, jobOf('quick'));
 	const [resumeFirst, resumeSpare] = [first.pause?.(), spare.pause?.()];
@@ -152,7 +152,7 @@ for (const [fate, code] of [
 	['dies', 'prover-crashed'],
 	['leaves', 'prover-failed'],
 ] as const) {
-	test(`a job that ${fate} is told to itself alone: the one beside it is proven`, async (t) => {
+	test(`a job that ${fate} fails alone, and the other job is proven`, async (t) => {
 		const [first, spare] = device(t);
 		const stop = new AbortController();
 		const phases: string[] = [];

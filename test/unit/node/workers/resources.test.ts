@@ -17,7 +17,7 @@ function wanted(prover: string, proofTypes: readonly number[], members = 3) {
 	return { config, members, proofTypes, slotFilters: [] };
 }
 
-test('slots that need more memory than there is are refused, with what to do', () => {
+test('slots that do not fit into memory are refused with advice', () => {
 	const stock = '\n[proofs]\nengine = "stock"';
 	checkResources(wanted(`slots = 4${stock}`, [10, 13]), plenty);
 	assert.throws(
@@ -60,7 +60,7 @@ test('each CPU slot and the winning prover need memory for their own multiples',
 	checkResources({ ...cpu, config: config('gpu') }, { ...plenty, memoryBytes: GB });
 });
 
-test('a slot kept for small sectors, and a prover of others, need no memory for large ones', () => {
+test('small-sector slots and external provers need no memory for large sectors', () => {
 	const small = wanted('slots = [{ proof_types = ["window-2KiB"] }]', [10, 13]);
 	const filter = { slot: 'cpu-0', proofTypes: [10], miners: null, readsOwnStorage: false };
 	checkResources({ ...small, slotFilters: [filter] }, { ...plenty, memoryBytes: GB });
@@ -74,7 +74,7 @@ const hasRoom = (...[want, machine]: Parameters<typeof checkResources>): boolean
 	return slotsInMemory(slots, want, machine).length === 2;
 };
 
-test('the next proof of each GPU is prepared meanwhile only where there is memory for all of them', () => {
+test('GPUs get spare slots only if all of them fit into memory', () => {
 	const gpus = wanted('slots = [{ kind = "gpu" }, { kind = "cpu" }, { kind = "gpu" }]', [10, 13]);
 	// Three proofs of 100.2 GB, and two that are synthesised: 17 GB each.
 	assert.equal(hasRoom(gpus, { ...plenty, memoryBytes: 334 * GB }), false);
@@ -86,13 +86,13 @@ test('the next proof of each GPU is prepared meanwhile only where there is memor
 	assert.equal(hasRoom(bounded, plenty), false);
 });
 
-test('the memory of a slot is that of its own sizes, also behind a slot with a program of its own', () => {
+test('a slot’s filter still applies after a slot with a custom worker', () => {
 	const slots = 'slots = [{ worker = ["/w"] }, { proof_types = ["window-2KiB"] }]';
 	const filter = { slot: 'cpu-1', proofTypes: [10], miners: null, readsOwnStorage: false };
 	checkResources({ ...wanted(slots, [10, 13]), slotFilters: [filter] }, { ...plenty, memoryBytes: GB });
 });
 
-test('cores that this machine has not are refused: as many threads as the list names would share the others', () => {
+test('a CPU list with missing cores is refused', () => {
 	const machine = { ...plenty, cores: new Set([0, 1, 4]) };
 	checkCores(wanted('slots = [{ cpus = "0-1,4" }, {}]', []).config, machine);
 	for (const prover of [
@@ -108,7 +108,7 @@ test('cores that this machine has not are refused: as many threads as the list n
 	}
 });
 
-test('winning PoSt needs memory of its own, unless a program of its own makes it', () => {
+test('WinningPoSt counts toward memory unless it has a custom worker', () => {
 	const machine = { ...plenty, memoryBytes: 0.1 * GB };
 	checkResources(wanted('slots = 1', [10]), machine);
 	const proving = { ...wanted('slots = 1', [10]), winning: [0, 3] };
@@ -118,7 +118,7 @@ test('winning PoSt needs memory of its own, unless a program of its own makes it
 	checkResources({ ...proving, config: elsewhere }, machine);
 });
 
-test('fewer open files than the mesh has connections are refused; where nobody tells, nothing is', () => {
+test('a low open file limit is refused, and an unknown one is accepted', () => {
 	checkResources(wanted('', [10], 100), { ...plenty, openFiles: 464 });
 	assert.throws(() => checkResources(wanted('', [10], 100), { ...plenty, openFiles: 463 }), {
 		code: 'node-open-files',
@@ -126,7 +126,7 @@ test('fewer open files than the mesh has connections are refused; where nobody t
 	checkResources(wanted('', [10], 100), { ...plenty, openFiles: undefined });
 });
 
-test('this machine tells its memory, and on Linux its open files and cores', async () => {
+test('thisMachine reports memory and, on Linux, open files and cores', async () => {
 	const { memoryBytes, openFiles, cores } = await thisMachine();
 	assert.ok(memoryBytes > GB / 4);
 	if (existsSync('/sys/devices/system/cpu/online')) assert.ok((cores?.size ?? 0) >= availableParallelism());
@@ -135,7 +135,7 @@ test('this machine tells its memory, and on Linux its open files and cores', asy
 	}
 });
 
-test('a list of cores names so many threads', () => {
+test('a CPU list is validated and sets the thread count', () => {
 	assert.equal(coresOf('0-7,16'), 9);
 	assert.equal(coresOf('0,0-1'), 2);
 	assert.equal(coresOf(undefined), undefined);

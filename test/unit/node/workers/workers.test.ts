@@ -45,14 +45,14 @@ function workers(
 	return started;
 }
 
-test('a GPU slot whose worker names no GPU is refused: it would prove on the CPU without a word', async (t) => {
+test('a GPU slot is refused if its worker finds no GPU', async (t) => {
 	await assert.rejects(workers(t, '[{ kind = "gpu", device = 1 }]', 'echo').requireProvers(), {
 		code: 'prover-no-gpu',
 		meta: { slot: 'gpu-0-device-1' },
 	});
 });
 
-test('a GPU that is gone, or whose worker dies over it, takes nothing else of the machine from anybody', async (t) => {
+test('a missing or crashing GPU does not stop other slots or roles', async (t) => {
 	for (const [slots, gpu] of [
 		['[{ kind = "cpu" }, { kind = "gpu", device = 1 }]', undefined],
 		['[{ kind = "cpu" }, { kind = "gpu", device = 1 }]', 'exit-at-start'],
@@ -65,7 +65,7 @@ test('a GPU that is gone, or whose worker dies over it, takes nothing else of th
 	}
 });
 
-test('a worker that names its GPUs, or a program of the slot, is taken at its word', async (t) => {
+test('a GPU slot is accepted if its worker lists a GPU or is a custom program', async (t) => {
 	await workers(t, '[{ kind = "gpu", device = 0 }]', 'gpu').requireProvers();
 	const program = JSON.stringify([process.execPath, WORKER, 'echo']);
 	await workers(t, `[{ kind = "gpu", device = 0, worker = ${program} }]`, 'echo').requireProvers();
@@ -73,22 +73,22 @@ test('a worker that names its GPUs, or a program of the slot, is taken at its wo
 });
 
 for (const behaviour of ['refuses', 'refuses-mutely']) {
-	test(`${behaviour}: a native worker of another version is no prover, and no verifier`, async (t) => {
+	test(`${behaviour}: a worker of another version is refused as prover and verifier`, async (t) => {
 		const started = workers(t, '2', behaviour);
-		const refused = { code: 'native-refused', advice: /build the native part again/ };
+		const refused = { code: 'native-refused', advice: /npm run build:native/ };
 		await assert.rejects(started.requireProvers(), refused);
 		await assert.rejects(started.verifier.keys(), refused);
 		await assert.rejects(workers(t, '[{ kind = "gpu" }]', 'echo', behaviour).requireProvers(), refused);
 	});
 }
 
-test('a worker that ends for another reason, or a program of the slot, is started again', async (t) => {
+test('other start failures and custom workers are retried', async (t) => {
 	await workers(t, '1', 'exit-at-start').requireProvers();
 	const program = JSON.stringify([process.execPath, WORKER, 'refuses']);
 	await workers(t, `[{ kind = "cpu", worker = ${program} }]`, 'echo').requireProvers();
 });
 
-test('a worker that says nothing holds the start up no longer than a refusal would take', async (t) => {
+test('a silent worker delays start-up only briefly', async (t) => {
 	const waited: number[] = [];
 	const clock = {
 		...systemClock,
@@ -102,7 +102,7 @@ test('a worker that says nothing holds the start up no longer than a refusal wou
 	assert.equal(waited.length, 2);
 });
 
-test('a program of others that cannot start is out of service before its first job, and holds nothing up', async (t) => {
+test('an external prover that cannot start goes out of service without blocking start-up', async (t) => {
 	const program = JSON.stringify([process.execPath, WORKER, 'refuses-mutely']);
 	const bin = JSON.stringify(process.execPath);
 	const external = `{ bin = ${bin}, args = ["${WORKER}", "refuses-mutely"], concurrency = 2, ready_timeout_ms = 30000 }`;
@@ -124,7 +124,7 @@ test('GPU slots run the build for GPUs, the others do not', async (t) => {
 	assert.equal((await slot.prove(JOB, () => undefined, new AbortController().signal)).engine, 'own');
 });
 
-test('the lock folder of a GPU slot is a path from the folder of the config', () => {
+test('lock_dir is relative to the config file', () => {
 	const text = '[prover]\nslots = [{ kind = "gpu", lock_dir = "sealing" }]\n';
 	const config = parseConfig(text, join(root, 'config.toml'));
 	assert.equal(config.prover?.slots[0]?.lockDir, join(root, 'sealing'));
