@@ -47,6 +47,8 @@ interface Made {
 }
 
 const HUNG = 'prover-hung';
+/** The worker's codes for missing or damaged parameter files. */
+const BAD_FILES: ReadonlySet<unknown> = new Set(['no-params', 'bad-params', 'no-key', 'key-refused']);
 
 export class Proving {
 	readonly #ports: ProvingPorts;
@@ -150,6 +152,8 @@ export class Proving {
 			log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
 			// Delete first: the core may answer the event with the slot's next job.
 			this.#running.delete(name);
+			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
+			if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
 			const ownEngine = error.meta['ownEngine'] === true;
 			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(ownEngine && { ownEngine }) });
 		} finally {

@@ -274,3 +274,15 @@ test('a pause is reported to the core and excluded from timings', async (t) => {
 	assert.deepEqual(await proveMs(() => undefined), [5_000, false], 'a slot that goes on');
 	assert.equal(proofTimes.whole('a', work.proofType)?.p95Ms, 5_000);
 });
+
+test('a damaged parameter file raises the slot’s alarm at the first failure, and a bad job does not', async (t) => {
+	const { slot, events, prove } = await oneSlot(t, systemClock);
+	for (const code of ['bad-vanilla', 'bad-params']) {
+		slot.failNext.push(new PosterError('prover-failed', `reason of ${code}`, { advice: 'fix it', meta: { code } }));
+		await prove();
+	}
+	assert.deepEqual(
+		events.filter(({ type }) => type === 'measure-failed'),
+		[{ type: 'measure-failed', slot: 'a', reason: 'reason of bad-params', advice: 'fix it' }],
+	);
+});
