@@ -101,8 +101,9 @@ function publishPages(
 	const { self } = state.config;
 	let room: number = limits.holdingsPages;
 	for (const [other, { size }] of pagesByMiner(extensionsOf(state, self))) if (other !== miner) room -= size;
-	const pages = encodePages(sectors, room);
-	if (pages === null) return false;
+	const encoded = pagesOf(sectors);
+	if (encoded === null || encoded.size > room) return false;
+	const pages = new Map(encoded);
 	const epoch = epochNow(state);
 	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known.
 	if (epoch < 0) return true;
@@ -121,4 +122,12 @@ function publishPages(
 		});
 	}
 	return true;
+}
+
+const encodedPages = new WeakMap<Bitfield, ReadonlyMap<number, Uint8Array> | null>();
+
+/** Cached, because encoding visits every sector and `renewHoldings` needs the pages in every epoch. */
+function pagesOf(sectors: Bitfield): ReadonlyMap<number, Uint8Array> | null {
+	if (!encodedPages.has(sectors)) encodedPages.set(sectors, encodePages(sectors, limits.holdingsPages));
+	return encodedPages.get(sectors) ?? null;
 }

@@ -163,3 +163,19 @@ test('each author has its own quota, and its extensions are deleted when it leav
 	reader.second();
 	assert.equal(storedKeys(reader).length, fitting);
 });
+
+test('unchanged holdings are not encoded again in later epochs', () => {
+	const store = member('store');
+	let reads = 0;
+	const sectors = new Proxy(range(0, limits.bitfieldMembers + 1), {
+		get(target, field) {
+			if (field === 'bounds') reads++;
+			return Reflect.get(target, field);
+		},
+	});
+	hold(store, sectors);
+	const initial = reads;
+	advance(store, NOW + 1);
+	assert.ok(initial > 0);
+	assert.equal(reads, initial);
+});
