@@ -15,8 +15,8 @@ import { preempt } from './preemption.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /**
- * `missing` are all sectors not gathered. Of those, `unobtainable` have no holder left to ask and `later` can be requested
- * later.
+ * `missing` are all sectors not gathered. Of those, `unobtainable` have no holder left to ask and `later` can be
+ * requested later.
  */
 interface Shortfall {
 	readonly unobtainable: Bitfield;

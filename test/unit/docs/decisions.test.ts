@@ -23,7 +23,7 @@ test('docs/decisions.md lists every reason not to send, as the CLI prints it', (
 		words === '' ? [] : namesIn(reasons).map((reason) => [reason, words]),
 	);
 	assert.deepEqual(Object.fromEntries(rows), UNSENT);
-	const submission = read('src/core/submission.ts').split('function hindrance')[1]?.split('\n}')[0] ?? '';
+	const submission = read('src/core/submission/readiness.ts').split('function whyNotSign')[1]?.split('\n}')[0] ?? '';
 	const unknown = [...submission.matchAll(/'([a-z-]+)'/g)].map(([, reason = '']) => reason);
 	const always = ['agrees', 'posted', 'no-result'];
 	assert.deepEqual(
@@ -41,15 +41,15 @@ test('docs/decisions.md lists every decision and every literal reason in the cor
 	}
 	const names = unionOf('DecisionName');
 	assert.deepEqual([...documented.keys()].toSorted(), names.toSorted());
-	const told = [...core.matchAll(/decide\(state, '([a-z-]+)', ([^{;]*?'[a-z-]+'[^{;]*?),\s*\{/g)].flatMap(
+	const told = [...core.matchAll(/logDecision\(state, '([a-z-]+)', ([^{;]*?'[a-z-]+'[^{;]*?),\s*\{/g)].flatMap(
 		([, name = '', expression = '']) => [...expression.matchAll(/'([a-z-]+)'/g)].map(([, why = '']) => [name, why]),
 	);
 	const passedOn = {
-		release: /(?:releaseJob|incomplete)\([^;]*?, '([a-z-]+)'\);/g,
-		retire: /(?:retire|unsay)\(state, [^;]*?'([a-z-]+)'\)/g,
+		release: /(?:releaseJob|releaseIncomplete)\([^;]*?, '([a-z-]+)'\);/g,
+		retire: /(?:retire|dropAnnouncer)\(state, [^;]*?'([a-z-]+)'\)/g,
 		push: /pushMessage\([^;]*?'([a-z-]+)'\)/g,
-		replace: /signAgain\([^;]*?'([a-z-]+)'\)/g,
-		object: /object\(state, [^;]*?'([a-z-]+)'\)/g,
+		replace: /signReplacement\([^;]*?'([a-z-]+)'\)/g,
+		object: /raiseObjections\(state, [^;]*?'([a-z-]+)'\)/g,
 	};
 	for (const [name, pattern] of Object.entries(passedOn)) {
 		for (const [, why = ''] of core.matchAll(pattern)) told.push([name, why]);
