@@ -4,7 +4,7 @@ import type { NativeChecker } from '../../src/adapters/native/checker.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId } from '../../src/domain/ids.ts';
 import type { OpenRequest } from '../../src/domain/vanilla.ts';
-import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/gather/spool-folder.ts';
 import { pullVanilla } from '../../src/node/gather/vanilla-stream.ts';
@@ -67,7 +67,7 @@ export async function gatherAll(
 	const { sectors } = requestOf(ZERO_COMM_R);
 	const manifest = sectors.map((sector) => ({ ...sector, updated: false }));
 	const work = workOf(manifest, { proofType: ZERO_SECTOR_TYPE });
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	await book.put(manifest);
 	const events: GatherEvent[] = [];
 	const { log, metrics, streams, id } = client;

@@ -13,7 +13,7 @@ import type { EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { ManifestExchange } from '../../src/node/chain/manifest-exchange.ts';
-import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/gather/spool-folder.ts';
 import { pullVanilla } from '../../src/node/gather/vanilla-stream.ts';
@@ -103,14 +103,14 @@ test('a liar and a dying peer cost time only: the others deliver, and the proof 
 	await connectAll(nodes);
 
 	// The manifest travels too: a liar about it is passed over.
-	const held = new ManifestBook(new MemoryStore());
+	const held = new ManifestStore(new MemoryStore());
 	await held.put(manifest);
 	new ManifestExchange(
 		{ streams: first.streams, book: held, log: base.log },
 		{ enqueue: () => assert.fail('it only serves') },
 	).serve();
 	liar.streams.onCall('/poster/manifest/1', 32, async () => Uint8Array.of(0x80));
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	const heard: EventOf<'manifest-held' | 'manifest-failed'>[] = [];
 	const exchange = new ManifestExchange(
 		{ streams: prover.streams, book, log: base.log },

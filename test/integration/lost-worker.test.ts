@@ -10,7 +10,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
-import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { ProofTimes } from '../../src/node/prover/proof-times.ts';
 import { Proving } from '../../src/node/prover/proving.ts';
 import { StepTimes } from '../../src/node/runtime/step-times.ts';
@@ -65,7 +65,7 @@ async function setUp() {
 	const [first, spare] = [new WorkerSlot(FIRST), new WorkerSlot(SPARE)];
 	const store = new MemoryStore();
 	const proofTimes = await ProofTimes.load(store, memoryLog());
-	const book = new ManifestBook(store);
+	const book = new ManifestStore(store);
 	const manifest = fakeManifest(1, 2);
 	await book.put(manifest);
 	const work = workOf(manifest);

@@ -10,7 +10,7 @@ import { type DevnetOptions, startDevnet } from '../../src/devnet/devnet.ts';
 import type { GenesisMiner } from '../../src/devnet/genesis.ts';
 import { actorId, attoFil } from '../../src/domain/ids.ts';
 import { DuePartitions } from '../../src/node/chain/due-partitions.ts';
-import { ManifestBook } from '../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { SenderCheck } from '../../src/node/chain/sender-check.ts';
 import { Submitter } from '../../src/node/chain/submitter.ts';
 import { ViewReader } from '../../src/node/chain/view-reader.ts';
@@ -37,7 +37,7 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 	await writeFile(join(folder, 'key'), exportedKey, { mode: 0o600 });
 	const maxFee = attoFil(10n ** 18n);
 	const wallet = await KeyFileWallet.open([join(folder, 'key')], { miners: new Map([[id, { sender }]]), maxFee });
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	return {
 		ports,
 		devnet,

@@ -24,7 +24,7 @@ export async function startServingNode(home: Home, bootstrap: readonly string[] 
 	const roster = await loadRoster(home);
 	// What a [winning] section turns on, without the keys that a real one needs.
 	const config = { ...(await loadConfig(home.paths.config)), winning: { perEpoch: 4 } };
-	const options = { home, config, roster, bootstrap, version: 'test', signal: end.signal };
+	const options = { home, config, bootstrap, version: 'test', signal: end.signal };
 	const services = await openServices({ ...options, config: { ...config, winning: undefined } }, stack);
 	const { clock, metrics } = services;
 	const log = silentLog;

@@ -4,10 +4,10 @@ import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { checkNetwork, loadConfig } from '../../node/config/config.ts';
 import { isDialable } from '../../node/config/dialable.ts';
+import type { StartOptions } from '../../node/config/start-options.ts';
 import { readAddresses } from '../../node/home/address-file.ts';
 import { openHome } from '../../node/home/home.ts';
 import { loadRoster, ownEntry } from '../../node/membership/roster-file.ts';
-import type { StartOptions } from '../../node/runtime/start-options.ts';
 import { programVersion } from '../../node/runtime/version.ts';
 import { checkDialable } from '../dialable.ts';
 import { untilEnd } from '../end-signals.ts';
@@ -53,5 +53,5 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		printRemark(`${home.paths.addresses}: ignoring ${address}, which is not a multiaddr with a full peer id`);
 	}
 	const bootstrap = [...(options.bootstrap ?? []), ...config.network.bootstrap, ...invited.filter(isDialable)];
-	return { home, config, roster, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
+	return { home, config, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
 }

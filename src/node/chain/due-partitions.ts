@@ -17,7 +17,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
 import type { DuePartition } from '../../domain/work.ts';
 import type { Chain } from '../../ports/chain.ts';
-import type { ManifestBook } from './manifest-store.ts';
+import type { ManifestStore } from './manifest-store.ts';
 
 export interface DueQuery {
 	readonly miner: ActorId;
@@ -42,12 +42,12 @@ interface Wanted {
 
 export class DuePartitions {
 	readonly #chain: Chain;
-	readonly #book: ManifestBook;
+	readonly #book: ManifestStore;
 	readonly #held: (root: Hex32, sectors: Bitfield) => void;
 	readonly #known = new Map<string, Known>();
 
 	/** `held` is called once a manifest is on disk, before any job refers to it. */
-	constructor(chain: Chain, book: ManifestBook, held: (root: Hex32, sectors: Bitfield) => void) {
+	constructor(chain: Chain, book: ManifestStore, held: (root: Hex32, sectors: Bitfield) => void) {
 		this.#chain = chain;
 		this.#book = book;
 		this.#held = held;

@@ -12,14 +12,14 @@ import { type Hex32, hex32, type NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Streams } from '../../ports/streams.ts';
-import type { ManifestBook } from './manifest-store.ts';
+import type { ManifestStore } from './manifest-store.ts';
 
 export const MANIFEST_PROTOCOL = '/poster/manifest/1';
 const ROOT_BYTES = 32;
 
 export interface ManifestExchangePorts {
 	readonly streams: Streams;
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 	readonly log: Log;
 }
 

@@ -12,7 +12,7 @@ import type { Store } from '../../ports/store.ts';
 
 const PREFIX = 'm/';
 
-export class ManifestBook {
+export class ManifestStore {
 	readonly #store: Store;
 	/** LRU cache of decoded manifests. */
 	readonly #decoded = new Map<Hex32, Manifest>();

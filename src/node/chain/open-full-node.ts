@@ -9,8 +9,8 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Verifier } from '../../ports/verifier.ts';
+import type { StartOptions } from '../config/start-options.ts';
 import { readSecretFile } from '../home/files.ts';
-import type { StartOptions } from '../runtime/start-options.ts';
 import { openWallets, type RosterWallet, requiredPermission } from './wallets.ts';
 
 const TOKEN_BYTES = 4096;

@@ -6,12 +6,12 @@ import type { DryRun, DryRunRequest } from '../chain/dry-run.ts';
 import type { DuePartitions } from '../chain/due-partitions.ts';
 import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
+import type { StartOptions } from '../config/start-options.ts';
 import type { Inbound } from '../membership/inbound.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import type { NodeAlarms } from '../runtime/alarms.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import type { Loop } from '../runtime/loop.ts';
-import type { StartOptions } from '../runtime/start-options.ts';
 import type { StepTimes } from '../runtime/step-times.ts';
 import type { Services } from './services.ts';
 

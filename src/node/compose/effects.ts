@@ -10,7 +10,7 @@ import type { Mesh } from '../../ports/mesh.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { DuePartitions } from '../chain/due-partitions.ts';
 import type { ManifestExchange } from '../chain/manifest-exchange.ts';
-import type { ManifestBook } from '../chain/manifest-store.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
 import { checkMessage } from '../chain/message-check.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { Gatherer } from '../gather/gatherer.ts';
@@ -28,7 +28,7 @@ export interface EffectParts {
 	readonly directory: Directory;
 	readonly log: Log;
 	readonly hub: EventHub;
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 	readonly manifests: ManifestExchange;
 	readonly sync: SyncExchange;
 	readonly prober: Prober;

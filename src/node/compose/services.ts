@@ -8,16 +8,16 @@ import type { PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Store } from '../../ports/store.ts';
-import { ManifestBook } from '../chain/manifest-store.ts';
+import { ManifestStore } from '../chain/manifest-store.ts';
 import { type OpenedFullNode, openFullNode } from '../chain/open-full-node.ts';
+import type { StartOptions } from '../config/start-options.ts';
 import { addressFile } from '../home/address-file.ts';
 import { lockHome } from '../home/lock.ts';
 import { openNodeStore } from '../home/store.ts';
 import { loadRoster } from '../membership/roster-file.ts';
 import { ProofTimes } from '../prover/proof-times.ts';
 import { Quarantine } from '../runtime/quarantine.ts';
-import type { StartOptions } from '../runtime/start-options.ts';
-import { type OpenedWorkers, openWorkers } from '../workers/open-workers.ts';
+import { type OpenedWorkers, openWorkers } from './open-workers.ts';
 
 const STDERR = 2;
 
@@ -35,7 +35,7 @@ interface OpenedNetwork {
 
 export interface Services extends Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
 	readonly store: Store;
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 	readonly quarantine: Quarantine;
 	readonly proofTimes: ProofTimes;
 }
@@ -60,7 +60,7 @@ export async function openServices(options: StartOptions, stack: AsyncDisposable
 	const fullNode = await openFullNode(options, roster, { ...telemetry, verifier }, stack);
 	const network = await openNetwork(options, roster, telemetry, stack);
 	const proofTimes = await ProofTimes.load(store, log);
-	const book = new ManifestBook(store);
+	const book = new ManifestStore(store);
 	return { ...telemetry, ...opened, ...fullNode, ...network, store, book, quarantine, proofTimes };
 }
 

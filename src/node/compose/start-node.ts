@@ -2,8 +2,8 @@
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ManifestExchange } from '../chain/manifest-exchange.ts';
+import type { RunningNode, StartOptions } from '../config/start-options.ts';
 import { Shutdown } from '../runtime/shutdown.ts';
-import type { RunningNode, StartOptions } from '../runtime/start-options.ts';
 import { buildChain } from './build-chain.ts';
 import { buildParts } from './build-parts.ts';
 import { startHoldings } from './build-storage.ts';

@@ -6,13 +6,13 @@ import { limits } from '../../domain/limits.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { Spool } from '../../ports/vanilla.ts';
-import type { ManifestBook } from '../chain/manifest-store.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { StepTimes } from '../runtime/step-times.ts';
 import { spoolOf } from './spool-folder.ts';
 import { type GatherEvent, type GatherPorts, WorkGather } from './work-gather.ts';
 
 export interface GathererPorts extends GatherPorts {
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 	readonly times: StepTimes;
 }
 

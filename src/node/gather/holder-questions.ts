@@ -7,12 +7,12 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
-import type { ManifestBook } from '../chain/manifest-store.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
 import { SpoolFolder } from './spool-folder.ts';
 import { type GatherPorts, WorkGather } from './work-gather.ts';
 
 export interface HolderQuestionsPorts extends Omit<GatherPorts, 'local' | 'spools'> {
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 }
 
 export interface HolderQuestionsOptions {

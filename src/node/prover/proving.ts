@@ -12,7 +12,7 @@ import type { ProofMade, ProverSlot } from '../../ports/prover.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../ports/verifier.ts';
-import type { ManifestBook } from '../chain/manifest-store.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import type { StepTimes } from '../runtime/step-times.ts';
 import { PhaseWatch } from './phase-watch.ts';
@@ -23,7 +23,7 @@ import type { ProofDone, ProofTimes } from './proof-times.ts';
 export interface ProvingPorts {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
-	readonly book: ManifestBook;
+	readonly book: ManifestStore;
 	readonly clock: Clock;
 	readonly log: Log;
 }

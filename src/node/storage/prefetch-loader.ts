@@ -8,13 +8,13 @@ import type { Hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ManifestBook } from '../chain/manifest-store.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { PrefetchWork } from './prefetch-plan.ts';
 
 type Wanted = EffectOf<'open-ahead'>['works'];
 
 export interface PrefetchLoaderPorts {
-	readonly book: Pick<ManifestBook, 'get'>;
+	readonly book: Pick<ManifestStore, 'get'>;
 	readonly log: Log;
 }
 

@@ -50,6 +50,20 @@ test('src has no import cycles, type imports included', () => {
 	assert.deepEqual(findCycles(sources.keys(), importsOf), []);
 });
 
+test('the folders of src/node depend on each other in one direction', () => {
+	const folderOf = (file: string) => file.split('/').slice(0, 2).join('/');
+	const inNode = (file: string) => file.startsWith('node/');
+	const folders = Map.groupBy([...sources.keys()].filter(inNode), folderOf);
+	const imported = (folder: string) =>
+		(folders.get(folder) ?? [])
+			.flatMap((file) => importsOf(file))
+			.filter(inNode)
+			.map(folderOf)
+			.filter((other) => other !== folder);
+	assert.ok(imported('node/compose').includes('node/runtime'));
+	assert.deepEqual(findCycles(folders.keys(), imported), []);
+});
+
 test('the checks detect upward, sideways, impure and cyclic imports', () => {
 	assert.ok(importsOf('core/poster.ts').includes('core/api.ts'), 'type imports are found');
 	assert.equal(violation('core/poster.ts', 'ports/clock.ts'), 'upward');

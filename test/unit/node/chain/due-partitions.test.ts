@@ -5,7 +5,7 @@ import type { PartitionState, SectorOnChain, TipSet, TipSetKey } from '../../../
 import { actorId, cidText, deadlineIndex, type Hex32, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { DuePartitions } from '../../../../src/node/chain/due-partitions.ts';
-import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../../../src/node/chain/manifest-store.ts';
 import { type EffectParts, Effects } from '../../../../src/node/compose/effects.ts';
 import type { Chain } from '../../../../src/ports/chain.ts';
 import { MemoryStore } from '../../../fakes/memory-store.ts';
@@ -40,7 +40,7 @@ function setup(states: Record<string, readonly PartitionState[]>, sectorsAsked: 
 		},
 	};
 	const held: Hex32[] = [];
-	const newProcess = (book = new ManifestBook(new MemoryStore())): DuePartitions =>
+	const newProcess = (book = new ManifestStore(new MemoryStore())): DuePartitions =>
 		new DuePartitions(chain as Chain, book, (root) => held.push(root));
 	const read = (partitions: DuePartitions, posted: readonly number[], turn = OPEN) =>
 		partitions.read({
@@ -89,7 +89,7 @@ test('unposted partitions are always read at the head', async () => {
 
 test('a deleted manifest is stored and reported again while it is due', async () => {
 	const { held, newProcess, read } = setup({ [HEAD]: [partition(0), partition(10)] });
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	const partitions = newProcess(book);
 	const due = await read(partitions, []);
 	const [first, second] = due.map(({ sectorRoot }) => sectorRoot) as [Hex32, Hex32];

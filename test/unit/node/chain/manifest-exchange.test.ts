@@ -6,7 +6,7 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId, nodeId } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { MANIFEST_PROTOCOL, ManifestExchange } from '../../../../src/node/chain/manifest-exchange.ts';
-import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../../../src/node/chain/manifest-store.ts';
 import { MemoryStore } from '../../../fakes/memory-store.ts';
 import { MemoryStreams } from '../../../fakes/memory-streams.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -20,7 +20,7 @@ function setUp() {
 	const peers = new Map<NodeId, MemoryStreams>();
 	const streams = new MemoryStreams(nodeId('me'), (peer) => peers.get(peer));
 	const store = new MemoryStore();
-	const book = new ManifestBook(store);
+	const book = new ManifestStore(store);
 	const log = memoryLog();
 	const events: EventOf<'manifest-held' | 'manifest-failed'>[] = [];
 	const exchange = new ManifestExchange({ streams, book, log }, { enqueue: (event) => events.push(event) });
@@ -35,7 +35,7 @@ function setUp() {
 	};
 	/** A peer that serves the manifest with the real handler. */
 	const holding = async (name: string): Promise<NodeId> => {
-		const theirs = new ManifestBook(new MemoryStore());
+		const theirs = new ManifestStore(new MemoryStore());
 		await theirs.put(manifest);
 		new ManifestExchange({ streams: peer(name), book: theirs, log }, { enqueue: () => assert.fail() }).serve();
 		return nodeId(name);

@@ -17,7 +17,7 @@ import { type NodeId, nodeId, type SectorNumber, sectorNumber } from '../../../.
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Manifest } from '../../../../src/domain/manifest.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../../../src/node/gather/spool-folder.ts';
 import type { GatherEvent } from '../../../../src/node/gather/work-gather.ts';
@@ -58,7 +58,7 @@ async function setUp(
 	const log = memoryLog();
 	const metrics = memoryMetrics();
 	const checker = new FakeChecker();
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	await book.put(manifest);
 	const base = { clock, log, metrics };
 	const own = new VanillaServer(

@@ -12,7 +12,7 @@ import { PosterError } from '../../../../src/domain/errors.ts';
 import { nodeId, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../../../src/node/gather/gatherer.ts';
 import { HolderQuestions } from '../../../../src/node/gather/holder-questions.ts';
 import { SpoolFolder } from '../../../../src/node/gather/spool-folder.ts';
@@ -46,7 +46,7 @@ async function setUp({ clock = systemClock } = {}) {
 	const streams = new MemoryStreams(self, (peer) => (peer === HOLDER ? holder : undefined));
 	const base = { clock, log: memoryLog(), metrics: memoryMetrics() };
 	const checker = new FakeChecker();
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	await book.put(manifest);
 	const folder = join(root, `${folders++}`);
 	const ports = { ...base, checker, streams, book, fatal: assert.ifError };

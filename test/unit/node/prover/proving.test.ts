@@ -7,7 +7,7 @@ import { resultHash } from '../../../../src/codec/work-id.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
-import { ManifestBook } from '../../../../src/node/chain/manifest-store.ts';
+import { ManifestStore } from '../../../../src/node/chain/manifest-store.ts';
 import { ProofTimes } from '../../../../src/node/prover/proof-times.ts';
 import { Proving, type ProvingOptions } from '../../../../src/node/prover/proving.ts';
 import { StepTimes } from '../../../../src/node/runtime/step-times.ts';
@@ -28,7 +28,7 @@ async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event
 		{
 			slots,
 			verifier: new FakeVerifier(),
-			book: new ManifestBook(new MemoryStore()),
+			book: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
 			log: memoryLog(),
 		},
@@ -90,7 +90,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 		{
 			slots: [new FakeProverSlot('a')],
 			verifier: new FakeVerifier(),
-			book: new ManifestBook(new MemoryStore()),
+			book: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
 			log: memoryLog(),
 		},
@@ -125,7 +125,7 @@ async function oneSlot(
 	const work = workOf(manifest);
 	const slot = new FakeProverSlot('a');
 	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
-	const book = new ManifestBook(new MemoryStore());
+	const book = new ManifestStore(new MemoryStore());
 	await book.put(manifest);
 	const folder = await mkdtemp(join(tmpdir(), 'poster-proving-'));
 	t.after(() => rm(folder, { recursive: true, force: true }));

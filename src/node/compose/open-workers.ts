@@ -4,12 +4,12 @@ import type { NodeLog } from '../../adapters/observe/log.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { unlessAborted } from '../../ports/unless-aborted.ts';
+import type { StartOptions } from '../config/start-options.ts';
 import { NO_KEYS, type ProofKeys, readProofKeys, readWinningTypes, type WinningTypes } from '../params/proof-keys.ts';
-import type { StartOptions } from '../runtime/start-options.ts';
-import { checkGpuLocks } from './gpu-locks.ts';
-import { gpuCommand, nativeCommand, verifies } from './native-command.ts';
-import { checkCores, checkResources, slotsInMemory, thisMachine } from './resources.ts';
-import { startWorkers, type Workers } from './workers.ts';
+import { checkGpuLocks } from '../workers/gpu-locks.ts';
+import { gpuCommand, nativeCommand, verifies } from '../workers/native-command.ts';
+import { checkCores, checkResources, slotsInMemory, thisMachine } from '../workers/resources.ts';
+import { startWorkers, type Workers } from '../workers/workers.ts';
 
 export interface OpenedWorkers extends ProofKeys {
 	readonly workers: Workers;

@@ -1,13 +1,11 @@
 /** The interface between the `start` command and a node. */
-import type { Config } from '../config/config.ts';
+
 import type { Home } from '../home/home.ts';
-import type { SignedRoster } from '../membership/roster-file.ts';
+import type { Config } from './config.ts';
 
 export interface StartOptions {
 	readonly home: Home;
 	readonly config: Config;
-	/** The roster as read before the home was locked. */
-	readonly roster: SignedRoster;
 	/** Bootstrap multiaddrs from the command line, the config and the invitation. */
 	readonly bootstrap: readonly string[];
 	/** Program version, for records and logs. */
