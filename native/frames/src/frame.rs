@@ -104,7 +104,8 @@ fn read_u32_or_end<R: Read>(reader: &mut R) -> Result<Option<u32>, FrameError> {
 }
 
 fn read_bytes<R: Read>(reader: &mut R, length: usize) -> Result<Vec<u8>, FrameError> {
-    let mut bytes = Vec::new();
+    // Enough for a WindowPoSt vanilla proof, which would otherwise be reallocated ten times.
+    let mut bytes = Vec::with_capacity(length.min(32 << 10));
     let count = reader
         .take(length as u64)
         .read_to_end(&mut bytes)

@@ -238,7 +238,10 @@ impl<'a> Cursor<'a> {
         self.constant(length as u64)?;
         for _ in 0..length {
             self.constant(arity as u64 - 1)?;
-            let siblings = (1..arity).map(|_| self.word()).collect::<Result<_, _>>()?;
+            let mut siblings = Vec::with_capacity(arity - 1);
+            for _ in 1..arity {
+                siblings.push(self.word()?);
+            }
             let offset = self.offset;
             let index = self.u64();
             if index >= arity as u64 {

@@ -1,5 +1,6 @@
 //! Verifies the Merkle paths and CommR of a parsed vanilla proof.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use ff::{Field, PrimeField};
@@ -50,25 +51,38 @@ pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), Merkle
     if comm_r(vanilla.comm_c, vanilla.comm_r_last) != Some(sector.comm_r) {
         return Err(MerkleError::CommR);
     }
+    let mut hashed = BTreeMap::<(usize, usize), (Vec<Scalar>, Scalar)>::new();
     for (position, inclusion) in vanilla.inclusions.iter().enumerate() {
         let mut node = scalar(inclusion.leaf).ok_or(MerkleError::Path(position))?;
-        for level in &inclusion.levels {
+        for (height, level) in inclusion.levels.iter().enumerate() {
             let mut row = Vec::with_capacity(level.siblings.len() + 1);
             for sibling in &level.siblings {
                 row.push(scalar(sibling).ok_or(MerkleError::Path(position))?);
             }
             row.insert(level.index, node);
-            node = match row.len() {
-                2 => Poseidon::new_with_preimage(&row, &POSEIDON_CONSTANTS_2).hash(),
-                8 => Poseidon::new_with_preimage(&row, &POSEIDON_CONSTANTS_8).hash(),
-                arity => unreachable!("the parser makes rows of 2 and 8, not {arity}"),
-            };
+            // Paths merge towards the root. A shared node is hashed once if its children are equal.
+            let above = &inclusion.levels[height + 1..];
+            let index = above.iter().fold(0, |index, up| index * 8 + up.index);
+            let (children, parent) = hashed.entry((height, index)).or_default();
+            if *children != row {
+                *parent = hash_row(&row);
+                *children = row;
+            }
+            node = *parent;
         }
         if &node.to_repr() != vanilla.comm_r_last {
             return Err(MerkleError::Path(position));
         }
     }
     Ok(())
+}
+
+fn hash_row(row: &[Scalar]) -> Scalar {
+    match row.len() {
+        2 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_2).hash(),
+        8 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_8).hash(),
+        arity => unreachable!("the parser makes rows of 2 and 8, not {arity}"),
+    }
 }
 
 fn scalar(word: &Word) -> Option<Scalar> {

@@ -44,6 +44,8 @@ fn comm_r_and_path_errors_are_distinct() {
     assert_eq!(check(recorded.bytes.len() - 64), MerkleError::CommR);
     assert_eq!(check(56 + 36), MerkleError::Path(0));
     assert_eq!(check(56 + 76 + 8), MerkleError::Path(0));
+    // The last sibling of the last path is in the top row, which all paths share.
+    assert_eq!(check(recorded.bytes.len() - 104), MerkleError::Path(9));
 }
 
 #[test]
