@@ -63,7 +63,7 @@ fn blob(sector: u64) -> Value {
 }
 
 #[test]
-fn good_proofs_come_into_their_slots() {
+fn valid_proofs_are_written_to_their_slots() {
     let setup = Setup::new();
     let mut client = setup.start();
     client.send(blob(5), &setup.proofs[1]);
@@ -207,7 +207,7 @@ fn files_that_cannot_be_a_spool_are_refused() {
     client.finish();
 }
 
-/// A parent that does not read answers, and one that sends faster than can be checked, fill the pipe and not the child's memory.
+/// A parent that sends too fast or reads no replies fills the pipe, not the worker's memory.
 #[test]
 fn a_full_queue_stops_reading() {
     let setup = Setup::new();
@@ -237,14 +237,14 @@ fn a_full_queue_stops_reading() {
         }
         stdin
     });
-    // Still for half a second: the child has stopped reading.
+    // No progress for half a second means that the worker has stopped reading.
     let mut last = usize::MAX;
     while last != sent.load(Ordering::SeqCst) {
         last = sent.load(Ordering::SeqCst);
         thread::sleep(Duration::from_millis(500));
     }
     assert!(last < blobs, "the child read all {blobs} blobs");
-    // Reading the answers sets it going again: ready, begun, one answer per blob.
+    // Reading the replies unblocks the worker: ready, begun, and one per blob.
     for _ in 0..blobs + 2 {
         read_frame(&mut stdout).unwrap().unwrap();
     }

@@ -1,4 +1,4 @@
-//! Opening sectors: which files count, and what is said about those that do not.
+//! Mode `vanilla`: file selection, failure codes, scheduling and scans.
 
 mod common;
 
@@ -15,7 +15,7 @@ use frames::limits::FOLDER_READS_MAX;
 use frames::{encode_sector_list, Sector};
 use serde_json::{json, Value};
 
-/// Opens sectors of sealed folders; the code of each that fails.
+/// Requests vanilla proofs and returns the code of each failure.
 fn failures(storage: &[&Path], sectors: &[Sector]) -> BTreeMap<u64, String> {
     let mut words = vec!["vanilla"];
     for folder in storage {
@@ -93,7 +93,7 @@ fn each_damage_has_its_code_and_stops_no_other_sector() {
 }
 
 #[test]
-fn a_sector_that_is_nowhere_and_one_of_another_comm_r() {
+fn an_absent_sector_is_missing_and_a_wrong_comm_r_is_a_mismatch() {
     let folder = tempfile::tempdir().unwrap();
     let mut sectors = seal(folder.path(), "0-1", &[]);
     sectors[1].comm_r = sectors[0].comm_r;
@@ -118,7 +118,7 @@ fn comm_r_decides_between_sealed_and_updated_files() {
 }
 
 #[test]
-fn replica_and_cache_may_lie_in_different_folders_and_a_bad_copy_does_not_matter() {
+fn replica_and_cache_may_be_in_different_paths_and_a_bad_copy_is_ignored() {
     let (first, second) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let sectors = seal(first.path(), "0-1", &[]);
     fs::create_dir_all(second.path().join("sealed")).unwrap();
@@ -242,7 +242,7 @@ fn jobs_take_turns_and_a_cancelled_one_ends() {
     client.finish();
 }
 
-/// Whoever reads this sector waits until somebody writes into the file.
+/// Makes reads of the sector block until the returned file is written.
 fn make_slow(folder: &Path, sector: u64) -> PathBuf {
     let path = folder.join(format!("cache/s-t0{MINER}-{sector}/p_aux"));
     fs::remove_file(&path).unwrap();
@@ -251,8 +251,8 @@ fn make_slow(folder: &Path, sector: u64) -> PathBuf {
     path
 }
 
-/// Opens sectors of one disk that gives this many at once and hangs at the others, more than there are threads, and one of
-/// another disk, which must come.
+/// One disk serves `quick` sectors and then hangs on more sectors than there are threads. A sector on another disk must
+/// still be served.
 fn open_beside_slow_disk(threads: u64, quick: u64) {
     let [slow, good] = [(); 2].map(|()| tempfile::tempdir().unwrap());
     let last = quick + threads;
@@ -262,7 +262,7 @@ fn open_beside_slow_disk(threads: u64, quick: u64) {
         make_slow(slow.path(), sector);
     }
     others.extend(seal(good.path(), "100", &[]));
-    // Where its cache lies says nothing.
+    // Only the replica's path counts for the limit.
     let cache = format!("cache/s-t0{MINER}-100");
     fs::rename(good.path().join(&cache), slow.path().join(&cache)).unwrap();
     let folders = [slow.path(), good.path()].map(text);
@@ -287,19 +287,19 @@ fn open_beside_slow_disk(threads: u64, quick: u64) {
 }
 
 #[test]
-fn a_slow_disk_has_not_the_threads_that_others_need() {
+fn a_slow_disk_leaves_threads_for_other_disks() {
     for threads in [2, FOLDER_READS_MAX as u64 + 1] {
         open_beside_slow_disk(threads, 0);
     }
 }
 
 #[test]
-fn a_disk_that_gave_a_sector_quickly_has_not_all_threads() {
+fn one_fast_read_does_not_give_a_disk_all_threads() {
     open_beside_slow_disk(2 * FOLDER_READS_MAX as u64, 1);
 }
 
 #[test]
-fn a_folder_is_asked_for_one_more_sector_for_each_that_came_quickly() {
+fn each_fast_read_raises_the_limit_of_its_path_by_one() {
     let folder = tempfile::tempdir().unwrap();
     let slow = FOLDER_READS_MAX as u64;
     let sectors = seal(folder.path(), &format!("0-{}", slow + 1), &[]);
@@ -324,7 +324,7 @@ fn a_folder_is_asked_for_one_more_sector_for_each_that_came_quickly() {
 }
 
 #[test]
-fn the_sector_of_a_won_block_waits_for_no_other() {
+fn a_winning_post_sector_does_not_wait_for_others() {
     let folder = tempfile::tempdir().unwrap();
     let sectors = seal(folder.path(), "0-2", &[]);
     let slow = make_slow(folder.path(), 0);
@@ -345,7 +345,7 @@ fn the_sector_of_a_won_block_waits_for_no_other() {
 }
 
 #[test]
-fn a_scan_lists_what_could_be_opened() {
+fn a_scan_lists_the_sectors_with_a_replica_and_a_p_aux() {
     let folder = tempfile::tempdir().unwrap();
     seal(folder.path(), "3-6", &["--snap", "1"]);
     fs::remove_file(folder.path().join(format!("sealed/s-t0{MINER}-4"))).unwrap();
@@ -353,7 +353,7 @@ fn a_scan_lists_what_could_be_opened() {
     let other = tempfile::tempdir().unwrap();
     let folders = [other.path(), folder.path()].map(text);
     let mut client = Client::start(&["vanilla", "--storage", folders[0], "--storage", folders[1]]);
-    // Each with the place of its folder on the command line.
+    // Each sector is followed by the position of its storage path.
     for (miner, expected) in [(MINER, vec![3u64, 1, 6, 1]), (MINER + 1, vec![])] {
         client.send(json!({"type": "scan", "job": 1, "minerId": miner}), &[]);
         let (header, body) = client.next_frame();

@@ -1,4 +1,4 @@
-//! `scan`: which sectors lie in storage folders.
+//! `scan`: lists a miner's sectors in the storage paths.
 
 use serde_json::json;
 

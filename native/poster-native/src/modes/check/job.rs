@@ -1,4 +1,4 @@
-//! One partition being gathered: which slots are filled, what is in flight, who waits for it.
+//! Checks the vanilla proofs of one partition and tracks its spool slots.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
@@ -13,11 +13,9 @@ use super::Jobs;
 use crate::output::{shorten, Output};
 use crate::system::spawn_essential;
 
-/// What the proofs must be of.
+/// The challenge and the sectors that the proofs must match.
 pub struct Plan {
-    /// Winning or window, and the size.
     pub proof_type: ProofType,
-    /// Decides the challenges.
     pub randomness: Randomness,
     /// Slot i belongs to sector i.
     pub sectors: Vec<Sector>,
@@ -39,18 +37,18 @@ struct State {
     in_flight: usize,
     /// `end` requests that wait for `in_flight` to reach zero.
     ends: usize,
-    /// `resume` was asked for and `resumed` not yet sent.
+    /// `resume` was requested and `resumed` has not been sent.
     resuming: bool,
-    /// `drop` was asked for, with this `keep`.
+    /// The `keep` flag of a received `drop`.
     dropped: Option<bool>,
-    /// The file was given up: whoever finds nothing in flight after that has nothing to do.
+    /// `dropped` has been sent.
     closed: bool,
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum Slot {
     Empty,
-    /// A good proof is on its way to the file.
+    /// A valid proof is being written.
     Writing,
     Full,
 }
@@ -96,7 +94,7 @@ impl CheckJob {
         self.lock().dropped.is_some()
     }
 
-    /// Counts a blob as in flight and tells its slot; refuses it at once if the sector is not asked for.
+    /// Counts a blob as in flight and returns its slot. Rejects a sector that is not in the list.
     pub fn enter(&self, sector: u64, tag: u32) -> Option<usize> {
         let slot = self
             .plan
@@ -122,13 +120,13 @@ impl CheckJob {
         self.settle();
     }
 
-    /// Closes the job when nothing is in flight; blobs that wait are thrown away.
+    /// Discards queued blobs and closes the job when nothing is in flight.
     pub fn drop_spool(&self, keep: bool) {
         self.lock().dropped = Some(keep);
         self.settle();
     }
 
-    /// Checks what an existing file holds, on a thread of its own: it feeds the same bounded queue as stdin does.
+    /// Rechecks an existing spool. A separate thread feeds its slots into the bounded queue.
     pub fn resume(self: &Arc<Self>, found: bool, workers: &Arc<Workers>) {
         {
             let mut state = self.lock();
@@ -167,18 +165,18 @@ impl CheckJob {
         }
     }
 
-    /// Checks one blob and answers it: a worker thread's duty.
+    /// Checks one blob and replies. Runs on a worker thread.
     pub fn check(&self, blob: &Blob) {
         if !self.is_dropped() {
             let start = Instant::now();
-            let result = self.judge(blob);
+            let result = self.check_and_write(blob);
             let micros = start.elapsed().as_micros() as u64;
             self.answer(blob, &result, micros);
         }
         self.leave();
     }
 
-    fn judge(&self, blob: &Blob) -> Result<(), Refused> {
+    fn check_and_write(&self, blob: &Blob) -> Result<(), Refused> {
         let duplicate = || Refused::new("duplicate", "the slot is already filled");
         if self.lock().slots[blob.slot] != Slot::Empty {
             return Err(duplicate());
@@ -212,7 +210,7 @@ impl CheckJob {
             sector,
             challenges: &challenges,
         };
-        // A thread that dies would shrink the pool for good, so a panic in the checks is an answer like any other.
+        // Report a panic as a failed check, so that the thread survives.
         let result = guarded(|| {
             Ok(match parse_vanilla(&expected, &blob.bytes) {
                 Ok(vanilla) => check_merkle(&vanilla, &sector)
@@ -238,7 +236,7 @@ impl CheckJob {
             }
             Err(refused) if blob.resumed => {
                 log::warn!(
-                    "job {}: slot {} held no good proof ({}), it is cleared",
+                    "job {}: clearing slot {}, which holds an invalid proof ({})",
                     self.id,
                     blob.slot,
                     refused.detail
@@ -252,7 +250,7 @@ impl CheckJob {
         }
     }
 
-    /// Zeroes a slot, unless a good proof has come for it meanwhile.
+    /// Zeroes a slot unless a valid proof has arrived for it meanwhile.
     fn clear(&self, slot: usize) {
         let state = self.lock();
         if state.slots[slot] == Slot::Empty {
@@ -274,7 +272,7 @@ impl CheckJob {
         self.settle();
     }
 
-    /// Sends what waited for nothing being in flight. Under the lock, so that no answer of the job comes after `dropped`.
+    /// Sends the pending replies once nothing is in flight. Holds the lock, so that no reply follows `dropped`.
     fn settle(&self) {
         let mut state = self.lock();
         if state.in_flight > 0 || state.closed {
@@ -289,7 +287,7 @@ impl CheckJob {
             state.closed = true;
             let removed = if keep { Ok(()) } else { self.spool.unlink() };
             if let Err(error) = removed.and(self.spool.unlock()) {
-                log::warn!("job {}: the spool file is left behind: {error}", self.id);
+                log::warn!("job {}: cannot release the spool file: {error}", self.id);
             }
             self.jobs.remove(self.id);
             self.output

@@ -1,4 +1,4 @@
-//! Mode `check`: the strict parser and the Merkle check of vanilla proofs, into a spool file.
+//! Mode `check`: parses vanilla proofs, checks their Merkle paths and writes the valid ones to a spool file.
 
 mod job;
 mod spool;
@@ -122,7 +122,7 @@ impl Check {
         let fields: BlobFields = request.fields()?;
         let job = self.jobs.find(request.job)?;
         if let Some(slot) = job.enter(fields.sector, fields.tag) {
-            // Waits while the queue is full: that is the backpressure on stdin.
+            // Blocks while the queue is full, which applies backpressure to stdin.
             self.workers.push(Blob {
                 job,
                 slot,
@@ -157,7 +157,6 @@ impl Jobs {
             .ok_or_else(|| JobError::new(Code::UnknownJob, format!("job {id} is not open")))
     }
 
-    /// Forgets a job.
     pub fn remove(&self, id: u32) {
         self.lock().remove(&id);
     }

@@ -18,9 +18,10 @@ pub struct Spool {
 }
 
 impl Spool {
-    /// Opens the file for `slots` slots of `slot_len` bytes. The second value tells whether a file of that size was there and kept.
+    /// Opens a file of `slots` slots of `slot_len` bytes. Also returns whether existing content was kept.
     ///
-    /// Without `resume` an existing file is emptied. A symbolic link is refused: the file may lie in a folder that others write to.
+    /// Without `resume` an existing file is emptied. A symbolic link is rejected, because other users may be able to
+    /// write to the directory.
     pub fn create(
         path: &Path,
         slots: usize,
@@ -51,14 +52,14 @@ impl Spool {
             .metadata()
             .map_err(|error| refused("reading the size", &error))?;
         if !metadata.is_file() {
-            let reason = format!("{} is no regular file", path.display());
+            let reason = format!("{} is not a regular file", path.display());
             return Err(JobError::new(Code::Spool, reason));
         }
         let expected = slots as u64 * slot_len as u64;
         let found = resume && metadata.len() > 0;
         if found && metadata.len() != expected {
             let reason = format!(
-                "{} has {} bytes, this job needs {expected}: it is of another job",
+                "{} has {} bytes instead of {expected}, so it belongs to another job",
                 path.display(),
                 metadata.len()
             );
@@ -101,7 +102,7 @@ impl Spool {
         self.write(slot, &vec![0; self.slot_len])
     }
 
-    /// Removes the file's name; its space is free when the job is closed. A name that is gone already is what was wanted.
+    /// Unlinks the file. A missing file is not an error.
     pub fn unlink(&self) -> io::Result<()> {
         match fs::remove_file(&self.path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
@@ -109,7 +110,7 @@ impl Spool {
         }
     }
 
-    /// Gives the lock back, so that a `begin` that follows `dropped` finds the file free.
+    /// Releases the lock, so that a `begin` right after `dropped` can take it.
     pub fn unlock(&self) -> io::Result<()> {
         self.file.unlock()
     }

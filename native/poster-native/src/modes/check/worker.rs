@@ -10,13 +10,11 @@ use crate::system::spawn_essential;
 
 /// One vanilla proof to check.
 pub struct Blob {
-    /// Whose it is.
     pub job: Arc<CheckJob>,
-    /// Slot, that is position in the job's list.
+    /// The sector's position in the job's list.
     pub slot: usize,
-    /// Comes back in the answer.
+    /// Echoed in the reply.
     pub tag: u32,
-    /// The proof.
     pub bytes: Vec<u8>,
     /// Read from the spool file instead of stdin.
     pub resumed: bool,

@@ -1,4 +1,4 @@
-//! Where a sector's files may lie.
+//! The names and locations of a sector's files.
 
 use std::fs;
 use std::io::{self, ErrorKind};
@@ -9,7 +9,7 @@ use frames::limits::INTEGER_MAX;
 use super::failure::OpenFailure;
 use super::filesystem::fresh_metadata;
 
-/// Pairs of folders that belong together: sealed sectors, and Snap updates.
+/// The replica and cache directories of sealed sectors and of Snap updates.
 pub const KINDS: [(&str, &str); 2] = [("sealed", "cache"), ("update", "update-cache")];
 
 /// The subdirectories of a storage path.
@@ -27,7 +27,7 @@ pub fn looks_unmounted(root: &Path) -> bool {
     DIRECTORIES.iter().all(is_missing)
 }
 
-/// Names of a sector's files, as Lotus and Curio write them: with the address prefix of test networks, or of mainnet.
+/// A sector's possible file names, with the testnet and the mainnet address prefix.
 pub fn sector_names(miner: u64, sector: u64) -> [String; 2] {
     [
         format!("s-t0{miner}-{sector}"),
@@ -35,7 +35,7 @@ pub fn sector_names(miner: u64, sector: u64) -> [String; 2] {
     ]
 }
 
-/// The sector number in such a name, if it is of this miner.
+/// Parses a file name. Returns `None` for another miner's sector.
 pub fn sector_of_name(name: &str, miner: u64) -> Option<u64> {
     let rest = name
         .strip_prefix("s-t0")
@@ -50,10 +50,10 @@ fn decimal(text: &str) -> Option<u64> {
     text.parse().ok().filter(|_| is_canonical)
 }
 
-/// The name of the folder (`sealed`, `cache`, …), the path there, and what keeps the system from saying whether it exists.
+/// The subdirectory (`sealed`, `cache`, …) and the path of one of a sector's entries.
 pub type Entry = (&'static str, PathBuf);
 
-/// All entries of a sector in one storage folder.
+/// Looks up all entries of a sector in one storage path.
 pub fn entries(root: &Path, miner: u64, sector: u64) -> Vec<Result<Entry, OpenFailure>> {
     let names = sector_names(miner, sector);
     DIRECTORIES
@@ -68,11 +68,11 @@ pub fn entries(root: &Path, miner: u64, sector: u64) -> Vec<Result<Entry, OpenFa
         .collect()
 }
 
-/// Where an entry lies. A link is not followed but replaced by what it names: that may be on a mount that hangs.
+/// Returns a link's target without accessing it, because the target may be on a hung mount.
 pub fn resolve_link(path: &Path) -> io::Result<PathBuf> {
     match fs::read_link(path) {
         Ok(target) => Ok(path.with_file_name(target)),
-        // No link.
+        // Not a link.
         Err(error) if error.kind() == ErrorKind::InvalidInput => Ok(path.to_path_buf()),
         Err(error) => Err(error),
     }
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_storage_folder_is_known_by_any_of_its_kinds() {
+    fn one_subdirectory_is_enough_to_look_mounted() {
         let folder = tempfile::tempdir().unwrap();
         assert!(looks_unmounted(folder.path()));
         fs::create_dir_all(folder.path().join("sealed/sealed")).unwrap();

@@ -1,4 +1,4 @@
-//! Mode `vanilla`: opens sectors from storage folders and streams their vanilla proofs.
+//! Mode `vanilla`: indexes the storage paths and generates vanilla proofs from their sectors.
 
 mod directory;
 mod failure;
@@ -35,7 +35,7 @@ pub use scan::Scanner;
 use scheduler::Scheduler;
 pub use storage::Storage;
 
-/// Scans that wait. They only list folders; more than a few at a time is a mistake of the parent.
+/// Queued scans. A well-behaved parent sends one at a time.
 const SCANS_MAX: usize = 16;
 
 struct Vanilla {
@@ -116,7 +116,7 @@ fn open_job(request: &Request) -> Result<OpenJob, JobError> {
     })
 }
 
-/// Scans run on their own thread: a folder on a slow network must not keep stdin from being read.
+/// Scans run on their own thread, so that a slow mount cannot block stdin.
 fn spawn_scanner(storage: Arc<Storage>, output: Arc<Output>) -> SyncSender<(u32, ScanRequest)> {
     let (sender, receiver) = sync_channel(SCANS_MAX);
     let inspector = Scanner::new(&storage);

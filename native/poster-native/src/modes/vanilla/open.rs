@@ -1,4 +1,4 @@
-//! Opens one sector: finds the files that belong to its comm_r, makes the proof, checks it.
+//! Generates one sector's vanilla proof from the files that match its comm_r, and checks it.
 
 use std::fmt::Display;
 use std::fs::{self, File};
@@ -18,20 +18,16 @@ use super::locate::{entries, looks_unmounted, Entry, KINDS, UNMOUNTED};
 use super::reader::{for_each_root, Reader};
 use super::storage::Storage;
 
-/// What one `open` asks for.
+/// The fields of an `open` request.
 pub struct OpenJob {
-    /// Winning or window, and the size.
     pub proof_type: ProofType,
-    /// Actor id.
     pub miner: u64,
-    /// Of the deadline or the block.
     pub randomness: Randomness,
     /// Ascending.
     pub sectors: Vec<Sector>,
 }
 
-/// Makes the vanilla proof of one sector. It is looked for first where it was last listed: a busy file server takes long to
-/// say that it has no such names.
+/// Tries the indexed storage paths first, because failed lookups are slow on a busy file server.
 pub fn open(
     job: &Arc<OpenJob>,
     sector: Sector,
@@ -42,7 +38,7 @@ pub fn open(
     open_in(&holders, job, sector, reader).or_else(|_| open_in(&storage.roots, job, sector, reader))
 }
 
-/// Every candidate in these storage folders is tried until one gives a proof that checks.
+/// Tries each pair of replica and cache in these paths until one yields a valid proof.
 fn open_in(
     roots: &[PathBuf],
     job: &Arc<OpenJob>,
@@ -78,7 +74,7 @@ fn open_in(
     Err(worst)
 }
 
-/// What exists of the sector. A folder that does not answer may hold it, whatever is wrong elsewhere.
+/// Finds the sector's files. An unresponsive path may have a good copy, so it outranks every other failure.
 fn locate(
     roots: &[PathBuf],
     miner: u64,
@@ -125,7 +121,7 @@ fn look_up(
     })
 }
 
-/// Where one folder hangs others may, of the same server: one thread finds out for all, in the time that one folder takes.
+/// Paths on one server hang together. One thread probes them all in parallel, which costs a single timeout.
 fn probe_all_roots(miner: u64, sector: u64, storage: &Arc<Storage>) {
     match storage.probe.try_lock() {
         Ok(_probe) => drop(for_each_root(storage, |reader, root| {
@@ -155,7 +151,7 @@ fn check_cache(
         .unwrap_or_else(|| Err(OpenFailure::timeout(cache)))
 }
 
-/// The cache belongs to this comm_r, and its tree files are there in full length.
+/// Checks that the cache matches comm_r and that its tree files are complete.
 fn validate_cache(cache: &Path, sector: &Sector, size: SectorSize) -> Result<(), OpenFailure> {
     let path = cache.join("p_aux");
     let [comm_c, comm_r_last] = read_p_aux(&path)?;
@@ -191,7 +187,7 @@ fn read_p_aux(path: &Path) -> Result<[Word; 2], OpenFailure> {
 fn check_length(path: &Path, expected: u64) -> Result<(), OpenFailure> {
     let metadata = fs::metadata(path).map_err(|error| OpenFailure::io(path, &error))?;
     if !metadata.is_file() {
-        let detail = format!("{} is no file", path.display());
+        let detail = format!("{} is not a regular file", path.display());
         return Err(OpenFailure::new(OpenCode::Unreadable, detail));
     }
     if metadata.len() < expected {
@@ -274,7 +270,7 @@ mod tests {
         }
     }
 
-    /// How the recorded sector is opened, the same one with another commitment, and one that nobody has.
+    /// The outcomes for the recorded sector, for the same sector with a wrong comm_r, and for an absent sector.
     fn codes(storage: &Arc<Storage>) -> [&'static str; 3] {
         let job = Arc::new(OpenJob {
             proof_type: ProofType::from_number(10).unwrap(),
@@ -298,18 +294,18 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_hangs_costs_what_may_lie_there_and_nothing_else() {
+    fn a_hung_path_makes_only_unproven_sectors_unavailable() {
         let storage = Storage::new(vec!["/hangs".into(), RECORDED.into()]);
         assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
-        let look = Arc::new(());
-        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&look));
+        let call = Arc::new(());
+        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&call));
         assert_eq!(codes(&storage), ["open", "unavailable", "unavailable"]);
-        drop(look);
+        drop(call);
         assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
     }
 
     #[test]
-    fn a_sector_is_looked_for_first_where_it_was_listed() {
+    fn the_indexed_path_is_tried_first() {
         let folder = tempfile::tempdir().unwrap();
         let damaged = folder.path().join("sealed");
         fs::create_dir(&damaged).unwrap();
@@ -317,14 +313,14 @@ mod tests {
         roots.push(RECORDED.into());
         let storage = Storage::new(roots);
         Scanner::new(&storage).holdings(1001);
-        // As many copies as are tried at all, in the folders that would be next.
+        // Enough corrupt copies in earlier paths to use up all attempts.
         let name = format!("s-t01001-{}", recorded_sector().number);
         fs::write(damaged.join(name), [1; 2048]).unwrap();
         assert_eq!(codes(&storage)[0], "open");
     }
 
     #[test]
-    fn folders_that_refuse_a_look_use_up_no_tries() {
+    fn unreadable_paths_do_not_use_up_attempts() {
         let folder = tempfile::tempdir().unwrap();
         let refuses = folder.path().join("refuses");
         symlink(&refuses, &refuses).unwrap();
@@ -351,14 +347,14 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_mount_that_hangs_costs_its_sector_alone() {
+    fn a_link_to_a_hung_mount_affects_only_its_sector() {
         let folder = tempfile::tempdir().unwrap();
         let link = folder.path().join("cache/s-t01001-1099511627776");
         fs::create_dir(folder.path().join("cache")).unwrap();
         symlink("/hangs/cache/1", link).unwrap();
         let storage = Storage::new(vec![folder.path().into(), RECORDED.into()]);
-        let look = Arc::new(());
-        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&look));
+        let call = Arc::new(());
+        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&call));
         assert_eq!(codes(&storage), ["open", "mismatch", "unavailable"]);
     }
 }

@@ -1,4 +1,4 @@
-//! Looks at disks and shares that may never answer, without waiting for them for ever.
+//! File system calls with timeouts, for disks and mounts that may hang.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{channel, Receiver, RecvTimeoutError, Sender};
@@ -11,7 +11,7 @@ use rayon::{ThreadPool, ThreadPoolBuilder};
 
 use super::storage::Storage;
 
-/// One thread's way to the storage folders: a helper looks, and is left behind where it hangs.
+/// Runs one thread's calls on a helper pool. A pool that hangs is abandoned and replaced.
 pub struct Reader {
     /// Shared by all readers.
     pub storage: Arc<Storage>,
@@ -19,7 +19,6 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// A reader with a helper of its own.
     pub fn new(storage: &Arc<Storage>) -> Self {
         Self {
             storage: Arc::clone(storage),
@@ -27,26 +26,26 @@ impl Reader {
         }
     }
 
-    /// What `look` returns; `None` if that takes longer than `timeout`, or if something hangs at one of the paths already.
+    /// Runs `task`. Returns `None` on timeout, or at once if one of the paths is known to hang.
     pub fn call<T: Send + 'static>(
         &mut self,
         paths: &[&Path],
         timeout: Duration,
-        look: impl FnOnce() -> T + Send + 'static,
+        task: impl FnOnce() -> T + Send + 'static,
     ) -> Option<T> {
         let answers = self.collect(paths, timeout, move |answer| {
-            // Nobody listens any more to one that took too long.
-            let _ = answer.send(look());
+            // The receiver is gone after a timeout.
+            let _ = answer.send(task());
         });
         answers?.pop()
     }
 
-    /// All that `look` sends; `timeout` is for each of them.
+    /// Like `call`, but collects all values that `task` sends. Each value restarts the timeout.
     pub fn collect<T: Send + 'static>(
         &mut self,
         paths: &[&Path],
         timeout: Duration,
-        look: impl FnOnce(&Sender<T>) + Send + 'static,
+        task: impl FnOnce(&Sender<T>) + Send + 'static,
     ) -> Option<Vec<T>> {
         if paths.iter().any(|path| self.storage.is_hung(path)) {
             return None;
@@ -56,7 +55,7 @@ impl Reader {
         let watch = Arc::downgrade(&runs);
         self.helper.spawn(move || {
             let _runs = runs;
-            look(&sender);
+            task(&sender);
         });
         let answers = self.receive(&receiver, paths, timeout);
         if answers.is_none() {
@@ -66,7 +65,7 @@ impl Reader {
         answers
     }
 
-    /// The timeout begins anew while sectors are read from the folder: one disk serves the threads one after another.
+    /// Extends the timeout while the storage path delivers other sectors: a busy disk is not a hung one.
     fn receive<T>(
         &self,
         receiver: &Receiver<T>,
@@ -95,31 +94,31 @@ impl Reader {
     }
 }
 
-/// What `look` returns of each storage folder. Each has a reader of its own: all that hang together cost the time of one.
+/// Runs `task` for all storage paths in parallel, so that several hung paths cost a single timeout.
 pub fn for_each_root<T: Send>(
     storage: &Arc<Storage>,
-    look: impl Fn(&mut Reader, &Path) -> T + Sync,
+    task: impl Fn(&mut Reader, &Path) -> T + Sync,
 ) -> Vec<T> {
-    let look = |root: &PathBuf| look(&mut Reader::new(storage), root);
+    let task = |root: &PathBuf| task(&mut Reader::new(storage), root);
     thread::scope(|scope| {
         let roots = storage.roots.iter();
-        let looks: Vec<_> = roots.map(|root| scope.spawn(|| look(root))).collect();
-        let answers = looks.into_iter().map(|look| look.join());
+        let tasks: Vec<_> = roots.map(|root| scope.spawn(|| task(root))).collect();
+        let answers = tasks.into_iter().map(|task| task.join());
         answers
-            .map(|answer| answer.expect("a look does not panic"))
+            .map(|answer| answer.expect("a task does not panic"))
             .collect()
     })
 }
 
-/// Reads of one sector at a time: a winning one has 66 challenges, and a disk serves several sooner than one after another.
+/// Concurrent reads within one sector. WinningPoSt has 66 challenges, and disks are faster with several queued reads.
 const SECTOR_READS: usize = 4;
 
-/// A pool of its own: the library reads with the threads of the pool it is called in, and those that all share must not hang.
+/// rust-fil-proofs reads on the current rayon pool. A private pool keeps a hung read out of the global one.
 fn start_helper() -> ThreadPool {
     ThreadPoolBuilder::new()
         .num_threads(SECTOR_READS)
         .build()
-        .expect("the system gives this process a thread")
+        .expect("the process can start threads")
 }
 
 #[cfg(test)]
@@ -132,7 +131,7 @@ mod tests {
     const LONG: Duration = Duration::from_secs(600);
 
     #[test]
-    fn a_look_that_hangs_costs_what_it_looks_at_until_it_ends() {
+    fn a_hung_call_blocks_only_its_path_and_only_until_it_returns() {
         let storage = Storage::new(vec!["/a".into()]);
         let mut reader = Reader::new(&storage);
         let [bad, good] = ["/a/1", "/a/2"].map(Path::new);
@@ -149,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_look_waits_in_line_while_sectors_are_read_from_its_folder_but_not_for_ever() {
+    fn a_busy_disk_extends_the_timeout_up_to_a_limit() {
         let storage = Storage::new(vec!["/a".into(), "/b".into()]);
         let mut reader = Reader::new(&storage);
         let [path, beside] = ["/a/1", "/b/1"].map(Path::new);
@@ -169,18 +168,18 @@ mod tests {
     }
 
     #[test]
-    fn folders_are_looked_at_side_by_side() {
+    fn storage_paths_are_visited_in_parallel() {
         let storage = Storage::new(vec!["/a".into(), "/b".into(), "/c".into()]);
         let all = Barrier::new(3);
-        let looks = for_each_root(&storage, |_, root| {
+        let tasks = for_each_root(&storage, |_, root| {
             all.wait();
             root.to_path_buf()
         });
-        assert_eq!(looks, storage.roots);
+        assert_eq!(tasks, storage.roots);
     }
 
     #[test]
-    fn the_library_reads_with_no_thread_that_others_need() {
+    fn calls_run_on_a_private_thread_pool() {
         let mut reader = Reader::new(&Storage::new(Vec::new()));
         let threads = reader.call(&[], LONG, rayon::current_num_threads);
         assert_eq!(threads, Some(SECTOR_READS));

@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_that_hangs_keeps_the_sectors_it_had() {
+    fn a_hung_path_keeps_its_sectors() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         add(root, 3);
@@ -210,24 +210,24 @@ mod tests {
         let mut scanner = Scanner::new(&storage);
         assert_eq!(scanner.holdings(1000), [3]);
         fs::remove_file(root.join("sealed/s-t01000-3")).unwrap();
-        // All of it, or only the list of its names.
+        // Either the whole path hangs or only its listing does.
         for place in [root.to_path_buf(), root.join("*")] {
-            let look = Arc::new(());
-            storage.mark_hung(&[&place], Arc::downgrade(&look));
+            let call = Arc::new(());
+            storage.mark_hung(&[&place], Arc::downgrade(&call));
             assert_eq!(scanner.holdings(1000), [3], "{}", place.display());
         }
         assert_eq!(scanner.holdings(1000), [0; 0]);
     }
 
     #[test]
-    fn an_error_that_passes_costs_no_sector() {
+    fn a_transient_error_removes_no_sector() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         add(root, 3);
         let mut scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
         for name in ["cache/s-t01000-3/p_aux", "sealed"] {
             assert_eq!(scanner.holdings(1000), [3], "{name}");
-            // A link to itself is neither there nor missing.
+            // A link to itself fails with ELOOP, which is not a definite error.
             let path = root.join(name);
             fs::rename(&path, root.join("before")).unwrap();
             symlink(&path, &path).unwrap();
@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn a_folder_whose_list_fails_hides_nothing_beside_it() {
+    fn a_failed_listing_does_not_hide_other_directories() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
         symlink(root.join("update"), root.join("update")).unwrap();
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn a_link_to_a_mount_that_hangs_keeps_no_other_sector_from_being_seen() {
+    fn a_link_to_a_hung_mount_does_not_hide_other_sectors() {
         let [folder, mount] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let (root, elsewhere) = (folder.path(), mount.path());
         add(root, 3);
@@ -261,14 +261,14 @@ mod tests {
         }
         let storage = Storage::new(vec![root.to_path_buf()]);
         let mut scanner = Scanner::new(&storage);
-        let look = Arc::new(());
-        storage.mark_hung(&[elsewhere], Arc::downgrade(&look));
+        let call = Arc::new(());
+        storage.mark_hung(&[elsewhere], Arc::downgrade(&call));
         assert_eq!(scanner.holdings(1000), [3]);
-        drop(look);
+        drop(call);
         assert_eq!(scanner.holdings(1000), [3, 4]);
         add(root, 5);
-        let look = Arc::new(());
-        storage.mark_hung(&[elsewhere], Arc::downgrade(&look));
+        let call = Arc::new(());
+        storage.mark_hung(&[elsewhere], Arc::downgrade(&call));
         assert_eq!(scanner.holdings(1000), [3, 4, 5]);
     }
 

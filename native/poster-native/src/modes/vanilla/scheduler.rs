@@ -1,4 +1,4 @@
-//! Shares the opening threads between jobs: won blocks first, the others in turn, one sector each.
+//! Shares the reader threads between jobs: WinningPoSt first, then round robin with one sector per turn.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::path::{Path, PathBuf};
@@ -26,24 +26,24 @@ pub struct Scheduler {
 
 #[derive(Default)]
 struct State {
-    /// Jobs with sectors that nobody has taken yet; the first one's turn is next.
+    /// Jobs with unstarted sectors, in round-robin order.
     turns: VecDeque<u32>,
     jobs: BTreeMap<u32, Progress>,
-    /// Storage folders of the sectors in work.
+    /// The storage path of each running read.
     reading: Vec<Option<PathBuf>>,
-    /// Of how many sectors each came quickly since the last one that did not: many disks, or one that never seeks.
+    /// Consecutive fast reads per storage path. They indicate an array or an SSD.
     quick: HashMap<PathBuf, usize>,
-    /// Sectors read at a time from each storage folder, beside one more for each of its quick ones.
+    /// The base limit of concurrent reads per storage path. Each consecutive fast read raises it by one.
     folder_reads: usize,
 }
 
-/// A sector, and the storage folder that bounds its reading: none where nobody knows it, or for a won block.
-type Wish = (Sector, Option<PathBuf>);
+/// A sector and the storage path whose limit applies. WinningPoSt and unindexed sectors have no limit.
+type SectorRead = (Sector, Option<PathBuf>);
 
 struct Progress {
     job: Arc<OpenJob>,
-    /// Sectors that nobody has taken yet.
-    waiting: VecDeque<Wish>,
+    /// Unstarted sectors.
+    waiting: VecDeque<SectorRead>,
     running: usize,
     opened: usize,
     failed: usize,
@@ -57,9 +57,9 @@ impl Progress {
 }
 
 impl State {
-    /// The next sector from a storage folder that may be asked for one more.
-    fn take(&mut self, blocks_only: bool) -> Option<(u32, Arc<OpenJob>, Wish)> {
-        let has_room = |(_, folder): &Wish| {
+    /// Takes the next sector whose storage path is below its limit.
+    fn take(&mut self, winning_only: bool) -> Option<(u32, Arc<OpenJob>, SectorRead)> {
+        let has_room = |(_, folder): &SectorRead| {
             let beside = self.reading.iter().filter(|other| *other == folder);
             folder.as_ref().is_none_or(|folder| {
                 let more = self.quick.get(folder).unwrap_or(&0);
@@ -68,24 +68,24 @@ impl State {
         };
         let find = |(turn, id)| {
             let Progress { job, waiting, .. } = &self.jobs[id];
-            let serves = !blocks_only || job.proof_type.kind == PostKind::Winning;
+            let serves = !winning_only || job.proof_type.kind == PostKind::Winning;
             Some((turn, waiting.iter().position(has_room).filter(|_| serves)?))
         };
         let (turn, position) = self.turns.iter().enumerate().find_map(find)?;
         let id = self.turns.remove(turn)?;
         let progress = self.jobs.get_mut(&id)?;
-        let wish = progress.waiting.remove(position)?;
+        let read = progress.waiting.remove(position)?;
         progress.running += 1;
         if !progress.waiting.is_empty() {
             self.turns.push_back(id);
         }
-        self.reading.push(wish.1.clone());
-        Some((id, Arc::clone(&progress.job), wish))
+        self.reading.push(read.1.clone());
+        Some((id, Arc::clone(&progress.job), read))
     }
 }
 
 impl Scheduler {
-    /// A scheduler without jobs, for so many threads that read.
+    /// `threads` is the number of reader threads.
     pub fn new(output: Arc<Output>, storage: Arc<Storage>, threads: usize) -> Self {
         let state = State {
             folder_reads: FOLDER_READS_MAX.min(threads.div_ceil(2)),
@@ -105,8 +105,8 @@ impl Scheduler {
             PostKind::Winning => None,
             PostKind::Window => self.storage.replica_holder(job.miner, sector.number),
         };
-        let wish = |sector: &Sector| (*sector, folder(sector));
-        let waiting = job.sectors.iter().map(wish).collect();
+        let read = |sector: &Sector| (*sector, folder(sector));
+        let waiting = job.sectors.iter().map(read).collect();
         let mut state = self.lock();
         if state.jobs.contains_key(&id) {
             return Err(JobError::new(
@@ -119,7 +119,7 @@ impl Scheduler {
             return Err(JobError::new(Code::QueueFull, reason));
         }
         match job.proof_type.kind {
-            // A block is due in seconds, and has one sector.
+            // A WinningPoSt is due within seconds and has only one sector.
             PostKind::Winning => state.turns.push_front(id),
             PostKind::Window => state.turns.push_back(id),
         }
@@ -137,7 +137,7 @@ impl Scheduler {
         Ok(())
     }
 
-    /// Takes no further sector of a job. Its `done` follows when the sectors in work are finished.
+    /// Starts no more sectors of the job. `done` follows when its running reads end.
     pub fn cancel(&self, id: u32) {
         let mut state = self.lock();
         let Some(progress) = state.jobs.get_mut(&id) else {
@@ -148,10 +148,10 @@ impl Scheduler {
         self.finish_if_over(state, id);
     }
 
-    /// A worker thread's life. One for blocks only is free when a block is won, however slow the disks are that others read.
-    pub fn work(&self, mut reader: Reader, blocks_only: bool) {
+    /// A reader thread's loop. A `winning_only` thread stays free for WinningPoSt however slow the disks are.
+    pub fn work(&self, mut reader: Reader, winning_only: bool) {
         loop {
-            let (id, job, (sector, folder)) = self.take(blocks_only);
+            let (id, job, (sector, folder)) = self.take(winning_only);
             let start = Instant::now();
             let result = open(&job, sector, &mut reader);
             let took = start.elapsed();
@@ -161,14 +161,14 @@ impl Scheduler {
             if !self.is_cancelled(id) {
                 self.answer(id, &sector, &result, took.as_micros() as u64);
             }
-            self.put_back(id, folder, result.is_ok(), took);
+            self.finish_read(id, folder, result.is_ok(), took);
         }
     }
 
-    fn take(&self, blocks_only: bool) -> (u32, Arc<OpenJob>, Wish) {
+    fn take(&self, winning_only: bool) -> (u32, Arc<OpenJob>, SectorRead) {
         let mut state = self.lock();
         loop {
-            if let Some(taken) = state.take(blocks_only) {
+            if let Some(taken) = state.take(winning_only) {
                 return taken;
             }
             state = self
@@ -216,12 +216,12 @@ impl Scheduler {
         }
     }
 
-    fn put_back(&self, id: u32, folder: Option<PathBuf>, opened: bool, took: Duration) {
+    fn finish_read(&self, id: u32, folder: Option<PathBuf>, opened: bool, took: Duration) {
         let mut state = self.lock();
         let place = state.reading.iter().position(|other| *other == folder);
         state
             .reading
-            .swap_remove(place.expect("a sector in work has its folder in the list"));
+            .swap_remove(place.expect("a running read is in the list"));
         if let Some(folder) = folder {
             if opened && took < QUICK_READ {
                 *state.quick.entry(folder).or_default() += 1;
@@ -248,7 +248,7 @@ impl Scheduler {
             return;
         }
         let progress = state.jobs.remove(&id).expect("the job was just seen");
-        // Not under the lock: the parent may read slowly, and other jobs go on meanwhile.
+        // Release the lock first, so that a slow parent does not block other jobs.
         drop(state);
         self.output.send(
             json!({

@@ -213,24 +213,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_hangs_costs_what_lies_below_it_until_it_answers() {
+    fn a_hung_call_covers_its_subtree_until_it_returns() {
         let storage = Storage::new(vec!["/a".into(), "/ab".into()]);
-        let look = Arc::new(());
-        storage.mark_hung(&[Path::new("/a")], Arc::downgrade(&look));
+        let call = Arc::new(());
+        storage.mark_hung(&[Path::new("/a")], Arc::downgrade(&call));
         assert!(storage.is_hung(Path::new("/a/cache/s-t01000-1")));
         assert!(!storage.is_hung(Path::new("/ab/cache/s-t01000-1")));
-        drop(look);
+        drop(call);
         assert!(!storage.is_hung(Path::new("/a/cache/s-t01000-1")));
     }
 
     #[test]
-    fn sectors_that_hang_cost_the_others_of_their_folder_only_when_they_are_many() {
+    fn many_hung_reads_mark_the_whole_storage_path_as_hung() {
         let storage = Storage::new(vec!["/a".into(), "/b".into()]);
-        let look = Arc::new(());
+        let call = Arc::new(());
         for sector in 0..STUCK_READS_MAX {
             assert!(!storage.is_hung(Path::new("/a/cache/other")));
             let path = format!("/a/cache/{sector}");
-            storage.mark_hung(&[Path::new(&path)], Arc::downgrade(&look));
+            storage.mark_hung(&[Path::new(&path)], Arc::downgrade(&call));
             assert!(storage.is_hung(Path::new(&path)));
         }
         assert!(storage.is_hung(Path::new("/a/cache/other")));
