@@ -1,4 +1,4 @@
-/** Generates the commented config file and the docs table from the schema. */
+/** Generates the commented config file and the option reference from the schema. */
 import { z } from 'zod';
 import { type OptionDoc, optionDocs, sectionDocs } from './fields.ts';
 import { unwrap } from './issues.ts';
@@ -34,16 +34,18 @@ export function commentedConfig(values: ConfigValues): string {
 }
 
 /** Renders all options as Markdown. */
-export function configTable(): string {
+export function configReference(): string {
 	return sections()
 		.map((section) => {
 			const title = section.name === '' ? '## Top-level options' : `## \`[${section.name}]\`\n\n${section.what}`;
-			const rows = section.options.map(
-				({ key, doc, fallback }) => `| \`${key}\` | ${doc.what} | ${doc.unit} | \`${fallback}\` | ${doc.trade} |`,
-			);
-			return `${title}\n\n| option | what | unit | default | trade-off |\n|---|---|---|---|---|\n${rows.join('\n')}\n`;
+			return [`${title}\n`, ...section.options.map(optionReference)].join('\n');
 		})
 		.join('\n');
+}
+
+function optionReference({ key, doc, fallback }: Option): string {
+	const byDefault = { none: '', required: '- Required\n' }[fallback] ?? `- Default: \`${fallback}\`\n`;
+	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}`;
 }
 
 function optionLines(option: Option, value: unknown): string[] {

@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
-import { globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { test } from 'node:test';
 import { UNSENT, WHY } from '../../../src/cli/render/claims.ts';
 import { namesIn, page, rowsOf } from '../../support/pages.ts';
-import { unionOf } from './source.ts';
+import { literalsIn, sourceOf, unionOf } from './source.ts';
 
-const ROOT = join(import.meta.dirname, '../../..');
-const read = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
 const written = page('decisions');
-const core = globSync('src/core/**/*.ts', { cwd: ROOT }).map(read).join('\n');
+const core = sourceOf('src/core/**/*.ts');
 
 test('docs/decisions.md lists every reason not to claim, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why not us').map(([why, words]) => [namesIn(why)[0], words]);
@@ -19,15 +15,15 @@ test('docs/decisions.md lists every reason not to claim, as the CLI prints it', 
 });
 
 test('docs/decisions.md lists every reason not to send, as the CLI prints it', () => {
-	const rows = rowsOf(written, 'Why no message').flatMap(([reasons, words = '']) =>
-		words === '' ? [] : namesIn(reasons).map((reason) => [reason, words]),
+	const rows = rowsOf(written, 'Why no message').flatMap(([codes, words = '']) =>
+		words === '' ? [] : namesIn(codes).map((reason) => [reason, words]),
 	);
 	assert.deepEqual(Object.fromEntries(rows), UNSENT);
-	const submission = read('src/core/submission/readiness.ts').split('function whyNotSign')[1]?.split('\n}')[0] ?? '';
-	const unknown = [...submission.matchAll(/'([a-z-]+)'/g)].map(([, reason = '']) => reason);
+	const reasons = literalsIn(core.split('function whyNotSign')[1]?.split('\n}')[0] ?? '');
+	assert.ok(reasons.length > 10, 'whyNotSign was not found');
 	const always = ['agrees', 'posted', 'no-result'];
 	assert.deepEqual(
-		unknown.filter((reason) => !always.includes(reason) && !(reason in UNSENT)),
+		reasons.filter((reason) => !always.includes(reason) && !(reason in UNSENT)),
 		[],
 	);
 });
@@ -41,8 +37,8 @@ test('docs/decisions.md lists every decision and every literal reason in the cor
 	}
 	const names = unionOf('DecisionName');
 	assert.deepEqual([...documented.keys()].toSorted(), names.toSorted());
-	const told = [...core.matchAll(/logDecision\(state, '([a-z-]+)', ([^{;]*?'[a-z-]+'[^{;]*?),\s*\{/g)].flatMap(
-		([, name = '', expression = '']) => [...expression.matchAll(/'([a-z-]+)'/g)].map(([, why = '']) => [name, why]),
+	const logged = [...core.matchAll(/logDecision\(state, '([a-z-]+)', ([^{;]*?'[a-z-]+'[^{;]*?),\s*\{/g)].flatMap(
+		([, name = '', expression = '']) => literalsIn(expression).map((why) => [name, why]),
 	);
 	const passedOn = {
 		release: /(?:releaseJob|releaseIncomplete)\([^;]*?, '([a-z-]+)'\);/g,
@@ -52,9 +48,11 @@ test('docs/decisions.md lists every decision and every literal reason in the cor
 		object: /raiseObjections\(state, [^;]*?'([a-z-]+)'\)/g,
 	};
 	for (const [name, pattern] of Object.entries(passedOn)) {
-		for (const [, why = ''] of core.matchAll(pattern)) told.push([name, why]);
+		const calls = [...core.matchAll(pattern)];
+		assert.ok(calls.length > 0, `no call passes a reason for ${name}`);
+		for (const [, why = ''] of calls) logged.push([name, why]);
 	}
-	assert.ok(told.length > 30, `${told.length} reasons are found in the core`);
-	const missing = told.filter(([name = '', why = '']) => documented.get(name)?.has(why) !== true);
-	assert.deepEqual(missing, [], 'they are not in docs/decisions.md');
+	assert.ok(logged.length > 30, `${logged.length} reasons are found in the core`);
+	const missing = logged.filter(([name = '', why = '']) => documented.get(name)?.has(why) !== true);
+	assert.deepEqual(missing, [], 'missing from docs/decisions.md');
 });

@@ -1,6 +1,6 @@
 /** Every file, heading, script, command and option that the manual mentions must exist. */
 import assert from 'node:assert/strict';
-import { existsSync, globSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
@@ -63,6 +63,16 @@ test('the README links to every page of the manual', () => {
 		pages.filter((page) => dirname(page) === 'docs' && !readme.includes(`(${page})`)),
 		[],
 	);
+});
+
+test('the module map lists exactly the directories of the source', () => {
+	for (const parent of ['src', 'src/core', 'src/node', 'src/adapters']) {
+		const section = read('docs/architecture.md').split(`### ${parent}\n`)[1]?.split('\n#')[0] ?? '';
+		const listed = [...section.matchAll(/^ {4}([\w-]+)\//gm)].map(([, name]) => name);
+		const entries = readdirSync(join(repository, parent), { withFileTypes: true });
+		const directories = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
+		assert.deepEqual(new Set(listed), new Set(directories), parent);
+	}
 });
 
 test('mentioned repository paths exist', () => {

@@ -14,7 +14,7 @@ import {
 	loadConfig,
 	parseConfig,
 } from '../../../../src/node/config/config.ts';
-import { commentedConfig, configTable } from '../../../../src/node/config/template.ts';
+import { commentedConfig, configReference } from '../../../../src/node/config/template.ts';
 
 const repository = resolve(import.meta.dirname, '../../../..');
 const root = await mkdtemp(join(tmpdir(), 'poster-config-'));
@@ -80,11 +80,11 @@ for (const [text, code, names] of bad) {
 }
 
 test('a name with a missing letter gets the right suggestion', () => {
-	const names = configTable()
+	const names = configReference()
 		.split(/^## /m)
 		.flatMap((part) => {
 			const section = /^`\[(\w+)\]`/.exec(part)?.[1];
-			const keys = [...part.matchAll(/^\| `(\w+)` \|/gm)].map((match) => ({ section, key: match[1] as string }));
+			const keys = [...part.matchAll(/^### `(\w+)`$/gm)].map((match) => ({ section, key: match[1] as string }));
 			return section === undefined ? keys : [...keys, { section: undefined, key: section }];
 		});
 	assert.ok(names.length > 25);
@@ -187,7 +187,7 @@ test('every commented option is valid when its comment sign is removed', () => {
 
 test('docs/config.md is up to date', async () => {
 	const page = await readFile(join(repository, 'docs/config.md'), 'utf8');
-	assert.ok(page.includes(configTable()), 'write it anew: npm run docs:config');
+	assert.ok(page.includes(configReference()), 'run npm run docs:config');
 });
 
 test('every example config in bootstrap/ is valid', async () => {
