@@ -25,11 +25,16 @@ test('one DHT lookup finds all holders of sectors that span 1,000 blocks and mor
 		await until('the node is connected', () => mesh.peers().length === 1, PATIENCE_MS);
 	}
 	const blocks = Array.from({ length: 1_000 }, (_, block) => block);
-	for (const [i, { directory }] of holders.entries())
+	// Holders publish one at a time, because 1,000 concurrent provides would overload a single process.
+	for (const [i, { directory, metrics }] of holders.entries()) {
 		directory.provide(
 			miner,
 			blocks.filter((block) => block % HOLDERS === i),
 		);
+		await until('the first key is published', () => metrics.total('poster_directory_provided_total') > 0, PATIENCE_MS);
+		// Stops further provides. The hub keeps its records.
+		directory.provide(miner, []);
+	}
 	for (const { directory } of [hub, seeker]) {
 		const find = () => directory.find(miner, PATIENCE_MS);
 		await until('all holders are found', async () => (await find()).length >= HOLDERS, PATIENCE_MS, 500);

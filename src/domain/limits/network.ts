@@ -155,6 +155,8 @@ export const networkLimits = {
 	/** Lifetime of a provider record (kad-dht `PROVIDERS_VALIDITY`), and its renewal interval. */
 	directoryValidMs: 48 * 3_600_000,
 	directoryRenewMs: 22 * 3_600_000,
+	/** Renewal interval of a miner's key. Peers do not acknowledge provider records and lose them when they restart. */
+	directoryMinerRenewMs: 10 * 60_000,
 	/** Interval between checks for records to renew. */
 	directoryLookMs: 60_000,
 	/** With more block keys than this waiting, they are provided at a longer interval: 1.3 million sectors take 2 hours. */

@@ -126,7 +126,9 @@ export class DhtDirectory implements Directory {
 	async #provideNext(): Promise<void> {
 		const now = this.#components.clock.now();
 		const due = [...this.#holdings.values()].filter(
-			({ providedAt }) => providedAt === undefined || now - providedAt >= limits.directoryRenewMs,
+			({ block, providedAt }) =>
+				providedAt === undefined ||
+				now - providedAt >= (block === ALL_BLOCKS ? limits.directoryMinerRenewMs : limits.directoryRenewMs),
 		);
 		// Miner keys go first, except after a failure: one failing key must not hold up the others.
 		const next = due.find(({ block }) => block === ALL_BLOCKS && this.#failures === 0) ?? due[0];

@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PeerId } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
+import { Key } from 'interface-datastore';
+import { base32 } from 'multiformats/bases/base32';
 import type { CID } from 'multiformats/cid';
 import { ALL_BLOCKS, DhtDirectory, holdingsKey } from '../../../../../src/adapters/libp2p/dht/directory.ts';
 import { ProviderRecords } from '../../../../../src/adapters/libp2p/dht/provider-records.ts';
@@ -20,7 +22,9 @@ function setup(taken: ReadonlySet<number>) {
 	const blocks = new Map([ALL_BLOCKS, 0, 1, 2, ...taken].map((block) => [holdingsKey(miner, block).toString(), block]));
 	const provided: (number | undefined)[] = [];
 	const pauses: number[] = [];
+	const time = { now: 0 };
 	const dht = {
+		async *findProviders() {},
 		async *provide(cid: CID) {
 			const block = blocks.get(cid.toString());
 			provided.push(block);
@@ -30,6 +34,7 @@ function setup(taken: ReadonlySet<number>) {
 	} as unknown as KadDHT;
 	const clock: Clock = {
 		...systemClock,
+		now: () => time.now as ReturnType<Clock['now']>,
 		after(ms, run) {
 			pauses.push(ms);
 			return systemClock.after(0, run);
@@ -38,7 +43,7 @@ function setup(taken: ReadonlySet<number>) {
 	const self = { toString: () => 'self' } as PeerId;
 	const records = new ProviderRecords(clock, memoryMetrics());
 	const directory = new DhtDirectory({ records, dht, self, clock, log: memoryLog(), metrics: memoryMetrics() });
-	return { directory, provided, pauses };
+	return { directory, provided, pauses, time, records };
 }
 
 test('a failing key does not block the other keys', async (t) => {
@@ -74,4 +79,23 @@ test('the miner key is provided at once, and a backlog of block keys slowly', as
 	assert.deepEqual(provided, [ALL_BLOCKS, ...blocks]);
 	const { provideIntervalMs: fast, provideBacklogIntervalMs: slow } = limits;
 	assert.deepEqual(pauses.slice(0, 5), [fast, fast, slow, slow, fast]);
+});
+
+test("a miner's key is renewed long before its block keys", async (t) => {
+	const { directory, provided, pauses, time } = setup(new Set([ALL_BLOCKS, 0]));
+	t.after(() => directory.stop());
+	directory.provide(miner, [0]);
+	await until('both keys are provided', () => pauses.includes(limits.directoryLookMs));
+	time.now = limits.directoryMinerRenewMs;
+	pauses.length = 0;
+	await until('no key is due', () => pauses.includes(limits.directoryLookMs));
+	assert.deepEqual(provided, [ALL_BLOCKS, 0, ALL_BLOCKS]);
+});
+
+test('a lookup returns all locally stored providers, beyond the 20 that kad-dht returns', async () => {
+	const { directory, records } = setup(new Set());
+	const key = base32.baseEncode(holdingsKey(miner, ALL_BLOCKS).multihash.bytes);
+	const holders = Array.from({ length: 30 }, (_, i) => 'a'.repeat(i + 1));
+	for (const id of holders) await records.datastore.put(new Key(`/dht/provider/${key}/${id}`), new Uint8Array());
+	assert.deepEqual(await directory.find(miner, 60_000), holders);
 });
