@@ -27,7 +27,11 @@ export function proverCompliance(name: string, open: () => Promise<ProverSubject
 
 	rule('what it proves verifies, and its phases follow one another', async ({ slot, verifier, job }) => {
 		const phases: ProofPhase[] = [];
-		const made = await slot.prove(job, (phase) => phases.push(phase), never);
+		const onPhase = (report: ProofPhase): void => {
+			if (report.state !== 'progress') phases.push(report);
+			else assert.deepEqual([phases.at(-1)?.phase, phases.at(-1)?.state], [report.phase, 'start']);
+		};
+		const made = await slot.prove(job, onPhase, never);
 		assert.equal(made.proof.length, PROOF_BYTES);
 		assert.deepEqual(await verifier.verifyPost(job.statement, made.proof), { ok: true });
 		assert.ok(phases.length > 0 && phases.length % 2 === 0);
