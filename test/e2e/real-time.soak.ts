@@ -55,7 +55,7 @@ test('a mesh proves two deadlines at 30 s epochs and loses no connection while i
 	await cluster.chain.call('Devnet.Resume');
 	const confirmed = () => bench.events.filter(({ node, type }) => node === 'chain' && type === 'done').length;
 	await until('both proofs are confirmed', () => confirmed() === 2, epochs * EPOCH_MS, EPOCH_MS / 6);
-	for (const { node, type, wallMs, facts } of bench.events) {
+	for (const { node, type, wallMs, facts } of bench.events.filter((event) => event.type !== 'progress')) {
 		t.diagnostic(`${Math.round((wallMs - startedMs) / 1000)} s: ${node} ${type} ${facts['reason'] ?? facts['code']}`);
 	}
 

@@ -48,7 +48,7 @@ test('what cannot be measured is said at once', async () => {
 		await writeFile(config, `[prover]\n${prover}\n[proofs]\ntest_parameters = ${JSON.stringify(params)}`);
 		await refused(exit, why, '--config', config);
 	};
-	await refused(2, /no-home is no home of a node/);
+	await refused(2, /no-home is not initialized/);
 	await refused(2, /no parameters of that size/, '--test-parameters', params, '--size', '32GiB');
 	await refused(1, /does not exist/, '--params', join(root, 'none'));
 	await ofConfig(3, /need [\d.]+ .B of memory/, 'memory_bytes = 1048576');

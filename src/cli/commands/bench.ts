@@ -1,4 +1,4 @@
-/** `bench prove`: what this machine takes for a partition, measured on the provers that the node would use. */
+/** `bench prove` measures the time per partition on the provers that the node would use. */
 import { join, resolve } from 'node:path';
 import { selfTest } from '../../adapters/native/self-test.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -37,7 +37,7 @@ export interface BenchProveOptions {
 	readonly repeat: number;
 	/** False with --no-keep. */
 	readonly keep: boolean;
-	/** Compare our prover with the library's first, so that the engine `auto` uses it. */
+	/** Run the built-in prover's self-test first. The `auto` engine requires it. */
 	readonly selfTest?: boolean;
 	readonly json?: boolean;
 }
@@ -53,17 +53,17 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	const home = (await isHome(options.home)) ? await openHome(options.home) : undefined;
 	if (home === undefined && options.home !== defaultHome() && isPlain(options)) {
 		throw usageError(
-			`${options.home} is no home of a node`,
-			'Name another --home, or --config or a folder of parameters.',
+			`${options.home} is not initialized`,
+			'Pass another --home, or use --config, --params or --test-parameters.',
 		);
 	}
 	const keeps = home !== undefined && options.keep;
-	// A node that runs would be measured as well, and holds the store.
+	// A running node would distort the timings, and it holds the store.
 	if (keeps) await (await lockHome(home.paths.lock)).release();
 	const stop = new AbortController();
 	onEnd(() =>
 		stop.abort(
-			new PosterError('bench-stopped', 'stopped', { advice: 'Nothing was measured to its end: run it again.' }),
+			new PosterError('bench-stopped', 'stopped', { advice: 'No timings were saved. Run the command again.' }),
 		),
 	);
 	const config = await configOf(options, home !== undefined);
@@ -78,7 +78,7 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	await log.flush();
 }
 
-/** The percentiles tell as much. */
+/** The JSON output has percentiles instead of raw samples. */
 function withoutSamples(result: BenchResult): object {
 	const { inFlight } = result;
 	return { ...result, samples: undefined, inFlight: inFlight && { ...inFlight, samples: undefined } };
@@ -88,7 +88,7 @@ interface MeasureParts {
 	readonly clock: Clock;
 	readonly log: NodeLog;
 	readonly signal: AbortSignal;
-	/** Of the home; without one what is decoded goes with the rest. */
+	/** The home's directory for decoded parameters. Without a home they go to the scratch directory. */
 	readonly decoded: string | undefined;
 }
 
@@ -128,7 +128,7 @@ async function measure(
 			});
 			for (const { on, ...test } of wantsTest ? plan : []) {
 				const what = `${circuitName(test.proofType)} on ${on}`;
-				line.show(`self-test ${what}`, `${what}: comparing our prover with the library's`, 0);
+				line.show(`self-test ${what}`, `${what}: running the self-test`, 0);
 				selfTests.push({ on, ...(await selfTest(test, signal)) });
 			}
 			const results = await benchProve(clock, {
@@ -151,19 +151,19 @@ async function measure(
 	}
 }
 
-/** Nothing but the home says what is to be measured. */
+/** True if no flag overrides the home's config. */
 function isPlain({ config, params, testParameters }: BenchProveOptions): boolean {
 	return config === undefined && params === undefined && testParameters === undefined;
 }
 
-/** Of the home or of --config, else one CPU slot; the folders on the command line count before both. */
+/** Loads --config or the home's config, or defaults to one CPU slot. Parameter flags override it. */
 async function configOf(options: BenchProveOptions, hasHome: boolean): Promise<Config> {
 	const file = options.config ?? (hasHome ? homePaths(options.home).config : undefined);
 	const config = file === undefined ? parseConfig('[prover]', 'config.toml') : await loadConfig(file);
 	if (config.prover === undefined) {
 		throw usageError(
 			'this node has no [prover] section',
-			'Name another --home or --config, or none to measure one CPU slot.',
+			'Pass another --home or --config. Without a home, the command benchmarks one CPU slot.',
 		);
 	}
 	const { params, testParameters } = options;
@@ -194,18 +194,18 @@ function chosen(
 	const found = ofSizes(types, size);
 	if (found.length > 0) return found;
 	throw usageError(
-		'there are no parameters of that size here',
+		'no parameters of that size are installed',
 		'See `poster-node params fetch` and `params generate-test`.',
 	);
 }
 
 function nothingToMeasure(): PosterError {
 	return usageError(
-		'none of the slots can be measured with a made-up sector',
-		'A Damocles prover reads real ones: `poster-node status` tells what its partitions took.',
+		'none of the slots can be measured with a synthetic sector',
+		'A Damocles prover needs real sectors. `poster-node status` shows its timings from real partitions.',
 	);
 }
 
 function kept(keeps: boolean, home: string): string {
-	return keeps ? `Kept as the estimate of the node of ${home}.` : 'Not kept: there is no node here, or --no-keep.';
+	return keeps ? `Timings saved in ${home}.` : 'Timings not saved: there is no home, or --no-keep was given.';
 }
