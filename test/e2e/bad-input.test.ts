@@ -73,7 +73,7 @@ test('operator mistakes are reported with advice', async (t) => {
 		'a native worker of an older version',
 		() => start({ prover: { slots: 1 }, native: { worker: [process.execPath, OLDER_WORKER, bench.native] } }),
 		EXIT.home,
-		/refuses what it is started with: unknown option --own-dir\n {2}It is of another version.* build the native part again/,
+		/rejected its arguments: unknown option --own-dir\n {2}The worker is from another version.*build:native/,
 	);
 	await bench.rule(t, 'an unreachable full node is logged and does not prevent startup', async () => {
 		const chain = { url: `ws://127.0.0.1:${await closedPort()}/rpc/v1` };

@@ -55,5 +55,5 @@ test('what cannot be measured is said at once', async () => {
 	await ofConfig(1, /worker: .*none cannot be read/, `slots = [{ worker = ["${join(root, 'none')}"] }]`);
 	const reader = 'slots = 0\nexternal = [{ bin = "/bin/sh", protocol = "damocles" }]';
 	await ofConfig(2, /none of the slots can be measured/, `${reader}\n[storage]\npaths = [${JSON.stringify(root)}]`);
-	if (process.platform === 'linux') await ofConfig(3, /cores that are not there/, 'slots = [{ cpus = "0-9999" }]');
+	if (process.platform === 'linux') await ofConfig(3, /core \d+, which is not available/, 'slots = [{ cpus = "0-9999" }]');
 });

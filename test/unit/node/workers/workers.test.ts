@@ -61,7 +61,7 @@ test('a missing or crashing GPU does not stop other slots or roles', async (t) =
 	] as const) {
 		const log = memoryLog();
 		await workers(t, slots, 'echo', gpu, systemClock, log).requireProvers();
-		assert.ok(log.entries.some(({ level, message }) => level === 'error' && message.startsWith('a GPU is not there')));
+		assert.ok(log.entries.some(({ level, message }) => level === 'error' && message.startsWith('GPU not found')));
 	}
 });
 
