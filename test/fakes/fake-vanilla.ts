@@ -1,12 +1,12 @@
 /** The vanilla ports without the native worker: sectors that a test lists, damages, holds back or makes fatal. */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
+import { raceSignal } from 'race-signal';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../src/domain/ids.ts';
 import type { CommittedSector } from '../../src/domain/manifest.ts';
 import { proofShape } from '../../src/domain/proof.ts';
 import type { OpenRequest, SectorFailure } from '../../src/domain/vanilla.ts';
-import { unlessAborted } from '../../src/ports/unless-aborted.ts';
 import type {
 	CheckVerdict,
 	Holdings,
@@ -66,7 +66,7 @@ export class FakeVanillaSource implements VanillaSource {
 			if (this.fatal.has(sector.number)) throw new PosterError('vanilla-unavailable', 'the worker died');
 			yield this.#opened(request, sector);
 		}
-		if (request.sectors.some(({ number }) => this.hung.has(number))) await unlessAborted(this.#death.promise, signal);
+		if (request.sectors.some(({ number }) => this.hung.has(number))) await raceSignal(this.#death.promise, signal);
 	}
 
 	#opened(request: OpenRequest, { number, commR }: CommittedSector): OpenedSector {

@@ -2,10 +2,10 @@
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
+import { raceSignal } from 'race-signal';
 import { onEnd } from '../../src/cli/end-signals.ts';
 import { openScratch } from '../../src/cli/scratch.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
-import { unlessAborted } from '../../src/ports/unless-aborted.ts';
 import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
 import { Mesh } from './mesh.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
@@ -73,7 +73,7 @@ async function main() {
 	onEnd(() => interrupt.abort(new Error('Interrupted.')));
 	const results: Results = { stageMs: {} };
 	try {
-		await unlessAborted(rehearse(scratch.path, options, results, interrupt.signal), interrupt.signal);
+		await raceSignal(rehearse(scratch.path, options, results, interrupt.signal), interrupt.signal);
 	} catch (error) {
 		results.error = describe(error);
 	}

@@ -3,13 +3,14 @@
  * and polls servers without WebSocket. Each restart begins with a `current` change, which invalidates earlier heads.
  * Timeouts scale with the block delay that the full node reports.
  */
+
+import { raceSignal } from 'race-signal';
 import type { HeadChange, TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { isMissingMethod, mayFailOver, timedOut } from './errors.ts';
 import type { Failover } from './failover.ts';
 import { subscribeHeads } from './head-subscription.ts';
@@ -49,7 +50,7 @@ export async function* followHeads(
 		const since = clock.now();
 		try {
 			// A hung full node must not block shutdown.
-			await unlessAborted(failover.admit(endpoint), signal);
+			await raceSignal(failover.admit(endpoint), signal);
 			for await (const changes of subscription(components, endpoint, polled, signal)) {
 				received++;
 				yield changes;
@@ -91,7 +92,7 @@ async function preferNearTip(
 	const heights = await Promise.all(
 		candidates.map(async (endpoint) => {
 			try {
-				return (await unlessAborted(headOf(endpoint), waits)).height;
+				return (await raceSignal(headOf(endpoint), waits)).height;
 			} catch (error) {
 				if (!waits.aborted && !isPosterError(error)) throw error;
 				return SILENT;
@@ -112,7 +113,7 @@ async function* subscription(
 ): AsyncGenerator<readonly HeadChange[]> {
 	const { clock, failover } = components;
 	const isAlone = failover.endpoints.length === 1;
-	const epochMs = (await unlessAborted(components.blockDelaySeconds(), signal)) * 1000;
+	const epochMs = (await raceSignal(components.blockDelaySeconds(), signal)) * 1000;
 	const silenceEpochs = isAlone ? limits.headSilenceEpochs : limits.headStallEpochs;
 	const silenceMs = Math.max(limits.headSilenceMinMs, silenceEpochs * epochMs);
 	try {
@@ -143,7 +144,7 @@ async function* pollHeads(
 ): AsyncGenerator<readonly HeadChange[]> {
 	const end = clock.now() + limits.headPollPhaseMs;
 	while (!signal.aborted && clock.now() < end) {
-		const tipSet = await unlessAborted(head(), signal);
+		const tipSet = await raceSignal(head(), signal);
 		const { last } = polled;
 		// If the new head is not a child of the last one, the changes between them are unknown, so report `current`.
 		if (last === undefined || !sameKey(last.tipSet.key, tipSet.key)) {

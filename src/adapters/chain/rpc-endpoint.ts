@@ -2,12 +2,13 @@
  * JSON-RPC over HTTP to one full node, with limits on time, response size and concurrency. go-jsonrpc requires the
  * exact parameter count, so callers pass null for optional parameters.
  */
+
+import { raceSignal } from 'race-signal';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { ENDPOINT_FORMAT, parseEndpoint } from './endpoint-url.ts';
 import { badResponse, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
@@ -147,7 +148,7 @@ export class RpcEndpoint {
 		if (response.status !== 200) throw errorInResponse(bytes, method) ?? badStatus(this.url, response.status);
 		if (typeof read === 'function') return decodeResponse(bytes, { id, method, read });
 		const answer = this.#components.reader.readBulk(bytes, { id, method, ...read });
-		return unlessAborted(answer as Promise<T>, signal);
+		return raceSignal(answer as Promise<T>, signal);
 	}
 
 	/**

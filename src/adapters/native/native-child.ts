@@ -3,12 +3,12 @@
  * job once. Retries are up to the caller, which knows whether its input may be the cause.
  */
 import { rm } from 'node:fs/promises';
+import { raceSignal } from 'race-signal';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { ProverSlot } from '../../ports/prover.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { type FrameHeader, type NativeFrame, numberField, textField } from './frame.ts';
 import { type WorkerOptions, WorkerProcess } from './worker-process.ts';
 
@@ -184,7 +184,7 @@ export class NativeChild {
 		this.#closing.signal.throwIfAborted();
 		signal?.throwIfAborted();
 		this.#current ??= this.#launch(0);
-		return signal === undefined ? this.#current : unlessAborted(this.#current, signal);
+		return raceSignal(this.#current, signal);
 	}
 
 	/** Makes one start attempt, and schedules the next if it fails. */

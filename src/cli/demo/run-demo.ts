@@ -4,12 +4,12 @@
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { raceSignal } from 'race-signal';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog } from '../../adapters/observe/log.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ClaimsReport } from '../../node/control/api.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { duration } from '../render/duration.ts';
 import { openScratch } from '../scratch.ts';
 import { Cluster } from './cluster.ts';
@@ -93,7 +93,7 @@ async function runIn(
 	});
 	try {
 		const run = new DemoRun(options, prepared, cluster);
-		return await unlessAborted(run.play(startedMs), options.signal);
+		return await raceSignal(run.play(startedMs), options.signal);
 	} finally {
 		options.screen.done();
 		await cluster.close();

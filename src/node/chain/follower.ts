@@ -3,6 +3,8 @@
  * proving: the core keeps its last views and learns that they are stale. An error for one miner does not affect the
  * others.
  */
+
+import { raceSignal } from 'race-signal';
 import type { Event } from '../../core/api.ts';
 import type { TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -12,7 +14,6 @@ import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
 export interface FollowerPorts {
@@ -182,7 +183,7 @@ export class ChainFollower {
 	async #attempt(what: string, run: () => Promise<void>): Promise<boolean> {
 		try {
 			// A hung full node must not block the release of leases at shutdown.
-			await unlessAborted(run(), this.#abort.signal);
+			await raceSignal(run(), this.#abort.signal);
 			return true;
 		} catch (error) {
 			if (this.#abort.signal.aborted) return true;

@@ -1,4 +1,6 @@
 /** Connects to the configured full nodes and opens the submitter's wallets. */
+
+import { raceSignal } from 'race-signal';
 import { missingPermission } from '../../adapters/chain/errors.ts';
 import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../adapters/chain/rpc-endpoint.ts';
@@ -7,7 +9,6 @@ import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import { readSecretFile } from '../home/files.ts';
@@ -46,7 +47,7 @@ export async function openFullNode(
 	const wallet = config.submitter && (await openWallets(config.submitter, roster, signing));
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
 	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, hasOtherRoles);
-	return { chain, wallet, blockDelaySeconds: await unlessAborted(met, signal) };
+	return { chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
 }
 
 /**

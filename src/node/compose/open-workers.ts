@@ -1,9 +1,9 @@
 /** Starts a node's workers, checks the machine's resources, and finds the proof types that it can prove and verify. */
 import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
 import type { NodeLog } from '../../adapters/observe/log.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import { NO_KEYS, type ProofKeys, readProofKeys, readWinningTypes, type WinningTypes } from '../params/proof-keys.ts';
 import { checkGpuLocks } from '../workers/gpu-locks.ts';
@@ -39,9 +39,9 @@ export async function openWorkers(
 		},
 	);
 	stack.defer(() => workers.close());
-	const keys = verifies(config) ? await unlessAborted(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;
-	const winningTypes = config.winning && (await unlessAborted(readWinningTypes(config, workers.verifier, log), signal));
-	await unlessAborted(workers.requireProvers(), signal);
+	const keys = verifies(config) ? await raceSignal(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;
+	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
+	await raceSignal(workers.requireProvers(), signal);
 	const wanted = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
 	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(workers.slots, wanted, machine);

@@ -1,4 +1,6 @@
 /** Executes the core's `prove`, `prove-cancel` and `verify` effects. */
+
+import { raceSignal } from 'race-signal';
 import type { EffectOf, Event, SlotOut } from '../../core/api.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -9,7 +11,6 @@ import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { ProofMade, ProverSlot } from '../../ports/prover.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../ports/verifier.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
@@ -113,7 +114,7 @@ export class Proving {
 		});
 		try {
 			if (slot === undefined) throw new PosterError('prover-unavailable', `there is no slot ${name}`);
-			const spool = await unlessAborted(this.#options.spool(work, abort.signal), abort.signal);
+			const spool = await raceSignal(this.#options.spool(work, abort.signal), abort.signal);
 			const statement = await this.#statement(work, skipped);
 			const track = (): ReturnType<typeof trackProgress> => trackProgress(proofTimes.phases(name, work.proofType));
 			let permilleOf = track();

@@ -1,5 +1,6 @@
 /** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import { raceSignal } from 'race-signal';
 import type { EventOf } from '../../core/api.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -8,7 +9,6 @@ import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Directory } from '../../ports/directory.ts';
 import type { Log } from '../../ports/log.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { Holdings, StorageProblem, VanillaSource } from '../../ports/vanilla.ts';
 import type { AlarmFacts, NodeAlarms } from '../runtime/alarms.ts';
 
@@ -85,7 +85,7 @@ export class HoldingsWatch {
 		};
 		for (const miner of this.#options.miners()) {
 			try {
-				const { pages, problems } = await unlessAborted(source.holdings(miner), this.#abort.signal);
+				const { pages, problems } = await raceSignal(source.holdings(miner), this.#abort.signal);
 				problems.forEach(note);
 				await this.#report(miner, pages);
 			} catch (error) {

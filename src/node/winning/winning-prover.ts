@@ -3,6 +3,7 @@
  * WindowPoSt slots are paused meanwhile. One proof runs at a time, and one more may queue.
  */
 import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
 import type { Event } from '../../core/api.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -12,7 +13,6 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
-import { unlessAborted } from '../../ports/unless-aborted.ts';
 import type { VanillaChecker } from '../../ports/vanilla.ts';
 import { dropJob } from '../prover/drop-job.ts';
 import { PhaseWatch } from '../prover/phase-watch.ts';
@@ -103,7 +103,7 @@ export class WinningProver {
 		).finally(() => this.#jobs--);
 		// An abandoned proof runs to completion. Cancelling it would kill the worker, and warming up again costs more.
 		run.catch(ignore);
-		return (await unlessAborted(run, signal)).proof;
+		return (await raceSignal(run, signal)).proof;
 	}
 
 	/** WindowPoSt resumes as soon as `signal` aborts. */

@@ -3,6 +3,7 @@
  * violation.
  */
 import type { Connection, Libp2p, Stream } from '@libp2p/interface';
+import { raceSignal } from 'race-signal';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -11,7 +12,6 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkWriter, CallCost } from '../../../ports/streams.ts';
-import { unlessAborted } from '../../../ports/unless-aborted.ts';
 import type { Quota } from '../limits/peer-quotas.ts';
 import type { Violations } from '../limits/violations.ts';
 import { FrameReader, FrameWriter, isViolation, writeFrame } from './frames.ts';
@@ -63,7 +63,7 @@ export class StreamServer {
 			const stop = this.#abortAfter(abort, limits.callHandlerMs, 'the handler took too long');
 			try {
 				// Release the stream even if the handler ignores its signal.
-				const answer = await unlessAborted(handler(peer, request, abort.signal), abort.signal);
+				const answer = await raceSignal(handler(peer, request, abort.signal), abort.signal);
 				await writeFrame(stream, answer, abort.signal);
 				await stream.close({ signal: abort.signal });
 			} finally {
@@ -88,7 +88,7 @@ export class StreamServer {
 				},
 			};
 			try {
-				await unlessAborted(handler(peer, request, writer, abort.signal), abort.signal);
+				await raceSignal(handler(peer, request, writer, abort.signal), abort.signal);
 				await pull.taken(0, frames.write(END_MARK));
 				await pull.taken(0, frames.flush());
 				await stream.close({ signal: abort.signal });
