@@ -5,7 +5,7 @@
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
 /** Calls `run` with a signal that aborts on shutdown. Rejecting with the abort reason counts as success. */
-export async function untilEnd(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
+export async function untilShutdown(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
 	const ending = new AbortController();
 	onEnd(() => ending.abort());
 	try {

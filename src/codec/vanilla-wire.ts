@@ -12,7 +12,7 @@ import { PosterError } from '../domain/errors.ts';
 import { actorId, type SectorNumber, sectorNumber } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { proofShape } from '../domain/proof.ts';
-import { type OpenRequest, SECTOR_FAILURES, type SectorFailure } from '../domain/vanilla.ts';
+import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../domain/vanilla.ts';
 import { badCbor, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
 import {
 	cborAscending,
@@ -36,13 +36,13 @@ const PROOF = 1;
 const FAILURE = 2;
 
 /** Tuple [proof type, miner, randomness, [[number, comm_r], …]]. */
-export function encodeVanillaRequest(request: OpenRequest): Uint8Array {
+export function encodeVanillaRequest(request: VanillaRequest): Uint8Array {
 	const sectors = request.sectors.map(({ number, commR }) => [number, hexBytes(commR)]);
 	return encodeCbor([request.proofType, request.miner, hexBytes(request.randomness), sectors]);
 }
 
 /** Throws `bad-cbor`. */
-export function decodeVanillaRequest(bytes: Uint8Array): OpenRequest {
+export function decodeVanillaRequest(bytes: Uint8Array): VanillaRequest {
 	const value = decodeCbor(bytes, limits.vanillaRequestBytes, 'vanilla request');
 	const [type, miner, randomness, list] = cborTuple(value, 4, 'vanilla request');
 	const sectors = cborAscending(list, limits.manifestSectors, 'sectors', readSector, ({ number }) => number);
@@ -55,7 +55,7 @@ export function decodeVanillaRequest(bytes: Uint8Array): OpenRequest {
 	};
 }
 
-function readSector(value: unknown): OpenRequest['sectors'][number] {
+function readSector(value: unknown): VanillaRequest['sectors'][number] {
 	const [number, commR] = cborTuple(value, 2, 'sector');
 	return {
 		number: cborSectorNumber(number),
@@ -64,7 +64,7 @@ function readSector(value: unknown): OpenRequest['sectors'][number] {
 }
 
 /** The maximum size of the response. */
-export function vanillaAnswerBytes(request: OpenRequest): number {
+export function vanillaAnswerBytes(request: VanillaRequest): number {
 	return (
 		(request.sectors.length + 1) * HEAD_BYTES + request.sectors.length * proofShape(request.proofType).vanillaBytes
 	);

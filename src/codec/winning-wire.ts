@@ -10,7 +10,7 @@ import { PosterError } from '../domain/errors.ts';
 import { actorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { PROOF_BYTES, proofShape } from '../domain/proof.ts';
-import type { WinningAsk, WinningChallenge } from '../domain/winning.ts';
+import type { WinningChallenge, WinningRequest } from '../domain/winning.ts';
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
 import { cborHash, cborRandomness, cborSectorNumber, cborText, hexBytes, U53_MAX } from './mesh-cbor.ts';
 
@@ -25,7 +25,7 @@ const CODE_CHARS = 64;
 const WINNING_TYPE_MAX = 4;
 const USUAL_MS_MAX = 3_600_000;
 
-export function encodeWinningAsk(ask: WinningAsk): Uint8Array {
+export function encodeWinningRequest(ask: WinningRequest): Uint8Array {
 	if (ask.kind === 'offer') return encodeCbor([OFFER, ask.proofType, ask.miner]);
 	const { proofType, miner, randomness, sector } = ask.challenge;
 	const challenge = [proofType, miner, hexBytes(randomness), sector.number, hexBytes(sector.commR)];
@@ -33,7 +33,7 @@ export function encodeWinningAsk(ask: WinningAsk): Uint8Array {
 }
 
 /** Throws `bad-cbor`. */
-export function decodeWinningAsk(bytes: Uint8Array): WinningAsk {
+export function decodeWinningRequest(bytes: Uint8Array): WinningRequest {
 	const fields = cborList(decodeCbor(bytes, limits.winningBytes, 'WinningPoSt request'), 7, 'WinningPoSt request');
 	const kind = cborInteger(fields[0], OPEN, PROVE, 'kind');
 	if (kind === OFFER) {

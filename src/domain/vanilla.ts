@@ -11,7 +11,7 @@ export interface SectorChallenge {
 	readonly randomness: Hex32;
 }
 
-export interface OpenRequest extends SectorChallenge {
+export interface VanillaRequest extends SectorChallenge {
 	/** Ascending, at least one, at most one partition. */
 	readonly sectors: readonly CommittedSector[];
 }

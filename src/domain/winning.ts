@@ -12,7 +12,7 @@ export interface WinningChallenge {
 	readonly sector: { readonly number: SectorNumber; readonly commR: Hex32 };
 }
 
-export type WinningAsk =
+export type WinningRequest =
 	| { readonly kind: 'open'; readonly challenge: WinningChallenge }
 	| { readonly kind: 'offer'; readonly proofType: PoStProofType; readonly miner: ActorId }
 	| { readonly kind: 'prove'; readonly challenge: WinningChallenge; readonly vanilla: Uint8Array };

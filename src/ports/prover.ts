@@ -33,7 +33,7 @@ export type ProofEngine = 'own' | 'stock';
  */
 export type MemoryMode = 'resident' | 'streaming' | 'low';
 
-export interface ProofMade {
+export interface ProofOutput {
 	readonly proof: Uint8Array;
 	readonly phaseMs: Readonly<Record<string, number>>;
 	readonly device: string;
@@ -64,7 +64,7 @@ export interface ProverSlot {
 	/** Set for built-in CPU slots. */
 	readonly memory?: MemoryMode | undefined;
 	/** Calls `onPhase` only for the worker's progress frames and for `waits`. */
-	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade>;
+	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput>;
 	/**
 	 * Sets the single listener for service changes. A slot starts in service and leaves it when its worker crashes
 	 * repeatedly. The listener also runs when the error changes, and immediately if the slot is already out of service.

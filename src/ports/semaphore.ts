@@ -13,7 +13,7 @@ export class Semaphore {
 	}
 
 	/** Resolves with a release function, or rejects with the signal's reason. */
-	async take(signal: AbortSignal): Promise<() => void> {
+	async acquire(signal: AbortSignal): Promise<() => void> {
 		signal.throwIfAborted();
 		if (this.#free > 0) this.#free--;
 		else await this.#wait(signal);

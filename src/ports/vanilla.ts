@@ -1,8 +1,8 @@
 import type { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../domain/ids.ts';
-import type { OpenRequest, SectorFailure } from '../domain/vanilla.ts';
+import type { SectorFailure, VanillaRequest } from '../domain/vanilla.ts';
 
-export type OpenedSector =
+export type VanillaResult =
 	| { readonly sector: SectorNumber; readonly proof: Uint8Array }
 	| { readonly sector: SectorNumber; readonly failure: SectorFailure; readonly detail: string };
 
@@ -23,7 +23,7 @@ export interface Holdings {
 /** The sealed sectors of this machine. */
 export interface VanillaSource {
 	/** Generates one vanilla proof or failure per sector, at the consumer's pace. Rejects with `vanilla-unavailable`. */
-	open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector>;
+	generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult>;
 	/** The miner's sectors whose files are present. Calls for one miner must not overlap. */
 	holdings(miner: ActorId): Promise<Holdings>;
 	/** The index of the storage path in which `holdings` last found the sector. */
@@ -59,6 +59,6 @@ export interface SpoolSession {
  * (such as a full disk) or `check-refused` (an invalid request; meta.code is the worker's error code).
  */
 export interface VanillaChecker {
-	begin(request: OpenRequest, path: string): Promise<SpoolSession>;
+	begin(request: VanillaRequest, path: string): Promise<SpoolSession>;
 	close(): Promise<void>;
 }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { NativeChecker } from '../../src/adapters/native/checker.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId } from '../../src/domain/ids.ts';
-import type { OpenRequest } from '../../src/domain/vanilla.ts';
+import type { VanillaRequest } from '../../src/domain/vanilla.ts';
 import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { Gatherer } from '../../src/node/gather/gatherer.ts';
 import { SpoolFolder } from '../../src/node/gather/spool-folder.ts';
@@ -23,7 +23,7 @@ const NO_COMM_R = hex32(`${'11'.repeat(31)}01`);
 /** The commitments of the two partitions that the sender prefetches. */
 export const BENCH_COMMITMENTS: readonly Hex32[] = [NO_COMM_R, ZERO_COMM_R];
 
-function requestOf(commR: Hex32): OpenRequest {
+function requestOf(commR: Hex32): VanillaRequest {
 	const { proofType, miner, randomness } = workOf([], { proofType: ZERO_SECTOR_TYPE });
 	return { proofType, miner, randomness, sectors: zeroManifest(SECTORS, commR) };
 }

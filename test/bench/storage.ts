@@ -62,7 +62,7 @@ async function measureIndex(farms: string, scratch: string, sectors: number): Pr
 async function serveOneProof(source: NativeVanillaSource): Promise<void> {
 	const sectors = JSON.parse(readFileSync(join(SEALED, 'manifest.json'), 'utf8')).sectors.slice(0, 1);
 	const request = { proofType: 10, miner: actorId(1001), randomness: hex32('11'.repeat(32)), sectors } as const;
-	const [served] = await Array.fromAsync(source.open(request, new AbortController().signal));
+	const [served] = await Array.fromAsync(source.generate(request, new AbortController().signal));
 	assert.ok(served && 'proof' in served);
 }
 

@@ -73,7 +73,7 @@ interface Workers {
 async function prove(statement: PostStatement, { source, checker, slot }: Workers, spool: string): Promise<Uint8Array> {
 	const { signal } = new AbortController();
 	const session = await checker.begin(statement, spool);
-	for await (const opened of source.open(statement, signal)) {
+	for await (const opened of source.generate(statement, signal)) {
 		if ('failure' in opened) throw new Error(`no vanilla proof for sector ${opened.sector}: ${opened.detail}`);
 		const verdict = await session.check(opened.sector, opened.proof);
 		if (!verdict.ok) throw new Error(`sector ${opened.sector} fails the check: ${verdict.detail}`);

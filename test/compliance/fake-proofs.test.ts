@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
-import type { OpenRequest } from '../../src/domain/vanilla.ts';
+import type { VanillaRequest } from '../../src/domain/vanilla.ts';
 import { fakeCommR, fakeProof } from '../fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier, fakeSignature } from '../fakes/fake-prover.ts';
 import { FakeChecker, FakeVanillaSource } from '../fakes/fake-vanilla.ts';
@@ -18,7 +18,7 @@ let paths = 0;
 const spoolPath = (): string => join(root, `spool-${paths++}`);
 
 const miner = actorId(1000);
-const request: OpenRequest = {
+const request: VanillaRequest = {
 	proofType: 10,
 	miner,
 	randomness: hex32(`${'5b'.repeat(31)}1b`),
@@ -35,7 +35,7 @@ vanillaCompliance('fake', async () => ({
 
 proverCompliance('fake', async () => {
 	const session = await new FakeChecker().begin(request, spoolPath());
-	for await (const opened of new FakeVanillaSource(miner, request.sectors).open(request, never)) {
+	for await (const opened of new FakeVanillaSource(miner, request.sectors).generate(request, never)) {
 		if ('proof' in opened) await session.check(opened.sector, opened.proof);
 	}
 	await session.finish();

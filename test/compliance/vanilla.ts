@@ -5,34 +5,34 @@ import { stat } from 'node:fs/promises';
 import { test } from 'node:test';
 import { hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import { proofShape } from '../../src/domain/proof.ts';
-import type { OpenRequest } from '../../src/domain/vanilla.ts';
-import type { OpenedSector, SpoolSession, VanillaChecker, VanillaSource } from '../../src/ports/vanilla.ts';
+import type { VanillaRequest } from '../../src/domain/vanilla.ts';
+import type { SpoolSession, VanillaChecker, VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';
 
 export interface VanillaSubject {
 	readonly source: VanillaSource;
 	readonly checker: VanillaChecker;
 	/** Sectors that the source holds; at least two, at most one partition. */
-	readonly request: OpenRequest;
+	readonly request: VanillaRequest;
 	/** Path for a spool, in an empty folder. */
 	readonly path: string;
 }
 
 const never = new AbortController().signal;
 
-async function collect(opened: AsyncIterable<OpenedSector>): Promise<OpenedSector[]> {
-	const all: OpenedSector[] = [];
-	for await (const one of opened) all.push(one);
+async function collect(generated: AsyncIterable<VanillaResult>): Promise<VanillaResult[]> {
+	const all: VanillaResult[] = [];
+	for await (const one of generated) all.push(one);
 	return all.sort((a, b) => a.sector - b.sector);
 }
 
 /** The vanilla proofs of all sectors of the request, in order. */
 async function proofs(
 	source: VanillaSource,
-	request: OpenRequest,
+	request: VanillaRequest,
 ): Promise<{ sector: SectorNumber; proof: Uint8Array }[]> {
-	return (await collect(source.open(request, never))).map((opened) => {
-		assert.ok('proof' in opened, `sector ${opened.sector} was not opened`);
-		return opened;
+	return (await collect(source.generate(request, never))).map((generated) => {
+		assert.ok('proof' in generated, `sector ${generated.sector} was not generated`);
+		return generated;
 	});
 }
 
@@ -48,21 +48,21 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 
 	rule('each sector gets one proof, and every proof passes the check', async (subject) => {
 		const { source, checker, request, path } = subject;
-		const opened = await proofs(source, request);
+		const generated = await proofs(source, request);
 		assert.deepEqual(
-			opened.map(({ sector }) => sector),
+			generated.map(({ sector }) => sector),
 			request.sectors.map(({ number }) => number),
 		);
 		const session = await checker.begin(request, path);
 		assert.deepEqual(session.resumed, []);
-		const verdicts = await Promise.all(opened.map(({ sector, proof }) => session.check(sector, proof)));
+		const verdicts = await Promise.all(generated.map(({ sector, proof }) => session.check(sector, proof)));
 		assert.deepEqual(
 			verdicts,
-			opened.map(() => ({ ok: true })),
+			generated.map(() => ({ ok: true })),
 		);
 		await session.finish();
 		assert.equal(session.spool.path, path);
-		assert.equal((await stat(path)).size, opened.length * proofShape(request.proofType).vanillaBytes);
+		assert.equal((await stat(path)).size, generated.length * proofShape(request.proofType).vanillaBytes);
 		for (const [slot, { number }] of request.sectors.entries()) assert.equal(session.spool.slotOf(number), slot);
 		assert.equal(session.spool.slotOf(sectorNumber(123_456)), -1);
 		await session.drop();
@@ -73,21 +73,21 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		const [first, second] = request.sectors;
 		assert.ok(first !== undefined && second !== undefined);
 		const absent = { ...second, number: sectorNumber(second.number + 100_000) };
-		const opened = await collect(source.open({ ...request, sectors: [first, absent] }, never));
-		assert.ok('proof' in (opened[0] as OpenedSector));
-		assert.equal((opened[1] as { failure?: string }).failure, 'missing');
+		const generated = await collect(source.generate({ ...request, sectors: [first, absent] }, never));
+		assert.ok('proof' in (generated[0] as VanillaResult));
+		assert.equal((generated[1] as { failure?: string }).failure, 'missing');
 		const foreign = { ...first, commR: second.commR };
-		const [mismatch] = await collect(source.open({ ...request, sectors: [foreign] }, never));
+		const [mismatch] = await collect(source.generate({ ...request, sectors: [foreign] }, never));
 		assert.equal((mismatch as { failure?: string }).failure, 'mismatch');
 	});
 
 	rule('a consumer that stops, or aborts, ends the job and nothing else', async ({ source, request }) => {
-		for await (const opened of source.open(request, never)) {
-			assert.ok(opened.sector >= 0);
+		for await (const generated of source.generate(request, never)) {
+			assert.ok(generated.sector >= 0);
 			break;
 		}
 		const reason = new Error('enough');
-		await assert.rejects(collect(source.open(request, AbortSignal.abort(reason))), reason);
+		await assert.rejects(collect(source.generate(request, AbortSignal.abort(reason))), reason);
 		assert.equal((await proofs(source, request)).length, request.sectors.length);
 	});
 
@@ -165,7 +165,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 	rule('a closed source or checker is unavailable', async ({ source, checker, request, path }) => {
 		await source.close();
 		await checker.close();
-		await assert.rejects(collect(source.open(request, never)), { code: 'vanilla-unavailable' });
+		await assert.rejects(collect(source.generate(request, never)), { code: 'vanilla-unavailable' });
 		await assert.rejects(source.holdings(request.miner), { code: 'vanilla-unavailable' });
 		await assert.rejects(checker.begin(request, path), { code: 'check-unavailable' });
 	});

@@ -10,7 +10,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseConfig } from '../../src/node/config/config.ts';
 import { startWorkers } from '../../src/node/workers/workers.ts';
-import type { ProofMade, ProverSlot } from '../../src/ports/prover.ts';
+import type { ProofOutput, ProverSlot } from '../../src/ports/prover.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -47,7 +47,7 @@ test('the next proof is prepared while one is on the device, and survives that o
 	const job = await workers.sample(WINDOW_2KIB, never);
 	/** What happened, in its order. */
 	const steps: string[] = [];
-	const prove = async (slot: ProverSlot, signal = never): Promise<ProofMade> => {
+	const prove = async (slot: ProverSlot, signal = never): Promise<ProofOutput> => {
 		const made = await slot.prove(job, ({ phase, state }) => steps.push(`${slot.name} ${phase} ${state}`), signal);
 		assert.deepEqual(await workers.verifier.verifyPost(job.statement, made.proof), { ok: true });
 		return made;

@@ -4,7 +4,7 @@ import { blake2b } from '@noble/hashes/blake2.js';
 import { isPosterError, PosterError } from '../../src/domain/errors.ts';
 import { hex32 } from '../../src/domain/ids.ts';
 import { proofShape } from '../../src/domain/proof.ts';
-import type { ProofEngine, ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
+import type { ProofEngine, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
 import type { PostStatement, Verdict, Verifier, VerifyingKey } from '../../src/ports/verifier.ts';
 import { fakeProof, fakeVanilla, wrongStatement } from './fake-proofs.ts';
 
@@ -41,7 +41,7 @@ export class FakeProverSlot implements ProverSlot {
 		this.#gate = undefined;
 	}
 
-	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		if (this.#closed) throw new PosterError('prover-unavailable', 'closed');
 		if (this.#busy) throw new PosterError('prover-unavailable', 'one job at a time');
 		if (signal.aborted) throw cancelled();
@@ -60,7 +60,7 @@ export class FakeProverSlot implements ProverSlot {
 		}
 	}
 
-	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		const failure = this.failNext.shift();
 		if (failure?.code === 'prover-crashed') this.deaths++;
 		if (failure !== undefined) throw failure;

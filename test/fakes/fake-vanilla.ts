@@ -6,14 +6,14 @@ import { PosterError } from '../../src/domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../src/domain/ids.ts';
 import type { CommittedSector } from '../../src/domain/manifest.ts';
 import { proofShape } from '../../src/domain/proof.ts';
-import type { OpenRequest, SectorFailure } from '../../src/domain/vanilla.ts';
+import type { SectorFailure, VanillaRequest } from '../../src/domain/vanilla.ts';
 import type {
 	CheckVerdict,
 	Holdings,
-	OpenedSector,
 	Spool,
 	SpoolSession,
 	VanillaChecker,
+	VanillaResult,
 	VanillaSource,
 } from '../../src/ports/vanilla.ts';
 import { fakeVanilla, wrongStatement } from './fake-proofs.ts';
@@ -56,7 +56,7 @@ export class FakeVanillaSource implements VanillaSource {
 		this.#death.reject(new PosterError('vanilla-unavailable', 'the worker died'));
 	}
 
-	async *open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector> {
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
 		for (const sector of request.sectors) {
 			await this.#gate?.promise;
 			signal.throwIfAborted();
@@ -69,7 +69,7 @@ export class FakeVanillaSource implements VanillaSource {
 		if (request.sectors.some(({ number }) => this.hung.has(number))) await raceSignal(this.#death.promise, signal);
 	}
 
-	#opened(request: OpenRequest, { number, commR }: CommittedSector): OpenedSector {
+	#opened(request: VanillaRequest, { number, commR }: CommittedSector): VanillaResult {
 		const held = request.miner === this.#miner ? this.#sectors.get(number) : undefined;
 		const failure = this.failures.get(number) ?? (held === undefined ? 'missing' : undefined);
 		if (failure !== undefined) return { sector: number, failure, detail: 'as the test asked' };
@@ -112,7 +112,7 @@ export class FakeChecker implements VanillaChecker {
 		this.#gate = undefined;
 	}
 
-	async begin(request: OpenRequest, path: string): Promise<SpoolSession> {
+	async begin(request: VanillaRequest, path: string): Promise<SpoolSession> {
 		if (this.#closed) throw new PosterError('check-unavailable', 'closed');
 		const wrong = wrongStatement(request);
 		if (wrong !== undefined) throw new PosterError('check-refused', wrong, { meta: { code: wrong } });
@@ -154,14 +154,14 @@ interface SessionOwner {
 class FakeSession implements SpoolSession {
 	readonly spool: Spool;
 	readonly resumed: SectorNumber[] = [];
-	readonly #request: OpenRequest;
+	readonly #request: VanillaRequest;
 	readonly #owner: SessionOwner;
 	readonly #good = new Set<SectorNumber>();
 	readonly #bytes: number;
 	readonly #file: number;
 	#open = true;
 
-	constructor(request: OpenRequest, path: string, owner: SessionOwner) {
+	constructor(request: VanillaRequest, path: string, owner: SessionOwner) {
 		this.#request = request;
 		this.#owner = owner;
 		this.#bytes = proofShape(request.proofType).vanillaBytes;

@@ -66,7 +66,7 @@ describe('disputes with the real verifier', () => {
 			sectors,
 		};
 		const session = await workers.checker.begin(request, join(folder, `spool-${spools++}`));
-		for await (const opened of workers.source.open(request, never)) {
+		for await (const opened of workers.source.generate(request, never)) {
 			assert.ok('proof' in opened);
 			assert.deepEqual(await session.check(opened.sector, opened.proof), { ok: true });
 		}

@@ -57,7 +57,7 @@ miners = ["f01000"]`;
 		sectors: sealed.sectors.slice(1, 3),
 	};
 	const session = await checker.begin(request, join(root, 'spool'));
-	for await (const opened of source.open(request, never)) {
+	for await (const opened of source.generate(request, never)) {
 		assert.ok('proof' in opened);
 		assert.deepEqual(await session.check(opened.sector, opened.proof), { ok: true });
 	}

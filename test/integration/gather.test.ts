@@ -45,7 +45,7 @@ const storage = async (dir: string): Promise<NativeVanillaSource> =>
 
 async function proofOf(source: NativeVanillaSource, sector: (typeof manifest)[0]): Promise<Uint8Array> {
 	const { proofType, miner, randomness } = work;
-	for await (const opened of source.open({ proofType, miner, randomness, sectors: [sector] }, never)) {
+	for await (const opened of source.generate({ proofType, miner, randomness, sectors: [sector] }, never)) {
 		assert.ok('proof' in opened);
 		return opened.proof;
 	}

@@ -14,7 +14,7 @@ import { ManifestStore } from '../../src/node/chain/manifest-store.ts';
 import { ProofTimes } from '../../src/node/prover/proof-times.ts';
 import { Proving } from '../../src/node/prover/proving.ts';
 import { StepTimes } from '../../src/node/runtime/step-times.ts';
-import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
 import { FakeVerifier } from '../fakes/fake-prover.ts';
 import { MemoryStore } from '../fakes/memory-store.ts';
 import { ManualClock } from '../support/manual-clock.ts';
@@ -25,7 +25,7 @@ import { fakeManifest, workOf } from '../support/work-items.ts';
 /** What a healthy proof takes here. */
 const PHASE_MS = { read: 1_000, circuit: 5_000, synthesis: 60_000, prove: 110_000 };
 const WHOLE_MS = 176_000;
-const MADE: ProofMade = { proof: new Uint8Array(192), phaseMs: PHASE_MS, device: 'a GPU', engine: 'own' };
+const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: PHASE_MS, device: 'a GPU', engine: 'own' };
 const [FIRST, SPARE] = ['gpu-0', 'gpu-0-ahead'];
 
 const died = (exitCode: number | null): PosterError =>
@@ -33,7 +33,7 @@ const died = (exitCode: number | null): PosterError =>
 		cause: new PosterError('native-exited', 'gone', { meta: { exitCode } }),
 	});
 
-interface Attempt extends PromiseWithResolvers<ProofMade> {
+interface Attempt extends PromiseWithResolvers<ProofOutput> {
 	readonly heard: (phase: ProofPhase) => void;
 }
 
@@ -44,8 +44,8 @@ class WorkerSlot implements ProverSlot {
 	constructor(name: string) {
 		this.name = name;
 	}
-	prove(_: ProofJob, heard: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
-		const end = Promise.withResolvers<ProofMade>();
+	prove(_: ProofJob, heard: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		const end = Promise.withResolvers<ProofOutput>();
 		signal.addEventListener('abort', () => end.reject(new PosterError('prover-cancelled', 'cancelled')));
 		this.attempts.push({ ...end, heard });
 		return end.promise;

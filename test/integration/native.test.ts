@@ -13,7 +13,7 @@ import { makeSample } from '../../src/adapters/native/sample.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
-import type { OpenRequest } from '../../src/domain/vanilla.ts';
+import type { VanillaRequest } from '../../src/domain/vanilla.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';
 import { proverCompliance } from '../compliance/prover.ts';
 import { vanillaCompliance } from '../compliance/vanilla.ts';
@@ -31,7 +31,7 @@ after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;
 const params = await ensureParams();
 const sealed = await ensureSectors(1000, 4);
-const request: OpenRequest = {
+const request: VanillaRequest = {
 	proofType: 10,
 	miner: actorId(1000),
 	randomness: hex32(`${'5b'.repeat(31)}1b`),
@@ -54,7 +54,7 @@ async function gathered(): Promise<ProofJob> {
 	const source = await openSource();
 	const checker = await openChecker();
 	const session = await checker.begin(request, spoolPath());
-	for await (const opened of source.open(request, never)) {
+	for await (const opened of source.generate(request, never)) {
 		assert.ok('proof' in opened);
 		assert.deepEqual(await session.check(opened.sector, opened.proof), { ok: true });
 	}
@@ -159,7 +159,7 @@ test('a checker killed in a session loses the session, keeps the spool, and take
 	const path = spoolPath();
 	const session = await checker.begin(request, path);
 	const opened: { sector: number; proof: Uint8Array }[] = [];
-	for await (const one of source.open(request, never)) {
+	for await (const one of source.generate(request, never)) {
 		assert.ok('proof' in one);
 		opened.push(one);
 	}
@@ -182,7 +182,7 @@ test('a damaged, shortened or removed file fails its own sector with its own rea
 	const source = await openSource(dir);
 	t.after(() => source.close());
 	const outcomes = new Map<number, string>();
-	for await (const opened of source.open({ ...request, sectors: sealed.sectors }, never)) {
+	for await (const opened of source.generate({ ...request, sectors: sealed.sectors }, never)) {
 		outcomes.set(opened.sector, 'proof' in opened ? 'opened' : opened.failure);
 	}
 	assert.deepEqual(
@@ -199,7 +199,7 @@ test('a damaged, shortened or removed file fails its own sector with its own rea
 test('vanilla proofs of 32 GiB sectors are checked in full', async (t) => {
 	const checker = await openChecker();
 	t.after(() => checker.close());
-	const zeros: OpenRequest = { ...request, proofType: ZERO_SECTOR_TYPE, sectors: zeroManifest(3) };
+	const zeros: VanillaRequest = { ...request, proofType: ZERO_SECTOR_TYPE, sectors: zeroManifest(3) };
 	const session = await checker.begin(zeros, spoolPath());
 	for (const sector of zeros.sectors) {
 		const proof = zeroVanilla(zeros, sector);

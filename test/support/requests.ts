@@ -6,7 +6,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { encodeCbor } from '../../src/codec/cbor.ts';
 import { encodeDigest, encodePull } from '../../src/codec/sync.ts';
 import { encodeVanillaRequest } from '../../src/codec/vanilla-wire.ts';
-import { encodeWinningAsk } from '../../src/codec/winning-wire.ts';
+import { encodeWinningRequest } from '../../src/codec/winning-wire.ts';
 import { actorId, hex32, type NodeId, nodeId, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
 import { proofShape } from '../../src/domain/proof.ts';
@@ -107,7 +107,7 @@ const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>>
 	'/poster/params/1': () => framed(encodeCbor([PUBLISHED_PARAMETERS[0]?.name ?? '', 0])),
 	'/poster/winning/1': () =>
 		framed(
-			encodeWinningAsk({
+			encodeWinningRequest({
 				kind: 'prove',
 				challenge: {
 					proofType: 4,

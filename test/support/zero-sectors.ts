@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import { type ActorId, type Hex32, hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import type { CommittedSector, Manifest } from '../../src/domain/manifest.ts';
 import { proofShape } from '../../src/domain/proof.ts';
-import type { OpenRequest, SectorChallenge } from '../../src/domain/vanilla.ts';
-import type { OpenedSector, VanillaSource } from '../../src/ports/vanilla.ts';
+import type { SectorChallenge, VanillaRequest } from '../../src/domain/vanilla.ts';
+import type { VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';
 
 export const ZERO_SECTOR_TYPE = 13;
 const CHALLENGES = 10;
@@ -102,7 +102,7 @@ export async function writeZeroSectors(path: string, miner: number, numbers: rea
 
 /** A disk full of zero sectors. */
 export class ZeroSectorSource implements VanillaSource {
-	async *open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector> {
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
 		for (const sector of request.sectors) {
 			signal.throwIfAborted();
 			yield { sector: sector.number, proof: zeroVanilla(request, sector) };

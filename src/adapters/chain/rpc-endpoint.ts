@@ -122,7 +122,7 @@ export class RpcEndpoint {
 				meta: { url: this.url, method: request.method },
 			});
 		}
-		const release = await this.#permits.take(signal);
+		const release = await this.#permits.acquire(signal);
 		try {
 			return await this.#exchange(request, signal);
 		} finally {

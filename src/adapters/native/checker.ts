@@ -7,7 +7,7 @@ import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
 import { type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { OpenRequest } from '../../domain/vanilla.ts';
+import type { VanillaRequest } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, Spool, SpoolSession, VanillaChecker } from '../../ports/vanilla.ts';
 import { booleanField, frameError, type NativeFrame, numberField, textField } from './frame.ts';
@@ -24,7 +24,7 @@ export class NativeChecker implements VanillaChecker {
 		this.#clock = clock;
 	}
 
-	async begin(request: OpenRequest, path: string): Promise<SpoolSession> {
+	async begin(request: VanillaRequest, path: string): Promise<SpoolSession> {
 		await deleteIfWrongSize(path, request.sectors.length * proofShape(request.proofType).vanillaBytes);
 		const session = new CheckSession(request, path, this.#clock);
 		try {
@@ -44,7 +44,7 @@ class CheckSession implements SpoolSession {
 	readonly spool: Spool;
 	readonly resumed: SectorNumber[] = [];
 	readonly listener = { frame: this.#frame.bind(this), lost: this.#lost.bind(this) };
-	readonly #request: OpenRequest;
+	readonly #request: VanillaRequest;
 	readonly #clock: Clock;
 	readonly #begun = Promise.withResolvers<void>();
 	/** Restarts the reply timeout. */
@@ -58,7 +58,7 @@ class CheckSession implements SpoolSession {
 	#end: PosterError | undefined;
 	#dropped: Promise<void> | undefined;
 
-	constructor(request: OpenRequest, path: string, clock: Clock) {
+	constructor(request: VanillaRequest, path: string, clock: Clock) {
 		this.#request = request;
 		this.#clock = clock;
 		const slots = new Map(request.sectors.map((sector, slot) => [sector.number, slot]));

@@ -13,7 +13,7 @@ import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { CANCELLED } from './native-child.ts';
 import { cancelled } from './prover.ts';
 
@@ -23,7 +23,7 @@ const DEVICE_CODES: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
 const ENDED_FOR_A_JOB: ReadonlySet<unknown> = new Set([0, 3]);
 
 type Changed = Parameters<ProverSlot['watch']>[0];
-type Prove = (signal: AbortSignal) => Promise<ProofMade>;
+type Prove = (signal: AbortSignal) => Promise<ProofOutput>;
 type OnPhase = Parameters<ProverSlot['prove']>[1];
 
 /** A job in the worker. */
@@ -66,7 +66,7 @@ export class GpuDevice {
 	}
 
 	/** Rejects like a slot. */
-	async prove(job: ProofJob, prove: Prove, onPhase: OnPhase, signal: AbortSignal): Promise<ProofMade> {
+	async prove(job: ProofJob, prove: Prove, onPhase: OnPhase, signal: AbortSignal): Promise<ProofOutput> {
 		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
 		const made =
 			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
@@ -99,7 +99,7 @@ export class GpuDevice {
 		waits: () => void,
 		signal: AbortSignal,
 		isAlone: boolean,
-	): Promise<ProofMade | undefined> {
+	): Promise<ProofOutput | undefined> {
 		if (isAlone || this.#isTaken) waits();
 		while (this.#isTaken || (isAlone && this.#running.size > 0)) await this.#untilLeft(signal);
 		const running: Running = { diedTogether: false };
@@ -173,7 +173,7 @@ class GpuSlot implements ProverSlot {
 		this.#slot = slot;
 	}
 
-	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		return this.#device.prove(job, (until) => this.#slot.prove(job, onPhase, until), onPhase, signal);
 	}
 

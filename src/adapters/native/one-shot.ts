@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers';
 import { PosterError } from '../../domain/errors.ts';
 
 /** Both default to those of this process. */
-export interface OneShotPlace {
+export interface OneShotOptions {
 	readonly cwd?: string;
 	readonly env?: NodeJS.ProcessEnv;
 }
@@ -16,7 +16,7 @@ export async function runNative(
 	args: readonly string[],
 	onLine: (line: Readonly<Record<string, unknown>>) => void = () => undefined,
 	signal?: AbortSignal,
-	place: OneShotPlace = {},
+	place: OneShotOptions = {},
 ): Promise<void> {
 	signal?.throwIfAborted();
 	const child = spawn(native, args, { ...place, stdio: ['ignore', 'pipe', 'pipe'] });

@@ -5,7 +5,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { MemoryMode, ProofEngine, ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { MemoryMode, ProofEngine, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { booleanField, type FrameHeader, frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
@@ -38,7 +38,7 @@ export class NativeProverSlot implements ProverSlot {
 		this.#dialect = dialect;
 	}
 
-	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		if (this.#busy) throw new PosterError('prover-unavailable', `slot ${this.name} has a job already`);
 		if (signal.aborted) throw cancelled(signal);
 		this.#busy = true;
@@ -74,8 +74,8 @@ export class NativeProverSlot implements ProverSlot {
 		return this.#child.close();
 	}
 
-	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
-		const answer = Promise.withResolvers<ProofMade>();
+	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		const answer = Promise.withResolvers<ProofOutput>();
 		const isOwnEngine = (): boolean => job.stock !== true && OWN_ENGINE_SETTINGS.has(native.hello['engine']);
 		/** Resolves if the worker stays alive after a cancel, because the job was not running. */
 		const idle = Promise.withResolvers<void>();
@@ -193,7 +193,7 @@ function readPhase(header: FrameHeader): ProofPhase {
 	throw frameError(`a phase in the state "${state}"`);
 }
 
-function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofMade {
+function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofOutput {
 	if (body.length !== PROOF_BYTES) throw frameError(`a proof of ${body.length} bytes`);
 	const phases = header['phases'];
 	if (typeof phases !== 'object' || phases === null) throw frameError('a proof without phases');

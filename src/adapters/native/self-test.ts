@@ -27,7 +27,7 @@ export interface SelfTest {
 	readonly tmpDir?: string | undefined;
 }
 
-export interface SelfTested {
+export interface SelfTestResult {
 	readonly proofType: PoStProofType;
 	/** Both times include the start-up cost of a first proof. */
 	readonly stockMs: number;
@@ -35,7 +35,7 @@ export interface SelfTested {
 }
 
 /** Takes as long as two proofs. Rejects with `self-test-failed` or the signal's reason. */
-export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<SelfTested> {
+export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<SelfTestResult> {
 	const { command, keys, decoded, proofType, gpu, scratch } = test;
 	const [native = '', ...args] = [
 		...[...command, 'self-test', ...keys, '--own-dir', decoded],

@@ -20,14 +20,14 @@ export class SilenceWatch {
 	}
 
 	/** Call on every response, for any job. */
-	heard(): void {
+	recordActivity(): void {
 		this.#heardAt = this.#clock.now();
 	}
 
 	/** Registers a pending job until the returned function is called. `silent` is called at most once. */
 	wait(silent: () => void): () => void {
 		if (this.#waiting.size === 0) {
-			this.heard();
+			this.recordActivity();
 			this.#look(this.#silenceMs);
 		}
 		this.#waiting.add(silent);
@@ -47,7 +47,7 @@ export class SilenceWatch {
 			}
 			const silent = [...this.#waiting];
 			this.#waiting.clear();
-			for (const tell of silent) tell();
+			for (const report of silent) report();
 		});
 	}
 }

@@ -22,8 +22,8 @@ export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
 			dropped = 0;
 		}
 		if (lines++ >= limits.nativeStderrLines) dropped++;
-		else if (TROUBLE.test(line)) log.warn({ line }, 'native worker says');
-		else log.info({ line }, 'native worker says');
+		else if (TROUBLE.test(line)) log.warn({ line }, 'native worker stderr');
+		else log.info({ line }, 'native worker stderr');
 	}
 
 	stderr.setEncoding('utf8');

@@ -3,9 +3,9 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
-import { type OpenRequest, SECTOR_FAILURES, type SectorFailure } from '../../domain/vanilla.ts';
+import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { Holdings, OpenedSector, VanillaSource } from '../../ports/vanilla.ts';
+import type { Holdings, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { type NativeChild, stuck } from './native-child.ts';
 import { SectorIndex } from './sector-index.ts';
@@ -32,7 +32,7 @@ export class NativeVanillaSource implements VanillaSource {
 	}
 
 	/** Requests one chunk at a time, so a slow consumer holds one chunk of proofs and no worker thread. */
-	async *open(request: OpenRequest, signal: AbortSignal): AsyncIterable<OpenedSector> {
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
 		for (let from = 0; from < request.sectors.length; from += limits.vanillaChunkSectors) {
 			const sectors = request.sectors.slice(from, from + limits.vanillaChunkSectors);
 			yield* this.#chunk({ ...request, sectors }, signal);
@@ -63,10 +63,10 @@ export class NativeVanillaSource implements VanillaSource {
 		return this.#child.close();
 	}
 
-	async *#chunk(request: OpenRequest, signal: AbortSignal): AsyncGenerator<OpenedSector> {
+	async *#chunk(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<VanillaResult> {
 		const missing = new Set(request.sectors.map((sector) => sector.number));
 		const { vanillaBytes } = proofShape(request.proofType);
-		const opened: OpenedSector[] = [];
+		const generated: VanillaResult[] = [];
 		let done = false;
 		let failure: unknown;
 		/** Stops the watchdog once the worker is done, however slow the consumer is. */
@@ -82,11 +82,11 @@ export class NativeVanillaSource implements VanillaSource {
 			const job = await this.#child.open(
 				{
 					frame: (frame) => {
-						this.#silence.heard();
+						this.#silence.recordActivity();
 						if (frame.header['type'] === 'done') {
 							done = true;
 							answered();
-						} else opened.push(readOpened(frame, missing, vanillaBytes));
+						} else generated.push(readResult(frame, missing, vanillaBytes));
 						wake.resolve();
 					},
 					lost: fail,
@@ -101,9 +101,9 @@ export class NativeVanillaSource implements VanillaSource {
 				const { proofType, miner, randomness, sectors } = request;
 				job.send({ type: 'open', proofType, minerId: miner, randomness }, encodeSectorList(sectors)).catch(fail);
 				for (;;) {
-					yield* opened.splice(0);
+					yield* generated.splice(0);
 					if (failure !== undefined) throw failure;
-					if (done && opened.length === 0) break;
+					if (done && generated.length === 0) break;
 					await wake.promise;
 					wake = Promise.withResolvers<void>();
 				}
@@ -122,7 +122,7 @@ export class NativeVanillaSource implements VanillaSource {
 }
 
 /** Also removes the sector from `missing`. */
-function readOpened({ header, body }: NativeFrame, missing: Set<SectorNumber>, vanillaBytes: number): OpenedSector {
+function readResult({ header, body }: NativeFrame, missing: Set<SectorNumber>, vanillaBytes: number): VanillaResult {
 	const type = textField(header, 'type');
 	const sector = sectorNumber(numberField(header, 'sector'));
 	if (!missing.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);

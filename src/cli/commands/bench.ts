@@ -10,7 +10,7 @@ import { type Config, loadConfig, parseConfig } from '../../node/config/config.t
 import { defaultHome, homePaths, isHome, openHome } from '../../node/home/home.ts';
 import { lockHome } from '../../node/home/lock.ts';
 import { readProofKeys, readWinningTypes } from '../../node/params/proof-keys.ts';
-import { type BenchResult, benchProve, keepBench } from '../../node/prover/bench-prove.ts';
+import { type BenchResult, benchProve, saveBench } from '../../node/prover/bench-prove.ts';
 import { planSelfTests } from '../../node/prover/self-tests.ts';
 import { decodedFolder } from '../../node/workers/builtin-provers.ts';
 import { checkGpuLocks } from '../../node/workers/gpu-locks.ts';
@@ -23,7 +23,7 @@ import { usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
 import { printJson, printText } from '../output.ts';
 import { openLine } from '../progress-line.ts';
-import { type DeviceTested, renderBench, renderBenchStep, renderSelfTest } from '../render/bench.ts';
+import { type DeviceSelfTest, renderBench, renderBenchStep, renderSelfTest } from '../render/bench.ts';
 import { openScratch } from '../scratch.ts';
 
 const STDERR = 2;
@@ -43,7 +43,7 @@ export interface BenchProveOptions {
 }
 
 interface Measured {
-	readonly selfTests: readonly DeviceTested[];
+	readonly selfTests: readonly DeviceSelfTest[];
 	readonly results: readonly BenchResult[];
 }
 
@@ -69,7 +69,7 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	const config = await configOf(options, home !== undefined);
 	const parts = { clock, log, signal: stop.signal, decoded: home?.paths.decoded };
 	const { selfTests, results } = await measure(config, options, parts);
-	if (keeps) await keepBench(home, results, log);
+	if (keeps) await saveBench(home, results, log);
 	if (options.json) printJson({ kept: keeps, selfTests, results: results.map(withoutSamples) });
 	else {
 		const tables = [...selfTests.map(renderSelfTest), ...results.map(renderBench)];
@@ -114,7 +114,7 @@ async function measure(
 			const wanted = { config, members: 1, proofTypes, slotFilters };
 			const memory = checkResources(wanted, machine);
 			workers.setMemoryMode(memory);
-			const selfTests: DeviceTested[] = [];
+			const selfTests: DeviceSelfTest[] = [];
 			const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
 			const plan = planSelfTests({
 				config,
@@ -136,7 +136,7 @@ async function measure(
 				proofTypes,
 				slotFilters,
 				repetitions: repeat,
-				tell: (step) =>
+				onStep: (step) =>
 					line.show(`${step.slot} ${step.proof} ${step.stock} ${step.repetition}`, renderBenchStep(step), 0),
 				signal,
 			});

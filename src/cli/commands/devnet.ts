@@ -9,7 +9,7 @@ import { makeWritableFolder } from '../../node/home/files.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
 import { type PreparationProgress, prepareNative, prepareParameters, prepareSectors } from '../demo/preparation.ts';
 import { progressText } from '../demo/progress-text.ts';
-import { untilEnd } from '../end-signals.ts';
+import { untilShutdown } from '../end-signals.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { openScratch } from '../scratch.ts';
 
@@ -37,7 +37,7 @@ const MINER = 1000;
 const WINDOW_2KIB = 10;
 
 export async function devnet(options: DevnetCommandOptions): Promise<void> {
-	await untilEnd((signal) => run(options, signal));
+	await untilShutdown((signal) => run(options, signal));
 }
 
 async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<void> {

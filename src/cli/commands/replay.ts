@@ -39,7 +39,7 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 			steps++;
 			decisions += made.decisions.length;
 			last = made;
-			if (made.step >= (options.from ?? 0)) tell(node, made, options);
+			if (made.step >= (options.from ?? 0)) printStep(node, made, options);
 		}
 		const difference = last?.difference ? { ...last.difference, step: last.step, replayed: last.decisions } : null;
 		const report = {
@@ -62,7 +62,7 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 	}
 }
 
-function tell(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
+function printStep(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
 	for (const { work, ...described } of made.decisions) {
 		const { wallMs, step } = made;
 		if (json) printJson({ wallMs, step, node, ...described, work });

@@ -11,7 +11,7 @@ import { type Home, openHome, readOperatorKey } from '../../node/home/home.ts';
 import { writeInvite } from '../../node/membership/invite.ts';
 import {
 	type PeerChange,
-	requireHeard,
+	requireSignerIsMember,
 	withChangedPeer,
 	withMiner,
 	withNetwork,
@@ -131,7 +131,7 @@ async function change(options: Common, evolve: (roster: Roster) => Roster, what:
 	const { home, newest, node } = await known(options.home);
 	const operator = await readOperatorKey(home);
 	const changed = evolve(newest.roster);
-	requireHeard(newest.roster, changed, home.identity.id);
+	requireSignerIsMember(newest.roster, changed, home.identity.id);
 	const next = signRoster(changed, operator);
 	// Send it to the node first. The node rejects an outdated roster, and then the file must not change either.
 	if (node !== undefined) await node.post('/roster', next.bytes);

@@ -10,7 +10,7 @@ import { openHome } from '../../node/home/home.ts';
 import { loadRoster, ownEntry } from '../../node/membership/roster-file.ts';
 import { programVersion } from '../../node/runtime/version.ts';
 import { checkDialable } from '../dialable.ts';
-import { untilEnd } from '../end-signals.ts';
+import { untilShutdown } from '../end-signals.ts';
 import { ignoreClosedStdout, printJson, printRemark, printText } from '../output.ts';
 
 export interface StartCommandOptions {
@@ -21,7 +21,7 @@ export interface StartCommandOptions {
 }
 
 export async function start(options: StartCommandOptions): Promise<void> {
-	await untilEnd((signal) => run(options, signal));
+	await untilShutdown((signal) => run(options, signal));
 }
 
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {

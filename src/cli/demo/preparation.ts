@@ -55,10 +55,10 @@ export async function prepareNative(onProgress: OnProgress, signal?: AbortSignal
 export async function prepareParameters(native: string, onProgress: OnProgress, signal?: AbortSignal): Promise<string> {
 	const dir = join(defaultCacheDir(process.env), 'test-params');
 	// The generator reports no progress. It checks and keeps existing files.
-	const tell = (line: Readonly<Record<string, unknown>>): void => {
+	const report = (line: Readonly<Record<string, unknown>>): void => {
 		if (line['event'] === 'start') onProgress({ what: 'test parameters', share: undefined, leftMs: PARAMETERS_MS });
 	};
-	await runNative(native, ['params', 'generate-test', '--dir', dir], tell, signal);
+	await runNative(native, ['params', 'generate-test', '--dir', dir], report, signal);
 	return dir;
 }
 

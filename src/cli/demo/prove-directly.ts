@@ -55,13 +55,13 @@ async function gather(
 	statement: PostStatement,
 	take: (sector: PostStatement['sectors'][number]['number'], proof: Uint8Array) => Promise<void>,
 ): Promise<void> {
-	for await (const opened of source.open(statement, new AbortController().signal)) {
-		if ('failure' in opened) {
+	for await (const generated of source.generate(statement, new AbortController().signal)) {
+		if ('failure' in generated) {
 			throw new PosterError(
 				'demo-prove',
-				`cannot generate the vanilla proof of sector ${opened.sector}: ${opened.detail}`,
+				`cannot generate the vanilla proof of sector ${generated.sector}: ${generated.detail}`,
 			);
 		}
-		await take(opened.sector, opened.proof);
+		await take(generated.sector, generated.proof);
 	}
 }

@@ -1,5 +1,5 @@
 /** The output of `bench prove`: the time per partition, by slot and phase. */
-import type { SelfTested } from '../../adapters/native/self-test.ts';
+import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/prover/bench-prove.ts';
 import type { Spread } from '../../node/prover/proof-times.ts';
@@ -22,11 +22,11 @@ const columns: readonly Column<Row>[] = [
 ];
 
 /** `on` is `cpu` or the slot's device. */
-export interface DeviceTested extends SelfTested {
+export interface DeviceSelfTest extends SelfTestResult {
 	readonly on: string;
 }
 
-export function renderSelfTest({ on, proofType, stockMs, ownMs }: DeviceTested): string {
+export function renderSelfTest({ on, proofType, stockMs, ownMs }: DeviceSelfTest): string {
 	const times = `${duration(ownMs)} (rust-fil-proofs: ${duration(stockMs)})`;
 	return `${circuitName(proofType)} on ${on}: the built-in prover passed the self-test. Its first proof took ${times}.`;
 }
@@ -42,7 +42,7 @@ export function renderBench(result: BenchResult): string {
 		renderTable(columns, rows),
 		`The first proof took ${duration(firstMs)}. Sequential throughput: ${partitionsPerHour} partitions per hour.${memory(peakRssMb)}`,
 		...together,
-		...(stock === null ? [] : [byTheLibrary(stock)]),
+		...(stock === null ? [] : [stockComparison(stock)]),
 	].join('\n');
 }
 
@@ -60,7 +60,7 @@ function twoInFlight({ partitionsPerHour, speedup, whole }: InFlight): string {
 	return `Pipelined throughput: ${partitionsPerHour} partitions per hour (${speedup} x), at ${duration(whole.p50Ms)} per proof.`;
 }
 
-function byTheLibrary({ whole, phases, ratio }: StockResult): string {
+function stockComparison({ whole, phases, ratio }: StockResult): string {
 	const each = Object.entries(phases).map(([name, { p50Ms }]) => `${name} ${duration(p50Ms)}`);
 	return `rust-fil-proofs takes ${duration(whole.p50Ms)} (${each.join(', ')}). The built-in prover takes ${ratio} x that time.`;
 }

@@ -36,7 +36,7 @@ export function renderHead(file: string, { name, network, program, core, wallMs,
 }
 
 export function renderReplayed({ wallMs, step, node, ...described }: ReplayLine): string {
-	return `${timeText(wallMs)} #${step} ${node} ${toldText(described)}`;
+	return `${timeText(wallMs)} #${step} ${node} ${decisionText(described)}`;
 }
 
 export function renderSummary(report: SegmentReport): string {
@@ -50,7 +50,7 @@ export function renderSummary(report: SegmentReport): string {
 		if (recorded === null) lines.push('  the decisions are the same');
 		else {
 			lines.push(`  first decision that differs: step ${step}`);
-			const [then, now] = [recorded.map(toldText), replayed.map(toldText)];
+			const [then, now] = [recorded.map(decisionText), replayed.map(decisionText)];
 			lines.push(...listed('recorded', then, now, failedThen ? 'the core failed' : 'nothing'));
 			lines.push(...listed('replayed', now, then, failure === null ? 'nothing' : `the core fails: ${failure}`));
 		}
@@ -68,7 +68,7 @@ function listed(title: string, decisions: readonly string[], other: readonly str
 	return (own.length > 0 ? own : decisions).map((text) => `    ${title}: ${text}`);
 }
 
-function toldText({ decision, reason, work, item, peer, facts }: DescribedDecision): string {
+function decisionText({ decision, reason, work, item, peer, facts }: DescribedDecision): string {
 	const about = item ?? work?.slice(0, SHORT);
 	const details = Object.entries(facts)
 		.sort(([a], [b]) => (a < b ? -1 : 1))

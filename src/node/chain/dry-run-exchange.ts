@@ -24,10 +24,10 @@ const MAX_INDEX = 0xffff;
 export interface DryRuns {
 	/** Creates and announces a dry run. */
 	readonly start: (request: DryRunRequest) => Promise<DryRun>;
-	readonly takeBack: (challenge: Challenge) => void;
+	readonly withdraw: (challenge: Challenge) => void;
 }
 
-export function serveDryRuns(streams: Streams, { start, takeBack }: DryRuns): void {
+export function serveDryRuns(streams: Streams, { start, withdraw }: DryRuns): void {
 	/** Announced runs by requester and nonce. The oldest is evicted. */
 	const asked = new Map<string, Challenge>();
 	/** Peers whose run is being read from the full node. */
@@ -39,7 +39,7 @@ export function serveDryRuns(streams: Streams, { start, takeBack }: DryRuns): vo
 			if (typeof request === 'number') {
 				const known = asked.get(name);
 				if (known === undefined) throw unknownRun();
-				takeBack(known);
+				withdraw(known);
 				return encodeCbor([[]]);
 			}
 			if (making.has(peer) || making.size >= limits.dryRunsMade) throw busy();
@@ -60,7 +60,7 @@ export function serveDryRuns(streams: Streams, { start, takeBack }: DryRuns): vo
 }
 
 /** Returns null if the deadline is empty. Rejects with the chain node's error or `stream-…`. */
-export async function askDryRun(streams: Streams, peer: NodeId, request: DryRunRequest): Promise<DryRun | null> {
+export async function requestDryRun(streams: Streams, peer: NodeId, request: DryRunRequest): Promise<DryRun | null> {
 	const { nonce, miner, deadline, partition } = request;
 	const pages = (await ask(streams, peer, [nonce, miner, deadline, partition])).map(readAnnouncement);
 	const first = pages[0];
@@ -68,7 +68,7 @@ export async function askDryRun(streams: Streams, peer: NodeId, request: DryRunR
 }
 
 /** Rejects `compute-unknown` if the peer no longer knows the run, or `stream-…`. */
-export async function takeBackDryRun(streams: Streams, peer: NodeId, nonce: number): Promise<void> {
+export async function cancelDryRun(streams: Streams, peer: NodeId, nonce: number): Promise<void> {
 	await ask(streams, peer, [nonce]);
 }
 

@@ -57,7 +57,7 @@ export function buildChain({
 		if (run.due.length > 0) enqueue({ type: 'dry-run', ...run });
 		return run;
 	};
-	const takeBack = (challenge: Challenge): void =>
+	const withdraw = (challenge: Challenge): void =>
 		enqueue({ type: 'dry-run-cancel', key: challengeKey(keeper.current.roster.network, challenge) });
-	return { follower, submitter, partitions, announce, takeBack };
+	return { follower, submitter, partitions, announce, withdraw };
 }

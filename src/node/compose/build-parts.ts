@@ -71,7 +71,7 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		const { params, testParameters } = options.config.proofs;
 		if (testParameters === undefined) serveParams(streams, params);
 		storage?.vanilla.serveOn(streams);
-		if (chain !== undefined) serveDryRuns(streams, { start: chain.announce, takeBack: chain.takeBack });
+		if (chain !== undefined) serveDryRuns(streams, { start: chain.announce, withdraw: chain.withdraw });
 		winning?.serve(fatal);
 		// Start last, because slot events cause effects that may need any component.
 		start();

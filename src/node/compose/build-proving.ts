@@ -4,7 +4,7 @@ import { PosterError } from '../../domain/errors.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import type { Gatherer } from '../gather/gatherer.ts';
-import { Measuring } from '../prover/measure.ts';
+import { SlotBenchmark } from '../prover/measure.ts';
 import type { PausedMs } from '../prover/proof-stopwatch.ts';
 import { Proving } from '../prover/proving.ts';
 import { takesSamples } from '../prover/slot-filters.ts';
@@ -26,7 +26,7 @@ export function buildProving(
 	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = services;
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.stoodStill(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
-	const measuring = new Measuring(
+	const measuring = new SlotBenchmark(
 		{ ...workers, clock, log, metrics },
 		{
 			proofTypes,

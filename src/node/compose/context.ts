@@ -40,5 +40,5 @@ export interface ChainParts {
 	readonly partitions: DuePartitions;
 	readonly announce: (request: DryRunRequest) => Promise<DryRun>;
 	/** Cancels a dry run that this node announced. */
-	readonly takeBack: (challenge: Challenge) => void;
+	readonly withdraw: (challenge: Challenge) => void;
 }

@@ -103,7 +103,7 @@ export class Effects {
 			case 'find-holders':
 				return this.#findHolders(effect);
 			case 'open-ahead':
-				return parts.prefetcher?.open(effect);
+				return parts.prefetcher?.load(effect);
 			case 'prepare':
 				return present(parts.submitter).prepare(effect);
 			case 'sign':

@@ -14,8 +14,8 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Streams } from '../../ports/streams.ts';
 import type { DryRun, DryRunRequest } from '../chain/dry-run.ts';
-import { askDryRun, takeBackDryRun } from '../chain/dry-run-exchange.ts';
-import { askStepTimes, type StepTimes } from '../runtime/step-times.ts';
+import { cancelDryRun, requestDryRun } from '../chain/dry-run-exchange.ts';
+import { fetchStepTimes, type StepTimes } from '../runtime/step-times.ts';
 import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from './api.ts';
 import { claimRow, namesIn, noItems } from './views.ts';
 
@@ -168,7 +168,7 @@ export class ComputeRuns {
 		let failed: unknown;
 		for (const { node } of chainNodes) {
 			try {
-				return { nonce, by: node, made: await askDryRun(this.#ports.streams, node, request) };
+				return { nonce, by: node, made: await requestDryRun(this.#ports.streams, node, request) };
 			} catch (error) {
 				if (!isPosterError(error) || error.code.startsWith('compute-')) throw error;
 				failed = error;
@@ -248,7 +248,7 @@ export class ComputeRuns {
 			return;
 		}
 		try {
-			await takeBackDryRun(this.#ports.streams, by, nonce);
+			await cancelDryRun(this.#ports.streams, by, nonce);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.warn(
@@ -286,7 +286,7 @@ export class ComputeRuns {
 	/** Only the node that proved a job has the timings of all its steps. */
 	async #fetchTimes({ remoteTimes }: Run, work: WorkId, prover: NodeId): Promise<void> {
 		if (remoteTimes.has(work)) return;
-		remoteTimes.set(work, await askStepTimes(this.#ports.streams, prover, work));
+		remoteTimes.set(work, await fetchStepTimes(this.#ports.streams, prover, work));
 	}
 
 	/** Validates the miner locally, which gives a clearer error than a remote chain node would. */

@@ -11,7 +11,7 @@ import { PosterError } from '../../domain/errors.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { OpenRequest } from '../../domain/vanilla.ts';
+import type { VanillaRequest } from '../../domain/vanilla.ts';
 import type { Streams } from '../../ports/streams.ts';
 import { framesOf } from '../runtime/frames-of.ts';
 
@@ -19,7 +19,7 @@ import { framesOf } from '../runtime/frames-of.ts';
 export async function* pullVanilla(
 	streams: Streams,
 	peer: NodeId,
-	request: OpenRequest,
+	request: VanillaRequest,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly VanillaRecord[]> {
 	const reader = await streams.pull(peer, VANILLA_PROTOCOL, encodeVanillaRequest(request), {

@@ -9,7 +9,7 @@ import type { NodeId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { OpenRequest } from '../../domain/vanilla.ts';
+import type { VanillaRequest } from '../../domain/vanilla.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -25,7 +25,7 @@ export type GatherEvent = EventOf<'gathered' | 'gather-ended' | 'gather-lost'>;
 
 /** This node's own storage, see VanillaServer. */
 export interface LocalSectors {
-	open(request: OpenRequest, signal: AbortSignal): AsyncIterable<readonly VanillaRecord[]>;
+	generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<readonly VanillaRecord[]>;
 }
 
 export interface GatherPorts {
@@ -196,7 +196,7 @@ export class WorkGather {
 		const open = new Set(sectors.map(({ number }) => number));
 		const checks = new ShareChecks(session, (sector, code) => this.#checked(peer, sector, code, batch));
 		const { self, streams } = this.#options;
-		const giveBack = peer === self ? undefined : await this.#acquirePermit(streams);
+		const releasePermit = peer === self ? undefined : await this.#acquirePermit(streams);
 		try {
 			for await (const records of this.#records(peer, request)) {
 				this.#lastMs = this.#ports.clock.now();
@@ -210,7 +210,7 @@ export class WorkGather {
 				}
 			}
 		} finally {
-			giveBack?.();
+			releasePermit?.();
 			await checks.settled();
 		}
 		checks.throwIfFailed();
@@ -221,24 +221,24 @@ export class WorkGather {
 	 * not block requests to others.
 	 */
 	async #acquirePermit(streams: Semaphore): Promise<() => void> {
-		const release = await streams.take(this.#stop.signal);
+		const release = await streams.acquire(this.#stop.signal);
 		let isHeld = true;
-		const giveBack = (): void => {
+		const releasePermit = (): void => {
 			if (isHeld) release();
 			isHeld = false;
 		};
-		const stopWaiting = this.#ports.clock.after(limits.gatherPlaceMs, giveBack);
+		const stopWaiting = this.#ports.clock.after(limits.gatherPlaceMs, releasePermit);
 		return () => {
 			stopWaiting();
-			giveBack();
+			releasePermit();
 		};
 	}
 
-	#records(peer: NodeId, request: OpenRequest): AsyncIterable<readonly VanillaRecord[]> {
+	#records(peer: NodeId, request: VanillaRequest): AsyncIterable<readonly VanillaRecord[]> {
 		const { streams, local } = this.#ports;
 		if (peer !== this.#options.self) return pullVanilla(streams, peer, request, this.#stop.signal);
 		if (local === undefined) throw new PosterError('no-storage', 'this node has no storage role');
-		return local.open(request, this.#stop.signal);
+		return local.generate(request, this.#stop.signal);
 	}
 
 	#checked(peer: NodeId, sector: SectorNumber, code: string | undefined, batch: SectorBatch): void {

@@ -96,7 +96,7 @@ export function withNetwork(roster: Roster, network: string): Roster {
  * Throws `roster-unheard` unless the signing node is a member before and after the change. Members refuse connections
  * from other nodes, so a non-member cannot distribute a roster.
  */
-export function requireHeard(before: Roster, after: Roster, signer: NodeId): void {
+export function requireSignerIsMember(before: Roster, after: Roster, signer: NodeId): void {
 	const isNamed = ({ peers }: Roster): boolean => peers.some(({ id }) => id === signer);
 	if (isNamed(before) && isNamed(after)) return;
 	const why = isNamed(before)

@@ -88,7 +88,7 @@ export interface BenchOptions {
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 	readonly repetitions: number;
-	readonly tell: (step: BenchStep) => void;
+	readonly onStep: (step: BenchStep) => void;
 	readonly signal: AbortSignal;
 }
 
@@ -109,7 +109,7 @@ async function benchSlot(
 	clock: Clock,
 	slot: ProverSlot,
 	proofType: PoStProofType,
-	{ workers, repetitions, tell, signal }: BenchOptions,
+	{ workers, repetitions, onStep, signal }: BenchOptions,
 ): Promise<BenchResult> {
 	const proof = circuitName(proofType);
 	const job = await workers.sample(proofType, signal);
@@ -121,11 +121,11 @@ async function benchSlot(
 		const begins = ({ phase, state }: { phase: string; state: string }): void => {
 			if (state !== 'start') return;
 			order.add(phase);
-			tell({ ...step, phase });
+			onStep({ ...step, phase });
 		};
 		const made = await place.prove({ ...job, stock }, begins, signal);
 		const ms = clock.now() - startedMs;
-		tell({ ...step, phase: null });
+		onStep({ ...step, phase: null });
 		const { ok, detail } = await workers.verifier.verifyPost(job.statement, made.proof, signal);
 		if (!ok) throw refused(place.name, proof, detail);
 		return { ...made, ms, slot: place.name };
@@ -199,7 +199,7 @@ function perHour(proofs: number, tookMs: number): number {
 }
 
 /** Saves the timings in the node's store. Rejects with `home-in-use` or `store-…`. */
-export async function keepBench(home: Home, results: readonly BenchResult[], log: Log): Promise<void> {
+export async function saveBench(home: Home, results: readonly BenchResult[], log: Log): Promise<void> {
 	const lock = await lockHome(home.paths.lock);
 	try {
 		const store = await openStore(home.paths.store, home.identity.id);

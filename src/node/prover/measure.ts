@@ -12,14 +12,14 @@ import { type PoStProofType, proofShape } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
-import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import { dropJob } from './drop-job.ts';
 import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
 import type { ProofDone } from './proof-times.ts';
 import { engineEvents } from './proving.ts';
 
-export interface MeasuringPorts {
+export interface SlotBenchmarkPorts {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
 	/** Creates a synthetic job that takes as long as a full partition. */
@@ -29,7 +29,7 @@ export interface MeasuringPorts {
 	readonly metrics: Metrics;
 }
 
-export interface MeasuringOptions {
+export interface SlotBenchmarkOptions {
 	readonly proofTypes: readonly PoStProofType[];
 	/** Types with timings from an earlier run. */
 	readonly known: Iterable<PoStProofType>;
@@ -43,24 +43,24 @@ export interface MeasuringOptions {
 }
 
 /** A benchmark result. Its time excludes pauses. */
-interface Measured extends ProofMade {
+interface Measured extends ProofOutput {
 	readonly ms: number;
 	readonly slot: string;
 	readonly wasPaused: boolean;
 }
 
-export class Measuring {
+export class SlotBenchmark {
 	/** The slots for real work. */
 	readonly slots: readonly ProverSlot[];
 	readonly #shared: readonly SharedSlot[];
-	readonly #ports: MeasuringPorts;
-	readonly #options: MeasuringOptions;
+	readonly #ports: SlotBenchmarkPorts;
+	readonly #options: SlotBenchmarkOptions;
 	readonly #known: Set<PoStProofType>;
 	readonly #stop = new AbortController();
 	readonly #stopped = Promise.withResolvers<void>();
 	#running: Promise<void> | undefined;
 
-	constructor(ports: MeasuringPorts, options: MeasuringOptions) {
+	constructor(ports: SlotBenchmarkPorts, options: SlotBenchmarkOptions) {
 		this.#ports = ports;
 		this.#options = options;
 		this.#known = new Set(options.known);
@@ -247,7 +247,7 @@ class SharedSlot implements ProverSlot {
 		this.#slot.watch(changed);
 	}
 
-	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofMade> {
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		this.device.begins();
 		try {
 			await this.device.preempt?.();
@@ -264,7 +264,7 @@ class SharedSlot implements ProverSlot {
 		job: ProofJob,
 		onPhase: (phase: ProofPhase) => void,
 		signal: AbortSignal,
-	): Promise<ProofMade | undefined> {
+	): Promise<ProofOutput | undefined> {
 		const wanted = new AbortController();
 		const run = this.#slot.prove(job, onPhase, AbortSignal.any([signal, wanted.signal]));
 		this.device.preempt = () => {

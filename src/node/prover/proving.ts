@@ -10,7 +10,7 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofMade, ProverSlot } from '../../ports/prover.ts';
+import type { ProofOutput, ProverSlot } from '../../ports/prover.ts';
 import type { Spool } from '../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../ports/verifier.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
@@ -219,7 +219,7 @@ function outFor(slot: string, why: unknown): SlotOut {
 }
 
 /** The events that raise or clear the `own-prover` alarm after a proof. */
-export function engineEvents(slot: string, proofType: PoStProofType, { engine, alarm }: ProofMade): readonly Event[] {
+export function engineEvents(slot: string, proofType: PoStProofType, { engine, alarm }: ProofOutput): readonly Event[] {
 	if (alarm !== undefined) return [{ type: 'own-prover', slot, proofType, failure: alarm }];
 	return engine === 'own' ? [{ type: 'own-prover', slot, proofType, failure: null }] : [];
 }

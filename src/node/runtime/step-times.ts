@@ -51,7 +51,7 @@ export class StepTimes {
 }
 
 /** Fetches a peer's timings. Returns none if the request fails. */
-export async function askStepTimes(streams: Streams, peer: NodeId, work: WorkId): Promise<StepMs> {
+export async function fetchStepTimes(streams: Streams, peer: NodeId, work: WorkId): Promise<StepMs> {
 	try {
 		const options = { timeoutMs: limits.timesAnswerMs, maxResponseBytes: ANSWER_BYTES };
 		const answer = await streams.call(peer, TIMES_PROTOCOL, encodeCbor(hexBytes(work)), options);

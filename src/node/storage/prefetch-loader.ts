@@ -36,7 +36,7 @@ export class PrefetchLoader {
 	}
 
 	/** Handles `open-ahead`. Partitions with a loaded manifest are passed on at once, and the others after loading. */
-	async open({ works }: Pick<EffectOf<'open-ahead'>, 'works'>): Promise<void> {
+	async load({ works }: Pick<EffectOf<'open-ahead'>, 'works'>): Promise<void> {
 		this.#wanted = works.slice(0, limits.vanillaWorks);
 		this.#publish();
 		if (this.#loading) return;

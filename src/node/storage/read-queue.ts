@@ -7,7 +7,7 @@ import type { CommittedSector } from '../../domain/manifest.ts';
 import { isWindowProofType } from '../../domain/proof.ts';
 import type { SectorChallenge, SectorFailure } from '../../domain/vanilla.ts';
 import type { Log } from '../../ports/log.ts';
-import type { OpenedSector, VanillaSource } from '../../ports/vanilla.ts';
+import type { VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { type Folder, ReadLimiter } from './read-scheduling.ts';
 
 export interface ReadFailure {
@@ -150,14 +150,15 @@ export class ReadQueue {
 	async #run(task: Task): Promise<void> {
 		try {
 			const request = { ...task.challenge, sectors: [task.sector] };
-			for await (const opened of this.#source.open(request, this.#stopping.signal)) this.#answer(task, opened);
+			for await (const generated of this.#source.generate(request, this.#stopping.signal))
+				this.#answer(task, generated);
 		} catch (cause) {
 			if (this.#running.get(task.key) === task) this.#onCrash(task, cause);
 		}
 	}
 
-	#answer(task: Task, opened: OpenedSector): void {
-		const outcome = outcomeOf(opened);
+	#answer(task: Task, generated: VanillaResult): void {
+		const outcome = outcomeOf(generated);
 		// `unavailable` is not cached, because the disk may be back for the next request.
 		if ('failure' in outcome && outcome.failure !== 'unavailable') this.#remember(task, outcome);
 		this.#crashes.delete(task.key);
@@ -199,7 +200,7 @@ export class ReadQueue {
 	}
 }
 
-function outcomeOf(opened: OpenedSector): ReadOutcome {
-	if ('proof' in opened) return { proof: opened.proof };
-	return { failure: opened.failure, detail: opened.detail };
+function outcomeOf(generated: VanillaResult): ReadOutcome {
+	if ('proof' in generated) return { proof: generated.proof };
+	return { failure: generated.failure, detail: generated.detail };
 }

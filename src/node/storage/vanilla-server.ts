@@ -9,7 +9,7 @@ import type { SectorNumber, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CommittedSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { OpenRequest } from '../../domain/vanilla.ts';
+import type { VanillaRequest } from '../../domain/vanilla.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -72,12 +72,12 @@ export class VanillaServer {
 	serveOn(streams: Streams): void {
 		streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
 			const request = asRequest(() => decodeVanillaRequest(bytes));
-			await pipe(this.open(request, signal), (groups) => writeRecords(groups, bulk));
+			await pipe(this.generate(request, signal), (groups) => writeRecords(groups, bulk));
 		});
 	}
 
 	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
-	async *open(request: OpenRequest, signal: AbortSignal): AsyncGenerator<readonly VanillaRecord[]> {
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<readonly VanillaRecord[]> {
 		const missing = new FolderQueues<SectorRead>(({ folder }) => folder);
 		const ready: VanillaRecord[] = [];
 		for (const sector of interleave(request.sectors)) {

@@ -11,7 +11,7 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofJob, ProofMade, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../ports/vanilla.ts';
 import { dropJob } from '../prover/drop-job.ts';
@@ -107,7 +107,7 @@ export class WinningProver {
 	}
 
 	/** WindowPoSt resumes as soon as `signal` aborts. */
-	async #run(job: ProofJob, signal: AbortSignal): Promise<ProofMade> {
+	async #run(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
 		const { pause } = this.#ports;
 		// Pause before queueing, so that a running warm-up also gets all cores.
 		const resumes = [pause.begin()];
@@ -115,20 +115,20 @@ export class WinningProver {
 			for (const each of resumes) each();
 		};
 		signal.addEventListener('abort', resume, { once: true });
-		let giveBack = ignore;
+		let releasePermit = ignore;
 		try {
-			giveBack = await this.#turn.take(signal);
+			releasePermit = await this.#turn.acquire(signal);
 			signal.throwIfAborted();
 			resumes.push(pause.begin());
 			return await this.#prove(job, this.#stop.signal);
 		} finally {
 			signal.removeEventListener('abort', resume);
 			resume();
-			giveBack();
+			releasePermit();
 		}
 	}
 
-	async #prove(job: ProofJob, signal: AbortSignal): Promise<ProofMade> {
+	async #prove(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
 		const { slot, clock, proofTimes, pause } = this.#ports;
 		const { proofType } = job.statement;
 		const hung = new AbortController();
@@ -223,11 +223,11 @@ export class WinningProver {
 
 	/** Proves the sample unless a real block has warmed the worker meanwhile. Returns the alarm of an engine fallback. */
 	async #warmOnce(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
-		const giveBack = await this.#turn.take(signal);
+		const releasePermit = await this.#turn.acquire(signal);
 		try {
 			return this.#isWarm(job.statement.proofType) ? undefined : (await this.#prove(job, signal)).alarm;
 		} finally {
-			giveBack();
+			releasePermit();
 		}
 	}
 }

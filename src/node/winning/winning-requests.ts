@@ -7,14 +7,14 @@ import {
 	decodeOfferAnswer,
 	decodeProofAnswer,
 	decodeVanillaAnswer,
-	encodeWinningAsk,
+	encodeWinningRequest,
 	WINNING_PROTOCOL,
 } from '../../codec/winning-wire.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import type { WinningAsk, WinningChallenge } from '../../domain/winning.ts';
+import type { WinningChallenge, WinningRequest } from '../../domain/winning.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -26,7 +26,7 @@ import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import { type Attempt, firstGood } from './first-good.ts';
 import type { WinningProver } from './winning-prover.ts';
-import { openSector } from './winning-server.ts';
+import { generateVanilla } from './winning-server.ts';
 
 export interface WinningRequestsParts {
 	readonly self: NodeId;
@@ -127,7 +127,7 @@ export class WinningRequests {
 	async #vanilla(challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
 		const { holders, checker, folder } = this.#parts;
 		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> => {
-			const vanilla = await this.#open(peer, challenge, until);
+			const vanilla = await this.#fetchVanilla(peer, challenge, until);
 			const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
 			await withChecked(checker, path, challenge, vanilla, async () => undefined);
 			return vanilla;
@@ -143,9 +143,9 @@ export class WinningRequests {
 		);
 	}
 
-	async #open(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
+	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
 		const { self, local, clock } = this.#parts;
-		if (peer === self) return openSector(local, challenge, clock, signal);
+		if (peer === self) return generateVanilla(local, challenge, clock, signal);
 		return decodeVanillaAnswer(await this.#ask(peer, { kind: 'open', challenge }, signal), challenge);
 	}
 
@@ -208,9 +208,14 @@ export class WinningRequests {
 		});
 	}
 
-	#ask(peer: NodeId, ask: WinningAsk, signal: AbortSignal, timeoutMs: number = limits.winningMs): Promise<Uint8Array> {
+	#ask(
+		peer: NodeId,
+		ask: WinningRequest,
+		signal: AbortSignal,
+		timeoutMs: number = limits.winningMs,
+	): Promise<Uint8Array> {
 		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes };
-		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningAsk(ask), options);
+		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);
 	}
 
 	async #first<T>(

@@ -3,7 +3,7 @@
  * both nodes, and requests are rate limited.
  */
 import {
-	decodeWinningAsk,
+	decodeWinningRequest,
 	encodeWinningAnswer,
 	encodeWinningRefusal,
 	WINNING_PROTOCOL,
@@ -11,7 +11,7 @@ import {
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { WinningAsk, WinningChallenge } from '../../domain/winning.ts';
+import type { WinningChallenge, WinningRequest } from '../../domain/winning.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { Streams } from '../../ports/streams.ts';
@@ -45,7 +45,7 @@ export class WinningServer {
 			WINNING_PROTOCOL,
 			limits.winningBytes,
 			async (peer, bytes, signal) => {
-				const ask = asRequest(() => decodeWinningAsk(bytes));
+				const ask = asRequest(() => decodeWinningRequest(bytes));
 				try {
 					const content = await this.#answer(peer, ask, signal);
 					this.#count(ask, 'good');
@@ -60,17 +60,17 @@ export class WinningServer {
 		);
 	}
 
-	async #answer(peer: NodeId, ask: WinningAsk, signal: AbortSignal): Promise<Uint8Array | number> {
+	async #answer(peer: NodeId, ask: WinningRequest, signal: AbortSignal): Promise<Uint8Array | number> {
 		const { local, prover, serves, budget, clock } = this.#parts;
 		const miner = ask.kind === 'offer' ? ask.miner : ask.challenge.miner;
 		if (!serves(peer, miner)) throw refused('winning-not-served', 'this node does not serve that miner for the peer');
 		if (ask.kind === 'offer') return present(prover).offer(ask.proofType);
 		if (!budget.take(`${ask.kind} ${peer} ${miner}`)) throw refused('winning-budget', 'too many requests in one epoch');
 		if (ask.kind === 'prove') return present(prover).prove(ask.challenge, ask.vanilla, signal);
-		return openSector(local, ask.challenge, clock, signal);
+		return generateVanilla(local, ask.challenge, clock, signal);
 	}
 
-	#count({ kind }: WinningAsk, outcome: string): void {
+	#count({ kind }: WinningRequest, outcome: string): void {
 		this.#parts.metrics.count('poster_winning_served_total', { question: kind, outcome });
 	}
 }
@@ -79,7 +79,7 @@ export class WinningServer {
  * Generates a local sector's vanilla proof. Retries an unavailable disk until the signal aborts, because it may be
  * spinning up. Rejects with `winning-not-here` or the signal's reason.
  */
-export async function openSector(
+export async function generateVanilla(
 	local: LocalSectors | undefined,
 	{ proofType, miner, randomness, sector }: WinningChallenge,
 	clock: Clock,
@@ -87,7 +87,7 @@ export async function openSector(
 ): Promise<Uint8Array> {
 	if (local === undefined) throw refused('winning-not-here', 'this node has no storage role');
 	for (;;) {
-		const groups = await Array.fromAsync(local.open({ proofType, miner, randomness, sectors: [sector] }, signal));
+		const groups = await Array.fromAsync(local.generate({ proofType, miner, randomness, sectors: [sector] }, signal));
 		const record = groups.flat()[0];
 		assert(record !== undefined, 'each sector is answered');
 		if ('proof' in record) return record.proof;

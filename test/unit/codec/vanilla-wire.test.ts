@@ -12,7 +12,7 @@ import {
 } from '../../../src/codec/vanilla-wire.ts';
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { type OpenRequest, SECTOR_FAILURES } from '../../../src/domain/vanilla.ts';
+import { SECTOR_FAILURES, type VanillaRequest } from '../../../src/domain/vanilla.ts';
 
 const PROOF_BYTES = 37;
 const u53 = fc.nat({ max: Number.MAX_SAFE_INTEGER - 1 }).map(sectorNumber);
@@ -20,7 +20,7 @@ const record: fc.Arbitrary<VanillaRecord> = fc.oneof(
 	fc.record({ sector: u53, proof: fc.uint8Array({ minLength: PROOF_BYTES, maxLength: PROOF_BYTES }) }),
 	fc.record({ sector: u53, failure: fc.constantFrom(...SECTOR_FAILURES) }),
 );
-const request: OpenRequest = {
+const request: VanillaRequest = {
 	proofType: 10,
 	miner: actorId(1000),
 	randomness: hex32('0f'.repeat(32)),

@@ -7,16 +7,16 @@ import {
 	decodeOfferAnswer,
 	decodeProofAnswer,
 	decodeVanillaAnswer,
-	decodeWinningAsk,
+	decodeWinningRequest,
 	encodeWinningAnswer,
-	encodeWinningAsk,
 	encodeWinningRefusal,
+	encodeWinningRequest,
 } from '../../../src/codec/winning-wire.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
-import type { WinningAsk, WinningChallenge } from '../../../src/domain/winning.ts';
+import type { WinningChallenge, WinningRequest } from '../../../src/domain/winning.ts';
 
 const challengeOf = (proofType: number): WinningChallenge => ({
 	proofType,
@@ -29,15 +29,15 @@ test('requests round trip for every sector size and fit the size limit', () => {
 	for (let proofType = 0; proofType < 5; proofType++) {
 		const challenge = challengeOf(proofType);
 		const vanilla = new Uint8Array(randomBytes(proofShape(proofType).vanillaBytes));
-		const asks: readonly WinningAsk[] = [
+		const asks: readonly WinningRequest[] = [
 			{ kind: 'open', challenge },
 			{ kind: 'offer', proofType, miner: challenge.miner },
 			{ kind: 'prove', challenge, vanilla },
 		];
 		for (const ask of asks) {
-			const bytes = encodeWinningAsk(ask);
+			const bytes = encodeWinningRequest(ask);
 			assert.ok(bytes.length <= limits.winningBytes);
-			const read = decodeWinningAsk(bytes);
+			const read = decodeWinningRequest(bytes);
 			assert.deepEqual('vanilla' in read ? { ...read, vanilla: new Uint8Array(read.vanilla) } : read, ask);
 		}
 		const answer = encodeWinningAnswer(vanilla);
@@ -48,7 +48,7 @@ test('requests round trip for every sector size and fit the size limit', () => {
 
 test('a wrong proof type, unmasked randomness or a wrong length is rejected', () => {
 	const good = [0, 0, 1000, Buffer.alloc(32), 7, Buffer.alloc(32)];
-	decodeWinningAsk(encodeCbor(good));
+	decodeWinningRequest(encodeCbor(good));
 	for (const bad of [
 		[0, 10, ...good.slice(2)],
 		[0, 0, 1000, Buffer.alloc(32, 0xff), ...good.slice(4)],
@@ -59,7 +59,7 @@ test('a wrong proof type, unmasked randomness or a wrong length is rejected', ()
 		[2, ...good.slice(1), Buffer.alloc(36_815)],
 		[2, ...good.slice(1), Buffer.alloc(36_817)],
 	]) {
-		assert.throws(() => decodeWinningAsk(encodeCbor(bad)), { code: 'bad-cbor' });
+		assert.throws(() => decodeWinningRequest(encodeCbor(bad)), { code: 'bad-cbor' });
 	}
 	assert.throws(() => decodeProofAnswer(encodeWinningAnswer(new Uint8Array(191))), { code: 'bad-cbor' });
 	assert.throws(() => decodeVanillaAnswer(encodeWinningAnswer(new Uint8Array(192)), challengeOf(0)), {
@@ -79,7 +79,7 @@ test('a wrong proof type, unmasked randomness or a wrong length is rejected', ()
 test('random bytes cause only the documented errors', () => {
 	fc.assert(
 		fc.property(fc.uint8Array({ maxLength: 300 }), (bytes) => {
-			for (const decode of [decodeWinningAsk, decodeProofAnswer, decodeOfferAnswer]) {
+			for (const decode of [decodeWinningRequest, decodeProofAnswer, decodeOfferAnswer]) {
 				try {
 					decode(bytes);
 				} catch (error) {

@@ -62,13 +62,13 @@ export class PeerExchange {
 	async register(): Promise<void> {
 		const { node, clones } = this.#components;
 		const bounds = { maxInboundStreams: limits.streamsPerProtocol };
-		const tell: Answer = async (connection, instance, signal) =>
+		const answerPeers: Answer = async (connection, instance, signal) =>
 			encodePeerAnswer({
 				clone: await this.#proofOfClone(connection, instance, signal),
 				peers: await this.#known(connection),
 			});
 		const prove: Answer = (_connection, instance) => clones.proveTo(instance);
-		await node.handle(PEERS_PROTOCOL, (stream, at) => this.#serve(PEERS_PROTOCOL, stream, at, tell), bounds);
+		await node.handle(PEERS_PROTOCOL, (stream, at) => this.#serve(PEERS_PROTOCOL, stream, at, answerPeers), bounds);
 		await node.handle(INSTANCE_PROTOCOL, (stream, at) => this.#serve(INSTANCE_PROTOCOL, stream, at, prove), bounds);
 	}
 

@@ -97,23 +97,23 @@ function guardRegistrar<C extends { registrar: Registrar }>(components: C, guard
 
 function guardHandler(protocol: string, handler: StreamHandler, guard: RegistrarGuard): StreamHandler {
 	return async (stream, connection) => {
-		let told = false;
-		const tell = (error: unknown): void => {
+		let reported = false;
+		const reportOnce = (error: unknown): void => {
 			const name = error instanceof Error ? error.name : '';
-			if (told || ENDINGS.has(name)) return;
-			told = true;
+			if (reported || ENDINGS.has(name)) return;
+			reported = true;
 			if (name === 'TimeoutError') guard.watch.late(protocol);
 			else guard.watch.garbage(connection, protocol, 'unparsable');
 		};
 		// Some handlers abort the stream and then return without an error.
 		stream.addEventListener('close', ({ local, error }) => {
-			if (local === true && error !== undefined) tell(error);
+			if (local === true && error !== undefined) reportOnce(error);
 		});
 		try {
 			guard.opened(stream, connection, protocol);
 			await handler(stream, connection);
 		} catch (error) {
-			tell(error);
+			reportOnce(error);
 			throw error;
 		}
 	};

@@ -5,14 +5,14 @@ import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { ProofEngine, ProofJob, ProofMade, ProverSlot } from '../../../../src/ports/prover.ts';
+import type { ProofEngine, ProofJob, ProofOutput, ProverSlot } from '../../../../src/ports/prover.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { until } from '../../../support/until.ts';
 
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
-const MADE: ProofMade = { proof: new Uint8Array(192), phaseMs: {}, device: 'a GPU' };
+const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: {}, device: 'a GPU' };
 const job: ProofJob = {
 	statement: { proofType: 10, miner: actorId(1000), randomness: hex32(`${'5b'.repeat(31)}1b`), sectors: [] },
 	spool: { path: '/nowhere', slotOf: () => 0 },
@@ -33,20 +33,20 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 class Slot implements ProverSlot {
 	readonly name: string;
 	/** The running jobs. */
-	readonly jobs: PromiseWithResolvers<ProofMade>[] = [];
+	readonly jobs: PromiseWithResolvers<ProofOutput>[] = [];
 	started = 0;
 	changed: Parameters<ProverSlot['watch']>[0] = ignore;
 	constructor(name: string) {
 		this.name = name;
 	}
-	prove(): Promise<ProofMade> {
-		const end = Promise.withResolvers<ProofMade>();
+	prove(): Promise<ProofOutput> {
+		const end = Promise.withResolvers<ProofOutput>();
 		this.started++;
 		this.jobs.push(end);
 		return end.promise;
 	}
 	/** Ends the job in it. */
-	end(outcome: ProofMade | PosterError): void {
+	end(outcome: ProofOutput | PosterError): void {
 		const end = this.jobs.shift();
 		assert.ok(end !== undefined, `${this.name} has a job`);
 		if (outcome instanceof PosterError) end.reject(outcome);
@@ -118,7 +118,7 @@ function pair() {
 	assert.ok(first !== undefined && spare !== undefined);
 	const told: (readonly [string, boolean, unknown])[] = [];
 	for (const slot of [first, spare]) slot.watch((inService, why) => told.push([slot.name, inService, why]));
-	const prove = (slot: ProverSlot, signal = never): Promise<ProofMade> => slot.prove(job, ignore, signal);
+	const prove = (slot: ProverSlot, signal = never): Promise<ProofOutput> => slot.prove(job, ignore, signal);
 	const run = async (engine: ProofEngine, stock: boolean, proofType = job.statement.proofType): Promise<void> => {
 		const made = first.prove({ ...job, statement: { ...job.statement, proofType }, stock }, ignore, never);
 		a.end({ ...MADE, engine });

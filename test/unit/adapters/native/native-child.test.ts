@@ -364,7 +364,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		const { native, log } = child(t, 'chatty');
 		await native.request({ type: 'ask' }, NOTHING);
 		await native.close();
-		const lines = log.entries.filter((entry) => entry.message === 'native worker says');
+		const lines = log.entries.filter((entry) => entry.message === 'native worker stderr');
 		assert.equal(lines.length, limits.nativeStderrLines);
 		assert.match((lines[0] as { facts: { line: string } }).facts.line, /^line 0 /);
 	});

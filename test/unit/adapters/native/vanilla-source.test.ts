@@ -8,7 +8,7 @@ import { SilenceWatch } from '../../../../src/adapters/native/silence-watch.ts';
 import { NativeVanillaSource } from '../../../../src/adapters/native/vanilla-source.ts';
 import { actorId, hex32, monoMs, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { OpenRequest } from '../../../../src/domain/vanilla.ts';
+import type { VanillaRequest } from '../../../../src/domain/vanilla.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -24,7 +24,7 @@ const hasty: Clock = {
 	after: (ms, run) => systemClock.after((ms * 30) / limits.vanillaSilenceMs, run),
 };
 
-const request: OpenRequest = {
+const request: VanillaRequest = {
 	proofType: 10,
 	miner: actorId(1000),
 	randomness: hex32(`${'5b'.repeat(31)}1b`),
@@ -54,7 +54,7 @@ test('a silent worker is killed and restarted, and its jobs fail', async (t) => 
 	const { child, source } = await opened(t, 'mute', hasty);
 	await child.start();
 	const { pid } = child;
-	const waiting = [1, 2].map(() => Array.fromAsync(source.open(request, new AbortController().signal)));
+	const waiting = [1, 2].map(() => Array.fromAsync(source.generate(request, new AbortController().signal)));
 	for (const failed of await Promise.allSettled(waiting)) {
 		assert.equal(failed.status, 'rejected');
 		assert.equal(failed.reason.code, 'vanilla-unavailable');
@@ -108,7 +108,7 @@ test('any reply resets the silence timeout, and only waiting jobs are notified',
 	advance(1_000);
 	const [first] = ['first', 'second'].map((name) => watch.wait(() => told.push(name)));
 	advance(60);
-	watch.heard();
+	watch.recordActivity();
 	advance(60);
 	assert.deepEqual(told, []);
 	first?.();
@@ -124,7 +124,7 @@ test('a slow consumer does not get a finished worker killed', async (t) => {
 	await child.start();
 	const { pid } = child;
 	const sectors = request.sectors.slice(0, 1).map((sector) => ({ ...sector, number: sectorNumber(5) }));
-	const answers = source.open({ ...request, sectors }, new AbortController().signal)[Symbol.asyncIterator]();
+	const answers = source.generate({ ...request, sectors }, new AbortController().signal)[Symbol.asyncIterator]();
 	assert.deepEqual((await answers.next()).value, { sector: 5, failure: 'missing', detail: 'no file' });
 	// This round trip ensures that the `done` frame has arrived.
 	await child.request({ type: 'ask' }, new Uint8Array(0));

@@ -214,7 +214,7 @@ test('a remotely announced run is retracted through its announcer', async () => 
 	const taken: Challenge[] = [];
 	serveDryRuns(there.streams, {
 		start: async () => ({ challenge, due }),
-		takeBack: (run) => taken.push(run),
+		withdraw: (run) => taken.push(run),
 	});
 	const plain = view([]);
 	const chainNode = plain.peers.map((peer) => ({ ...peer, roles: peer.node === other ? (['chain'] as const) : [] }));

@@ -20,7 +20,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import type { Digest, Pull } from '../../../../src/domain/sync.ts';
 import type { Challenge } from '../../../../src/domain/work.ts';
 import type { DryRun, DryRunRequest } from '../../../../src/node/chain/dry-run.ts';
-import { askDryRun, serveDryRuns, takeBackDryRun } from '../../../../src/node/chain/dry-run-exchange.ts';
+import { cancelDryRun, requestDryRun, serveDryRuns } from '../../../../src/node/chain/dry-run-exchange.ts';
 import { Prober } from '../../../../src/node/membership/prober.ts';
 import {
 	PULL_PROTOCOL,
@@ -29,7 +29,7 @@ import {
 	SYNC_PROTOCOL_V1,
 	SyncExchange,
 } from '../../../../src/node/membership/sync-exchange.ts';
-import { askStepTimes, StepTimes } from '../../../../src/node/runtime/step-times.ts';
+import { fetchStepTimes, StepTimes } from '../../../../src/node/runtime/step-times.ts';
 import { MemoryNetwork, type MemoryNode } from '../../../fakes/memory-mesh.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
@@ -227,9 +227,9 @@ test('step times are fetched from a peer, and a silent peer yields none', async 
 	times.set(work, 'find', 12.4);
 	times.set(work, 'prove', 1200);
 	times.serve(b.streams);
-	assert.deepEqual(await askStepTimes(a.streams, b.id, work), { find: 12, prove: 1200 });
+	assert.deepEqual(await fetchStepTimes(a.streams, b.id, work), { find: 12, prove: 1200 });
 	b.kill();
-	assert.deepEqual(await askStepTimes(a.streams, b.id, work), {});
+	assert.deepEqual(await fetchStepTimes(a.streams, b.id, work), {});
 });
 
 test('a chain node announces a dry run for another member, and a refusal keeps its code and advice', async () => {
@@ -256,11 +256,11 @@ test('a chain node announces a dry run for another member, and a refusal keeps i
 		if (deadline > 4) throw new PosterError('compute-no-deadline', 'no such deadline', { advice: 'Take another.' });
 		return { challenge, due };
 	};
-	serveDryRuns(b.streams, { start, takeBack: () => assert.fail('nobody takes it back') });
+	serveDryRuns(b.streams, { start, withdraw: () => assert.fail('nobody takes it back') });
 	const request = { nonce: 7, miner: actorId(1000), deadline: deadlineIndex(3), partition: null };
-	assert.deepEqual(await askDryRun(a.streams, b.id, request), { challenge, due });
-	assert.equal(await askDryRun(a.streams, b.id, { ...request, deadline: deadlineIndex(4) }), null);
-	await assert.rejects(askDryRun(a.streams, b.id, { ...request, deadline: deadlineIndex(48) }), {
+	assert.deepEqual(await requestDryRun(a.streams, b.id, request), { challenge, due });
+	assert.equal(await requestDryRun(a.streams, b.id, { ...request, deadline: deadlineIndex(4) }), null);
+	await assert.rejects(requestDryRun(a.streams, b.id, { ...request, deadline: deadlineIndex(48) }), {
 		code: 'compute-no-deadline',
 		message: 'no such deadline',
 		advice: 'Take another.',
@@ -276,9 +276,9 @@ test('a chain node limits concurrent dry runs per member and in total', async ()
 		await going.promise;
 		return { challenge: { nonce } as Challenge, due: [] };
 	};
-	serveDryRuns(b.streams, { start, takeBack: () => undefined });
+	serveDryRuns(b.streams, { start, withdraw: () => undefined });
 	const ask = (node: MemoryNode | undefined, nonce: number) =>
-		askDryRun((node as MemoryNode).streams, b.id, {
+		requestDryRun((node as MemoryNode).streams, b.id, {
 			nonce,
 			miner: actorId(1000),
 			deadline: deadlineIndex(3),
@@ -300,17 +300,17 @@ test('only the member that requested a dry run can cancel it', async () => {
 	const taken: number[] = [];
 	serveDryRuns(b.streams, {
 		start: async ({ nonce }) => ({ challenge: { nonce } as Challenge, due: [] }),
-		takeBack: ({ nonce }) => taken.push(nonce),
+		withdraw: ({ nonce }) => taken.push(nonce),
 	});
 	const request = { nonce: 7, miner: actorId(1000), deadline: deadlineIndex(3), partition: null };
-	await askDryRun(a.streams, b.id, request);
-	await assert.rejects(takeBackDryRun(c.streams, b.id, 7), { code: 'compute-unknown' });
-	await assert.rejects(takeBackDryRun(a.streams, b.id, 8), { code: 'compute-unknown' });
-	await takeBackDryRun(a.streams, b.id, 7);
+	await requestDryRun(a.streams, b.id, request);
+	await assert.rejects(cancelDryRun(c.streams, b.id, 7), { code: 'compute-unknown' });
+	await assert.rejects(cancelDryRun(a.streams, b.id, 8), { code: 'compute-unknown' });
+	await cancelDryRun(a.streams, b.id, 7);
 	assert.deepEqual(taken, [7]);
 	for (let nonce = 100; nonce < 100 + limits.dryRunsAsked; nonce++)
-		await askDryRun(a.streams, b.id, { ...request, nonce });
-	await assert.rejects(takeBackDryRun(a.streams, b.id, 7), { code: 'compute-unknown' });
-	await askDryRun(a.streams, b.id, { ...request, nonce: 101 });
-	await takeBackDryRun(a.streams, b.id, 100);
+		await requestDryRun(a.streams, b.id, { ...request, nonce });
+	await assert.rejects(cancelDryRun(a.streams, b.id, 7), { code: 'compute-unknown' });
+	await requestDryRun(a.streams, b.id, { ...request, nonce: 101 });
+	await cancelDryRun(a.streams, b.id, 100);
 });

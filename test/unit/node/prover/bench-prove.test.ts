@@ -10,9 +10,9 @@ import { keys, readNumbers } from '../../../../src/core/runtime/index.ts';
 import { actorId, hex32, type MonoMs } from '../../../../src/domain/ids.ts';
 import { createHome } from '../../../../src/node/home/home.ts';
 import { lockHome } from '../../../../src/node/home/lock.ts';
-import { type BenchOptions, type BenchStep, benchProve, keepBench } from '../../../../src/node/prover/bench-prove.ts';
+import { type BenchOptions, type BenchStep, benchProve, saveBench } from '../../../../src/node/prover/bench-prove.ts';
 import { ProofTimes } from '../../../../src/node/prover/proof-times.ts';
-import type { ProofJob, ProofMade, ProofPhase } from '../../../../src/ports/prover.ts';
+import type { ProofJob, ProofOutput, ProofPhase } from '../../../../src/ports/prover.ts';
 import { fakeVanilla } from '../../../fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier } from '../../../fakes/fake-prover.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
@@ -39,7 +39,7 @@ function options(change: Partial<BenchOptions> = {}, steps: BenchStep[] = []): B
 		proofTypes: [10, 13],
 		slotFilters: [{ slot: 'b', proofTypes: [10], miners: null, readsOwnStorage: false }],
 		repetitions: 2,
-		tell: (step) => steps.push(step),
+		onStep: (step) => steps.push(step),
 		signal: new AbortController().signal,
 		...change,
 	};
@@ -93,7 +93,7 @@ test('the own engine is compared with the same number of stock proofs', async ()
 	let now = 0;
 	const clock = { ...systemClock, now: () => now as MonoMs };
 	class Timed extends FakeProverSlot {
-		override async prove(job: ProofJob, ...more: [(phase: ProofPhase) => void, AbortSignal]): Promise<ProofMade> {
+		override async prove(job: ProofJob, ...more: [(phase: ProofPhase) => void, AbortSignal]): Promise<ProofOutput> {
 			now += job.stock === true ? 250 : 100;
 			const made = await super.prove(job, ...more);
 			return { ...made, peakRssMb: job.stock === true ? 900 : 300 };
@@ -134,9 +134,9 @@ test('results are saved for the node, unless it is running', async () => {
 	const results = await benchProve(systemClock, options({ workers, proofTypes: [10] }));
 	const log = memoryLog();
 	const running = await lockHome(home.paths.lock);
-	await assert.rejects(keepBench(home, results, log), { code: 'home-in-use' });
+	await assert.rejects(saveBench(home, results, log), { code: 'home-in-use' });
 	await running.release();
-	await keepBench(home, results, log);
+	await saveBench(home, results, log);
 	const store = await openStore(home.paths.store, home.identity.id);
 	try {
 		const durations = await store.get(keys.durations(10));

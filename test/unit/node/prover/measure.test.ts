@@ -9,7 +9,7 @@ import { PosterError } from '../../../../src/domain/errors.ts';
 import { hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import { Measuring, type MeasuringOptions } from '../../../../src/node/prover/measure.ts';
+import { SlotBenchmark, type SlotBenchmarkOptions } from '../../../../src/node/prover/measure.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type { ProofJob } from '../../../../src/ports/prover.ts';
 import { proverCompliance } from '../../../compliance/prover.ts';
@@ -36,7 +36,7 @@ async function sample(proofType: number): Promise<ProofJob> {
 	return { statement, spool: { path, slotOf: () => 0 } };
 }
 
-interface Options extends Pick<MeasuringOptions, 'pausedMs' | 'learn'> {
+interface Options extends Pick<SlotBenchmarkOptions, 'pausedMs' | 'learn'> {
 	readonly clock?: Clock;
 	readonly slots?: number;
 	/** The last ones. @default 0 */
@@ -59,7 +59,7 @@ function setUp(t: TestContext, options: Options = {}) {
 	const metrics = memoryMetrics();
 	const events: Event[] = [];
 	const samples: ProofJob[] = [];
-	const measuring = new Measuring(
+	const measuring = new SlotBenchmark(
 		{
 			slots: fakes,
 			verifier,
@@ -240,7 +240,7 @@ test('a real job in a spare slot blocks or preempts the benchmark of its GPU', a
 
 test('the first estimate for a GPU allows for two jobs in flight', async (t) => {
 	const learned: number[] = [];
-	const learn = async (...[, , { ms }]: Parameters<NonNullable<MeasuringOptions['learn']>>): Promise<void> => {
+	const learn = async (...[, , { ms }]: Parameters<NonNullable<SlotBenchmarkOptions['learn']>>): Promise<void> => {
 		learned.push(ms);
 	};
 	const clock = new ManualClock();
@@ -341,7 +341,7 @@ proverCompliance('a slot that is measured too', async () => {
 	const fake = new FakeProverSlot('fake');
 	const verifier = new FakeVerifier();
 	const ports = { slots: [fake], verifier, sample, clock: systemClock, log: memoryLog(), metrics: memoryMetrics() };
-	const { slots } = new Measuring(ports, { proofTypes: [], known: [], enqueue: ignore });
+	const { slots } = new SlotBenchmark(ports, { proofTypes: [], known: [], enqueue: ignore });
 	const slot = slots[0];
 	assert.ok(slot !== undefined);
 	return { slot, verifier, job: await sample(10) };

@@ -42,7 +42,7 @@ const range = (from: number, to: number): number[] => Array.from({ length: to - 
 test('only the most urgent manifests of a long list are loaded, one at a time', async () => {
 	const works = listOf(limits.vanillaWorks + 50);
 	const { loader, bench, opened } = setUp(works);
-	await loader.open({ works });
+	await loader.load({ works });
 	assert.deepEqual(opened(), range(0, limits.vanillaWorks));
 	assert.equal(bench.reads.length, limits.vanillaWorks);
 	assert.equal(bench.most, 1);
@@ -51,24 +51,24 @@ test('only the most urgent manifests of a long list are loaded, one at a time', 
 test('a listed manifest is loaded once, and an unlisted partition is dropped at once', async () => {
 	const works = listOf(100);
 	const { loader, bench, opened } = setUp(works);
-	await loader.open({ works });
+	await loader.load({ works });
 	const before = bench.told.length;
-	const loading = loader.open({ works: works.slice(1) });
+	const loading = loader.load({ works: works.slice(1) });
 	assert.deepEqual(opened(), range(1, 100), 'it waits for nothing');
 	await loading;
 	assert.equal(bench.reads.length, 100);
 	assert.equal(bench.told.length, before + 1, 'the plan hears of a list once');
-	await loader.open({ works });
+	await loader.load({ works });
 	assert.equal(bench.reads.length, 101, 'what left is kept no longer');
 });
 
 test('when lists change during loading, loaded manifests are used and the newest list wins', async () => {
 	const works = listOf(40);
 	const { loader, bench, opened } = setUp(works);
-	const first = loader.open({ works });
+	const first = loader.load({ works });
 	for (let i = 1; i <= 10; i++) {
 		await new Promise((resolve) => setImmediate(resolve));
-		await loader.open({ works: works.slice(0, 40 - i) });
+		await loader.load({ works: works.slice(0, 40 - i) });
 	}
 	assert.ok(opened().length > 0, 'some are opened already');
 	await first;
@@ -80,19 +80,19 @@ test('when lists change during loading, loaded manifests are used and the newest
 test('an unreadable manifest does not block others and is retried with the next list', async () => {
 	const works = listOf(3);
 	const { loader, bench, opened } = setUp(works);
-	await loader.open({ works: works.slice(0, 2) });
+	await loader.load({ works: works.slice(0, 2) });
 	bench.failing = true;
-	await loader.open({ works });
+	await loader.load({ works });
 	assert.deepEqual(opened(), [0, 1]);
 	bench.failing = false;
-	await loader.open({ works });
+	await loader.load({ works });
 	assert.deepEqual(opened(), [0, 1, 2]);
 });
 
 test('nothing is prefetched after stop, even if a manifest was loading', async () => {
 	const works = listOf(3);
 	const { loader, opened } = setUp(works);
-	const loading = loader.open({ works });
+	const loading = loader.load({ works });
 	loader.stop();
 	await loading;
 	assert.deepEqual(opened(), []);

@@ -7,7 +7,7 @@ import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../src/
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Manifest } from '../../../../src/domain/manifest.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import type { OpenRequest } from '../../../../src/domain/vanilla.ts';
+import type { VanillaRequest } from '../../../../src/domain/vanilla.ts';
 import { VanillaServer } from '../../../../src/node/storage/vanilla-server.ts';
 import { fakeVanilla } from '../../../fakes/fake-proofs.ts';
 import { FakeVanillaSource } from '../../../fakes/fake-vanilla.ts';
@@ -50,14 +50,14 @@ function announcementOf(manifest: Manifest) {
 	};
 }
 
-function requestFor(sectors: Manifest): OpenRequest {
+function requestFor(sectors: Manifest): VanillaRequest {
 	const { proofType, miner, randomness } = workOf(sectors);
 	return { proofType, miner, randomness, sectors };
 }
 
-async function collect(server: VanillaServer, request: OpenRequest, signal = never): Promise<VanillaRecord[]> {
+async function collect(server: VanillaServer, request: VanillaRequest, signal = never): Promise<VanillaRecord[]> {
 	const all: VanillaRecord[] = [];
-	for await (const records of server.open(request, signal)) all.push(...records);
+	for await (const records of server.generate(request, signal)) all.push(...records);
 	return all.sort((a, b) => a.sector - b.sector);
 }
 
@@ -315,7 +315,7 @@ test('a sector that crashes the worker fails alone and is not retried before the
 test('the server reads at most one window ahead of a stalled consumer', async () => {
 	const manifest = fakeManifest(...range(0, 500));
 	const { source, server } = setUp(manifest);
-	const reading = server.open(requestFor(manifest), never);
+	const reading = server.generate(requestFor(manifest), never);
 	await reading.next();
 	await until('the window is full', () => source.attempts.length >= limits.vanillaWindow);
 	await new Promise((resolve) => setImmediate(resolve));

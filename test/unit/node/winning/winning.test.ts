@@ -7,9 +7,9 @@ import { after, test } from 'node:test';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import {
 	decodeVanillaAnswer,
-	decodeWinningAsk,
+	decodeWinningRequest,
 	encodeWinningAnswer,
-	encodeWinningAsk,
+	encodeWinningRequest,
 	WINNING_PROTOCOL,
 } from '../../../../src/codec/winning-wire.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
@@ -82,7 +82,7 @@ async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
 	/** A peer with scripted responses. */
 	const answering = (name: string, to: NodeId[], answer: (kind: string) => Uint8Array | Promise<Uint8Array>): void => {
 		joined(name).onCall(WINNING_PROTOCOL, limits.winningBytes, async (_peer, bytes) =>
-			answer(decodeWinningAsk(bytes).kind),
+			answer(decodeWinningRequest(bytes).kind),
 		);
 		to.push(nodeId(name));
 	};
@@ -194,7 +194,7 @@ test('a disk that sleeps is asked again until it answers', async () => {
 	const source = new FakeVanillaSource(miner, [sector]);
 	source.failures.set(sector.number, 'unavailable');
 	mesh.holder('sleeps', [sector], source);
-	const ask = encodeWinningAsk({ kind: 'open', challenge });
+	const ask = encodeWinningRequest({ kind: 'open', challenge });
 	const options = { timeoutMs: 60_000, maxResponseBytes: limits.winningBytes };
 	const answer = mesh.streams.call(nodeId('sleeps'), WINNING_PROTOCOL, ask, options);
 	await until('it was asked again', () => source.attempts.length > 1);
@@ -223,7 +223,7 @@ test('both client and server enforce the rate limit', async () => {
 	const codes = [];
 	for (let i = 0; i < 3; i++) {
 		const options = { timeoutMs: 60_000, maxResponseBytes: limits.winningBytes };
-		const ask = encodeWinningAsk({ kind: 'open', challenge });
+		const ask = encodeWinningRequest({ kind: 'open', challenge });
 		codes.push(Buffer.from(await mesh.streams.call(nodeId('holds'), WINNING_PROTOCOL, ask, options)).toString());
 	}
 	assert.deepEqual(
@@ -237,7 +237,7 @@ test('a peer is served only for its miners, and malformed requests are rejected'
 	mesh.serve('strict', { local: undefined, serves: (peer, of) => peer === nodeId('me') && of !== miner });
 	const call = (bytes: Uint8Array) =>
 		mesh.streams.call(nodeId('strict'), WINNING_PROTOCOL, bytes, { timeoutMs: 60_000, maxResponseBytes: 1_000 });
-	const answer = await call(encodeWinningAsk({ kind: 'offer', proofType: 3, miner }));
+	const answer = await call(encodeWinningRequest({ kind: 'offer', proofType: 3, miner }));
 	assert.match(Buffer.from(answer).toString(), /winning-not-served/);
 	await assert.rejects(call(encodeCbor([9, 9])), { code: 'stream-bad-request' });
 });
