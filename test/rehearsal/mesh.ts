@@ -53,7 +53,7 @@ export class Mesh {
 		const paths = await Promise.all(
 			farm.map(async (indexed, node) => {
 				const due = join(folder, 'due', `node-${node}`);
-				await writeZeroSectors(due, MINER, dueSectorsOn(node, options));
+				await writeZeroSectors(due, MINER, dueSectorsOn(node, options), options.rowsToDiscard);
 				return [indexed, due];
 			}),
 		);

@@ -42,6 +42,7 @@ export function makeReport(options: Options, results: Results) {
 		ok: failures.length === 0,
 		snark: options.snark,
 		sectorSize: SHAPE.sectorSize,
+		rowsToDiscard: options.rowsToDiscard,
 		indexedSectors: index?.sectors ?? null,
 		partitions: options.partitions,
 		provenSectors: null,

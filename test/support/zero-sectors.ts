@@ -80,15 +80,20 @@ function challengeOf(randomness: Hex32, sector: SectorNumber, index: number): bi
 	return createHash('sha256').update(preimage).digest().readBigUInt64LE(0) % LEAVES;
 }
 
-/** Writes sectors in Lotus's layout to a new storage path. All link to one sparse replica and one 10 MB tree file. */
-export async function writeZeroSectors(path: string, miner: number, numbers: readonly number[]): Promise<void> {
+/** Writes sectors in Lotus's layout to a new storage path. All link to one sparse replica and one tree file. */
+export async function writeZeroSectors(
+	path: string,
+	miner: number,
+	numbers: readonly number[],
+	rowsToDiscard: number,
+): Promise<void> {
 	for (const folder of ['zero', 'sealed', 'cache']) await mkdir(join(path, folder), { recursive: true });
 	const zero = (name: string) => join(path, 'zero', name);
 	await writeFile(zero('replica'), '');
 	await truncate(zero('replica'), proofShape(ZERO_SECTOR_TYPE).sectorSize);
 	await writeFile(zero('p_aux'), [COMM_C, ROWS[LEVELS] as Buffer]);
-	// Each of the 8 base trees is stored without its leaves and the two levels above them.
-	const stored = ROWS.slice(3, LEVELS);
+	// Each of the 8 base trees is stored without its leaves and the discarded rows above them.
+	const stored = ROWS.slice(1 + rowsToDiscard, LEVELS);
 	await writeFile(
 		zero('tree'),
 		stored.map((node, i) => Buffer.alloc(node.length * 8 ** (stored.length - 1 - i), node)),
