@@ -1,4 +1,4 @@
-/** What every Chain answers, over whichever full node `open` gives: rules that the core relies on. */
+/** Compliance tests for the Chain port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minerAddress, parseAddress } from '../../src/codec/address.ts';
@@ -21,9 +21,9 @@ export interface ChainSubject {
 	readonly reader: Chain;
 	/** Two miners with live sectors in several deadlines. */
 	readonly miners: readonly [ActorId, ActorId];
-	/** Key address of the first one's worker, whose key the full node holds. */
+	/** The first miner's worker key address. The full node has its key. */
 	readonly worker: string;
-	/** Mines one tipset after this many null rounds, then the head is that one. */
+	/** Mines one tipset after the given null rounds. */
 	mine(nullRounds: number): Promise<void>;
 	/** Replaces the last `depth` tipsets by as many others. */
 	reorg(depth: number): Promise<void>;
@@ -48,7 +48,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		});
 	};
 
-	rule('names its version, network and the permissions of the token', async ({ chain, reader }) => {
+	rule('reports its version, network and token permissions', async ({ chain, reader }) => {
 		const { blockDelaySeconds, apiVersion, version } = await chain.version();
 		assert.ok(blockDelaySeconds >= 1 && apiVersion > 0 && version.length > 0);
 		assert.notEqual(await chain.networkName(), '');
@@ -56,7 +56,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		assert.deepEqual(await reader.permissions(), ['read']);
 	});
 
-	rule('tipsets are found by height from a head, null rounds by the tipset before', async (subject) => {
+	rule('finds tipsets by height, and returns the previous tipset for a null round', async (subject) => {
 		const { chain } = subject;
 		const before = await chain.head();
 		await subject.mine(2);
@@ -141,7 +141,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		await assert.rejects(chain.partitions(miners[0], deadlineIndex(periodDeadlines), key), rpcError);
 	});
 
-	rule("the worker's key address leads to its id", async ({ chain, miners, worker: address }) => {
+	rule("resolves the worker's key address to its id", async ({ chain, miners, worker: address }) => {
 		const { key } = await chain.head();
 		const { worker, owner } = await chain.minerInfo(miners[0], key);
 		assert.equal(parseAddress(worker).protocol, 0);
@@ -153,7 +153,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		assert.equal(await chain.walletHas(stranger), false);
 	});
 
-	rule('what does not exist is an error of the node, for every question', async ({ chain, miners }) => {
+	rule('every query for something that does not exist returns an RPC error', async ({ chain, miners }) => {
 		const { key, height } = await chain.head();
 		const field = Bitfield.of([0]);
 		for (const ask of [
@@ -175,7 +175,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		}
 	});
 
-	rule('randomness is settled once drawn, differs by epoch and miner, and is never known ahead', async (subject) => {
+	rule('randomness is stable, differs by epoch and miner, and is unavailable for future epochs', async (subject) => {
 		const { chain, miners } = subject;
 		const { height, key } = await chain.head();
 		const challenge = await chain.postRandomness(miners[0], height, key);
@@ -240,7 +240,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		await assert.rejects(chain.push(signed), rpcError, 'its nonce is used');
 	});
 
-	rule('a message that a reorg undid is in the pool again and lands again', async (subject) => {
+	rule('a reverted message returns to the mpool and lands again', async (subject) => {
 		const { chain } = subject;
 		const signed = await signedDeclaration(subject);
 		const cid = await chain.push(signed);
@@ -255,7 +255,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		assert.equal((await chain.searchMessage(cid, (await chain.head()).key, -1))?.exitCode, 0);
 	});
 
-	rule('a replacement needs more premium, and is found under the CID of what it replaced', async (subject) => {
+	rule('a replacement needs a higher premium and is found by the original CID', async (subject) => {
 		const { chain } = subject;
 		const first = await signedDeclaration(subject);
 		const cid = await chain.push(first);
@@ -273,7 +273,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		assert.equal((await chain.searchMessage(cid, head.key, -1))?.message, replacementCid);
 	});
 
-	rule('what the chain would not take is refused at once', async (subject) => {
+	rule('rejects invalid messages immediately', async (subject) => {
 		const { chain } = subject;
 		const signed = await signedDeclaration(subject);
 		const broken = signed.signature.with(40, (signed.signature[40] ?? 0) ^ 1);
@@ -283,7 +283,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		assert.deepEqual(await chain.pending([signed.message.from]), []);
 	});
 
-	rule('the wallet of the node signs what it is given, for its own keys only', async (subject) => {
+	rule('the full node signs only with keys in its wallet', async (subject) => {
 		const { chain } = subject;
 		const message = await declaration(subject);
 		const signed = await chain.walletSignMessage(message);
@@ -294,7 +294,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		await assert.rejects(chain.walletSignMessage({ ...message, from: stranger }), rpcError);
 	});
 
-	rule('without the permission a call is refused as such', async (subject) => {
+	rule('reports a missing permission as a permission error', async (subject) => {
 		const { reader } = subject;
 		const signed = await signedDeclaration(subject);
 		const denied = (error: unknown): boolean => isPosterError(error, 'chain-permission') || assert.fail(String(error));
@@ -304,7 +304,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 	});
 }
 
-/** Checks that head changes fit together and tells their types. */
+/** Checks that head changes are contiguous and returns their types. */
 class HeadFollower {
 	#chain: TipSet[] = [];
 
@@ -339,7 +339,7 @@ function assertPartition({ all, live, faulty, recovering, active }: PartitionSta
 	assert.ok(active.equals(live.subtract(faulty)));
 }
 
-/** A call that the chain takes at any time: recovering healthy sectors of a deadline that is far from open. */
+/** A call that always succeeds: it declares healthy sectors of a distant deadline recovered. */
 async function declaration({ chain, miners: [miner], worker: from }: ChainSubject): Promise<Message> {
 	const { key } = await chain.head();
 	const info = await chain.provingDeadline(miner, key);

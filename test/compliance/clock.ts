@@ -1,11 +1,11 @@
-/** What everything behind the Clock port promises, whether time passes by itself or under a test's hands. */
+/** Compliance tests for the Clock port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '../../src/ports/clock.ts';
 
 export interface ClockHarness {
 	readonly clock: Clock;
-	/** Resolves when at least so much time has passed and what was due has run. */
+	/** Resolves once the time has passed and due timers have fired. */
 	readonly pass: (ms: number) => Promise<void>;
 }
 
@@ -17,7 +17,7 @@ export function clockCompliance(name: string, open: () => ClockHarness): void {
 		test(`${name}: ${what}`, () => run(open()));
 	};
 
-	rule('time is whole milliseconds and passes', async ({ clock, pass }) => {
+	rule('time advances in whole milliseconds', async ({ clock, pass }) => {
 		const now = clock.now();
 		await pass(STEP_MS);
 		assert.ok(Number.isInteger(now) && Number.isInteger(clock.wallMs()));
@@ -25,7 +25,7 @@ export function clockCompliance(name: string, open: () => ClockHarness): void {
 		assert.ok(clock.now() >= now + STEP_MS - 1);
 	});
 
-	rule('what is to run later runs once, not before its time, in the order of their times', async ({ clock, pass }) => {
+	rule('timers fire once, in order and never early', async ({ clock, pass }) => {
 		const ran: string[] = [];
 		clock.after(2 * STEP_MS, () => ran.push('second'));
 		clock.after(STEP_MS, () => ran.push('first'));
@@ -35,7 +35,7 @@ export function clockCompliance(name: string, open: () => ClockHarness): void {
 		assert.deepEqual(ran, ['first', 'second']);
 	});
 
-	rule('what was called off does not run, also when an earlier one calls it off', async ({ clock, pass }) => {
+	rule('a cancelled timer does not fire, even if an earlier timer cancels it', async ({ clock, pass }) => {
 		const ran: string[] = [];
 		clock.after(STEP_MS, () => ran.push('at once'))();
 		const cancel = clock.after(2 * STEP_MS, () => ran.push('late'));
@@ -53,7 +53,7 @@ export function clockCompliance(name: string, open: () => ClockHarness): void {
 		abort.abort();
 	});
 
-	rule('a sleep rejects with the reason of its signal, aborted during it or before', async ({ clock }) => {
+	rule("an aborted sleep rejects with the signal's reason", async ({ clock }) => {
 		const reason = new Error('mine');
 		await assert.rejects(clock.sleep(NEVER_MS, AbortSignal.abort(reason)), reason);
 		const later = new AbortController();

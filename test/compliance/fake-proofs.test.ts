@@ -1,4 +1,4 @@
-/** The fakes keep the rules that the real worker keeps (test/integration/native.test.ts). */
+/** Runs the real worker's compliance tests (test/integration/native.test.ts) on the fakes. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

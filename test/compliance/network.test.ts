@@ -1,4 +1,4 @@
-/** The network in memory passes what the network over libp2p passes (test/integration/libp2p-compliance.test.ts). */
+/** Runs the libp2p compliance tests (test/integration/libp2p-compliance.test.ts) on the in-memory network. */
 import { nodeId } from '../../src/domain/ids.ts';
 import type { MemoryNode } from '../fakes/memory-mesh.ts';
 import { MemoryNetwork } from '../fakes/memory-mesh.ts';

@@ -1,4 +1,4 @@
-/** What everything behind the Log and Metrics ports promises: what was told can be read back, and is nobody else's. */
+/** Compliance tests for the Log and Metrics ports. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Log } from '../../src/ports/log.ts';
@@ -7,12 +7,12 @@ import type { LogEntry } from '../support/memory-log.ts';
 
 export interface LogHarness {
 	readonly log: Log;
-	/** Resolves when so many have been written. */
+	/** Resolves once this many entries are written. */
 	readonly entries: (count: number) => Promise<readonly LogEntry[]>;
 }
 
 export function logCompliance(name: string, open: () => LogHarness): void {
-	test(`${name}: each entry has its level, its message and its facts, in order`, async () => {
+	test(`${name}: entries keep their level, message, fields and order`, async () => {
 		const { log, entries } = open();
 		const levels = ['debug', 'info', 'warn', 'error'] as const;
 		for (const level of levels) log[level]({ at: level }, `said ${level}`);
@@ -22,7 +22,7 @@ export function logCompliance(name: string, open: () => LogHarness): void {
 		);
 	});
 
-	test(`${name}: a child adds its facts to those of its parents, which stay as they are`, async () => {
+	test(`${name}: a child logger adds fields without changing its parent`, async () => {
 		const { log, entries } = open();
 		const child = log.child({ peer: 'p' });
 		child.child({ work: 'w' }).info({ sector: 1 }, 'deep');
@@ -41,7 +41,7 @@ export interface MetricsHarness {
 }
 
 export function metricsCompliance(name: string, open: () => MetricsHarness): void {
-	test(`${name}: a counter counts each set of labels apart, a gauge and a histogram are no counters`, async () => {
+	test(`${name}: counters are separate per label set, and from gauges and histograms`, async () => {
 		const { metrics, total } = open();
 		metrics.count('poster_alarms_total', { code: 'a' });
 		metrics.count('poster_alarms_total', { code: 'a' });
@@ -53,7 +53,7 @@ export function metricsCompliance(name: string, open: () => MetricsHarness): voi
 		assert.equal(await total('poster_alarms_total', { code: 'c' }), 0);
 	});
 
-	test(`${name}: what one counts no other one has`, async () => {
+	test(`${name}: instances share no counts`, async () => {
 		const [one, other] = [open(), open()];
 		one.metrics.count('poster_alarms_total', { code: 'a' });
 		assert.equal(await other.total('poster_alarms_total', { code: 'a' }), 0);

@@ -1,4 +1,4 @@
-/** What every ProverSlot does, over whichever implementation `open` gives. */
+/** Compliance tests for the ProverSlot port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
@@ -7,7 +7,7 @@ import type { Verifier } from '../../src/ports/verifier.ts';
 
 export interface ProverSubject {
 	readonly slot: ProverSlot;
-	/** Accepts what the slot proves. */
+	/** Verifies the slot's proofs. */
 	readonly verifier: Verifier;
 	readonly job: ProofJob;
 }
@@ -25,7 +25,7 @@ export function proverCompliance(name: string, open: () => Promise<ProverSubject
 		});
 	};
 
-	rule('what it proves verifies, and its phases follow one another', async ({ slot, verifier, job }) => {
+	rule('produces a valid proof and reports its phases in order', async ({ slot, verifier, job }) => {
 		const phases: ProofPhase[] = [];
 		const onPhase = (report: ProofPhase): void => {
 			if (report.state !== 'progress') phases.push(report);
@@ -50,7 +50,7 @@ export function proverCompliance(name: string, open: () => Promise<ProverSubject
 		assert.notEqual(made.device, '');
 	});
 
-	rule('a job cancelled while it runs is over within its call, and the next one is proven', async (subject) => {
+	rule('cancels a running job and proves the next one', async (subject) => {
 		const { slot, verifier, job } = subject;
 		const stop = new AbortController();
 		const run = slot.prove(job, () => stop.abort(), stop.signal);
@@ -72,7 +72,7 @@ export function proverCompliance(name: string, open: () => Promise<ProverSubject
 		assert.equal((await first).proof.length, PROOF_BYTES);
 	});
 
-	rule('a job that cannot be proven costs itself alone', async ({ slot, job }) => {
+	rule('a failed job does not affect the next one', async ({ slot, job }) => {
 		const gone = {
 			path: `${job.spool.path}.gone`,
 			slotOf: (sector: Parameters<typeof job.spool.slotOf>[0]) => job.spool.slotOf(sector),

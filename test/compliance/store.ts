@@ -32,7 +32,7 @@ export function storeCompliance(name: string, open: () => Promise<StoreSubject>)
 		await store.close();
 	});
 
-	test(`${name}: entries are those of the prefix, in key order`, async () => {
+	test(`${name}: lists entries by prefix in key order`, async () => {
 		const { store } = await open();
 		await store.write(['b/2', 'a', 'b/10', 'b', 'b/~', 'c/1', 'B/1'].map((key) => put(key, key)));
 		assert.deepEqual(
@@ -54,7 +54,7 @@ export function storeCompliance(name: string, open: () => Promise<StoreSubject>)
 		await store.close();
 	});
 
-	test(`${name}: what was written is there after it is opened again`, async () => {
+	test(`${name}: data survives reopening`, async () => {
 		const { store, reopen } = await open();
 		await store.write([put('kept', 'yes'), put('gone', 'no')]);
 		await store.write([del('gone')]);
@@ -63,7 +63,7 @@ export function storeCompliance(name: string, open: () => Promise<StoreSubject>)
 		await again.close();
 	});
 
-	test(`${name}: a value handed in or out is a copy`, async () => {
+	test(`${name}: copies values on read and write`, async () => {
 		const { store } = await open();
 		const value = bytes('abc');
 		await store.write([{ type: 'put', key: 'k', value }]);
@@ -80,7 +80,7 @@ export function storeCompliance(name: string, open: () => Promise<StoreSubject>)
 		await assert.rejects(store.get('a'), (error) => isPosterError(error, 'store-io'));
 	});
 
-	test(`${name}: any run of batches leaves what a map would hold`, async () => {
+	test(`${name}: behaves like a map for any sequence of batches`, async () => {
 		const key = fc.constantFrom('a', 'a/1', 'a/2', 'b', 'b/1');
 		const write = fc.oneof(fc.tuple(key, fc.string({ maxLength: 3 })), fc.tuple(key, fc.constant(undefined)));
 		await fc.assert(

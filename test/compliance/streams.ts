@@ -27,7 +27,7 @@ const code =
 	(error: unknown) =>
 		isPosterError(error, ...codes);
 
-/** For a handler that may be called when its caller has gone already. */
+/** Also handles a caller that has already disconnected. */
 async function untilAborted(signal: AbortSignal): Promise<never> {
 	if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
 	throw signal.reason;

@@ -81,7 +81,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		assert.equal((mismatch as { failure?: string }).failure, 'mismatch');
 	});
 
-	rule('a consumer that stops, or aborts, ends the job and nothing else', async ({ source, request }) => {
+	rule('a consumer that stops or aborts ends only its own job', async ({ source, request }) => {
 		for await (const generated of source.generate(request, never)) {
 			assert.ok(generated.sector >= 0);
 			break;
@@ -98,7 +98,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		assert.equal((await source.holdings((request.miner + 1) as typeof request.miner)).pages.size, 0);
 	});
 
-	rule('nothing but the right proof of the right sector gets into the spool', async (subject) => {
+	rule('only a valid proof of the requested sector enters the spool', async (subject) => {
 		const { source, checker, request, path } = subject;
 		const [one, two] = await proofs(source, request);
 		assert.ok(one !== undefined && two !== undefined);
@@ -145,7 +145,7 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 		assert.equal(existsSync(path), false);
 	});
 
-	rule('a spool that cannot be written is an error of this node, not of the proof', async (subject) => {
+	rule('an unwritable spool is a local error, not an invalid proof', async (subject) => {
 		const { checker, request, path } = subject;
 		await assert.rejects(checker.begin(request, `${path}/none/spool`), { code: 'spool-io' });
 	});

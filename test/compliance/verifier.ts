@@ -1,4 +1,4 @@
-/** What every Verifier does, over whichever implementation `open` gives. */
+/** Compliance tests for the Verifier port. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
@@ -34,7 +34,7 @@ export function verifierCompliance(name: string, open: () => Promise<VerifierSub
 		});
 	};
 
-	rule('a proof holds for its statement and for no other', async ({ verifier, statement, proof }) => {
+	rule('a proof verifies only for its own statement', async ({ verifier, statement, proof }) => {
 		assert.deepEqual(await verifier.verifyPost(statement, proof), { ok: true });
 		const [first, second] = statement.sectors;
 		assert.ok(first !== undefined && second !== undefined);
@@ -54,7 +54,7 @@ export function verifierCompliance(name: string, open: () => Promise<VerifierSub
 		}
 	});
 
-	rule('no changed proof holds', async ({ verifier, statement, proof }) => {
+	rule('rejects a modified proof', async ({ verifier, statement, proof }) => {
 		for (const at of [0, 47, 48, 100, proof.length - 1]) {
 			assert.equal((await verifier.verifyPost(statement, flipped(proof, at))).ok, false, `byte ${at}`);
 		}
@@ -63,7 +63,7 @@ export function verifierCompliance(name: string, open: () => Promise<VerifierSub
 		}
 	});
 
-	rule('a statement that cannot be right has no valid proof', async ({ verifier, statement, proof }) => {
+	rule('rejects an invalid statement', async ({ verifier, statement, proof }) => {
 		const [first] = statement.sectors;
 		assert.ok(first !== undefined);
 		for (const sectors of [[], [...statement.sectors].reverse(), [first, first]]) {
@@ -73,7 +73,7 @@ export function verifierCompliance(name: string, open: () => Promise<VerifierSub
 		assert.equal((await verifier.verifyPost({ ...statement, randomness: unmasked }, proof)).ok, false);
 	});
 
-	rule('signatures hold for their message and signer alone', async ({ verifier, signatures }) => {
+	rule('a signature verifies only for its own message and signer', async ({ verifier, signatures }) => {
 		for (const { kind, address, message, signature } of signatures) {
 			const check = async (...args: [Uint8Array, Uint8Array, Uint8Array]): Promise<boolean> =>
 				(await verifier.verifySignature(kind, ...args)).ok;
@@ -91,13 +91,13 @@ export function verifierCompliance(name: string, open: () => Promise<VerifierSub
 		await assert.rejects(verifier.verifyPost(statement, proof, AbortSignal.abort(reason)), reason);
 	});
 
-	rule('it names its keys', async ({ verifier }) => {
+	rule('lists its verifying keys', async ({ verifier }) => {
 		const keys = await verifier.keys();
 		assert.ok(keys.length > 0);
 		for (const key of keys) assert.match(key.sha256, /^[0-9a-f]{64}$/);
 	});
 
-	rule('a closed verifier is unavailable, it does not say no', async ({ verifier, statement, proof }) => {
+	rule('a closed verifier reports unavailable, not invalid', async ({ verifier, statement, proof }) => {
 		await verifier.close();
 		await verifier.close();
 		await assert.rejects(verifier.verifyPost(statement, proof), { code: 'verifier-unavailable' });

@@ -1,4 +1,4 @@
-/** What every Wallet does, over whichever implementation `open` gives. */
+/** Compliance tests for the Wallet port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WalletOptions } from '../../src/adapters/chain/post-policy.ts';
@@ -58,13 +58,13 @@ export function walletCompliance(name: string, { address, open }: WalletSubject)
 		assert.deepEqual(verdict, { ok: true });
 	});
 
-	test(`${name}: the same call is signed to the same bytes, so that a restart makes no second message`, async () => {
+	test(`${name}: signing is deterministic, so a restart creates no second message`, async () => {
 		const first = await (await openFor(address)).signPost(miner, postParams, 1, gas);
 		const second = await (await openFor(address)).signPost(miner, postParams, 1, gas);
 		assert.deepEqual(first, second);
 	});
 
-	test(`${name}: a sender written with the prefix of test networks is the same sender`, async () => {
+	test(`${name}: accepts the sender with a testnet prefix`, async () => {
 		const wallet = await openFor(`t${address.slice(1)}`);
 		assert.equal(wallet.sender(miner), address);
 		assert.equal((await wallet.signPost(miner, postParams, 0, gas)).message.from, address);
@@ -76,7 +76,7 @@ export function walletCompliance(name: string, { address, open }: WalletSubject)
 		await assert.rejects(wallet.signPost(actorId(1002), postParams, 0, gas), refused('wallet-not-allowed'));
 	});
 
-	test(`${name}: nothing above the fee cap is signed, everything up to it is`, async () => {
+	test(`${name}: signs up to the maximum fee and no higher`, async () => {
 		await (await openFor(address, fee)).signPost(miner, postParams, 0, gas);
 		const capped = await openFor(address, attoFil(fee - 1n));
 		await assert.rejects(capped.signPost(miner, postParams, 0, gas), refused('wallet-fee-cap'));
@@ -84,7 +84,7 @@ export function walletCompliance(name: string, { address, open }: WalletSubject)
 		await assert.rejects((await openFor(address)).signPost(miner, postParams, 0, odd), refused('wallet-fee-cap'));
 	});
 
-	test(`${name}: a sender without a key is told before anything is due, and refused when it should sign`, async () => {
+	test(`${name}: reports a missing key in advance and refuses to sign`, async () => {
 		await (await openFor(address)).checkKey(miner);
 		const wallet = await openFor('f17uoq6tp427uzv7fztkbsnn64iwotfrristwpryy');
 		await assert.rejects(wallet.checkKey(miner), refused('wallet-no-key'));

@@ -1,7 +1,6 @@
 /**
- * A GPU's slots over the CUDA build, with a driver that only pretends and the library's functions for CPUs in the place of
- * kernels (the worker is not told `--gpu`): all but the kernels as in a node with a GPU. `npm run check:cuda` runs it and
- * names the build in POSTER_CUDA_STANDIN.
+ * Tests GPU slots on the CUDA build with a stub driver. The worker runs without `--gpu`, so CPU code replaces the
+ * kernels. `npm run check:cuda` runs this test and sets POSTER_CUDA_STANDIN to the build.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -45,7 +44,7 @@ test('the next proof is prepared while one is on the device, and survives that o
 	const inService: boolean[] = [];
 	spare.watch((is) => inService.push(is));
 	const job = await workers.sample(WINDOW_2KIB, never);
-	/** What happened, in its order. */
+	/** Events in order. */
 	const steps: string[] = [];
 	const prove = async (slot: ProverSlot, signal = never): Promise<ProofOutput> => {
 		const made = await slot.prove(job, ({ phase, state }) => steps.push(`${slot.name} ${phase} ${state}`), signal);

@@ -1,7 +1,6 @@
 /**
- * Two deadlines of one miner whose holdings are too large for gossip, so that only the DHT knows where its sectors lie.
- * Before the first is due it is proven as a dry run. In the first a prover dies while it proves and a submitter between signing and sending; the second is proven by
- * whoever is left.
+ * Proves two deadlines of a miner with large holdings, after a dry run of the first. During the first, a prover is
+ * killed mid-proof and a submitter between signing and pushing. The survivors prove the second.
  */
 import assert from 'node:assert/strict';
 import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
@@ -112,7 +111,7 @@ async function dryRun(bench: MeshBench): Promise<void> {
 		assert.equal(JSON.parse(early.stdout).error.code, error, 'no dry run can be sent');
 	}
 	const out = join(bench.folder, 'proofs');
-	// Of a node without a chain: another one has to say what is in the deadline.
+	// This node has no chain role, so a peer must announce the deadline.
 	const { code, stdout, stderr } = await compute(bench, 'storage-1', FIRST.deadline, '--out', out);
 	assert.equal(code, 0, `${stdout} ${stderr}`);
 	const { state, files, partitions } = JSON.parse(stdout) as ComputeState & { files: readonly string[] };
@@ -139,7 +138,7 @@ async function dryRun(bench: MeshBench): Promise<void> {
 	);
 }
 
-/** Each saved proof holds for the sectors of its partition, and for no other's. */
+/** Each saved proof verifies only for its own partition. */
 async function assertSaved(bench: MeshBench, files: readonly string[]): Promise<void> {
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', bench.testParameters, '--test-params'));
 	try {
@@ -163,12 +162,12 @@ async function assertSaved(bench: MeshBench, files: readonly string[]): Promise<
 }
 
 /**
- * Kills one prover in the middle of a proof, and one submitter that is about to send what it signed. Neither is left to
- * chance: no proof ends before the prover is dead, and no message gets through before the submitter is.
+ * Kills a prover mid-proof and a submitter just before it pushes. Proofs and messages are held back until the kills, so
+ * that timing does not matter.
  */
 class Deaths {
 	readonly #bench: MeshBench;
-	/** While this file exists no proof ends. */
+	/** Proofs are withheld while this file exists. */
 	readonly heldFile: string;
 	readonly #pushers = new Set<string>();
 	#pushesHeld = true;
@@ -183,7 +182,7 @@ class Deaths {
 		await writeFile(this.heldFile, '');
 	}
 
-	/** Resolves once a prover is dead whose progress was told, with the works that it held alone, as all survivors knew. */
+	/** Kills a prover that has reported progress. Returns the partitions that all survivors saw leased only to it. */
 	async ofProver(): Promise<{ readonly victim: string; readonly works: readonly string[] }> {
 		const { cluster, events } = this.#bench;
 		const isProven = (victim: string, work: string): boolean =>
@@ -211,11 +210,11 @@ class Deaths {
 		return death;
 	}
 
-	/** For the wire of this submitter: true when the message must not get through. */
+	/** The filter for this submitter's RPC proxy. True blocks the message. */
 	onPush(name: string): boolean {
 		this.#pushers.add(name);
 		this.#submitter ??= this.#killSubmitter();
-		// Its failure is heard by `ofSubmitter`.
+		// `ofSubmitter` reports the failure.
 		this.#submitter.catch(() => undefined);
 		return this.#pushesHeld;
 	}
@@ -225,7 +224,7 @@ class Deaths {
 		return this.#submitter;
 	}
 
-	/** Whoever pushes what it signed itself: another one may be faster with the same message. */
+	/** Kill only the signer. Another submitter may push the same message first. */
 	async #killSubmitter(): Promise<{ readonly victim: string; readonly work: unknown }> {
 		const { node: victim, facts } = await this.#bench.event(
 			'a submitter sends what it signed',
@@ -279,7 +278,7 @@ async function plan(t: TestContext, bench: MeshBench, deaths: Deaths): Promise<r
 	];
 }
 
-/** Names of many more sectors, all of which lead to the files of one. */
+/** Adds many sector names that link to one sector's files. */
 async function scatter(storage: string): Promise<void> {
 	const { from, step, count } = SCATTERED;
 	for (const kind of ['sealed', 'cache']) {

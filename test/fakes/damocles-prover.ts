@@ -1,4 +1,4 @@
-/** A Damocles ext-prover by its lines, with a hash in the place of the SNARK: `node damocles-prover.ts BEHAVIOUR`. */
+/** A fake Damocles ext-prover that returns a hash instead of a SNARK: `node damocles-prover.ts BEHAVIOUR`. */
 import { existsSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';

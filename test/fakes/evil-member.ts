@@ -1,4 +1,4 @@
-/** A member of the roster that says and serves what the test asks: our own network and codec, without the core's rules. */
+/** A scripted roster member. It uses the real network and codec but has no core. */
 import { createLibp2pMesh, type Libp2pMeshParts } from '../../src/adapters/libp2p/create-mesh.ts';
 import { sealEnvelope } from '../../src/codec/envelope.ts';
 import type { EnvelopeBody } from '../../src/domain/envelope.ts';
@@ -48,7 +48,7 @@ export class EvilMember {
 		return this.#parts.mesh.peers().length;
 	}
 
-	/** Signs and floods it, in order after what was said before. */
+	/** Signs and publishes a statement with the next sequence number. */
 	say(statement: EnvelopeBody, at: number): Promise<void> {
 		const { identity } = this.#home;
 		const head = {
@@ -61,7 +61,7 @@ export class EvilMember {
 		return this.#parts.mesh.publish(sealEnvelope({ ...head, ...statement }, (bytes) => identity.sign(bytes)));
 	}
 
-	/** Serves vanilla proofs as every storage node does. Without a core it refuses and objects to nothing. */
+	/** Serves vanilla proofs like a storage node, but publishes no refusals or objections. */
 	serve(source: VanillaSource): void {
 		new VanillaServer(
 			{ source, clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },

@@ -1,6 +1,6 @@
 /**
- * Proofs without cryptography: a vanilla proof is a hash of sector and challenge, repeated to the real length; a proof is
- * a hash of its statement. Whoever changes a bit of either is found out, as with the real ones.
+ * Hash-based fake proofs. A vanilla proof is a hash of the sector and challenge, repeated to the real length. A SNARK
+ * is a hash of its statement. Changing any bit makes either invalid.
  */
 import { createHash } from 'node:crypto';
 import { hex32 } from '../../src/domain/ids.ts';
@@ -26,7 +26,7 @@ export function fakeProof({ proofType, randomness, sectors }: PostStatement): Ui
 	return stretched(`proof ${proofType} ${randomness} ${listed}`, PROOF_BYTES);
 }
 
-/** What the real worker says of a sector list or randomness that cannot be right; undefined when it can. */
+/** Returns the real worker's error for an invalid sector list or randomness, if any. */
 export function wrongStatement({ proofType, randomness, sectors }: PostStatement): string | undefined {
 	if ((Number.parseInt(randomness.slice(62), 16) & 0xc0) !== 0) return 'bad-randomness';
 	const ascending = sectors.every(({ number }, i) => i === 0 || (sectors[i - 1]?.number ?? 0) < number);
@@ -34,7 +34,7 @@ export function wrongStatement({ proofType, randomness, sectors }: PostStatement
 	return ascending && fits ? undefined : 'bad-sector-list';
 }
 
-/** A commitment for a sector that nobody sealed. */
+/** A synthetic CommR. */
 export function fakeCommR(miner: number, sector: number) {
 	return hex32(createHash('sha256').update(`comm_r ${miner} ${sector}`).digest('hex'));
 }

@@ -1,4 +1,4 @@
-/** Prover and verifier of fake proofs: as strict as the real ones about what they are given, and as slow as a test wants. */
+/** A fake prover and verifier with real input validation and test-controlled timing. */
 import { readFile } from 'node:fs/promises';
 import { blake2b } from '@noble/hashes/blake2.js';
 import { isPosterError, PosterError } from '../../src/domain/errors.ts';
@@ -15,15 +15,15 @@ export class FakeProverSlot implements ProverSlot {
 	#busy = false;
 	#closed = false;
 	#gate: PromiseWithResolvers<void> | undefined;
-	/** As if the worker died for good, or came back. */
+	/** Takes the slot out of service or restores it. */
 	setInService: Parameters<ProverSlot['watch']>[0] = () => undefined;
 	/** Errors for the next jobs, one each. */
 	readonly failNext: PosterError[] = [];
-	/** As if its worker had died so often. */
+	/** The simulated number of worker exits. */
 	deaths = 0;
 
 	readonly spareOf: string | undefined;
-	/** Which prover it says that it is. */
+	/** The engine that the slot reports. */
 	engine: ProofEngine | undefined;
 
 	constructor(name: string, spareOf?: string) {

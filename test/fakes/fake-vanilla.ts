@@ -1,4 +1,4 @@
-/** The vanilla ports without the native worker: sectors that a test lists, damages, holds back or makes fatal. */
+/** Fake vanilla ports. A test can make any sector fail, hang or crash the worker. */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
 import { raceSignal } from 'race-signal';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -21,16 +21,16 @@ import { fakeVanilla, wrongStatement } from './fake-proofs.ts';
 export class FakeVanillaSource implements VanillaSource {
 	readonly #miner: ActorId;
 	readonly #sectors: ReadonlyMap<SectorNumber, CommittedSector>;
-	/** Sectors that cannot be opened, and why. */
+	/** Unreadable sectors, with the failure to report. */
 	readonly failures = new Map<SectorNumber, SectorFailure>();
-	/** Sectors at which the worker dies. */
+	/** Sectors that crash the worker. */
 	readonly fatal = new Set<SectorNumber>();
-	/** Sectors that are never answered: the others of their job are. */
+	/** Sectors whose reads hang. The rest of their job completes. */
 	readonly hung = new Set<SectorNumber>();
 	readonly #death = Promise.withResolvers<never>();
-	/** Storage folders of the sectors that lie in another one than the first. */
+	/** Storage path indexes by sector. The default is the first path. */
 	readonly folders = new Map<SectorNumber, number>();
-	/** Every attempt to open a sector, in order. */
+	/** Every sector read, in order. */
 	readonly attempts: SectorNumber[] = [];
 	#gate: PromiseWithResolvers<void> | undefined;
 	#closed = false;
@@ -40,7 +40,7 @@ export class FakeVanillaSource implements VanillaSource {
 		this.#sectors = new Map(sectors.map((sector) => [sector.number, sector]));
 	}
 
-	/** Nothing is opened until `release`. */
+	/** Blocks all reads until `release`. */
 	hold(): void {
 		this.#gate ??= Promise.withResolvers<void>();
 	}
@@ -50,7 +50,7 @@ export class FakeVanillaSource implements VanillaSource {
 		this.#gate = undefined;
 	}
 
-	/** The worker dies while sectors hang; another one opens them. */
+	/** Simulates a worker crash during hung reads. Its replacement can read those sectors. */
 	die(): void {
 		this.hung.clear();
 		this.#death.reject(new PosterError('vanilla-unavailable', 'the worker died'));
@@ -220,7 +220,7 @@ class FakeSession implements SpoolSession {
 	}
 }
 
-/** A worker answers no sooner. */
+/** Yields to the event loop, as a real worker's response would. */
 function nextTurn(): Promise<void> {
 	return new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,17 +1,17 @@
-/** An HTTP server of one file that answers as told: honest, or in one of the ways in which servers and lines go wrong. */
+/** An HTTP server for one file, with scripted faults. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 export interface Answer {
 	/** Bytes served instead of the file's. */
 	readonly bytes?: Buffer;
-	/** The line breaks after so many bytes of the body. */
+	/** Drops the connection after this many body bytes. */
 	readonly dropAfter?: number;
-	/** Range headers are not heeded. */
+	/** Ignores Range headers. */
 	readonly ignoresRange?: boolean;
 	readonly status?: number;
 	readonly contentRange?: string;
-	/** The headers come, and then nothing. */
+	/** Stalls after sending the headers. */
 	readonly silent?: boolean;
 }
 

@@ -1,8 +1,7 @@
 /**
- * A stand-in for the CUDA build of `poster-native prove`: one device, the next job prepared while one is on it. A job's
- * spool says what becomes of it there: `…/quick` is proven at once, `…/held` stays until it is cancelled, `…/dies` ends the
- * process without a word, `…/leaves` leaves the GPU. Proofs are zeros, made by our prover, or the library's with `stock`.
- * In a pause nothing goes to the device.
+ * A fake CUDA build of `poster-native prove` with one device. It prepares the next job while one runs.
+ * The spool name selects the outcome: `quick` finishes immediately, `held` runs until cancelled, `dies` exits silently,
+ * and `leaves` stops using the GPU. Proofs are all zeros. No job reaches the device while the worker is paused.
  */
 import { basename } from 'node:path';
 import { FrameDecoder, type FrameHeader, frameHead } from '../../src/adapters/native/frame.ts';

@@ -1,7 +1,6 @@
 /**
- * An executable in the place of the native worker that ends no proof while a file exists: it lets the real worker prove
- * and tell of it, and holds the proofs back. So a test can kill a prover in the middle of a proof, however fast or busy
- * the machine is. `node held-prover.ts FILE WORKER MODE ARGUMENTS…`.
+ * Wraps the real worker and withholds its proofs while FILE exists, so that a test can kill a prover mid-proof on any
+ * machine. Usage: `node held-prover.ts FILE WORKER MODE ARGUMENTS…`.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';

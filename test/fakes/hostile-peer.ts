@@ -1,4 +1,4 @@
-/** A member that speaks libp2p by the book and then sends whatever a test likes, below and beside our adapter. */
+/** A member that completes the libp2p handshake and then sends arbitrary bytes, bypassing the adapter. */
 
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
 import { type Identify, identify } from '@libp2p/identify';
@@ -13,12 +13,12 @@ import type { NodeId } from '../../src/domain/ids.ts';
 import { nodeId } from '../../src/domain/ids.ts';
 import { MESH_KEY, privateKeyOf } from '../support/libp2p-nodes.ts';
 
-/** A connection that is cut meanwhile may leave the negotiation of a stream hanging. */
+/** Stream negotiation can hang if the connection closes meanwhile. */
 const SEND_MS = 10_000;
 
 export class HostilePeer {
 	readonly id: NodeId;
-	/** The latest one. */
+	/** The most recent connection. */
 	connection: Connection;
 	readonly #node: Libp2p<{ identify: Identify }>;
 
@@ -38,7 +38,7 @@ export class HostilePeer {
 			transports: [tcp()],
 			connectionEncrypters: [noise({ prologueBytes: keys.meshKey })],
 			streamMuxers: [yamux()],
-			// It would hang up itself on a node that is too busy with it to answer.
+			// Otherwise this peer would disconnect from a node that is too busy to answer pings.
 			connectionMonitor: { enabled: false },
 			services: { identify: identify({ maxOutboundStreams: 8 }), ping: ping() },
 		});
@@ -50,23 +50,23 @@ export class HostilePeer {
 		}
 	}
 
-	/** Hangs up and dials anew. */
+	/** Disconnects and redials. */
 	async reconnect(address: string): Promise<void> {
 		await this.connection.close();
 		this.connection = await this.dial(address);
 	}
 
-	/** Dials anew after it was cut. */
+	/** Redials after a disconnect. */
 	async comeBack(address: string): Promise<void> {
 		this.connection = await this.dial(address);
 	}
 
-	/** One more connection beside those that are open. */
+	/** Opens an additional connection. */
 	dial(address: string): Promise<Connection> {
 		return this.#node.dial(multiaddr(address), { force: true });
 	}
 
-	/** Every protocol that the other side says it speaks. */
+	/** The protocols that the remote node advertises. */
 	async protocols(): Promise<readonly string[]> {
 		return (await this.#node.services.identify.identify(this.connection)).protocols;
 	}
@@ -80,7 +80,7 @@ export class HostilePeer {
 		return stream;
 	}
 
-	/** Answers every stream of the protocol with the same bytes, whatever was asked; `count` tells how often. */
+	/** Answers every stream of the protocol with the same bytes. `count` reports the number of streams. */
 	async serve(protocol: string, answer: Uint8Array, count: () => void): Promise<void> {
 		await this.#node.handle(protocol, async (stream) => {
 			stream.addEventListener('message', () => undefined);
@@ -90,14 +90,14 @@ export class HostilePeer {
 		});
 	}
 
-	/** Hands on what comes on streams of the protocol, and answers nothing. */
+	/** Passes incoming data to the callback and never responds. */
 	async listen(protocol: string, heard: (bytes: Uint8Array) => void): Promise<void> {
 		await this.#node.handle(protocol, (stream) => {
 			stream.addEventListener('message', ({ data }) => heard(data.subarray()));
 		});
 	}
 
-	/** Bytes inside the encrypted connection, below the streams. */
+	/** Writes to the encrypted connection, bypassing the stream muxer. */
 	sendBelowStreams(bytes: Uint8Array): void {
 		const inside = this.connection as unknown as { muxer: { maConn: { send(bytes: Uint8Array): void } } };
 		inside.muxer.maConn.send(bytes);

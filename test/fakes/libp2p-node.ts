@@ -11,6 +11,6 @@ const node = await createNode(Number(seed), { listen: [listen ?? ''] });
 await node.start();
 node.mesh.setMembers([...members.map(nodeId), node.id].map((id) => ({ id, addresses: [] })));
 process.stdout.write(`${node.mesh.addresses().join(' ')}\n`);
-// Whoever started it closes its input: it must not outlive the test.
+// Exit when the parent closes stdin, so that this process does not outlive the test.
 process.stdin.resume();
 process.stdin.on('end', () => process.exit(0));

@@ -1,6 +1,6 @@
 /**
- * An executable in the place of `poster-native vanilla` that serves another sector's bytes: it lets the real worker
- * open the sectors, and damages each proof on its way out. `node lying-worker.ts WORKER ARGUMENTS…`.
+ * Wraps `poster-native vanilla` and corrupts each proof with another sector's bytes. Usage: `node lying-worker.ts
+ * WORKER ARGUMENTS…`.
  */
 import { spawn } from 'node:child_process';
 import { FrameDecoder, frameHead } from '../../src/adapters/native/frame.ts';
@@ -12,7 +12,7 @@ const child = spawn(worker, args, { stdio: ['pipe', 'pipe', 'inherit'] });
 process.stdin.pipe(child.stdin);
 child.once('exit', (code) => process.exit(code ?? 1));
 
-/** Proof of the sector that was opened before: the lie about the next one. */
+/** The previous sector's proof, which is served for the next sector. */
 let before: Uint8Array | undefined;
 const decoder = new FrameDecoder();
 child.stdout.on('data', (chunk: Buffer) => {
@@ -24,7 +24,7 @@ child.stdout.on('data', (chunk: Buffer) => {
 	}
 });
 
-/** The right sector number at the head of the wrong bytes; the last byte differs, so that it is wrong even for itself. */
+/** Keep the correct sector number. Change the last byte, so that the proof is invalid even for its own sector. */
 function forged(sector: number, proof: Uint8Array): Uint8Array {
 	const lie = Buffer.from(proof);
 	lie.writeBigUInt64LE(BigInt(sector), 0);

@@ -1,6 +1,6 @@
 /**
- * The three network ports in memory: nodes of one `MemoryNetwork` that list each other as members are connected. Every
- * delivery takes at least one turn of the event loop, as on a real network; nothing is delivered to a node that is gone.
+ * In-memory Mesh, Streams and Directory ports. Nodes connect if they list each other as members. Delivery takes at
+ * least one event loop turn, and stopped nodes receive nothing.
  */
 import { createHash } from 'node:crypto';
 import { assert, PosterError } from '../../src/domain/errors.ts';
@@ -10,7 +10,7 @@ import type { Directory } from '../../src/ports/directory.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember } from '../../src/ports/mesh.ts';
 import { MemoryStreams } from './memory-streams.ts';
 
-/** Until two members that lost each other are connected again. */
+/** The delay before disconnected members reconnect. */
 const RECONNECT_MS = 20;
 
 export class MemoryNetwork {
@@ -29,7 +29,7 @@ export class MemoryNetwork {
 		return this.#nodes.get(id);
 	}
 
-	/** Cuts or mends the link between two nodes; a cut is told as a reset to both. */
+	/** Cuts or restores a link. Both nodes see a cut as a connection reset. */
 	setReachable(a: NodeId, b: NodeId, reachable: boolean): void {
 		if (reachable) this.#cut.delete(pair(a, b));
 		else this.#cut.add(pair(a, b));
@@ -82,7 +82,7 @@ export class MemoryNode {
 		this.directory = new MemoryDirectory(network, this);
 	}
 
-	/** What a SIGKILL does. */
+	/** Simulates SIGKILL. */
 	kill(): void {
 		this.#leave('reset');
 	}

@@ -1,12 +1,11 @@
 /**
- * A Store in memory with a disk that can be slow, full or cut off. A batch reaches the disk when it is synced; `crash`
- * gives the store that the next start of the node would find. With `syncs: false` the store answers a write before it
- * is on disk, as a careless adapter would: it then refuses the keys whose loss breaks the protocol.
+ * An in-memory Store that simulates slow disks, full disks and crashes. Only synced batches survive `crash`. With
+ * `syncs: false`, it acknowledges writes before they are durable and rejects keys that the protocol must not lose.
  */
 import { assert, PosterError } from '../../src/domain/errors.ts';
 import type { Store, Write } from '../../src/ports/store.ts';
 
-/** Keys of results, submissions, sequence and incarnation: never written but by a synced batch. */
+/** Keys that require a synced write: results, submissions, sequence and incarnation. */
 const MUST_SYNC = /^(r\/|s\/|q$|q\/|i$|i\/)/;
 
 export interface MemoryStoreOptions {
@@ -35,12 +34,12 @@ export class MemoryStore implements Store {
 		this.#failures.push(...codes.map((code) => new PosterError(code, `${code} as the test asked`)));
 	}
 
-	/** From now on writes wait for `release`: a disk that hangs. */
+	/** Simulates a hung disk: writes block until `release`. */
 	hold(): void {
 		this.#held ??= [];
 	}
 
-	/** A held write waits. */
+	/** Whether a write is blocked. */
 	get isWaitedFor(): boolean {
 		return (this.#held?.length ?? 0) > 0;
 	}
@@ -51,7 +50,7 @@ export class MemoryStore implements Store {
 		for (const go of waiting) go();
 	}
 
-	/** What the next start finds: everything synced, nothing else. This store is dead from then on. */
+	/** Returns a new store with only the synced data. This store becomes unusable. */
 	crash(): MemoryStore {
 		this.#closed = true;
 		return new MemoryStore(this.#options, this.#disk);
@@ -89,7 +88,7 @@ export class MemoryStore implements Store {
 		this.#closed = true;
 	}
 
-	/** The store that is opened after an orderly `close`. */
+	/** Reopens the store after a graceful `close`. */
 	reopen(): MemoryStore {
 		assert(this.#closed, 'a store is reopened after it was closed');
 		return new MemoryStore(this.#options, this.#disk);

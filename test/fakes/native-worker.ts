@@ -1,13 +1,13 @@
 /**
- * An executable in the place of `poster-native` that misbehaves in one chosen way: `node native-worker.ts BEHAVIOUR`.
- * Behaviours that answer echo each frame back: header and body, with the type `echo`.
+ * A fake `poster-native` with one selectable fault: `node native-worker.ts BEHAVIOUR`. If it responds, it echoes each
+ * frame with the type `echo`.
  */
 import { spawn } from 'node:child_process';
 import { FrameDecoder, frameHead, type NativeFrame } from '../../src/adapters/native/frame.ts';
 
 const behaviour = process.argv[2];
 const NO_BODY = new Uint8Array(0);
-/** Words to the whole process. */
+/** Frame types that address the process rather than a job. */
 const heard: unknown[] = [];
 
 function say(header: Readonly<Record<string, unknown>>, body: Uint8Array = NO_BODY): void {

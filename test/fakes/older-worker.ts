@@ -1,7 +1,4 @@
-/**
- * An executable in the place of `poster-native` as it was before it had a prover of its own: the real one, which knows no
- * `--own-dir`. `node older-worker.ts WORKER ARGUMENTS…`.
- */
+/** Wraps the real worker and rejects `--own-dir`, like an older version: `node older-worker.ts WORKER ARGUMENTS…`. */
 import { spawn } from 'node:child_process';
 import { frameHead } from '../../src/adapters/native/frame.ts';
 

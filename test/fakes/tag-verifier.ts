@@ -1,7 +1,4 @@
-/**
- * A Verifier whose proofs are tags: hashes of the statement under a name nobody else uses. As with real proofs, one
- * holds for its statement alone, any change breaks it, and garbage does not verify. Signatures are really checked.
- */
+/** A Verifier that accepts a domain-separated hash of the statement as its proof. Signature checks are real. */
 import { createHash } from 'node:crypto';
 import { PosterError } from '../../src/domain/errors.ts';
 import { hex32 } from '../../src/domain/ids.ts';
@@ -9,7 +6,7 @@ import { PROOF_BYTES } from '../../src/domain/proof.ts';
 import type { PostStatement, Verdict, Verifier, VerifyingKey } from '../../src/ports/verifier.ts';
 import { verifySignature } from '../support/verify-signature.ts';
 
-/** The one proof that holds for a statement. */
+/** Returns the only valid proof of a statement. */
 export function tagProof(statement: PostStatement): Uint8Array {
 	const { proofType, miner, randomness, sectors } = statement;
 	const text = JSON.stringify([proofType, miner, randomness, sectors.map(({ number, commR }) => [number, commR])]);
@@ -19,7 +16,7 @@ export function tagProof(statement: PostStatement): Uint8Array {
 
 export class TagVerifier implements Verifier {
 	#closed = false;
-	/** What every verification rejects with, while set. */
+	/** While set, every verification rejects with this error. */
 	outage: PosterError | undefined;
 	verified = 0;
 

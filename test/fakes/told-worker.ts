@@ -1,17 +1,17 @@
 /**
- * An executable in the place of `poster-native` that writes down what it was started with: `node told-worker.ts FILE ARGS…`
- * appends one JSON line to FILE. As `self-test` its two proofs are equal; in any other mode it names one GPU and waits.
+ * A fake `poster-native` that appends its invocation to FILE as a JSON line: `node told-worker.ts FILE ARGS…`. It
+ * passes `self-test`. In other modes it reports one GPU and waits.
  */
 import { appendFileSync, readdirSync } from 'node:fs';
 import { frameHead } from '../../src/adapters/native/frame.ts';
 
 const [file = '', ...args] = process.argv.slice(2);
 const { CUDA_VISIBLE_DEVICES: devices, CUDA_DEVICE_ORDER: order, BELLMAN_NO_GPU: noGpu, TMPDIR: tmp } = process.env;
-/** One start, as the worker saw it. */
+/** One recorded invocation. */
 export interface Told {
 	readonly args: readonly string[];
 	readonly env: { readonly devices?: string; readonly order?: string; readonly noGpu?: string; readonly tmp?: string };
-	/** What lies in its working directory. */
+	/** The contents of the working directory. */
 	readonly cwd: readonly string[];
 }
 appendFileSync(file, `${JSON.stringify({ args, env: { devices, order, noGpu, tmp }, cwd: readdirSync('.') })}\n`);

@@ -12,7 +12,7 @@ const root = await mkdtemp(join(tmpdir(), 'poster-bench-cli-'));
 after(() => rm(root, { recursive: true, force: true }));
 const home = join(root, 'no-home');
 
-test('after the self-test our prover is measured, then the library in the same slot', {
+test('after the self-test, benchmarks the built-in prover and rust-fil-proofs in the same slot', {
 	timeout: 300_000,
 }, async () => {
 	const words = ['bench', 'prove', '--home', home, '--test-parameters', await ensureParams()];
@@ -36,7 +36,7 @@ test('after the self-test our prover is measured, then the library in the same s
 	assert.ok((result?.stock?.ratio ?? 0) > 0 && (result?.partitionsPerHour ?? 0) > 0 && (result?.peakRssMb ?? 0) > 0);
 });
 
-test('what cannot be measured is said at once', async () => {
+test('fails immediately if the benchmark cannot run', async () => {
 	const params = await ensureParams();
 	const config = join(root, 'config.toml');
 	const refused = async (exit: number, why: RegExp, ...words: string[]): Promise<void> => {
@@ -55,5 +55,6 @@ test('what cannot be measured is said at once', async () => {
 	await ofConfig(1, /worker: .*none cannot be read/, `slots = [{ worker = ["${join(root, 'none')}"] }]`);
 	const reader = 'slots = 0\nexternal = [{ bin = "/bin/sh", protocol = "damocles" }]';
 	await ofConfig(2, /none of the slots can be measured/, `${reader}\n[storage]\npaths = [${JSON.stringify(root)}]`);
-	if (process.platform === 'linux') await ofConfig(3, /core \d+, which is not available/, 'slots = [{ cpus = "0-9999" }]');
+	if (process.platform === 'linux')
+		await ofConfig(3, /core \d+, which is not available/, 'slots = [{ cpus = "0-9999" }]');
 });

@@ -79,7 +79,7 @@ test('a mesh grows: init, invite, init --join, roster add, show, remove', async 
 	assert.doesNotMatch(shown.stdout, /p1/);
 });
 
-/** Each bad command line or state: exit code and what stderr must name. */
+/** Invalid invocations, with the expected exit code and stderr. */
 const refused: readonly (readonly [args: (home: string) => readonly string[], code: number, names: RegExp])[] = [
 	[() => ['clams'], 2, /Did you mean claims\?/],
 	[() => ['compute'], 2, /--deadline/],
@@ -160,7 +160,7 @@ test('a closed stdout ends a command quietly', async () => {
 	assert.deepEqual([code, complaint], [0, '']);
 });
 
-test('a cache folder that cannot be made ends the command at once', {
+test('fails immediately if the cache directory cannot be created', {
 	skip: process.platform !== 'linux',
 }, async (t) => {
 	const { POSTER_NATIVE: _, ...env } = process.env;
@@ -200,7 +200,7 @@ test('with --json a wrong command line is one JSON object too, and nothing else'
 	}
 });
 
-test('a config with a misspelt key, test keys on mainnet and an open key file stop the start', async () => {
+test('a misspelled option, test parameters on mainnet or a world-readable key prevents startup', async () => {
 	const home = newHome();
 	await cli('init', '--home', home, '--miner', 'f01000', '--sender', SENDER);
 	const config = join(home, 'config.toml');
@@ -289,7 +289,7 @@ test('claims --watch reconnects after the node restarts', async (t) => {
 	assert.equal(code, 0, told.remarks);
 });
 
-test('a roster change starts from what the running node knows and goes to it first', async (t) => {
+test("a roster change builds on the running node's roster and is sent there first", async (t) => {
 	const home = await madeHome();
 	const source = await fakeNode(t, home);
 	const before = await readFile(homePaths(home).roster);
@@ -299,7 +299,7 @@ test('a roster change starts from what the running node knows and goes to it fir
 		0,
 	);
 	assert.equal(source.roster().roster.version, 2);
-	// The file falls behind, as on an operator's machine that was off: the node's version counts.
+	// Make the file stale, as after downtime. The running node's version takes precedence.
 	await writeFile(homePaths(home).roster, before);
 	assert.equal((await cli('roster', 'set', 'op', '--site', 'attic', '--home', home)).code, 0);
 	const given = ['--name', 'y', '--site', 'cellar', '--weight', '2', '--slots', '3', '--miners', 'f01000'];
@@ -323,7 +323,7 @@ test('a roster change starts from what the running node knows and goes to it fir
 	assert.equal((await loadRoster(await openHome(home))).roster.version, 5);
 });
 
-test('compute follows its run, saves what was proven, and fails when a partition was not', async (t) => {
+test('compute follows its run, saves the proofs, and fails if a partition is unproven', async (t) => {
 	const home = await madeHome();
 	const source = await fakeNode(t, home);
 	const out = join(root, 'proofs');

@@ -88,7 +88,7 @@ describe('disputes with the real verifier', () => {
 	};
 	const faulty = (partition: number): number[] => [...(bench.deadline(0).partitions[partition]?.faults ?? [])];
 
-	test('an honest proof survives, a tampered one is accepted and loses', async () => {
+	test('a valid proof survives a dispute, and a tampered one is accepted but loses its dispute', async () => {
 		await openDeadline();
 		assert.equal((await bench.send(submit([0], await prove(0)))).receipt.exitCode, exitCode.ok);
 		assert.equal((await bench.send(submit([1], flipped(await prove(1))))).receipt.exitCode, exitCode.ok);

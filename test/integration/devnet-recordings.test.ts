@@ -29,7 +29,7 @@ const WORKER = 'f3swlfhxrwfb2tfbeee24ydnwblacvlfyqshu7cartvhkomsubvdlx5uppota26k
 const STRANGER = 'f3vpqiwsip6bab3wf26po4mwcmfjykamcf7hxopmmgm6dkcffi3uzllvkiksme4nkyhhmvfwqfriidaijwhy3a';
 /** Appears in the error of recording 182. */
 const INVALIDLY_SIGNED = 'bafy2bzacebpalqun4w5k46a752iis25fvhqyyblgnvuzkd7cyc2t4mlslkwd2';
-/** Holder of the replacement case, on another recorded chain. */
+/** The sender in the replacement case, which was recorded on another chain. */
 const WORKER_R3 = 'f3td4qxa22qrdud7c6yczfsghkynoklit3eseou5e3b3wk5tfdq64galeb2jatzv6yjde765svl43ggmtmmtja';
 
 const sectors = recordedResult<RecordedSector[]>('016').map(({ SectorNumber, SealProof, SealedCID }) => ({

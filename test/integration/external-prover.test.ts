@@ -1,7 +1,4 @@
-/**
- * The real worker in the place of another program: a config that knows provers of others alone proves real sectors, by
- * docs/prover-protocol.md and nothing else, and what it proves is verified like the proof of any peer.
- */
+/** Runs the real worker as an external prover, using only docs/prover-protocol.md, and verifies its proof. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -20,7 +17,7 @@ const root = await mkdtemp(join(tmpdir(), 'poster-external-real-'));
 after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;
 
-test('a prover of others proves real sectors that this node has checked', { timeout: 300_000 }, async (t) => {
+test('an external prover proves real sectors from checked vanilla proofs', { timeout: 300_000 }, async (t) => {
 	const native = await ensureNative();
 	const params = await ensureParams();
 	const sealed = await ensureSectors(1000, 4);

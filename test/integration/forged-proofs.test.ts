@@ -1,6 +1,6 @@
 /**
- * 1,000 proofs that are none, against the real verifier: each is refused, by its own word, and the process that judged the
- * first one judges the last one too. Taken from two real proofs of one statement, so that most look right for long.
+ * One real verifier process must reject 1,000 invalid proofs without crashing. They are derived from two valid proofs,
+ * so most pass the early checks.
  */
 import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
@@ -91,7 +91,9 @@ function* forgeries(statement: PostStatement, one: Buffer, two: Buffer): Generat
 	}
 }
 
-test(`${FORGERIES} forged or malformed proofs are refused, none ends the verifier`, { timeout: 300_000 }, async (t) => {
+test(`the verifier rejects ${FORGERIES} forged or malformed proofs without crashing`, {
+	timeout: 300_000,
+}, async (t) => {
 	const native = await ensureNative();
 	const params = await ensureParams();
 	const folder = await mkdtemp(join(tmpdir(), 'poster-forged-'));
@@ -115,7 +117,7 @@ test(`${FORGERIES} forged or malformed proofs are refused, none ends the verifie
 	for (const forgery of forgeries(statement, Buffer.from(one.proof), Buffer.from(two.proof))) {
 		const { what, proof } = forgery;
 		const { proofType, miner, randomness, sectors } = forgery.statement;
-		// Past the port, which refuses wrong lengths itself.
+		// Bypass the adapter, which rejects wrong lengths itself.
 		const header = { type: 'verify-post', proofType, minerId: miner, randomness, proofLen: proof.length };
 		const { header: answer } = await child.request(header, encodeSectorList(sectors, proof));
 		assert.deepEqual([answer['type'], answer['ok']], ['verified', false], what);

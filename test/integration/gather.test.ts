@@ -1,4 +1,4 @@
-/** Gathering over real libp2p connections and the real worker: real sectors, a liar and a dying peer among the holders. */
+/** Gathers real sectors over libp2p while one holder serves corrupt proofs and another crashes. */
 import assert from 'node:assert/strict';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -52,7 +52,7 @@ async function proofOf(source: NativeVanillaSource, sector: (typeof manifest)[0]
 	return assert.fail('nothing was opened');
 }
 
-/** Serves one sector with a changed hash in its path: a liar that passes every test but the hashing. */
+/** Corrupts one hash in a Merkle path, which only hashing can detect. */
 function forge(node: TestNode, proof: Uint8Array): void {
 	const forged = new Uint8Array(proof);
 	// The low byte of a sibling in the middle of the proof: still a field element.
@@ -64,7 +64,7 @@ function forge(node: TestNode, proof: Uint8Array): void {
 	});
 }
 
-/** Sends a part of a sector and is gone, as a killed process is. */
+/** Sends part of a proof and disconnects, like a killed process. */
 function die(node: TestNode, proof: Uint8Array): void {
 	node.streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, _request, writer) => {
 		const [head, body] = encodeVanillaRecord({ sector: one.number, proof });
@@ -73,7 +73,7 @@ function die(node: TestNode, proof: Uint8Array): void {
 	});
 }
 
-test('a liar and a dying peer cost time only: the others deliver, and the proof verifies', async (t) => {
+test('other holders replace a corrupt holder and a crashed one, and the proof verifies', async (t) => {
 	const nodes = await Promise.all([1, 2, 3, 4, 5].map((seed) => createNode(seed, { dht: false })));
 	t.after(() => stopAll(nodes));
 	const [prover, first, second, liar, dying] = nodes as [TestNode, TestNode, TestNode, TestNode, TestNode];
@@ -102,7 +102,7 @@ test('a liar and a dying peer cost time only: the others deliver, and the proof 
 	die(dying, await proofOf(sources[1] as NativeVanillaSource, one));
 	await connectAll(nodes);
 
-	// The manifest travels too: a liar about it is passed over.
+	// The manifest is fetched too, and a corrupt copy is ignored.
 	const held = new ManifestStore(new MemoryStore());
 	await held.put(manifest);
 	new ManifestExchange(
@@ -170,7 +170,7 @@ test('a liar and a dying peer cost time only: the others deliver, and the proof 
 	assert.deepEqual(await verifier.verifyPost(statement, proof), { ok: true });
 });
 
-test('a slow reader stops the sender again and again, and gets every sector', async (t) => {
+test('a slow reader applies backpressure and receives every sector', async (t) => {
 	const nodes = await Promise.all([1, 2].map((seed) => createNode(seed, { dht: false })));
 	t.after(() => stopAll(nodes));
 	const [reader, sender] = nodes as [TestNode, TestNode];

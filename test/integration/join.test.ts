@@ -40,7 +40,7 @@ async function status(home: string): Promise<StatusReport> {
 	return (await response.json()) as StatusReport;
 }
 
-/** Makes the home of one more machine, starts its node, and has the operator's home name it. */
+/** Creates another home, starts its node and adds it to the roster. */
 async function joined(home: string, operatorHome: string, name: string): Promise<ChildProcess> {
 	const invite = `${home}.json`;
 	await succeeds('roster', 'invite', '--home', operatorHome, '--out', invite);
@@ -51,7 +51,7 @@ async function joined(home: string, operatorHome: string, name: string): Promise
 	return node;
 }
 
-test('a machine joins by invitation while it waits, is named, is expelled, and both nodes end in order', async () => {
+test('an invited node waits, is added and is removed, and both nodes shut down gracefully', async () => {
 	const [first, second, invite] = [join(root, 'first'), join(root, 'second'), join(root, 'invite.json')];
 	await found(first, '--name', 'op');
 	await configured(first);
@@ -103,7 +103,7 @@ test('a machine joins by invitation while it waits, is named, is expelled, and b
 	}
 });
 
-test("when the operator's machine is lost, its key goes on from the home of a member, and from no other", async () => {
+test("a restored operator key works only from a member's home", async () => {
 	const [lost, member, next] = [join(root, 'lost'), join(root, 'member'), join(root, 'next')];
 	await found(lost, '--name', 'op');
 	await configured(lost);
@@ -131,7 +131,7 @@ test("when the operator's machine is lost, its key goes on from the home of a me
 	assert.equal((await status(next)).members, 1);
 });
 
-test('a second process with the key of another gives way', async () => {
+test('a second process with the same identity exits', async () => {
 	const [original, copy] = [join(root, 'original'), join(root, 'copy')];
 	await found(original);
 	await configured(original);
@@ -144,7 +144,7 @@ test('a second process with the key of another gives way', async () => {
 	await until('the other one has noticed, too', () => first.told().includes('mesh-cloned'));
 });
 
-test('a mesh gets another miner, another sender and another network while it runs', async () => {
+test('a running mesh can add a miner and change its sender and network', async () => {
 	const [first, second] = [join(root, 'op-3'), join(root, 'p-3')];
 	const [sender, next] = ['f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq', 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq'];
 	const spare = secpAddress(new Uint8Array(65));

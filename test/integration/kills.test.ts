@@ -7,7 +7,7 @@ import { killRun } from '../support/kill-run.ts';
 
 const KILLS = 24;
 
-test('a node killed around its writes says no sequence twice, and loses no result and no message', async (t) => {
+test('a node killed around its writes reuses no sequence number and loses no result or message', async (t) => {
 	const root = await mkdtemp(join(tmpdir(), 'poster-kills-'));
 	t.after(() => rm(root, { recursive: true, force: true }));
 	const { kills, ...found } = await killRun(root, KILLS, 1);

@@ -96,7 +96,7 @@ test('a stream that is not closed after its request is reset', async () => {
 	});
 });
 
-test('random bytes to the ping protocol and to the identify protocol hurt nobody', async () => {
+test('random bytes on the ping and identify protocols do no harm', async () => {
 	await underAttack(async (_, hostile) => {
 		for (const protocol of ['/ipfs/ping/1.0.0', '/ipfs/id/1.0.0']) await hostile.send(protocol, randomBytes(4096));
 	});

@@ -1,6 +1,6 @@
 /**
- * A proof that loses its worker to another one's end, from the device to what the core hears: its wait is nobody's fault,
- * its second attempt is judged like a first one, and nothing of the first is told or learned.
+ * A proof can lose its shared worker when another job ends. The wait must not count as a hang, and the first attempt
+ * must not affect progress or time estimates.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -22,7 +22,7 @@ import { memoryLog } from '../support/memory-log.ts';
 import { until } from '../support/until.ts';
 import { fakeManifest, workOf } from '../support/work-items.ts';
 
-/** What a healthy proof takes here. */
+/** The duration of a healthy proof. */
 const PHASE_MS = { read: 1_000, circuit: 5_000, synthesis: 60_000, prove: 110_000 };
 const WHOLE_MS = 176_000;
 const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: PHASE_MS, device: 'a GPU', engine: 'own' };
@@ -37,7 +37,7 @@ interface Attempt extends PromiseWithResolvers<ProofOutput> {
 	readonly heard: (phase: ProofPhase) => void;
 }
 
-/** A slot of the worker: its attempts, each of which a test ends. */
+/** A slot whose attempts the test completes. */
 class WorkerSlot implements ProverSlot {
 	readonly name: string;
 	readonly attempts: Attempt[] = [];
@@ -94,7 +94,7 @@ async function setUp() {
 	};
 	const failures = (): string[] =>
 		events.flatMap((event) => (event.type === 'prove-failed' ? [`${event.slot} ${event.code}`] : []));
-	/** Goes through the phases, each as long as ever. */
+	/** Runs each phase for its usual duration. */
 	const run = ({ heard }: Attempt, phases: readonly (keyof typeof PHASE_MS)[]): void => {
 		for (const phase of phases) {
 			heard({ phase, state: 'start', engine: 'own' });
@@ -107,7 +107,7 @@ async function setUp() {
 
 const ALL = ['read', 'circuit', 'synthesis', 'prove'] as const;
 
-test('who waits for its worker does not hang, and neither attempt nor wait is part of what its proof took', async () => {
+test('waiting for a worker is not a hang, and the proof time excludes the wait and the lost attempt', async () => {
 	const { clock, first, spare, proofTimes, events, work, other, prove, failures, run } = await setUp();
 	const runs = [prove(work, FIRST), prove(other, SPARE)];
 	const [one, two] = [await first.attempt(1), await spare.attempt(1)];
@@ -121,7 +121,7 @@ test('who waits for its worker does not hang, and neither attempt nor wait is pa
 	assert.deepEqual([failures(), spare.attempts.length], [[], 1], 'it waits for one that is well');
 	again.resolve(MADE);
 	const last = await spare.attempt(2);
-	// Its process starts again.
+	// The worker restarts.
 	clock.advance(limits.hedgeLeastMs);
 	run(last, ALL);
 	last.resolve(MADE);
@@ -131,7 +131,7 @@ test('who waits for its worker does not hang, and neither attempt nor wait is pa
 	for (const slot of [FIRST, SPARE]) assert.equal(proofTimes.whole(slot, work.proofType)?.p95Ms, WHOLE_MS);
 });
 
-test('a second attempt that hangs is given up, and its progress is its own', async () => {
+test('a second attempt reports its own progress and is cancelled if it hangs', async () => {
 	const { clock, spare, events, work, prove, failures, run } = await setUp();
 	const ended = prove(work, SPARE);
 	const lost = await spare.attempt(1);

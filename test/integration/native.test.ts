@@ -1,4 +1,4 @@
-/** The ports over the real worker: real sectors, real proofs, and what becomes of a worker that is killed. */
+/** Tests the ports on the real worker with real sectors and proofs, including worker crashes. */
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -49,7 +49,7 @@ async function openSlot() {
 	return { child, slot: new NativeProverSlot('cpu-0', child, systemClock) };
 }
 
-/** Opens and spools the sectors of `request`. */
+/** Generates and spools the vanilla proofs for `request`. */
 async function gathered(): Promise<ProofJob> {
 	const source = await openSource();
 	const checker = await openChecker();
@@ -78,7 +78,7 @@ vanillaCompliance('native', async () => ({
 	path: spoolPath(),
 }));
 
-test('a slot is measured with a sample, which verifies; no sample of a type that does not exist', async (t) => {
+test('a benchmark sample verifies, and an unknown proof type has no sample', async (t) => {
 	const { slot } = await openSlot();
 	const verifier = await openVerifier();
 	t.after(() => Promise.all([slot.close(), verifier.close()]));
@@ -99,7 +99,7 @@ verifierCompliance('native', async () => ({
 	signatures: [secpSigned(message), blsSigned(message)],
 }));
 
-test('a worker without the key says so, it does not say no', async (t) => {
+test('a missing verifying key is an error, not an invalid proof', async (t) => {
 	const empty = join(root, 'no-params');
 	await cp(params, empty, { recursive: true, filter: (path) => !path.endsWith('.vk') && !path.endsWith('.params') });
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', empty, '--test-params'));
@@ -107,7 +107,7 @@ test('a worker without the key says so, it does not say no', async (t) => {
 	await assert.rejects(verifier.verifyPost(request, made), { code: 'verifier-no-key' });
 });
 
-test('a test key counts only where the operator says so', async (t) => {
+test('test keys are used only when configured', async (t) => {
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', params));
 	t.after(() => verifier.close());
 	await assert.rejects(verifier.verifyPost(request, made), { code: 'verifier-no-key' });
@@ -150,7 +150,7 @@ test('closing in the middle of a proof leaves no process', async () => {
 	assert.throws(() => process.kill(pid, 0), { code: 'ESRCH' });
 });
 
-test('a checker killed in a session loses the session, keeps the spool, and takes it up again', async (t) => {
+test('a killed checker loses its session and resumes from the spool', async (t) => {
 	const child = await nativeChild('check');
 	const checker = new NativeChecker(child, systemClock);
 	t.after(() => checker.close());
@@ -232,8 +232,8 @@ for (const paused of process.platform === 'linux' ? [false, true] : [false]) {
 	});
 }
 
-test('a disk without room is told as such, and the checker lives on', async (t) => {
-	// A bound on file sizes is the portable way to a write that fails.
+test('the checker reports a full disk and keeps running', async (t) => {
+	// A file size limit is a portable way to make writes fail.
 	const shell = ['/bin/sh', '-c', 'trap "" XFSZ; ulimit -f 4; exec "$0" check', await ensureNative()] as const;
 	const child = new NativeChild(
 		{ clock: systemClock, log: memoryLog() },

@@ -70,7 +70,7 @@ test('auto uses the own engine after a self-test or with low memory, and falls b
 	);
 });
 
-test('a self-test that cannot be made says why', async (t) => {
+test('a self-test that cannot run reports the reason', async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-self-test-'));
 	t.after(() => rm(folder, { recursive: true, force: true }));
 	const command = [await ensureNative()];

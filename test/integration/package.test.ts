@@ -37,7 +37,7 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	assert.equal(mode & 0o111, 0o111, 'a command that is a link into the clone runs after a build, too');
 	await run('tar', ['xzf', packed.filename], { cwd: folder });
 	const root = join(folder, 'package');
-	// What `npm install` would bring, without asking a registry for it.
+	// Provide the dependencies without contacting a registry.
 	await symlink(join(repository, 'node_modules'), join(root, 'node_modules'));
 	const cli = async (...args: string[]): Promise<string> =>
 		(await run(process.execPath, [join(root, 'dist/cli/main.js'), ...args])).stdout;
@@ -48,7 +48,7 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	const roster = JSON.parse(await cli('roster', 'show', '--home', home, '--json')) as { version: number };
 	assert.equal(roster.version, 1);
 
-	// Without cargo: the packed sources are those of the repository, byte for byte, or its worker would not do.
+	// The cached worker matches only if the packed sources are identical to the repository's, so cargo is not needed.
 	await ensureNative();
 	await mkdir(join(folder, 'sectors'));
 	const proofs = `[proofs]\ntest_parameters = ${JSON.stringify(await ensureParams())}\n`;

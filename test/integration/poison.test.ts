@@ -1,4 +1,4 @@
-/** A core with a bug that something from outside meets: the node ends on it, and a later start goes on without it. */
+/** When an input triggers a core bug, the node exits, and a later run quarantines that input. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -32,7 +32,7 @@ import { until } from '../support/until.ts';
 const good = itemOf(0);
 const poison = itemOf(1, { deadline: 4 as WorkItem['deadline'] });
 
-/** A rule of this core, which runs in ticks, fails when `isPoisoned` says so. */
+/** A core that throws on ticks while `isPoisoned` is true. */
 function coreWith(isPoisoned: (state: State) => boolean): Core {
 	return {
 		createState,
@@ -53,7 +53,9 @@ interface Life {
 	readonly end: () => Promise<readonly string[]>;
 }
 
-/** One run of a process: real store, real loop, a core with a bug. `inputs` come to each run anew, as peers bring them. */
+/**
+ * One run with a real store, a real loop and a buggy core. Each run receives `inputs` again, as it would from peers.
+ */
 async function live(
 	t: TestContext,
 	folder: string,
@@ -99,7 +101,7 @@ async function live(
 	return { state, effects, aside, steps: () => steps, died: () => died, end };
 }
 
-/** Runs processes until one lives on; how many died before it. */
+/** Restarts until a run survives. Returns the number of crashes. */
 async function livesUntilOneStays(run: () => Promise<Life>): Promise<{ readonly deaths: number; readonly life: Life }> {
 	for (let deaths = 0; deaths < 10; deaths++) {
 		const life = await run();
@@ -116,7 +118,7 @@ async function scratch(t: TestContext): Promise<string> {
 	return folder;
 }
 
-test('a stored statement on which a rule fails at every tick is set aside, with an alarm, and not taken again', async (t) => {
+test('a stored statement that crashes every tick is set aside, raises an alarm and stays ignored', async (t) => {
 	const folder = await scratch(t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
@@ -171,7 +173,7 @@ test('a stored entry that cannot be read is set aside at once', async (t) => {
 	await life.end();
 });
 
-test('the numbers of a node are never set aside: without them it would say two things under one number', async (t) => {
+test('incarnation and sequence numbers are never set aside, so that none is reused', async (t) => {
 	const folder = await scratch(t);
 	const { config } = new ClaimBench().state;
 	const store = await openStore(join(folder, 'store'), config.self);
@@ -180,7 +182,7 @@ test('the numbers of a node are never set aside: without them it would say two t
 	await assert.rejects(live(t, folder, config, { createState, step }), /stored entry q cannot be read/);
 });
 
-test('a statement on which a rule fails later is found among others and kept away', async (t) => {
+test('a statement that causes a delayed crash is isolated and quarantined', async (t) => {
 	const folder = await scratch(t);
 	const bench = new ClaimBench({ others: 4 });
 	const { config } = bench.state;
@@ -203,7 +205,7 @@ test('a statement on which a rule fails later is found among others and kept awa
 	await life.end();
 });
 
-test('a failure that nothing explains does not last: what others signed goes first, then all but the numbers', async (t) => {
+test("unexplained crashes set aside peers' statements, then everything but incarnation and sequence", async (t) => {
 	const folder = await scratch(t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
@@ -211,7 +213,7 @@ test('a failure that nothing explains does not last: what others signed goes fir
 	const store = await openStore(join(folder, 'store'), config.self);
 	await store.write([...bench.disk].map(([key, value]) => ({ type: 'put', key, value })));
 	await store.close();
-	// Only after some time, so that no trial meets it.
+	// Crash after a delay, so that safe mode cannot blame an input.
 	let ticks = 0;
 	const core: Core = {
 		createState: (given, entries) => {
@@ -233,7 +235,7 @@ test('a failure that nothing explains does not last: what others signed goes fir
 	);
 });
 
-test('failures that their inputs explain take nothing from the store, however many they are', async (t) => {
+test('crashes attributed to inputs never remove store entries', async (t) => {
 	const folder = await scratch(t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
@@ -248,7 +250,7 @@ test('failures that their inputs explain take nothing from the store, however ma
 	assert.ok(state.partitions.has(good.id));
 });
 
-test('own results that were set aside stay when more is set aside, what others signed goes', async (t) => {
+test("setting more entries aside keeps earlier local results and drops peers' statements", async (t) => {
 	const folder = await scratch(t);
 	const bench = new ClaimBench({ others: 1 });
 	bench.announce(good);
@@ -272,7 +274,7 @@ test('own results that were set aside stay when more is set aside, what others s
 	assert.deepEqual(await store.get(`x/r/${good.id}`), own);
 });
 
-test('a whole node starts with a store in which an entry is damaged, says so in its status, and starts again', async (t) => {
+test('a node with a damaged store entry starts, reports it in its status and can restart', async (t) => {
 	const home = join(await scratch(t), 'home');
 	await found(home);
 	await configured(home);

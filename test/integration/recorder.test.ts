@@ -41,11 +41,11 @@ async function connected(home: string): Promise<number> {
 
 interface Heard {
 	readonly statements: readonly EventOf<'statement'>[];
-	/** How often the peer connected and then told by a record what it truly holds. */
+	/** How often the peer connected and then sent a heartbeat with its current leases. */
 	readonly spoken: number;
 }
 
-/** What a node heard of a peer, by its own recording. */
+/** Reads a node's recording for events about a peer. */
 async function heardOf(home: string, peer: NodeId): Promise<Heard> {
 	const statements: EventOf<'statement'>[] = [];
 	let spoken = 0;
@@ -66,7 +66,7 @@ async function heardOf(home: string, peer: NodeId): Promise<Heard> {
 	return { statements, spoken };
 }
 
-/** Steps on the disk by segment, the oldest first; a kill takes those of the last moment. */
+/** Recorded steps per segment, oldest first. A kill loses the most recent steps. */
 async function recordedSteps(home: string): Promise<number[]> {
 	const counts: number[] = [];
 	for (const file of await findRecordings(homePaths(home).recorder)) {
@@ -80,7 +80,7 @@ async function recordedSteps(home: string): Promise<number[]> {
 	return counts;
 }
 
-test('a node that is killed can be replayed, speaks at once when it is back, and repeats no sequence', async () => {
+test('a killed node can be replayed, publishes immediately on restart and reuses no sequence number', async () => {
 	const [first, second, invite] = [join(root, 'first'), join(root, 'second'), join(root, 'invite.json')];
 	await found(first, '--name', 'op');
 	await configured(first, 'announce = []\n');

@@ -1,4 +1,4 @@
-/** A node finds its mesh again after a restart although nobody answers any more at the addresses it was given. */
+/** A restarted node rejoins its mesh even if every bootstrap address is dead. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -38,7 +38,7 @@ test('after a restart a node finds members by their remembered addresses when ev
 
 		const restarted = await createNode(3, { ...forgetful, addressFile: addressFile(path) });
 		living.push(restarted);
-		// The friend must not be the one that dials: it has no way to know where the node listens now.
+		// The peer cannot dial first, because it does not know the node's new address.
 		friend.mesh.setMembers(unlisted(friend, restarted));
 		await restarted.start();
 		restarted.mesh.setMembers(unlisted(hub, friend, restarted));
@@ -48,7 +48,7 @@ test('after a restart a node finds members by their remembered addresses when ev
 	}
 });
 
-test('only connected members are remembered, so many addresses of each, and who left the roster is forgotten', async () => {
+test('saves a bounded number of addresses per connected member, and drops removed members', async () => {
 	const path = join(root, 'bounded.txt');
 	const gone = await idOf(9);
 	await writeFile(path, `/ip4/192.0.2.9/tcp/1/p2p/${gone}\nno address at all\n`);
@@ -69,7 +69,7 @@ test('only connected members are remembered, so many addresses of each, and who 
 	}
 });
 
-test('a file that cannot be read or written stops no node', async () => {
+test('an unreadable or unwritable address file does not stop the node', async () => {
 	const node = await createNode(1, { addressFile: addressFile(root) });
 	try {
 		await node.start();

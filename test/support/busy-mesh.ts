@@ -1,6 +1,6 @@
 /**
- * What one prover of a large mesh hears: the partitions of one deadline from two chain nodes, their manifests, records of
- * all members with leases, results. Its own effects are not answered.
+ * The events that one prover receives in a large mesh: announcements, manifests, heartbeats and results. Its effects
+ * get no response.
  */
 import { secpAddress } from '../../src/codec/address.ts';
 import { sealEnvelope } from '../../src/codec/envelope.ts';
@@ -66,7 +66,7 @@ export class BusyMesh {
 		this.items = Array.from({ length: partitions }, (_, i) => workItem(NETWORK, DUE_CHALLENGE, dueAt(i)));
 	}
 
-	/** Everything until all partitions are known, held and worked on, every third of them proven. */
+	/** Events up to the point where every partition is leased and a third of them are proven. */
 	*beginning(): Generator<TimedEvent> {
 		yield this.#at(250, { type: 'tick' });
 		for (const { id } of this.#peers.slice(0, -1)) yield this.#at(1, { type: 'connected', peer: id });
@@ -88,7 +88,7 @@ export class BusyMesh {
 		for (const [i, item] of this.items.entries()) if (i % 3 === 0) yield* this.result(item, i);
 	}
 
-	/** `seconds` of ordinary life: ticks, a record of each member every 3 s, now and then a result. */
+	/** Steady-state events: ticks, a heartbeat per member every 3 s, and occasional results. */
 	*life(seconds: number): Generator<TimedEvent> {
 		const others = this.#peers.slice(0, -1);
 		const tickEvery = limits.tickMs;

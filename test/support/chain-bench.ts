@@ -24,7 +24,7 @@ type Enqueue = (event: Event) => void;
 
 export type ChainBench = Awaited<ReturnType<typeof startChain>>;
 
-/** One miner, whose worker sends for it. */
+/** One miner whose sender is its worker address. */
 export async function startChain(miner: GenesisMiner, options: Pick<DevnetOptions, 'policy' | 'startEpoch'> = {}) {
 	const ports = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics(), verifier: new TagVerifier() };
 	const devnet = await startDevnet({ ...options, miners: [miner], running: false }, ports);

@@ -81,7 +81,7 @@ export class ClaimBench extends CoreBench {
 		throw new Error('no item has this rank');
 	}
 
-	/** Lets time pass until the decision is made; how long that took, or null after `mostMs`. */
+	/** Advances time until the decision is made. Returns the elapsed time, or null after `mostMs`. */
 	msUntil(name: Decision['name'], mostMs: number, each: () => void = () => {}): number | null {
 		const since = this.now;
 		while (this.now - since < mostMs) {

@@ -1,4 +1,4 @@
-/** Processes that a process has started, by what the kernel of Linux says. */
+/** Lists a process's descendants from /proc. */
 import { readdir, readFile } from 'node:fs/promises';
 
 /** Children, their children and so on. */

@@ -47,7 +47,7 @@ export const SHORT_POLICY: Policy = {
 	faultDeclarationCutoff: 7,
 	disputeWindow: 40,
 };
-/** The deadline 0 of the first whole period opens here. */
+/** The open epoch of deadline 0 in the first full proving period. */
 export const FIRST_OPEN = 20;
 const SEED = 'bench';
 

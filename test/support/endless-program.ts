@@ -1,12 +1,12 @@
-/** A program in the place of a real one that starts another one and then never ends, as a compiler does for minutes. */
+/** A fake long-running build: it spawns a child and never exits. */
 import { chmod, mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 export interface EndlessProgram {
-	/** Folder that holds it alone. */
+	/** A directory that contains only this program. */
 	readonly bin: string;
 	readonly path: string;
-	/** Its own pid and that of what it started; none before it runs. */
+	/** The pids of the program and its child. Empty until it runs. */
 	pids(): Promise<readonly number[]>;
 }
 

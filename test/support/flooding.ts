@@ -1,4 +1,4 @@
-/** How a hostile member sends as much as its transport takes, until its connection is cut. */
+/** Helpers that flood a connection until it is closed. */
 import type { HostilePeer } from '../fakes/hostile-peer.ts';
 import { until } from './until.ts';
 
@@ -13,7 +13,7 @@ export async function pour(hostile: HostilePeer, protocol: string, piece: () => 
 	}
 }
 
-/** Below the streams. */
+/** Floods the raw connection, bypassing the stream muxer. */
 export async function pourBelow(hostile: HostilePeer, piece: Uint8Array): Promise<void> {
 	while (isOpen(hostile)) {
 		hostile.sendBelowStreams(piece);
@@ -21,7 +21,7 @@ export async function pourBelow(hostile: HostilePeer, piece: Uint8Array): Promis
 	}
 }
 
-/** Calls `act` until the connection is cut; that makes the last one fail. */
+/** Repeats `act` until the connection closes. The last call is expected to fail. */
 export async function repeat(hostile: HostilePeer, act: () => Promise<unknown>): Promise<void> {
 	while (isOpen(hostile)) await act().catch(() => immediately());
 }

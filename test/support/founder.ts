@@ -7,7 +7,7 @@ import { cli } from './cli.ts';
 /** An arbitrary key address that never signs. */
 export const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 
-/** Runs a command that has to succeed; resolves to what it printed. */
+/** Runs a command, asserts success and returns its output. */
 export async function succeeds(...args: readonly string[]): Promise<string> {
 	const { code, stdout, stderr } = await cli(...args);
 	assert.equal(code, 0, `${args.join(' ')}: ${stdout} ${stderr}`);

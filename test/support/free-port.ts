@@ -1,8 +1,7 @@
-/** A port for what must be told its own address before it listens. */
+/** Finds a port for a server that must know its address before it listens. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 
-/** One that nobody listens at now. */
 export async function freePort(): Promise<number> {
 	const server = createServer();
 	server.listen(0, '127.0.0.1');

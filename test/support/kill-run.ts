@@ -1,6 +1,6 @@
 /**
- * Kills a node around its writes, life after life on one store, and checks what recovery promises: no (incarnation,
- * sequence) says two things, what was told or sent is still known, no nonce and no partition gets a second message.
+ * Repeatedly kills a node around its writes and restarts it on the same store. Checks that no (incarnation, sequence)
+ * is reused, that everything published is still stored, and that no nonce or partition gets a second message.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -10,12 +10,12 @@ import { createInterface } from 'node:readline';
 import { DEATHS, type Death, PARTITIONS, type Said } from './mortal-node.ts';
 
 const PROGRAM = join(import.meta.dirname, 'mortal-node.ts');
-/** Few batches a life, so that a store lives through many deaths before its work is done. */
+/** Keep runs short, so that each store sees many kills before its work is done. */
 const BATCHES = 6;
 
 export interface KillReport {
 	readonly kills: Readonly<Record<Death, number>>;
-	/** Stores that were worked on to the end. */
+	/** Stores whose work was completed. */
 	readonly stores: number;
 	/** Results, messages and statements that left a node. */
 	readonly results: number;
@@ -28,7 +28,7 @@ interface Kill {
 	readonly death: Death;
 }
 
-/** Each promise that does not hold fails an assertion, which names life, batch and death. */
+/** A violated invariant fails an assertion that names the run, batch and kill point. */
 export async function killRun(folder: string, kills: number, seed: number): Promise<KillReport> {
 	const counts = Object.fromEntries(DEATHS.map((death) => [death, 0])) as Record<Death, number>;
 	const sums = { stores: 0, results: 0, messages: 0, statements: 0 };
@@ -52,7 +52,7 @@ export async function killRun(folder: string, kills: number, seed: number): Prom
 	return { kills: counts, ...sums };
 }
 
-/** Ends by its own hand, or when it is done. */
+/** Runs the node until it kills itself or finishes. */
 async function live(
 	folder: string,
 	kill: Kill | null,
@@ -65,7 +65,7 @@ async function live(
 	for await (const line of createInterface({ input: child.stdout })) {
 		const one = JSON.parse(line) as Said;
 		said.push(one);
-		// It would tick on: everything that it had to do was said.
+		// The node has finished its work but would keep ticking.
 		if (one.type === 'done') done = child.kill('SIGKILL');
 	}
 	const [code, signal] = await exit;
@@ -110,9 +110,9 @@ class Promises {
 		}
 	}
 
-	/** Of a store whose work is done. */
+	/** Checks a store whose work is done. */
 	end(): Pick<KillReport, 'results' | 'messages' | 'statements'> {
-		// A result that was stored and not told any more is found by sync; a message has to be sent.
+		// Peers can fetch an unpublished result through sync, but a stored message must be pushed.
 		assert.equal(this.#messages.size, PARTITIONS, 'every partition has one message');
 		return { results: this.#results.size, messages: this.#messages.size, statements: this.#statements.size };
 	}

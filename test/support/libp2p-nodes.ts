@@ -1,4 +1,4 @@
-/** Real nodes on loopback for tests: keys from seeds, what their handlers heard, closed together. */
+/** Real libp2p nodes on loopback, with seeded keys and recording handlers. */
 import { generateKeyPairFromSeed, privateKeyToProtobuf } from '@libp2p/crypto/keys';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
 import type { Libp2pMeshOptions, Libp2pMeshParts } from '../../src/adapters/libp2p/create-mesh.ts';
@@ -26,7 +26,7 @@ export interface TestNode extends Libp2pMeshParts {
 	readonly disconnected: { readonly peer: NodeId; readonly cause: DisconnectCause }[];
 	readonly cloned: PosterError[];
 	verdict: GossipVerdict;
-	/** Starts with handlers that keep what they are told. */
+	/** Starts the node with handlers that record their calls. */
 	start(): Promise<void>;
 }
 
@@ -103,7 +103,7 @@ export async function stopAll(nodes: readonly TestNode[]): Promise<void> {
 	await Promise.all(nodes.map((node) => node.stop()));
 }
 
-/** Starts all and waits until everybody is connected with everybody. */
+/** Starts the nodes and waits for a full mesh. */
 export async function connectAll(nodes: readonly TestNode[]): Promise<void> {
 	await Promise.all(nodes.map((node) => node.start()));
 	const members = nodes.map(({ id, mesh }) => ({ id, addresses: mesh.addresses() }));

@@ -1,4 +1,4 @@
-/** A process that starts one proof, tells the worker's process id when it runs, and waits for its own end. */
+/** A process that starts one proof, prints the worker's pid and waits to be killed. */
 import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';
 import { nativeChild } from './native-fixtures.ts';
@@ -9,7 +9,7 @@ export interface LoneJob {
 	readonly params: string;
 	readonly path: string;
 	readonly statement: ProofJob['statement'];
-	/** The worker stands still when its process id is told. */
+	/** Pause the worker before printing its pid. */
 	readonly paused: boolean;
 }
 

@@ -1,12 +1,12 @@
 /**
- * Replays recorded requests against an embedded chain in the same situation and compares answers: everything but what
- * must differ (hashes, signatures, gas, balances, the other actors of the recorded network) has to be equal.
+ * Replays recorded Lotus requests against the embedded chain. Responses must match, except for network-specific values:
+ * hashes, signatures, gas, balances and unrelated actors.
  */
 import assert from 'node:assert/strict';
 import type { Devnet } from '../../src/devnet/devnet.ts';
 import { type Recording, recording } from '../vectors/lotus-rpc.ts';
 
-/** Values that differ between two networks: of these fields only the kind of value is compared. */
+/** Network-specific fields. Only their types are compared. */
 const NETWORK_FIELDS: ReadonlySet<string> = new Set([
 	...['/', 'VRFProof', 'Data', 'ParentWeight', 'ParentBaseFee', 'Timestamp', 'Round', 'Miner', 'WinCount'],
 	...['GasUsed', 'GasLimit', 'GasFeeCap', 'GasPremium', 'Balance', 'Version', 'Agent', 'BlockDelay'],
@@ -15,32 +15,32 @@ const NETWORK_FIELDS: ReadonlySet<string> = new Set([
 ]);
 /** Fields that the embedded chain leaves empty, as docs/devnet.md says. */
 const EMPTY_FIELDS: ReadonlySet<string> = new Set(['PeerId', 'ExecutionTrace', 'ActiveSyncs', 'BeaconEntries']);
-/** Methods whose whole answer is a value of the network. */
+/** Methods whose entire result is network-specific. */
 const NETWORK_METHODS =
 	/Randomness|WalletBalance|AvailableBalance|AuthNew|StateMinerSectors|StateMinerActiveSectors|StateSectorGetInfo/;
 
 export interface ReplayOptions {
 	/** Parameters instead of the recorded ones. */
 	readonly params?: readonly unknown[];
-	/** Compares only the beginning of an error text: what follows are words of the proving library. */
+	/** Compares only the start of an error message, because the rest comes from rust-fil-proofs. */
 	readonly textUpTo?: string;
 }
 
 export class Replay {
 	readonly devnet: Devnet;
-	/** Recorded text -> the one that stands for it here: addresses, CIDs, tokens. */
+	/** Maps recorded addresses, CIDs and tokens to their local equivalents. */
 	readonly #names = new Map<string, string>();
 
 	constructor(devnet: Devnet) {
 		this.devnet = devnet;
 	}
 
-	/** From now on the recorded text means this one. */
+	/** Maps a recorded value to a local one. */
 	name(recorded: string, ours: string): void {
 		this.#names.set(recorded, ours);
 	}
 
-	/** The tipset key of a recorded answer or parameter means the head that is now. */
+	/** Maps a recorded tipset key to the current head. */
 	nameHead(recordedCid: string): void {
 		this.name(recordedCid, this.devnet.node.chain.head.cid);
 	}
@@ -71,7 +71,7 @@ export class Replay {
 		return ours.result;
 	}
 
-	/** As `compare`, for a message that gets into the pool: its CID stands for the recorded one. */
+	/** Like `compare`, and maps the recorded message's CID to that of the pushed message. */
 	async comparePush(number: string, options: ReplayOptions = {}): Promise<string> {
 		const result = await this.compare(number, options);
 		const ours = cidOf(result);
@@ -105,7 +105,7 @@ export class Replay {
 	}
 }
 
-/** The recorded result, for what a test takes over from it. */
+/** Returns the recorded result. */
 export function recordedResult<T>(number: string): T {
 	const { response } = recording(number);
 	assert.ok(response?.result !== undefined, `${number} has a result`);
@@ -122,7 +122,7 @@ function cidOf(result: unknown): string {
 	return CID?.['/'] ?? bare ?? assert.fail('the answer names no message');
 }
 
-/** Values of the network are replaced by their kind. */
+/** Replaces network-specific values with their types. */
 function maskNetwork(value: unknown, field = ''): unknown {
 	if (EMPTY_FIELDS.has(field)) return '(empty here)';
 	if (NETWORK_FIELDS.has(field)) return kinds(value);
@@ -131,7 +131,7 @@ function maskNetwork(value: unknown, field = ''): unknown {
 	return Object.fromEntries(Object.entries(value).map(([name, entry]) => [name, maskNetwork(entry, name)]));
 }
 
-/** The shape alone. */
+/** Keeps only the structure of a value. */
 function kinds(value: unknown): unknown {
 	if (Array.isArray(value)) return value.map(kinds);
 	if (typeof value === 'object' && value !== null) {

@@ -1,4 +1,4 @@
-/** A clock that stands until it is told to go on: for bounds in time that no wall clock may judge. */
+/** A manually advanced clock, for testing timeouts independently of machine speed. */
 import { monoMs } from '../../src/domain/ids.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
@@ -35,11 +35,11 @@ export class ManualClock implements Clock {
 		return this.#timers.size;
 	}
 
-	/** Runs what is due, in the order of its times; what that starts waits for the next time. */
+	/** Fires due timers in order. Timers that they set wait for the next call. */
 	advance(ms: number): void {
 		this.#nowMs += ms;
 		for (const timer of [...this.#timers].sort((a, b) => a.at - b.at)) {
-			// One before it may have cancelled it.
+			// An earlier callback may have cancelled this timer.
 			if (timer.at <= this.#nowMs && this.#timers.delete(timer)) timer.run();
 		}
 	}

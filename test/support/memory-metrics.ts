@@ -2,7 +2,7 @@
 import type { Metrics } from '../../src/ports/metrics.ts';
 
 export interface MemoryMetrics extends Metrics {
-	/** Counts of a counter over all labels that contain the given ones. */
+	/** Sums a counter over all series that have the given labels. */
 	total(name: string, labels?: Readonly<Record<string, string>>): number;
 }
 

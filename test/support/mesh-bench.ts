@@ -31,7 +31,7 @@ const EPOCH_MS = 800;
 const NETWORK = 'poster-e2e';
 const WINDOW_2KIB = 10;
 const PERIOD_EPOCHS = 48 * 60;
-/** Heads before the first challenge, from which the nodes learn how long an epoch is. */
+/** Epochs before the first challenge. The nodes use them to measure the epoch duration. */
 const LEAD_EPOCHS = 8;
 /** From the challenge to the close of its deadline. */
 const WINDOW_EPOCHS = 80;

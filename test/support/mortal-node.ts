@@ -1,7 +1,7 @@
 /**
- * A process that runs the real loop and core over the real store in the folder given first: all roles of a mesh of one,
- * without its network. It prints what leaves it, at once, and kills itself around the batch given second, in the way
- * given third. Without these it ends when every partition has its message.
+ * Runs the real loop, core and store as a single-node mesh without networking, and prints everything that it sends.
+ * Arguments: the store directory, then optionally the batch and kill point at which it kills itself. Otherwise it exits
+ * once every partition has a message.
  */
 import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
@@ -27,13 +27,13 @@ import { memoryMetrics } from './memory-metrics.ts';
 import { systemClock } from './system-clock.ts';
 
 export const PARTITIONS = 40;
-/** Before the batch is written, while it is, when it is on disk and nothing of it was done, and when one effect was. */
+/** Kill points: before the write, during it, after it, and after the first effect. */
 export const DEATHS = ['before', 'during', 'after', 'amid'] as const;
 export type Death = (typeof DEATHS)[number];
 
-/** A line of what the process prints. */
+/** One line of output. */
 export type Said =
-	/** What the store held when the process began: works with a result, messages that count. */
+	/** The store's contents at startup: proven partitions and valid messages. */
 	| {
 			readonly type: 'recovered';
 			readonly incarnation: number;
@@ -94,13 +94,13 @@ const view: ChainView = {
 			posted: Bitfield.empty,
 		},
 	],
-	// The pool shows nothing: only what this node keeps stops it from signing anew.
+	// The mpool looks empty, so only the store prevents signing twice.
 	sender: { address: SENDER, nonce: 0, pool: [] },
 	baseFee: attoFil(100n),
 };
 
 function say(said: Said): void {
-	// At once into the pipe: what is there has left the process, whenever that dies.
+	// Write synchronously, so that a kill cannot lose the line.
 	writeSync(1, `${JSON.stringify(said)}\n`);
 }
 
@@ -108,11 +108,11 @@ function die(): void {
 	process.kill(process.pid, 'SIGKILL');
 }
 
-/** Counts batches, and ends the process around one of them. */
+/** Counts batches and kills the process at the chosen one. */
 class MortalStore {
 	readonly store: Store;
 	#batches = 0;
-	/** The batch around which to die was written: the next effect is the last. */
+	/** The chosen batch is written, so the next effect is the last. */
 	dying = false;
 
 	constructor(store: Store, lastBatch: number, death: Death) {
@@ -180,7 +180,7 @@ async function main(folder: string, lastBatch: number, death: Death): Promise<vo
 	loop.enqueue({ type: 'chain-view', view });
 }
 
-/** Everything around the core answers at once. */
+/** Completes every effect immediately. */
 class Outside {
 	readonly #state: State;
 	readonly #enqueue: (event: Event) => void;
@@ -260,7 +260,7 @@ class Outside {
 		});
 	}
 
-	/** Another message in each life, so that signing anew shows. */
+	/** Each run signs different bytes, so that a second signature is detected. */
 	#signed({ work, params, nonce, gas }: EffectOf<'sign'>): Event {
 		const message: Message = {
 			version: 0,

@@ -1,7 +1,6 @@
 /**
- * The real worker, test parameters and sealed sectors for tests: made once, kept in a cache that is keyed by the
- * worker's version, never changed by a test (copy what is to be damaged). POSTER_NATIVE names a ready worker,
- * POSTER_TEST_CACHE the cache.
+ * The real worker, test parameters and sealed sectors, cached by worker version. Copy a fixture before modifying it.
+ * POSTER_NATIVE selects a prebuilt worker, and POSTER_TEST_CACHE the cache directory.
  */
 import { execFile } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -36,9 +35,11 @@ export function ensureNative(): Promise<string> {
 	return native;
 }
 
-/** Folder with the test parameters of 2 KiB window proofs; with those of winning proofs in another one (a minute, once). */
+/**
+ * Returns the directory of 2 KiB test parameters. WinningPoSt uses a separate one, which takes a minute to generate.
+ */
 export async function ensureParams(kind: 'window' | 'both' = 'window'): Promise<string> {
-	// The worker itself keeps what exists and lets a second process wait for the first.
+	// The worker skips existing files and serializes concurrent runs.
 	const dir = join(await cacheDir(), kind === 'window' ? 'params' : 'params-both');
 	await run(await ensureNative(), ['params', 'generate-test', '--dir', dir, '--kind', kind]);
 	return dir;
@@ -54,7 +55,7 @@ export async function ensureSectors(miner: number, count: number): Promise<Seale
 		...['seal', '--out', fresh, '--miner', String(miner), '--size', '2KiB'],
 		...['--sectors', `0-${count - 1}`, '--seed', 'poster-test'],
 	]);
-	// Another process may have been first: its sectors are the same, byte for byte.
+	// Another process may have won the race. Its sectors are identical.
 	await rename(fresh, dir).catch(() => rm(fresh, { recursive: true }));
 	const made = await readManifest(dir);
 	if (made === undefined) throw new Error(`no manifest in ${dir}`);
@@ -83,7 +84,7 @@ async function cacheDir(): Promise<string> {
 	return dir;
 }
 
-/** A child of the real worker in a scratch folder of its own. Whoever made it closes it. */
+/** Starts the real worker in its own scratch directory. The caller must close it. */
 export async function nativeChild(mode: 'vanilla' | 'check' | 'prove' | 'verify', ...args: readonly string[]) {
 	const scratch = await mkdtemp(join(tmpdir(), `poster-${mode}-`));
 	return new NativeChild(

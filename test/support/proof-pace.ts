@@ -1,4 +1,4 @@
-/** How fast this machine proves: tests with a real deadline take their time from it, since machines differ severalfold. */
+/** Measures proving speed, so that tests can scale their deadlines to the machine. */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-/** Protobuf by hand, for what a library would not write. */
+/** Minimal protobuf helpers that can also build malformed messages. */
 
 /** A field of wire type 2. */
 export function field(number: number, bytes: Uint8Array): Buffer {
@@ -17,13 +17,13 @@ export function gossipMessage(topic: string, data: Uint8Array): Buffer {
 	return Buffer.concat([field(2, data), field(4, Buffer.from(topic))]);
 }
 
-/** `RPC {publish = 2}` behind its length. */
+/** A length-prefixed `RPC {publish = 2}`. */
 export function gossipFrame(messages: readonly Uint8Array[]): Buffer {
 	const rpc = Buffer.concat(messages.map((message) => field(2, message)));
 	return Buffer.concat([varint(rpc.length), rpc]);
 }
 
-/** Topics that the RPCs in these bytes subscribe to: `RPC {subscriptions = 1 {subscribe = 1, topic = 2}}` behind lengths. */
+/** Returns the topics in length-prefixed `RPC {subscriptions = 1 {subscribe = 1, topic = 2}}` messages. */
 export function topicsOf(bytes: Uint8Array): string[] {
 	const subscriptions = frames(bytes).flatMap((rpc) => fieldsOf(rpc, 1));
 	return [...new Set(subscriptions.flatMap((each) => fieldsOf(each, 2)).map((topic) => Buffer.from(topic).toString()))];
@@ -39,7 +39,7 @@ function frames(bytes: Uint8Array): Uint8Array[] {
 	return found;
 }
 
-/** Contents of the fields of this number; of other wire types than 0 and 2 there are none in an RPC. */
+/** Returns the values of the fields with this number. An RPC uses only wire types 0 and 2. */
 function fieldsOf(bytes: Uint8Array, number: number): Uint8Array[] {
 	const found: Uint8Array[] = [];
 	for (let at = 0; at < bytes.length; ) {

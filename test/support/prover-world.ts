@@ -29,15 +29,15 @@ export interface MinerOptions {
 	readonly miner: ActorId;
 	/** Partitions by the epoch of their challenge. */
 	readonly due: Readonly<Record<number, number>>;
-	/** Sectors of each partition that `near` delivers at once; the others are with `far` alone. */
+	/** Sectors per partition that `near` delivers immediately. Only `far` stores the others. */
 	readonly near: number;
 }
 
 export interface WorldOptions {
 	readonly miners: readonly MinerOptions[];
-	/** Milliseconds between two sectors of `far` in an epoch; 0: all at once; null: it is away. */
+	/** The delay between sectors from `far` in an epoch, in ms. Null means that `far` is offline. */
 	readonly far: (at: number) => number | null;
-	/** Until this epoch `near` refuses its last sectors, `DISK_SECTORS` of them: a disk is gone. */
+	/** Simulates a lost disk: until this epoch, `near` refuses its last `DISK_SECTORS` sectors. */
 	readonly refusesUntil?: number;
 	/** The stream of `far` breaks after each sector. */
 	readonly breaks?: boolean;
@@ -47,7 +47,7 @@ export interface WorldOptions {
 	readonly hangs?: number;
 	/** Adds another prover that never claims. */
 	readonly beside?: boolean;
-	/** Epoch in which the prover begins, if not with the first challenge. */
+	/** The epoch at which the prover starts. Defaults to the first challenge. */
 	readonly from?: number;
 }
 

@@ -1,4 +1,4 @@
-/** A core that is stepped under the flight recorder, in virtual time, and what is left of it afterwards. */
+/** Runs a core under the flight recorder in virtual time, and reads the recording back. */
 import { stat } from 'node:fs/promises';
 import type { Event, Step } from '../../src/core/api.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
@@ -41,14 +41,14 @@ export class RecordedCore {
 	) {
 		this.mesh = mesh;
 		this.state = createState(mesh.config, []);
-		// Closing has its real time: a busy machine may need some of it.
+		// Closing keeps its real timeout, which a busy machine may need.
 		const clock: Clock = { ...hurriedClock, sleep: systemClock.sleep, now: () => this.now as MonoMs };
 		const { log, metrics, state } = this;
 		const files = typeof folder === 'string' ? new SegmentFiles(folder) : folder;
 		this.recorder = new Recorder({ folder: files, clock, log, metrics }, state, who);
 	}
 
-	/** As the loop does it: a rest between runs of events. */
+	/** Like the loop, pauses between batches of events. */
 	async live(events: Iterable<TimedEvent>, decide: (event: Event, now: number) => Step = this.decide): Promise<void> {
 		for (const { event, now } of events) {
 			this.now = now;

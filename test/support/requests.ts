@@ -1,6 +1,6 @@
 /**
- * For each protocol that a node serves, what an honest member sends on a stream of it, as large as it may be: what
- * tests of hostile members start from. A protocol without a row fails those tests.
+ * A maximum-size valid request for each served protocol. Malformed-input tests start from these, and fail if a protocol
+ * has no entry.
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { encodeCbor } from '../../src/codec/cbor.ts';
@@ -29,7 +29,7 @@ export function prefixed(bytes: Uint8Array): Buffer {
 
 const BASE58 = '123456789ABCDEFGHJKLMNPQRSTUVWXYZabcdefghijkmnopqrstuvwxyz';
 
-/** Text in the form of a peer id, ascending with `index`. */
+/** A synthetic peer id that sorts by `index`. */
 function madeUpId(index: number): NodeId {
 	let rest = index;
 	let digits = '';
@@ -43,7 +43,7 @@ function madeUpId(index: number): NodeId {
 const hashOf = (text: string): string => createHash('sha256').update(text).digest('hex');
 const keyOf = (index: number) => challengeKeyOf(index.toString(16).padStart(32, '0'));
 
-/** Of a mesh and a number of deadlines that fill the table. */
+/** Uses the maximum number of members and deadlines. */
 export function largestDigest(): Uint8Array {
 	const hash = hashOf('digest').slice(0, 64);
 	return encodeDigest({
@@ -85,7 +85,7 @@ const dryRun = (): Uint8Array => encodeCbor([nonce++, MINER, 0, null]);
 const kad = (type: number, ...more: readonly Uint8Array[]): Buffer =>
 	prefixed(Buffer.concat([Buffer.of(0x08, type), field(2, randomBytes(34)), ...more]));
 
-/** Everything that is sent on one stream. `null`: whoever opens the stream says nothing. */
+/** The bytes sent on one stream. Null if the dialer sends nothing. */
 const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>> = {
 	'/poster/sync/1': () => framed(largestDigest()),
 	'/poster/sync/2': () => framed(largestDigest()),
@@ -135,7 +135,7 @@ function subscription(): Buffer {
 	return prefixed(field(1, Buffer.concat([Buffer.of(0x08, 1), field(2, Buffer.from('poster/none/1'))])));
 }
 
-/** What is sent on a stream of the protocol. `other`: a further member. Fails for a protocol that has no row. */
+/** Returns the protocol's request, or fails if it has none. `other` is another member. */
 export function requestOf(protocol: string, other: NodeId): Uint8Array | null {
 	const make = REQUESTS[protocol];
 	if (make === undefined) throw new Error(`no row for ${protocol}: say in requests.ts what an honest member sends`);

@@ -1,4 +1,4 @@
-/** How often a property is tried: few times in the suite, `FC_RUNS` times as often in a search. */
+/** The number of runs per property test. `FC_RUNS` multiplies it. */
 const FACTOR = Number(process.env['FC_RUNS'] ?? 1);
 
 export function runs(few: number): number {

@@ -1,6 +1,6 @@
 /**
- * A whole node as `start` composes it, with its store, its loop and its network, that serves every protocol: beside what
- * each node serves, vanilla proofs of zero sectors and dry runs of an embedded chain that stands still.
+ * A complete node that serves every protocol, including vanilla proofs of zero-filled sectors and dry runs on a paused
+ * embedded chain.
  */
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
@@ -17,12 +17,12 @@ import { ZeroSectorSource } from './zero-sectors.ts';
 
 export type ServingNode = Awaited<ReturnType<typeof startServingNode>>;
 
-/** The home's config is that of a bootstrap node. Resolves when it listens; rejects `ended` when it fails later. */
+/** Expects a bootstrap node's config. Resolves once the node listens. A later failure rejects `ended`. */
 export async function startServingNode(home: Home, bootstrap: readonly string[] = []) {
 	const stack = new AsyncDisposableStack();
 	const end = new AbortController();
 	const roster = await loadRoster(home);
-	// What a [winning] section turns on, without the keys that a real one needs.
+	// Serves the WinningPoSt protocol without needing verifying keys.
 	const config = { ...(await loadConfig(home.paths.config)), winning: { perEpoch: 4 } };
 	const options = { home, config, bootstrap, version: 'test', signal: end.signal };
 	const services = await openServices({ ...options, config: { ...config, winning: undefined } }, stack);

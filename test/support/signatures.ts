@@ -1,4 +1,4 @@
-/** Message signatures as the chain makes them, for what verifies them. */
+/** Filecoin message signatures for verifier tests. */
 import { bls12_381 } from '@noble/curves/bls12-381.js';
 import { secp256k1 } from '@noble/curves/secp256k1.js';
 import { blake2b } from '@noble/hashes/blake2.js';

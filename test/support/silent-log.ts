@@ -1,4 +1,4 @@
-/** A log that nobody reads. */
+/** A log that discards its entries. */
 import type { Log } from '../../src/ports/log.ts';
 
 const ignore = (): void => undefined;

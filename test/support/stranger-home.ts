@@ -1,4 +1,4 @@
-/** Homes of strangers: all that an invitation gives, and an identity that the roster does not name. */
+/** Creates homes that have a valid invitation but are not in the roster. */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
@@ -8,7 +8,7 @@ import { writeFileAtomic } from '../../src/node/home/files.ts';
 import { createHome, type Home, readOperatorKey } from '../../src/node/home/home.ts';
 import { loadRoster, saveRoster, signRoster } from '../../src/node/membership/roster-file.ts';
 
-/** Its roster is the first version, which the operator signed for itself alone. */
+/** The home has roster version 1, which lists only the operator. */
 export async function makeStrangerHome(
 	plan: MeshPlan,
 	operatorHome: Home,

@@ -88,7 +88,7 @@ export class SubmitBench extends CoreBench {
 		return { submission, effects: this.give({ type: 'signed', submission }) };
 	}
 
-	/** A record of the prover, with these submissions on its disk. */
+	/** A heartbeat from the prover that lists these submissions as stored. */
 	tell(submissions: readonly Submission[]): readonly Effect[] {
 		const body = idleRecord({ submissions: submissions.map(({ bytes }) => shortHash(bytes)) });
 		return this.hear('p', { kind: 'rec', body }, NOW);

@@ -1,7 +1,6 @@
 /**
- * Real cores that submit to an embedded chain through the reader, submitter and client of a node, epochs mined by hand. Only
- * here do the core's rules for messages meet the chain's own timing: state at a head is that before its messages, while the
- * pool has dropped them. All other answers are good ones, at once.
+ * Real cores and chain clients on a manually mined embedded chain. This tests submission against real chain timing: a
+ * head's state excludes its own messages, although they have left the mpool. All other effects succeed immediately.
  */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
@@ -17,13 +16,13 @@ import { readPool, type ViewReader } from '../../src/node/chain/view-reader.ts';
 import { type ChainBench, startChain } from './chain-bench.ts';
 import { CoreBench, idleRecord, MINER, seal } from './core.ts';
 
-/** Of the one deadline in which partitions are due. */
+/** The only deadline with due partitions. */
 export const OPEN = 40;
 export const CLOSE = 100;
 /** Just before the challenge. */
 const START = 15;
 const EPOCH_SECONDS = 30;
-/** Room for one message with a proof, and not for two. */
+/** Enough gas for exactly one proof message. */
 const ONE_POST_GAS = 30_000_000;
 
 interface Node {
@@ -45,7 +44,7 @@ export class SubmitWorld {
 	readonly partitions: number;
 	/** What the nodes decided, in order. */
 	readonly decisions: Told[] = [];
-	/** Events and calls that wait, one after the other: a run has no other order than this one. */
+	/** Pending events and calls. Running them in sequence makes the test deterministic. */
 	readonly #todo: (() => void | Promise<void>)[] = [];
 
 	private constructor(chain: ChainBench, partitions: number, submitters: number) {
@@ -84,7 +83,7 @@ export class SubmitWorld {
 		return this.chain.devnet.node.chain.head.height;
 	}
 
-	/** A tipset, after so many null rounds, and what each node reads of it. */
+	/** Mines a tipset after the given null rounds, and lets every node read it. */
 	async mine({ nulls = 0, readsPool = true } = {}): Promise<void> {
 		const { chain, sender, devnet } = this.chain;
 		await devnet.node.mine(nulls);
@@ -105,7 +104,7 @@ export class SubmitWorld {
 		}
 	}
 
-	/** Whole epochs until the head has this height. */
+	/** Advances the chain to this height. */
 	async reach(height: number): Promise<void> {
 		while (this.height < height) {
 			await this.mine();
@@ -113,7 +112,7 @@ export class SubmitWorld {
 		}
 	}
 
-	/** The prover tells of proofs, of all partitions if none is named. */
+	/** Publishes results for the given partitions, by default all. */
 	async prove(...partitions: readonly number[]): Promise<void> {
 		for (const node of this.nodes) {
 			for (const { item } of node.core.state.partitions.values()) {
@@ -126,19 +125,19 @@ export class SubmitWorld {
 		await this.#settle();
 	}
 
-	/** Somebody else sends from the mesh's address, as a sealing pipeline would, and pays so little that a proof would displace it. */
+	/** Pushes an external message from the mesh's sender, cheap enough that a proof could replace it. */
 	async sendAlongside(gasFeeCap = attoFil(200_000n)): Promise<CidText> {
 		return this.#send(this.chain.sender, { gasLimit: 2_000_000, gasPremium: attoFil(50_000n), gasFeeCap });
 	}
 
-	/** The base fee rises above what others pay who sent from the mesh's address: no block takes their messages. */
+	/** Raises the base fee above the external messages' fee cap, so that they stay pending. */
 	async leaveStuck(count: number): Promise<void> {
 		const gas = { gasLimit: 2_000_000, gasFeeCap: attoFil(150_000n) };
 		for (let i = 0; i < count; i++) await this.#send(this.chain.sender, gas);
 		this.chain.devnet.node.chain.pinBaseFee(attoFil(160_000n));
 	}
 
-	/** Others fill the next block and pay so many times the premium that is estimated. */
+	/** Fills the next block with messages that pay a multiple of the estimated premium. */
 	async crowd(times: number, leavesRoom = false): Promise<void> {
 		const gasPremium = attoFil(BigInt(times) * 100_000n);
 		const gasLimit = BLOCK_GAS_LIMIT - (leavesRoom ? ONE_POST_GAS : 0);
@@ -163,19 +162,19 @@ export class SubmitWorld {
 		return devnet.node.push(devnet.node.sign(from, message));
 	}
 
-	/** The process starts again: what it knew of the chain is gone, its disk is not. */
+	/** Restarts a node. It keeps its store and loses its chain view. */
 	restart(node: Node): void {
 		node.reader = this.chain.newReader(node.enqueue);
 		this.#carryOut(node, node.core.restart());
 		this.#connect(node);
 	}
 
-	/** How often this was decided, by any node. */
+	/** Counts a decision across all nodes. */
 	count(name: Decision['name'], reason?: string): number {
 		return this.decisions.filter((told) => told.name === name && told.reason === (reason ?? told.reason)).length;
 	}
 
-	/** After the close: every partition landed, and at most so many were paid for twice. */
+	/** Asserts that every partition landed by the close, with at most the given number of duplicates. */
 	assertLanded(what = 'every partition lands once', twice = 0): void {
 		const { node } = this.chain.devnet;
 		const {

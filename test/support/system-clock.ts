@@ -1,10 +1,10 @@
-/** The machine's clock behind the port, for tests with real processes and sockets. */
+/** The system clock, for tests with real processes and sockets. */
 import { createClock } from '../../src/adapters/observe/clock.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 export const systemClock: Clock = createClock();
 
-/** A clock whose waits are over after `mostMs`: for the bounds that a test wants to see reached. */
+/** A clock that caps every wait at `mostMs`, so that tests reach timeouts quickly. */
 export function hurried(mostMs: number): Clock {
 	return {
 		...systemClock,

@@ -10,7 +10,7 @@ import { systemClock } from './system-clock.ts';
 export const ECHO = '/poster/echo/1';
 export const MAX_REQUEST = 1000;
 const HOSTILE_SEED = 66;
-/** Has time go by for the quotas, bans and patience of the pair. */
+/** Advances the pair's clock for quotas, bans and timeouts. */
 type Pass = (ms: number) => void;
 
 /**

@@ -4,10 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 const POLL_MS = 5;
 
-/** No rule about time: a bound that only a fault reaches, also on a machine that is busy with other things. */
+/** Long enough that only a bug reaches it, even on a busy machine. */
 const PATIENCE_MS = 60_000;
 
-/** Resolves when `holds` does, looking every `pollMs`; fails with `what` after `timeoutMs`. */
+/** Polls `holds` every `pollMs`. Fails with `what` after `timeoutMs`. */
 export async function until(
 	what: string,
 	holds: () => boolean | Promise<boolean>,

@@ -7,12 +7,12 @@ import type { Verifier } from '../../src/ports/verifier.ts';
 
 const BLS_SUITE = 'BLS_SIG_BLS12381G2_XMD:SHA-256_SSWU_RO_NUL_';
 
-/** `kind` 1 secp256k1, 2 BLS; `address` = payload bytes of the f1 or f3 address. Malformed bytes do not hold. */
+/** `kind` is 1 for secp256k1 and 2 for BLS. `address` is the f1 or f3 payload. Malformed input fails verification. */
 export function signatureHolds(kind: 1 | 2, address: Uint8Array, message: Uint8Array, signature: Uint8Array): boolean {
 	try {
 		return kind === 1 ? secpVerifies(address, message, signature) : blsVerifies(address, message, signature);
 	} catch {
-		// noble throws for bytes that are no point or no scalar, each in its own words.
+		// noble throws various errors for invalid points and scalars.
 		return false;
 	}
 }

@@ -19,7 +19,7 @@ export function walletAnswers(tamper: (signed: SignedMessage) => SignedMessage =
 		const key = keys.find(({ address }) => address === request.params[0]);
 		if (request.method === 'WalletHas') return result(request, key !== undefined);
 		if (key === undefined) {
-			// Lotus's words for a key that is not in the wallet.
+			// Lotus's error for a key that is not in the wallet.
 			const error = { code: 1, message: 'signing using key: key not found' };
 			return { body: { error, id: request.id, jsonrpc: '2.0' } };
 		}

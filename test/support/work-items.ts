@@ -1,4 +1,4 @@
-/** Work items and manifests for tests of what handles them. */
+/** Partition and manifest fixtures. */
 import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
 import { type Hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import type { CommittedSector, Manifest } from '../../src/domain/manifest.ts';
@@ -6,7 +6,7 @@ import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
 import { fakeCommR } from '../fakes/fake-proofs.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';
 
-/** Sectors of `MINER` that nobody sealed, for the fakes. */
+/** Synthetic sectors of `MINER`, for the fakes. */
 export function fakeManifest(...numbers: readonly number[]): Manifest {
 	return numbers.map((number) => ({
 		number: sectorNumber(number),

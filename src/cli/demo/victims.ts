@@ -77,7 +77,7 @@ export class Victims {
 		}
 	}
 
-	/** What the keys do now. */
+	/** Describes the current key bindings. */
 	hint(): string {
 		const keys = VICTIM_KINDS.map((kind) => `${KILL_TRIGGERS[kind].key} ${KILL_TRIGGERS[kind].label}`).join(', ');
 		const { label, when } = KILL_TRIGGERS[this.#choice];

@@ -20,7 +20,7 @@ export interface Disputed {
 	readonly miner: Miner;
 	/** Partitions whose sectors became faulty. */
 	readonly partitions: Bitfield;
-	/** attoFIL for the caller, out of what the miner paid. */
+	/** The disputer's reward in attoFIL, paid from the miner's penalty. */
 	readonly reward: bigint;
 	readonly burnt: bigint;
 }
