@@ -250,12 +250,10 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 	'manifest-held': deadlines.onManifest,
 	'manifest-failed': deadlines.onManifest,
 
-	holdings: (state, event) => {
-		if (sectors.onOwnHoldings(state, event)) leases.retryHolder(state, state.config.self);
-	},
-	'holdings-changed': (state, event) => {
-		if (sectors.onOwnHoldingsChanged(state, event)) leases.retryHolder(state, state.config.self);
-	},
+	holdings: (state, event) =>
+		leases.updateHoldings(state, state.config.self, () => sectors.onOwnHoldings(state, event)),
+	'holdings-changed': (state, event) =>
+		leases.updateHoldings(state, state.config.self, () => sectors.onOwnHoldingsChanged(state, event)),
 	opened: sectors.onSectorsRead,
 
 	slots: (state, event) => {
@@ -323,12 +321,14 @@ function onStatement(state: State, event: EventOf<'statement'>): void {
 			updateDeadlines(state, (usage) => deadlines.onTombstone(state, usage, { envelope, raw }));
 			return;
 		case 'ext':
-			if (extensions.onExtension(state, { envelope, raw }) && sectors.onHoldingsPage(state, envelope)) {
-				leases.retryHolder(state, envelope.from);
-			}
+			leases.updateHoldings(
+				state,
+				envelope.from,
+				() => extensions.onExtension(state, { envelope, raw }) && sectors.onHoldingsPage(state, envelope),
+			);
 			return;
 		case 'hold':
-			if (sectors.onHoldings(state, { envelope, raw })) leases.retryHolder(state, envelope.from);
+			leases.updateHoldings(state, envelope.from, () => sectors.onHoldings(state, { envelope, raw }));
 			return;
 		case 'ref':
 			sectors.onRefusal(state, { envelope, raw });

@@ -166,10 +166,28 @@ export function onHoldersFound(state: Uses<'partitions' | 'jobs'>, { miner, peer
 	state.dirty = true;
 }
 
-/** Forgets a holder's failures after it has reconnected or gained sectors. */
+/** Forgets a holder's failures after it has reconnected. */
 export function retryHolder(state: Uses<'jobs' | 'claims'>, id: NodeId): void {
 	for (const claim of state.claims.values()) claim.exhausted.delete(id);
 	for (const job of state.jobs.values()) job.attempts.delete(id);
+	state.dirty = true;
+}
+
+/**
+ * Runs `update`, which changes a member's holdings and returns true if it may have gained sectors. A job forgets the
+ * member's failures only if it newly lists a failed sector. A member that receives sectors from a sealing pipeline
+ * would otherwise restart the retries of a damaged sector until the deadline closes.
+ */
+export function updateHoldings(state: LeasesContext, id: NodeId, update: () => boolean): void {
+	const listedFailures = ({ work, attempts }: Job): Bitfield => {
+		const partition = state.partitions.get(work);
+		const held = partition && holdingsOf(state, id, partition.item.miner);
+		return held?.intersect(attempts.get(id)?.once ?? Bitfield.empty) ?? Bitfield.empty;
+	};
+	const before = state.jobs.values().map((job) => ({ job, listed: listedFailures(job) }));
+	if (!update()) return;
+	for (const claim of state.claims.values()) claim.exhausted.delete(id);
+	for (const { job, listed } of before) if (!listedFailures(job).isSubsetOf(listed)) job.attempts.delete(id);
 	state.dirty = true;
 }
 

@@ -1,6 +1,7 @@
 /** How a gather handles slow and stalled streams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodePages } from '../../../../src/codec/holdings-page.ts';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
 import type { Effect, SectorFault } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
@@ -341,5 +342,50 @@ for (const [cause, happen] of [
 		assert.ok(isRaised(), 'no node stores any sector');
 		happen(bench);
 		assert.ok(!isRaised());
+	});
+}
+
+const PUBLISHED = {
+	HOLD: (sectors) => ({ kind: 'hold', body: { miner: MINER, sectors } }),
+	pages: (sectors) => ({
+		kind: 'ext',
+		body: { key: `holdings/${MINER}/0`, expires: epoch(LATE + 100), data: encodePages(sectors, 1).get(0) },
+	}),
+};
+
+/** Answers every request and DHT lookup with "not found". Returns the effects and all that follow from them. */
+function refuseAll(bench, first) {
+	const effects = [...first];
+	for (const effect of effects) {
+		for (const { peer } of effect.type === 'gather' ? effect.shares : []) {
+			effects.push(...bench.give({ type: 'gather-ended', work: work.id, peer, code: null }));
+		}
+		if (effect.type === 'find-holders') effects.push(...bench.give({ ...effect, type: 'holders-found', peers: [] }));
+	}
+	return effects;
+}
+
+for (const [form, statement] of Object.entries(PUBLISHED)) {
+	test(`a holder that keeps gaining other sectors does not delay the skip of damaged ones (${form})`, () => {
+		const bench = halfGathered();
+		bench.give({ type: 'gather-ended', work: work.id, peer: bench.id('slow'), code: null });
+		const held = [3, 4];
+		for (let second = 0; second < 60; second++) {
+			if (second % 10 === 0) {
+				held.push(100 + second);
+				refuseAll(bench, bench.hear('slow', statement(Bitfield.of(held)), LATE));
+			}
+			refuseAll(bench, bench.second());
+		}
+		assert.deepEqual([...bench.state.jobs.get(work.id).skipped], [3, 4]);
+	});
+
+	test(`a holder is asked again at once when it gains a sector that it lacked (${form})`, () => {
+		const bench = halfGathered();
+		bench.hear('slow', statement(Bitfield.of([3])), LATE);
+		refuseAll(bench, bench.give({ type: 'gather-ended', work: work.id, peer: bench.id('slow'), code: null }));
+		const effects = [...bench.hear('slow', statement(Bitfield.of([3, 4])), LATE), ...bench.second()];
+		const shares = effects.flatMap((effect) => (effect.type === 'gather' ? effect.shares : []));
+		assert.ok(shares.some(({ peer, sectors }) => peer === bench.id('slow') && sectors.has(4)));
 	});
 }
