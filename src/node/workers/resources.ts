@@ -2,7 +2,7 @@
  * Checks memory, cores and the open file limit at start-up, so that a shortage does not first show during a deadline.
  */
 import { readFile } from 'node:fs/promises';
-import { totalmem } from 'node:os';
+import { freemem, totalmem } from 'node:os';
 import type { SlotFilter } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -20,6 +20,8 @@ export interface Machine {
 	readonly openFiles: number | undefined;
 	/** Total memory, or the cgroup's limit if that is lower. */
 	readonly memoryBytes: number;
+	/** Memory that no program uses now, including the page cache. @default memoryBytes */
+	readonly freeBytes?: number;
 	/** The usable cores, if known. */
 	readonly cores?: ReadonlySet<number> | undefined;
 }
@@ -71,7 +73,7 @@ const CONNECTIONS_PER_MEMBER = 2;
 export async function thisMachine(): Promise<Machine> {
 	const constrained = process.constrainedMemory();
 	const memoryBytes = constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
-	return { openFiles: await openFileLimit(), memoryBytes, cores: await coresAllowed() };
+	return { openFiles: await openFileLimit(), memoryBytes, freeBytes: freemem(), cores: await coresAllowed() };
 }
 
 /** Returns the fastest memory mode that fits. Throws `node-open-files` or `prover-memory`. */
@@ -122,11 +124,15 @@ function spareBytes(wanted: Wanted): number {
 
 function chooseMemoryMode(wanted: Wanted, machine: Machine): MemoryMode {
 	const available = availableBytes(wanted, machine);
+	// memory_bytes may exceed the RAM. That permits a start, but must not select a larger mode.
+	const physical = Math.min(available, machine.memoryBytes);
+	// The kernel cannot evict resident parameters, so they must fit beside Lotus or a sealing process.
+	const free = Math.min(physical, machine.freeBytes ?? physical);
 	// A GPU's spare slot gains more than resident parameters do.
-	if (neededBytes(wanted, 'resident') + spareBytes(wanted) <= available) return 'resident';
-	if (neededBytes(wanted, 'streaming') <= available) return 'streaming';
+	if (neededBytes(wanted, 'resident') + spareBytes(wanted) <= free) return 'resident';
+	if (neededBytes(wanted, 'streaming') <= physical) return 'streaming';
 	const needed = neededBytes(wanted, 'low');
-	if (needed <= available) return 'low';
+	if (needed <= available) return wanted.config.proofs.engine === 'stock' ? 'streaming' : 'low';
 	const own = ownSlots(wanted);
 	const types = [...own.map((slot) => slot.types), ownWinning(wanted)].flatMap((each) => largest(each) ?? []);
 	const names = [...new Set(types.map(circuitName))].join(', ');

@@ -142,3 +142,13 @@ test('a CPU list is validated and sets the thread count', () => {
 	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "all" }]', '/c'), /expected a CPU list/);
 	assert.throws(() => parseConfig('[prover]\nslots = [{ cpus = "0-1,7-3" }]', '/c'), /ranges must be ascending/);
 });
+
+test('the memory mode never counts on memory that the machine lacks or that other programs use', () => {
+	const mode = (prover, gb, free = gb) =>
+		checkResources(wanted(prover, [13]), { ...plenty, memoryBytes: gb * GB, freeBytes: free * GB });
+	// Release 0.1 started on a small machine only with an overstated memory_bytes.
+	assert.equal(mode('memory_bytes = 200000000000', 64), 'low');
+	assert.equal(mode('slots = 1', 256, 60), 'streaming');
+	// The low mode would override the configured engine.
+	assert.equal(mode('memory_bytes = 200000000000\n[proofs]\nengine = "stock"', 64), 'streaming');
+});
