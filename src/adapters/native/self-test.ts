@@ -56,7 +56,7 @@ export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<Sel
 		signal.throwIfAborted();
 		const why = cause instanceof Error ? cause.message : String(cause);
 		const advice = isPosterError(cause) ? cause.advice : undefined;
-		throw new PosterError('self-test-failed', `the own prover did not pass its self-test: ${why}`, {
+		throw new PosterError('self-test-failed', `the built-in prover failed its self-test: ${why}`, {
 			cause,
 			advice: `With engine = "auto" the stock engine stays in use; ${advice ?? 'see the reason'}.`,
 			meta: { proofType },

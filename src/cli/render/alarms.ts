@@ -5,7 +5,8 @@ import type { StatusReport } from '../../node/control/api.ts';
 type Alarm = StatusReport['alarms'][number];
 
 export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
-	return alarms.map((alarm) => styleText('red', `alarm ${alarm.code}: ${textOf(alarm)}`));
+	const lines = alarms.map((alarm) => styleText('red', `alarm ${alarm.code}: ${textOf(alarm)}`));
+	return lines.length === 0 ? [] : [...lines, 'See docs/alarms.md for the meaning and fix of each alarm.'];
 }
 
 /** Shows a partition as miner, deadline and index. Its job id appears only in `--json` and the log. */

@@ -76,7 +76,11 @@ function startLoop({ services, stack, loop, enqueue }: Context, aside: readonly 
 	loop.start();
 	if (aside.length > 0) enqueue({ type: 'set-aside', keys: aside });
 	const survived = (): void => {
-		quarantine.survived().catch((error: unknown) => log.warn({ error }, 'the next start is a careful one for nothing'));
+		quarantine
+			.survived()
+			.catch((error: unknown) =>
+				log.warn({ error }, 'cannot update quarantine.json; the next start will use safe mode'),
+			);
 	};
 	stack.defer(clock.after(limits.carefulMs, survived));
 }

@@ -132,7 +132,8 @@ export class WinningProver {
 		const { slot, clock, proofTimes, pause } = this.#ports;
 		const { proofType } = job.statement;
 		const hung = new AbortController();
-		const giveUp = (): void => hung.abort(new PosterError('prover-hung', 'the winning prover hangs', { advice: HUNG }));
+		const giveUp = (): void =>
+			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
 		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
 		// The timings apply only to a warm worker that has the CPU to itself.
 		const hasTimeouts = pause.isOn && this.#isWarm(proofType);
@@ -201,7 +202,7 @@ export class WinningProver {
 			} catch (error) {
 				if (signal.aborted) return;
 				if (!isPosterError(error)) throw error;
-				log.warn({ error, code: error.code, proofType: cold }, 'winning PoSt could not be warmed up');
+				log.warn({ error, code: error.code, proofType: cold }, 'WinningPoSt warm-up failed');
 				await clock.sleep(limits.winningWarmMs, signal).catch(ignore);
 			}
 		}
@@ -218,7 +219,7 @@ export class WinningProver {
 			await dropJob(job, this.#ports.log);
 		}
 		if (alarm !== undefined) throw refusal('winning-cold', alarm);
-		this.#ports.log.info({ proofType }, 'winning PoSt is warm');
+		this.#ports.log.info({ proofType }, 'WinningPoSt warm-up finished');
 	}
 
 	/** Proves the sample unless a real block has warmed the worker meanwhile. Returns the alarm of an engine fallback. */

@@ -90,7 +90,7 @@ export class WinningRequests {
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
-			log.info({ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms }, 'winning PoSt made');
+			log.info({ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms }, 'WinningPoSt computed');
 			return { proof, prover: peer, ms };
 		} catch (error) {
 			const reason: unknown = signal.aborted ? signal.reason : error;
@@ -107,7 +107,7 @@ export class WinningRequests {
 		const { proofTypes, budget } = this.#parts;
 		if (!proofTypes.includes(proofType)) {
 			throw new PosterError('winning-no-key', `this node cannot verify proofs of type ${proofType}`, {
-				advice: '`poster-node params fetch --kind winning --for verify` brings the verifying keys.',
+				advice: 'Run `poster-node params fetch --kind winning --for verify` to download the verifying keys.',
 				meta: { proofType },
 			});
 		}
@@ -182,7 +182,7 @@ export class WinningRequests {
 			patienceMs: Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
 		}));
 		const code = offers.length === 0 ? 'winning-no-prover' : 'winning-failed';
-		return this.#first(attempts, limits.winningProvers, signal, code, 'no prover made the proof');
+		return this.#first(attempts, limits.winningProvers, signal, code, 'no prover returned a valid proof');
 	}
 
 	async #ofProver(

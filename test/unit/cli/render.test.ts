@@ -166,9 +166,10 @@ test('alarms show a partition as miner, deadline and index', () => {
 		'alarm many-skips: f01000 deadline 1 partition 0 skipped=12',
 		`alarm bad-result: ${other} f01000 deadline 1 partition 0`,
 		'alarm infeasible: capacity items=3',
+		'See docs/alarms.md for the meaning and fix of each alarm.',
 	];
-	assert.deepEqual(lines(renderClaims(claimsReport(view([], { alarms }), 'n'))).slice(-3), shown);
-	assert.deepEqual(lines(renderStatus(statusReport(view([], { alarms }), facts, 1), 0)).slice(-3), shown);
+	assert.deepEqual(lines(renderClaims(claimsReport(view([], { alarms }), 'n'))).slice(-4), shown);
+	assert.deepEqual(lines(renderStatus(statusReport(view([], { alarms }), facts, 1), 0)).slice(-4), shown);
 });
 
 test('only a ready node reports that nothing is due', () => {
