@@ -129,8 +129,8 @@ test('faults declared after the close do not affect a dispute', async () => {
 
 test('without a verifier, a dispute fails estimation and stays in the mpool', async () => {
 	const bench = await closed([[0], {}]);
-	bench.verifier.outage = new PosterError('verifier-unavailable', 'the verifier gave no verdict');
-	assert.equal(await bench.refusal(bench.dispute(0, 0)), 'the verifier gave no verdict');
+	bench.verifier.outage = new PosterError('verifier-unavailable', 'the verifier is unavailable');
+	assert.equal(await bench.refusal(bench.dispute(0, 0)), 'the verifier is unavailable');
 	const cid = await pushDespite(bench);
 	await bench.node.mine();
 	assert.equal(bench.node.chain.head.executed.length, 0);

@@ -28,7 +28,7 @@ test('a verifier that cannot start says why, with the advice of its worker', asy
 	const verifier = await verifierOf(t, 'fatal');
 	await assert.rejects(verifier.keys(), {
 		code: 'verifier-unavailable',
-		message: 'the verifier gave no verdict: a published key',
+		message: 'the verifier is unavailable: a published key',
 		advice: 'another folder',
 	});
 });
