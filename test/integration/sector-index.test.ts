@@ -70,6 +70,15 @@ test('an unmounted path keeps its sectors across a restart and is reported until
 	await expect([1, 2, 70_000]);
 });
 
+test('a path that was never indexed is reported if it does not exist, but not if it is empty', async (t) => {
+	const { b, index, expect, restart } = await storage(t);
+	for (const path of [b, index]) rmSync(path, { recursive: true });
+	await restart();
+	await expect([1], [b]);
+	mkdirSync(b);
+	await expect([1]);
+});
+
 test('a damaged index is rebuilt, without the sectors that were deleted meanwhile', async (t) => {
 	const { b, index, expect, restart } = await storage(t);
 	assert.equal(readdirSync(index).length, 2);

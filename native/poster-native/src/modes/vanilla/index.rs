@@ -55,10 +55,11 @@ impl PathIndex {
         let failed = |path: &Path, error| format!("cannot list {}: {error}", path.display());
         let root = self.root.clone();
         let probe = scan_call(reader, &root.join("*"), move |_, _| {
-            Ok(looks_unmounted(&root))
+            Ok((looks_unmounted(&root), root.is_dir()))
         });
-        let is_unmounted = probe.map_err(|error| failed(&self.root, error))?;
-        if is_unmounted && !self.directories.iter().all(Directory::is_empty) {
+        let (is_unmounted, exists) = probe.map_err(|error| failed(&self.root, error))?;
+        let is_new_path = exists && self.directories.iter().all(Directory::is_empty);
+        if is_unmounted && !is_new_path {
             return Err(format!("{} {UNMOUNTED}", self.root.display()));
         }
         let mut result = Ok(());
