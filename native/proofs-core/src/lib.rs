@@ -32,5 +32,5 @@ pub use published::{published_digest, published_name, Digest, Digester};
 pub use sample::sample_vanilla;
 pub use seal::{seal_sector, update_sector, SealRequest, UpdateRequest};
 pub use settings::{apply_settings, start_prover_threads, start_threads, Settings};
-pub use vanilla::{open_sector, tree_files, OpenRequest};
+pub use vanilla::{generate_vanilla, tree_files, VanillaRequest};
 pub use verify::{verify_proof, VerifyingKey};

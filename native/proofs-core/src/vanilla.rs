@@ -12,7 +12,7 @@ use crate::{guarded, CoreError};
 
 /// The inputs for one vanilla proof.
 #[derive(Clone, Copy, Debug)]
-pub struct OpenRequest<'a> {
+pub struct VanillaRequest<'a> {
     /// Decides layout and challenges.
     pub proof_type: ProofType,
     /// Number and comm_r that the proof carries.
@@ -29,11 +29,11 @@ pub struct OpenRequest<'a> {
 ///
 /// rust-fil-proofs checks each path against the root in p_aux, so a damaged replica or tree is an error. It checks
 /// neither comm_c nor comm_r: run the strict parser and [`crate::check_merkle`] on the result.
-pub fn open_sector(request: &OpenRequest<'_>) -> Result<Vec<u8>, CoreError> {
+pub fn generate_vanilla(request: &VanillaRequest<'_>) -> Result<Vec<u8>, CoreError> {
     guarded(|| with_tree!(request.proof_type.size, open(request)))
 }
 
-fn open<Tree: 'static + MerkleTreeTrait>(request: &OpenRequest<'_>) -> anyhow::Result<Vec<u8>> {
+fn open<Tree: 'static + MerkleTreeTrait>(request: &VanillaRequest<'_>) -> anyhow::Result<Vec<u8>> {
     let replica = PrivateReplicaInfo::<Tree>::new(
         request.replica.to_path_buf(),
         request.sector.comm_r,

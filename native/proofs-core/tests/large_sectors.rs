@@ -14,7 +14,7 @@ use ff::{Field, PrimeField};
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use frames::{challenges, parse_vanilla, Expected, ProofType, Randomness, Sector, SectorSize};
 use neptune::Poseidon;
-use proofs_core::{check_merkle, comm_r, open_sector, tree_files, OpenRequest};
+use proofs_core::{check_merkle, comm_r, generate_vanilla, tree_files, VanillaRequest};
 
 const MUTATIONS: usize = 1_000;
 
@@ -68,7 +68,7 @@ fn open_and_check(number: u64) {
     let sector = lay_out(folder.path(), proof_type.size);
     let randomness = Randomness::from_bytes([5; 32]).unwrap();
     let challenges = challenges(proof_type, &randomness, sector.number);
-    let proof = open_sector(&OpenRequest {
+    let proof = generate_vanilla(&VanillaRequest {
         proof_type,
         sector,
         challenges: &challenges,

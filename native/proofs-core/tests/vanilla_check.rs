@@ -7,7 +7,7 @@ use common::{mutate, vectors, Random, Recorded};
 use filecoin_proofs_api::post::generate_fallback_sector_challenges;
 use filecoin_proofs_api::{RegisteredPoStProof, SectorId};
 use frames::{challenges, parse_vanilla, ProofType, Randomness};
-use proofs_core::{check_merkle, open_sector, CoreError, MerkleError, OpenRequest};
+use proofs_core::{check_merkle, generate_vanilla, CoreError, MerkleError, VanillaRequest};
 
 const ROUNDS: usize = 6_000;
 
@@ -52,19 +52,22 @@ fn comm_r_and_path_errors_are_distinct() {
 fn the_library_makes_the_recorded_proof() {
     let recorded = Recorded::load();
     let storage = vectors().join("storage");
-    let request = OpenRequest {
+    let request = VanillaRequest {
         proof_type: recorded.proof_type,
         sector: recorded.sector,
         challenges: &recorded.challenges,
         cache: &storage.join("cache/s-t01001-2"),
         replica: &storage.join("sealed/s-t01001-2"),
     };
-    assert_eq!(open_sector(&request).unwrap(), recorded.bytes);
-    let other = OpenRequest {
+    assert_eq!(generate_vanilla(&request).unwrap(), recorded.bytes);
+    let other = VanillaRequest {
         replica: &storage.join("sealed/s-t01001-3"),
         ..request
     };
-    assert!(matches!(open_sector(&other), Err(CoreError::Library(_))));
+    assert!(matches!(
+        generate_vanilla(&other),
+        Err(CoreError::Library(_))
+    ));
 }
 
 #[test]

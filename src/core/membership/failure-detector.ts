@@ -85,7 +85,7 @@ export function onDisconnected(state: Uses<'peers' | 'liveness'>, { peer: id, ca
 	if (cause !== 'reset' || peer.record === null) return;
 	peer.suspect = true;
 	state.liveness.suspicion = true;
-	state.liveness.resets.set(id, state.now + limits.resetToldMs);
+	state.liveness.resets.set(id, state.now + limits.resetReportMs);
 	markRecordChanged(state);
 	logDecision(state, 'suspect', 'connection-reset', { peer: id });
 }

@@ -40,7 +40,7 @@ export const coreLimits = {
 	/** Minimum interval between rounds of split probes: several probe timeouts. */
 	samplePauseMs: 5_000,
 	/** How long records report a connection reset: three renewals, in case two are lost. */
-	resetToldMs: 10_000,
+	resetReportMs: 10_000,
 	/** A longer gap between ticks raises the local health score, up to `healthMost`. The score lengthens timeouts. */
 	lateTickMs: 500,
 	healthMost: 8,

@@ -83,11 +83,11 @@ export const provingLimits = {
 	 */
 	holdingsAnswerMs: 30 * 60_000,
 	/**
-	 * Vanilla proof streams that start concurrently; more do not raise throughput. After `gatherPlaceMs` a slow stream
+	 * Vanilla proof streams that start concurrently; more do not raise throughput. After `gatherPermitMs` a slow stream
 	 * continues but no longer counts. `gatherPeers` per partition is the hard limit.
 	 */
 	gatherStreams: 4,
-	gatherPlaceMs: 10_000,
+	gatherPermitMs: 10_000,
 	/**
 	 * Idle timeout of a stream, which may be queued behind `bulkStreams` others. The connection detects a dead peer much
 	 * sooner.
@@ -126,7 +126,7 @@ export const provingLimits = {
 	/** Longest pause of WindowPoSt. A worker paused by a frame resumes by itself after twice this time. */
 	winningPauseMs: 30_000,
 	/** Interval of progress reports for paused slots. The core's shortest hang timeout is 10 s. */
-	winningTellMs: 3_000,
+	pausedProgressMs: 3_000,
 	/** A WinningPoSt is hung after this long without progress. The first one reads 200 MB. */
 	winningProofMs: 120_000,
 	/** Retry interval after a failed warm-up. */

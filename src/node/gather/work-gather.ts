@@ -217,7 +217,7 @@ export class WorkGather {
 	}
 
 	/**
-	 * A slow stream releases its permit after `gatherPlaceMs` and keeps running, so that a stalled or busy holder does
+	 * A slow stream releases its permit after `gatherPermitMs` and keeps running, so that a stalled or busy holder does
 	 * not block requests to others.
 	 */
 	async #acquirePermit(streams: Semaphore): Promise<() => void> {
@@ -227,7 +227,7 @@ export class WorkGather {
 			if (isHeld) release();
 			isHeld = false;
 		};
-		const stopWaiting = this.#ports.clock.after(limits.gatherPlaceMs, releasePermit);
+		const stopWaiting = this.#ports.clock.after(limits.gatherPermitMs, releasePermit);
 		return () => {
 			stopWaiting();
 			releasePermit();

@@ -16,7 +16,7 @@ export class WindowPause {
 	/** The earliest start of the next pause. */
 	#earliestMs = Number.NEGATIVE_INFINITY;
 
-	/** `report` is called when a pause starts, every `limits.winningTellMs` during it, and when it ends. */
+	/** `report` is called when a pause starts, every `limits.pausedProgressMs` during it, and when it ends. */
 	constructor(clock: Clock, slots: readonly Slot[], report: (slots: ReadonlySet<string>) => void) {
 		this.#clock = clock;
 		this.#slots = slots;
@@ -66,7 +66,7 @@ export class WindowPause {
 		const cancelTimeout = this.#clock.after(limits.winningPauseMs, end);
 		let cancelTick = (): void => undefined;
 		const tick = (): void => {
-			cancelTick = this.#clock.after(limits.winningTellMs, tick);
+			cancelTick = this.#clock.after(limits.pausedProgressMs, tick);
 			this.#report(slots);
 		};
 		tick();

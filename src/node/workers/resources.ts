@@ -26,7 +26,7 @@ export interface Machine {
 	readonly cores?: ReadonlySet<number> | undefined;
 }
 
-export interface Wanted {
+export interface Workload {
 	readonly config: Config;
 	/** Peers of the roster. */
 	readonly members: number;
@@ -77,9 +77,9 @@ export async function thisMachine(): Promise<Machine> {
 }
 
 /** Returns the fastest memory mode that fits. Throws `node-open-files` or `prover-memory`. */
-export function checkResources(wanted: Wanted, machine: Machine): MemoryMode {
-	checkOpenFiles(wanted, machine);
-	return chooseMemoryMode(wanted, machine);
+export function checkResources(workload: Workload, machine: Machine): MemoryMode {
+	checkOpenFiles(workload, machine);
+	return chooseMemoryMode(workload, machine);
 }
 
 /**
@@ -91,13 +91,13 @@ export function checkCores(config: Pick<Config, 'prover'>, { cores }: Machine): 
 		const missing = cpus === undefined ? [] : [...coreList(cpus)].filter((core) => !cores.has(core));
 		if (missing.length === 0) continue;
 		throw new PosterError('prover-cores', `cpus = "${cpus}" includes core ${missing[0]}, which is not available`, {
-			advice: `${cores.size} cores may be used here: \`cat ${CORES}\`, and in a container \`cat ${CONTAINER_CORES}\`, list them. Correct cpus of that slot, or leave it out.`,
+			advice: `${cores.size} cores are available, as listed in ${CORES} (in a container, ${CONTAINER_CORES}). Correct or remove the cpus option of that slot.`,
 			meta: { missing: missing.length, cores: cores.size },
 		});
 	}
 }
 
-function checkOpenFiles({ config, members }: Wanted, { openFiles }: Machine): void {
+function checkOpenFiles({ config, members }: Workload, { openFiles }: Machine): void {
 	const { slots = [], external = [] } = config.prover ?? {};
 	const connections = Math.min(CONNECTIONS_PER_MEMBER * members, limits.connections);
 	const needed = OWN_FILES + connections + FILES_PER_WORKER * (slots.length + external.length);
@@ -109,32 +109,39 @@ function checkOpenFiles({ config, members }: Wanted, { openFiles }: Machine): vo
 }
 
 /** Drops the GPUs' spare slots unless there is memory for all of them. */
-export function slotsInMemory(slots: readonly ProverSlot[], wanted: Wanted, machine: Machine): readonly ProverSlot[] {
-	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpares(wanted, machine));
+export function slotsInMemory(
+	slots: readonly ProverSlot[],
+	workload: Workload,
+	machine: Machine,
+): readonly ProverSlot[] {
+	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpares(workload, machine));
 }
 
-function hasRoomForSpares(wanted: Wanted, machine: Machine): boolean {
-	return neededBytes(wanted, chooseMemoryMode(wanted, machine)) + spareBytes(wanted) <= availableBytes(wanted, machine);
+function hasRoomForSpares(workload: Workload, machine: Machine): boolean {
+	return (
+		neededBytes(workload, chooseMemoryMode(workload, machine)) + spareBytes(workload) <=
+		availableBytes(workload, machine)
+	);
 }
 
-function spareBytes(wanted: Wanted): number {
-	const spares = ownSlots(wanted).filter(({ slot }) => hasSpare(wanted.config, slot));
+function spareBytes(workload: Workload): number {
+	const spares = ownSlots(workload).filter(({ slot }) => hasSpare(workload.config, slot));
 	return sum(spares.map(({ types }) => constraints(largest(types)) * SYNTHESIS_BYTES_PER_CONSTRAINT));
 }
 
-function chooseMemoryMode(wanted: Wanted, machine: Machine): MemoryMode {
-	const available = availableBytes(wanted, machine);
+function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMode {
+	const available = availableBytes(workload, machine);
 	// memory_bytes may exceed the RAM. That permits a start, but must not select a larger mode.
 	const physical = Math.min(available, machine.memoryBytes);
 	// The kernel cannot evict resident parameters, so they must fit beside Lotus or a sealing process.
 	const free = Math.min(physical, machine.freeBytes ?? physical);
 	// A GPU's spare slot gains more than resident parameters do.
-	if (neededBytes(wanted, 'resident') + spareBytes(wanted) <= free) return 'resident';
-	if (neededBytes(wanted, 'streaming') <= physical) return 'streaming';
-	const needed = neededBytes(wanted, 'low');
-	if (needed <= available) return wanted.config.proofs.engine === 'stock' ? 'streaming' : 'low';
-	const own = ownSlots(wanted);
-	const types = [...own.map((slot) => slot.types), ownWinning(wanted)].flatMap((each) => largest(each) ?? []);
+	if (neededBytes(workload, 'resident') + spareBytes(workload) <= free) return 'resident';
+	if (neededBytes(workload, 'streaming') <= physical) return 'streaming';
+	const needed = neededBytes(workload, 'low');
+	if (needed <= available) return workload.config.proofs.engine === 'stock' ? 'streaming' : 'low';
+	const own = ownSlots(workload);
+	const types = [...own.map((slot) => slot.types), ownWinning(workload)].flatMap((each) => largest(each) ?? []);
 	const names = [...new Set(types.map(circuitName))].join(', ');
 	throw new PosterError(
 		'prover-memory',
@@ -148,16 +155,16 @@ function chooseMemoryMode(wanted: Wanted, machine: Machine): MemoryMode {
 }
 
 /** Peak memory when all slots and WinningPoSt prove at once, without spare slots. */
-function neededBytes(wanted: Wanted, mode: MemoryMode): number {
-	const { engine, multiplesBytes } = wanted.config.proofs;
-	const slots = ownSlots(wanted).map(({ slot, types }) => {
+function neededBytes(workload: Workload, mode: MemoryMode): number {
+	const { engine, multiplesBytes } = workload.config.proofs;
+	const slots = ownSlots(workload).map(({ slot, types }) => {
 		const stock = stockBytes(types);
 		if (engine === 'stock' || slot.kind === 'gpu' || mode === 'streaming') return stock;
 		if (mode === 'low')
 			return Math.min(stock, STREAMING_BASE_BYTES + constraints(largest(types)) * STREAMING_BYTES_PER_CONSTRAINT);
 		return stock + sum(types.map((type) => constraints(type) * RESIDENT_BYTES_PER_CONSTRAINT + multiplesBytes));
 	});
-	const winning = ownWinning(wanted);
+	const winning = ownWinning(workload);
 	return sum(slots) + stockBytes(winning) + (engine === 'stock' ? 0 : winning.length * multiplesBytes);
 }
 
@@ -166,7 +173,7 @@ function stockBytes(types: readonly PoStProofType[]): number {
 }
 
 /** Slots of the native worker, each with the types that it proves. */
-function ownSlots({ config, proofTypes, slotFilters }: Wanted) {
+function ownSlots({ config, proofTypes, slotFilters }: Workload) {
 	return (config.prover?.slots ?? []).flatMap((slot, index) => {
 		const filter = slotFilters.find((known) => known.slot === slotName(slot, index));
 		const types = filter?.proofTypes ?? proofTypes;
@@ -175,11 +182,11 @@ function ownSlots({ config, proofTypes, slotFilters }: Wanted) {
 }
 
 /** WinningPoSt types of the built-in worker, which proves them on the CPU. */
-function ownWinning({ config, winning = [] }: Wanted): readonly PoStProofType[] {
+function ownWinning({ config, winning = [] }: Workload): readonly PoStProofType[] {
 	return config.winning?.worker === undefined ? winning : [];
 }
 
-function availableBytes({ config }: Wanted, { memoryBytes }: Machine): number {
+function availableBytes({ config }: Workload, { memoryBytes }: Machine): number {
 	return config.prover?.memoryBytes ?? memoryBytes;
 }
 

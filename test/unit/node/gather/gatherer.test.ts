@@ -453,7 +453,7 @@ test('a slow stream releases its permit and keeps running', async () => {
 	await until('every place is taken', () => streams.open.size === limits.gatherStreams);
 	honest('good');
 	gatherer.gather(effect(manifest, [share('good', [0, 1, 2, 3])], { partition: 9 }));
-	clock.advance(limits.gatherPlaceMs);
+	clock.advance(limits.gatherPermitMs);
 	await until('the good one has brought all', () => endedShares(events) === 1);
 	for (const source of sources) source.release();
 	await until('all have brought all', () => endedShares(events) === slow.length + 1);

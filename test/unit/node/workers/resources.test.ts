@@ -102,7 +102,7 @@ test('a CPU list with missing cores is refused', () => {
 	]) {
 		assert.throws(() => checkCores(wanted(prover, []).config, machine), {
 			code: 'prover-cores',
-			advice: /^3 cores may be used/,
+			advice: /^3 cores are available/,
 		});
 		checkCores(wanted(prover, []).config, plenty);
 	}

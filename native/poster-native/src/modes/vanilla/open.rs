@@ -11,7 +11,7 @@ use frames::limits::{CANDIDATES_MAX, LOOK_PATIENCE, READ_PATIENCE};
 use frames::{
     challenges, parse_vanilla, Expected, ProofType, Randomness, Sector, SectorSize, Word,
 };
-use proofs_core::{check_merkle, comm_r, open_sector, tree_files, OpenRequest};
+use proofs_core::{check_merkle, comm_r, generate_vanilla, tree_files, VanillaRequest};
 
 use super::failure::{OpenCode, OpenFailure};
 use super::locate::{entries, looks_unmounted, Entry, KINDS, UNMOUNTED};
@@ -213,7 +213,7 @@ fn open_candidate(
     let (job, folder, file) = (Arc::clone(job), cache.to_path_buf(), replica.to_path_buf());
     let storage = Arc::clone(&reader.storage);
     let read = move || {
-        let proof = read_candidate(&OpenRequest {
+        let proof = read_candidate(&VanillaRequest {
             proof_type: job.proof_type,
             sector,
             challenges: &challenges(job.proof_type, &job.randomness, sector.number),
@@ -228,12 +228,12 @@ fn open_candidate(
         .unwrap_or_else(|| Err(OpenFailure::timeout(replica)))
 }
 
-fn read_candidate(request: &OpenRequest<'_>) -> Result<Vec<u8>, OpenFailure> {
+fn read_candidate(request: &VanillaRequest<'_>) -> Result<Vec<u8>, OpenFailure> {
     check_length(request.replica, request.proof_type.size.bytes())?;
     let damaged = |reason: &dyn Display| {
         OpenFailure::classify(OpenCode::Failed, &[request.replica, request.cache], reason)
     };
-    let proof = open_sector(request).or_else(|error| {
+    let proof = generate_vanilla(request).or_else(|error| {
         // rust-fil-proofs calls `Path::exists`, which hides I/O errors. Rule out an outage first.
         check_length(request.replica, request.proof_type.size.bytes())?;
         validate_cache(request.cache, &request.sector, request.proof_type.size)?;
