@@ -107,7 +107,7 @@ export class Mesh {
 				const result = await probe();
 				if (result !== false) return result;
 			} catch (error) {
-				note(`Still waiting for ${what}: ${error}`);
+				note(`Still waiting for ${what}: ${String(error)}`);
 			}
 			await sleep(pollMs);
 		}

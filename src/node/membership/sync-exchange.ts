@@ -176,7 +176,8 @@ export class SyncExchange {
 	}
 }
 
-function toV1<T extends { readonly extensions?: unknown }>({ extensions: _, ...rest }: T): Omit<T, 'extensions'> {
+function toV1<T extends { readonly extensions?: unknown }>(message: T): Omit<T, 'extensions'> {
+	const { extensions: _, ...rest } = message;
 	return rest;
 }
 

@@ -67,7 +67,10 @@ test('5 million sectors reach a peer, and a change sends only the changed pages'
 	assert.deepEqual(listed(reader), [0, 7, PAGE_SECTORS, 4_999_999]);
 	const change = { added: Bitfield.of([5_000_000]), removed: range(0, PAGE_SECTORS) };
 	const effects = store.give({ type: 'holdings-changed', miner: MINER, ...change });
-	assert.deepEqual(pageKeys(effects).sort(), ['holdings/1000/0', 'holdings/1000/76']);
+	assert.deepEqual(
+		pageKeys(effects).sort((a, b) => a.localeCompare(b)),
+		['holdings/1000/0', 'holdings/1000/76'],
+	);
 	assert.equal(sync(store, reader), 2);
 	assert.deepEqual(listed(reader), [PAGE_SECTORS, 4_999_999, 5_000_000]);
 });
