@@ -14,30 +14,38 @@ test('one DHT lookup finds all holders of sectors that span 1,000 blocks and mor
 	const holders = await Promise.all(Array.from({ length: HOLDERS }, (_, i) => createNode(i + 3)));
 	const nodes = [hub, seeker, ...holders];
 	t.after(() => stopAll(nodes));
-	for (const node of nodes) await node.start();
-	// A star keeps the test cheap. The hub stores every record, and the seeker has to ask it.
-	hub.mesh.setMembers(nodes.map(({ id }) => ({ id, addresses: [] })));
-	for (const { id, mesh } of [seeker, ...holders]) {
-		mesh.setMembers([
-			{ id, addresses: [] },
-			{ id: hub.id, addresses: hub.mesh.addresses() },
-		]);
-		await until('the node is connected', () => mesh.peers().length === 1, PATIENCE_MS);
-	}
+	await hub.start();
+	// The hub stores every record. Only one other node runs at a time, because 24 would overload a slow machine.
+	const join = async (node: typeof hub) => {
+		await node.start();
+		hub.mesh.setMembers([hub, node].map(({ id }) => ({ id, addresses: [] })));
+		node.mesh.setMembers([node, hub].map(({ id, mesh }) => ({ id, addresses: mesh.addresses() })));
+		await until('the node is connected', () => node.mesh.peers().length === 1, PATIENCE_MS);
+	};
 	const blocks = Array.from({ length: 1_000 }, (_, block) => block);
-	// Holders publish one at a time, because 1,000 concurrent provides would overload a single process.
-	for (const [i, { directory, metrics }] of holders.entries()) {
-		directory.provide(
+	for (const [i, holder] of holders.entries()) {
+		await join(holder);
+		holder.directory.provide(
 			miner,
 			blocks.filter((block) => block % HOLDERS === i),
 		);
-		await until('the first key is published', () => metrics.total('poster_directory_provided_total') > 0, PATIENCE_MS);
-		// Stops further provides. The hub keeps its records.
-		directory.provide(miner, []);
+		// A lookup without time reads only the hub's own records.
+		await until(
+			'the hub has the record',
+			async () => (await hub.directory.find(miner, 0)).length > i,
+			PATIENCE_MS,
+			200,
+		);
+		await holder.stop();
 	}
+	await join(seeker);
+	await until(
+		'the hub answers',
+		async () => (await seeker.directory.find(miner, PATIENCE_MS)).length > 0,
+		PATIENCE_MS,
+		200,
+	);
 	for (const { directory } of [hub, seeker]) {
-		const find = () => directory.find(miner, PATIENCE_MS);
-		await until('all holders are found', async () => (await find()).length >= HOLDERS, PATIENCE_MS, 500);
-		assert.deepEqual(new Set(await find()), new Set(holders.map(({ id }) => id)));
+		assert.deepEqual(new Set(await directory.find(miner, PATIENCE_MS)), new Set(holders.map(({ id }) => id)));
 	}
 });
