@@ -1,17 +1,14 @@
 /** Linux's process counters distinguish idle from busy workers. */
 import assert from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { after, test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { activityOf } from '../../../../src/adapters/native/activity.ts';
 
-const children: ChildProcess[] = [];
-after(() => children.forEach((child) => void child.kill('SIGKILL')));
-
 /** Prints a line once it has started. */
-async function program(script: string): Promise<number> {
+async function program(t: TestContext, script: string): Promise<number> {
 	const child = spawn(process.execPath, ['-e', script]);
-	children.push(child);
+	t.after(() => child.kill('SIGKILL'));
 	await once(child.stdout, 'data');
 	assert.ok(child.pid !== undefined);
 	return child.pid;
@@ -19,9 +16,9 @@ async function program(script: string): Promise<number> {
 
 test('the counters stay equal only for an idle process', {
 	skip: process.platform !== 'linux',
-}, async () => {
-	const sleeping = await program('console.log(1); setTimeout(() => {}, 1e9)');
-	const working = await program('console.log(1); for (;;);');
+}, async (t) => {
+	const sleeping = await program(t, 'console.log(1); setTimeout(() => {}, 1e9)');
+	const working = await program(t, 'console.log(1); for (;;);');
 	// Its last work after the line may take a moment.
 	let before = activityOf(sleeping);
 	const isAsleep = (): boolean => {
