@@ -53,7 +53,8 @@ test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
 	await cluster.untilConnected(names, PATIENCE_MS);
 	await cluster.chain.call('Devnet.Resume');
 	const { open, close } = epochsOf(DEADLINE);
-	const stored = () => bench.events.filter(({ type, node }) => type === 'result-stored' && node === 'old-chain').length;
+	const stored = () =>
+		bench.events.filter(({ type, node }) => type === 'result-stored' && node === 'new-prover').length;
 	// The deadline bounds this wait, because the epoch length follows the machine's speed.
 	await until(
 		'both proofs',
@@ -72,7 +73,8 @@ test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
 	});
 	await bench.rule(t, 'no node refuses a statement or penalizes a peer', async () => {
 		for (const name of names) {
-			assert.equal(cluster.node(name).died, undefined);
+			// Not `died`: release 0.1 sends no keep-alive, so its idle event stream ends after five minutes.
+			assert.ok(cluster.node(name).running, name);
 			assert.ok((await bench.metric(name, 'poster_gossip_received_total', /accept/)) > 0, name);
 			for (const metric of ['poster_statements_refused_total', 'poster_mesh_garbage_total', 'poster_mesh_bans_total']) {
 				assert.equal(await bench.metric(name, metric), 0, `${metric} of ${name}`);
