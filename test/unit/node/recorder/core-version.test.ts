@@ -30,6 +30,6 @@ test('the core version depends only on the names and contents of the core, codec
 	const changed = sourceVersion(root);
 	assert.notEqual(changed, original);
 	await writeFile(limits, text);
-	await rename(join(root, 'core', 'rank.ts'), join(root, 'core', 'ranks.ts'));
+	await rename(join(root, 'core', 'membership/ranking.ts'), join(root, 'core', 'membership/ranks.ts'));
 	assert.equal(new Set([sourceVersion(root), changed, original]).size, 3);
 });
