@@ -39,7 +39,8 @@ export interface Difference {
 export interface SegmentReplay {
 	readonly header: SegmentHeader;
 	/**
-	 * Ends after the last step, or after the first one whose decisions differ. Rejects `recording-torn`, `recording-bad`.
+	 * Ends after the last step, or after the first one whose decisions differ. Rejects with `recording-torn`,
+	 * `recording-bad`, or `recording-core` if another core version laid out its state differently.
 	 */
 	steps(): AsyncGenerator<ReplayedStep>;
 	/** Unreadable bytes at the end of the file. Valid once `steps` has ended. */
@@ -91,6 +92,11 @@ async function* replaySteps(reader: SegmentReader): AsyncGenerator<ReplayedStep>
 	for await (const recorded of reader.steps()) {
 		const { event, now, outcome } = recorded;
 		const made = makeStep(state, recorded, digest);
+		if (number === header.step && made.failure !== null && outcome !== null && header.core !== coreVersion()) {
+			throw new PosterError('recording-core', `this program cannot read the state that core ${header.core} recorded`, {
+				advice: `Run the build of poster-node ${header.program} that recorded it.`,
+			});
+		}
 		if (!isDeepStrictEqual(made.outcome?.mark, outcome?.mark)) since ??= { since: number, sinceEvent: event.type };
 		const differs = since !== null && !isDeepStrictEqual(made.outcome?.said, outcome?.said);
 		yield {

@@ -49,6 +49,16 @@ test('a recording of another core is rejected with both versions unless comparis
 	assert.equal(steps.at(-1)?.difference, null, 'it decides alike all the same');
 });
 
+test('comparison is refused if the other core laid out its state differently', async () => {
+	const path = folder();
+	const core = new RecordedCore(path, { who: { ...subject, core: OTHER_CORE } });
+	// The snapshot omits a field that is not enumerable.
+	Object.defineProperty(core.state, 'partitions', { enumerable: false });
+	await core.live(core.mesh.beginning());
+	await recorded(core, path);
+	await assert.rejects(replayed(path, true), { code: 'recording-core', message: /cannot read the state/ });
+});
+
 /** A core that gives another reason for the first claim and delays an earlier write. */
 function otherwise(core: RecordedCore): (event: Event, now: number) => Step {
 	let steps = 0;
