@@ -217,8 +217,8 @@ describe('the embedded chain over sockets', () => {
 		const stats = (await call(devnet, 'Devnet.Stats')).result as StatisticsReport;
 		assert.deepEqual(stats.disputes, { lost: 0, survived: 0, refused: 0 });
 		const tooMany = limits.devnetEpochsPerCall + 1;
-		assert.match((await call(devnet, 'Devnet.Mine', [tooMany, 0])).error?.message ?? '', /more than the/);
-		assert.match((await call(devnet, 'Devnet.Reorg', [tooMany, 0])).error?.message ?? '', /more than the/);
+		assert.match((await call(devnet, 'Devnet.Mine', [tooMany, 0])).error?.message ?? '', /exceed the limit/);
+		assert.match((await call(devnet, 'Devnet.Reorg', [tooMany, 0])).error?.message ?? '', /exceed the limit/);
 	});
 });
 
@@ -237,7 +237,7 @@ test('one of several full nodes can be killed: its clients are cut off, the othe
 		await assert.rejects(call(second, 'Filecoin.ChainHead'), TypeError);
 		assert.deepEqual((await call(devnet, 'Filecoin.ChainHead')).result, head);
 		for (const index of [0, 2]) {
-			assert.match((await call(devnet, 'Devnet.KillFullNode', [index])).error?.message ?? '', /no full node/);
+			assert.match((await call(devnet, 'Devnet.KillFullNode', [index])).error?.message ?? '', /does not exist or cannot be killed/);
 		}
 	} finally {
 		await devnet.close();

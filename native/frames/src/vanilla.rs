@@ -1,7 +1,7 @@
 //! A strict parser for one sector's vanilla proof.
 //!
 //! bincode accepts several encodings of one proof. rust-fil-proofs panics on some malformed proofs (words >= r, indexes
-//! > 7, wrong vector lengths) and wastes a whole SNARK on others (wrong roots or sector order). This parser accepts
+//! above 7, wrong vector lengths) and wastes a whole SNARK on others (wrong roots or sector order). This parser accepts
 //! exactly one layout and checks everything that needs no hashing. The Merkle check then verifies that the paths lead
 //! to the root.
 
