@@ -1,5 +1,5 @@
 /**
- * Sends malformed input on every protocol that a node advertises and on its gossip topic. The node must reset the
+ * Sends malformed input on every protocol that a node advertises and on its gossip topics. The node must reset the
  * stream or disconnect the sender, count the reason and keep serving others. A protocol missing from `FORMS` fails.
  */
 import assert from 'node:assert/strict';
@@ -255,39 +255,41 @@ test('an endless trickle of bytes does not keep a stream open', async () => {
 	});
 });
 
-test('malformed gossip is rejected and counted, and its sender is banned if it continues', async () => {
-	await withMesh(async ({ victim, hostile, answers }) => {
-		const listener = await hostile();
-		let heard = Buffer.alloc(0);
-		await listener.listen(MESHSUB, (bytes) => {
-			heard = Buffer.concat([heard, bytes]);
+const TOPICS = [`poster/${NETWORK}/1`, `poster/${NETWORK}/ext/1`];
+
+for (const topic of TOPICS)
+	test(`malformed gossip on ${topic} is rejected and counted, and its sender is banned if it continues`, async () => {
+		await withMesh(async ({ victim, hostile, answers }) => {
+			const listener = await hostile();
+			let heard = Buffer.alloc(0);
+			await listener.listen(MESHSUB, (bytes) => {
+				heard = Buffer.concat([heard, bytes]);
+			});
+			await until('the victim has announced its topics', () => topicsOf(heard).length >= TOPICS.length);
+			assert.deepEqual(topicsOf(heard), TOPICS, 'every topic is tested');
+			const endless = Buffer.concat([Buffer.of(0x82, 0x5b), Buffer.alloc(8, 0xff)]);
+			const rows: Readonly<Record<string, Uint8Array>> = {
+				'nothing at all': new Uint8Array(0),
+				'half an envelope': encodeCbor([noise(200), noise(64)]).subarray(0, 150),
+				'a byte string of 2^64 bytes': endless,
+				'random bytes': noise(300),
+				'an envelope of something else': encodeCbor([encodeCbor({ a: 1 }), new Uint8Array(64)]),
+				'deep nesting': deep(limits.gossipBytes),
+				'deep nesting within an envelope': encodeCbor([deep(60_000), new Uint8Array(64)]),
+				'more than a message may have': noise(limits.gossipBytes + 1),
+			};
+			const guest = await hostile();
+			for (const [name, data] of Object.entries(rows)) {
+				const before = await counted(victim);
+				await guest.send(MESHSUB, gossipFrame([gossipMessage(topic, data)]), true);
+				await until(`${name} is counted`, async () => (await counted(victim)) > before);
+			}
+			await answers();
+			let more = 0;
+			await repeat(guest, () =>
+				guest.send(MESHSUB, gossipFrame([gossipMessage(topic, Buffer.concat([Buffer.of(more++), noise(100)]))]), true),
+			);
+			assert.equal(victim.net.mesh.bans()[0]?.reason, 'garbage');
+			await answers();
 		});
-		await until('the victim told its topics', () => topicsOf(heard).length > 0);
-		assert.deepEqual(topicsOf(heard), [`poster/${NETWORK}/1`], 'every topic has a row');
-		const [topic = ''] = topicsOf(heard);
-		const endless = Buffer.concat([Buffer.of(0x82, 0x5b), Buffer.alloc(8, 0xff)]);
-		const rows: Readonly<Record<string, Uint8Array>> = {
-			'nothing at all': new Uint8Array(0),
-			'half an envelope': encodeCbor([noise(200), noise(64)]).subarray(0, 150),
-			'a byte string of 2^64 bytes': endless,
-			'random bytes': noise(300),
-			'an envelope of something else': encodeCbor([encodeCbor({ a: 1 }), new Uint8Array(64)]),
-			'deep nesting': deep(limits.gossipBytes),
-			'deep nesting within an envelope': encodeCbor([deep(60_000), new Uint8Array(64)]),
-			'more than a message may have': noise(limits.gossipBytes + 1),
-		};
-		const guest = await hostile();
-		for (const [name, data] of Object.entries(rows)) {
-			const before = await counted(victim);
-			await guest.send(MESHSUB, gossipFrame([gossipMessage(topic, data)]), true);
-			await until(`${name} is counted`, async () => (await counted(victim)) > before);
-		}
-		await answers();
-		let more = 0;
-		await repeat(guest, () =>
-			guest.send(MESHSUB, gossipFrame([gossipMessage(topic, Buffer.concat([Buffer.of(more++), noise(100)]))]), true),
-		);
-		assert.equal(victim.net.mesh.bans()[0]?.reason, 'garbage');
-		await answers();
 	});
-});
