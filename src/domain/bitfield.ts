@@ -22,27 +22,28 @@ export class Bitfield {
 		this.size = size;
 	}
 
+	// TypeScript 7.0 miscompiles this initializer if a #private method names the class, so those methods use `private`.
 	static readonly empty: Bitfield = new Bitfield([]);
 
 	/** Accepts numbers in any order, with duplicates. */
 	static of(numbers: Iterable<number>): Bitfield {
 		const bounds: number[] = [];
 		for (const value of Float64Array.from(numbers).sort()) append(bounds, value, value + 1);
-		return Bitfield.#wrap(bounds);
+		return Bitfield.wrap(bounds);
 	}
 
 	/** Accepts runs ordered by start. Merges overlapping and adjacent runs and drops empty ones. */
 	static ofRuns(runs: Iterable<Run>): Bitfield {
 		const bounds: number[] = [];
 		for (const { start, end } of runs) append(bounds, start, end);
-		return Bitfield.#wrap(bounds);
+		return Bitfield.wrap(bounds);
 	}
 
 	/** Like `ofRuns`, for a flat list of starts and ends. */
 	static ofBounds(flat: ArrayLike<number>): Bitfield {
 		const bounds: number[] = [];
 		for (let i = 0; i < flat.length; i += 2) append(bounds, flat[i] as number, flat[i + 1] as number);
-		return Bitfield.#wrap(bounds);
+		return Bitfield.wrap(bounds);
 	}
 
 	/** The union of sets that cover disjoint, ascending ranges. Copies their runs in bulk. */
@@ -60,7 +61,7 @@ export class Bitfield {
 	}
 
 	/** The copy drops the spare capacity of an array that grew by `push`. */
-	static #wrap(bounds: readonly number[]): Bitfield {
+	private static wrap(bounds: readonly number[]): Bitfield {
 		return bounds.length === 0 ? Bitfield.empty : new Bitfield(bounds.slice());
 	}
 
@@ -93,7 +94,7 @@ export class Bitfield {
 	union(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
 		if (this.runCount < other.runCount) return other.union(this);
-		return this.#rewrite(other, (from, to, bounds) => {
+		return this.rewrite(other, (from, to, bounds) => {
 			for (let i = from, j = 0; i < to || j < other.bounds.length; ) {
 				if (this.#at(i) <= other.#at(j)) append(bounds, this.#at(i++), this.#at(i++));
 				else append(bounds, other.#at(j++), other.#at(j++));
@@ -113,12 +114,12 @@ export class Bitfield {
 				bounds.push(Math.max(start, other.#at(j)), Math.min(end, other.#at(j + 1)));
 			}
 		}
-		return Bitfield.#wrap(bounds);
+		return Bitfield.wrap(bounds);
 	}
 
 	subtract(other: Bitfield): Bitfield {
 		if (other.size === 0) return this;
-		return this.#rewrite(other, (from, to, bounds) => {
+		return this.rewrite(other, (from, to, bounds) => {
 			for (let i = from, first = 0; i < to; i += 2) {
 				let start = this.#at(i);
 				const end = this.#at(i + 1);
@@ -142,7 +143,7 @@ export class Bitfield {
 	}
 
 	/** Lets `fill` replace the runs that touch the range of `other`, and copies the rest in bulk. */
-	#rewrite(other: Bitfield, fill: (from: number, to: number, bounds: number[]) => void): Bitfield {
+	private rewrite(other: Bitfield, fill: (from: number, to: number, bounds: number[]) => void): Bitfield {
 		const from = this.#seek(other.#at(0) - 1);
 		const to = Math.min(this.bounds.length, this.#seek(other.#at(other.bounds.length - 1), from) + 2);
 		const middle: number[] = [];
