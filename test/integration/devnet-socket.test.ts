@@ -237,7 +237,10 @@ test('one of several full nodes can be killed: its clients are cut off, the othe
 		await assert.rejects(call(second, 'Filecoin.ChainHead'), TypeError);
 		assert.deepEqual((await call(devnet, 'Filecoin.ChainHead')).result, head);
 		for (const index of [0, 2]) {
-			assert.match((await call(devnet, 'Devnet.KillFullNode', [index])).error?.message ?? '', /does not exist or cannot be killed/);
+			assert.match(
+				(await call(devnet, 'Devnet.KillFullNode', [index])).error?.message ?? '',
+				/does not exist or cannot be killed/,
+			);
 		}
 	} finally {
 		await devnet.close();
