@@ -122,9 +122,11 @@ test('mentioned npm script options exist', () => {
 				continue;
 			}
 			const folder = dirname(/\bnode (?:--\S+ )*([\w./-]+\.ts)/.exec(script)?.[1] ?? '');
-			const sources = globSync(`${folder}/*.ts`, { cwd: repository }).map(read).join('\n');
+			// bench:prover passes its options on to a Rust program.
+			const files = name === 'bench:prover' ? 'native/post-prover/examples/*.rs' : `${folder}/*.ts`;
+			const sources = globSync(files, { cwd: repository }).map(read).join('\n');
 			for (const option of options) {
-				if (!new RegExp(`['"]?${option.slice(2)}['"]?: \\{ type:|'${option}'`).test(sources))
+				if (!new RegExp(`['"]?${option.slice(2)}['"]?: \\{ type:|['"]${option}['"]`).test(sources))
 					wrong.push(`${page}: npm run ${name} ${option}`);
 			}
 		}
