@@ -219,6 +219,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		leases.releaseAll(state);
 	},
 	'set-aside': onSetAside,
+	'publish-extension': (state, { key, expires, data }) => extensions.publishExtension(state, { key, expires, data }),
 
 	connected: (state, { peer }) => {
 		// Dialing a peer that was already reachable is no reason to forget its failures.

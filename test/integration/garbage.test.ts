@@ -45,6 +45,7 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/probe/1': 'plain',
 	'/poster/times/1': 'cbor',
 	'/poster/dry-run/1': 'cbor',
+	'/poster/query/1': 'cbor',
 	'/poster/vanilla/1': 'cbor',
 	'/poster/params/1': 'cbor',
 	'/poster/winning/1': 'cbor',

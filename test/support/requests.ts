@@ -95,6 +95,7 @@ const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>>
 	'/poster/probe/1': (other) => framed(Buffer.from(other)),
 	'/poster/times/1': () => framed(encodeCbor(randomBytes(32))),
 	'/poster/dry-run/1': () => framed(dryRun()),
+	'/poster/query/1': () => framed(encodeCbor(['unknown', null])),
 	'/poster/vanilla/1': () =>
 		framed(
 			encodeVanillaRequest({

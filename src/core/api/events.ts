@@ -2,7 +2,7 @@
 
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
-import type { Envelope } from '../../domain/envelope.ts';
+import type { Envelope, Extension } from '../../domain/envelope.ts';
 import type { ActorId, CidText, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
 import type { Gas } from '../../domain/message.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
@@ -44,6 +44,8 @@ export type Event =
 	| { readonly type: 'stopping' }
 	/** The runner removed these store entries because they crashed the core. */
 	| { readonly type: 'set-aside'; readonly keys: readonly string[] }
+	/** Sets this node's value for an extension key. */
+	| ({ readonly type: 'publish-extension' } & Extension)
 	/** The set of slots in service changed. `out` lists the others, where the reason is known. */
 	| { readonly type: 'slots'; readonly slots: readonly string[]; readonly out?: readonly SlotOut[] }
 	/** A proof of this type was timed at startup. */

@@ -148,6 +148,9 @@ export const networkLimits = {
 	/** Timeouts for reading a request and for handling a call. */
 	requestReadMs: 10_000,
 	callHandlerMs: 30_000,
+	/** Sizes of a query and its response. At `callPace`, queries stay within the `request-bytes` quota. */
+	queryBytes: 16 * KIB,
+	queryResponseBytes: 4 * 1024 * KIB,
 	/** DHT provider records per member: one per miner, and the rest for the sector blocks that release 0.1 looks up. */
 	directoryKeys: 4 * KIB,
 	/** Provider records stored for all members, about 300 bytes each. */

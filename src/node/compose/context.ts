@@ -8,7 +8,9 @@ import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import type { Inbound } from '../membership/inbound.ts';
+import type { Queries } from '../membership/queries.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
+import type { SharedValues } from '../membership/shared-values.ts';
 import type { NodeAlarms } from '../runtime/alarms.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import type { Loop } from '../runtime/loop.ts';
@@ -23,6 +25,8 @@ export interface Context {
 	readonly state: State;
 	readonly hub: EventHub;
 	readonly alarms: NodeAlarms;
+	readonly values: SharedValues;
+	readonly queries: Queries;
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;

@@ -8,8 +8,10 @@ import { configuredEpochMs, configuredRoles } from '../config/config.ts';
 import { missingRoles } from '../config/roles.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import { Inbound } from '../membership/inbound.ts';
+import { Queries } from '../membership/queries.ts';
 import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
 import { RosterKeeper } from '../membership/roster-keeper.ts';
+import { SharedValues } from '../membership/shared-values.ts';
 import { openRecorder } from '../recorder/recorder.ts';
 import { NodeAlarms } from '../runtime/alarms.ts';
 import { EventHub } from '../runtime/event-hub.ts';
@@ -78,6 +80,8 @@ export async function openContext(
 		state,
 		hub,
 		alarms,
+		values: stack.use(new SharedValues(state, clock, enqueue)),
+		queries: new Queries(net.streams, home.identity.id),
 		times,
 		inbound,
 		keeper,
