@@ -1,0 +1,81 @@
+/** One partition's entry in the history, and how the entries of two members combine. */
+import { z } from 'zod';
+
+/**
+ * In order of precedence. `proven`: a valid proof exists. `missed`: the deadline closed without a proof on chain.
+ * `posted`: a proof is on chain, but not through a confirmed message of this mesh. `landed`: our message is confirmed.
+ */
+export const OUTCOMES = ['proven', 'missed', 'posted', 'landed'] as const;
+
+const text = z.string().max(128);
+const count = z.int().min(0);
+/** The largest time that a `Date` can hold. */
+const MAX_WALL_MS = 8.64e15;
+
+export const HistoryRow = z.object({
+	work: z.hex().length(64),
+	/** As `ClaimRow.kind`. Dry runs have no row. */
+	kind: text,
+	/** `f01000` */
+	miner: z.string().regex(/^f0\d{1,16}$/),
+	deadline: count,
+	partition: count,
+	/** The epoch at which the deadline closes. */
+	close: z.int(),
+	/** When the partition was proven or missed. */
+	wallMs: count.max(MAX_WALL_MS),
+	outcome: z.enum(OUTCOMES),
+	sectors: count,
+	skipped: count.nullable(),
+	/** Member names. */
+	prover: text.nullable(),
+	signer: text.nullable(),
+	proveMs: count.nullable(),
+	/** The prover's times for `find`, `open`, `transfer`, `check`, `prove` and `verify`. */
+	stepMs: z.record(text, count).nullable(),
+	/** The message's CID. */
+	message: text.nullable(),
+	includedAt: count.nullable(),
+	gasUsed: count.nullable(),
+	/** In attoFIL. */
+	fee: text.regex(/^\d+$/).nullable(),
+	/** From the inclusion to the close. */
+	marginEpochs: z.int().nullable(),
+	marginMs: z.int().nullable(),
+	/** How long before another system's proof landed ours was ready. Negative if ours was later. */
+	leadMs: z.int().nullable(),
+});
+export type HistoryRow = Readonly<z.infer<typeof HistoryRow>>;
+
+export interface HistoryFilter {
+	readonly miner?: string | undefined;
+	readonly sinceWallMs?: number | undefined;
+	/** Returns only the newest rows. */
+	readonly limit?: number | undefined;
+}
+
+export interface HistoryReport {
+	/** The number of matching rows by outcome, regardless of the limit. */
+	readonly totals: Readonly<Record<HistoryRow['outcome'], number>>;
+	/** Oldest first. */
+	readonly rows: readonly HistoryRow[];
+}
+
+/** A reorg gives a partition a new work id, but not a second row. */
+export function rowKey(row: Pick<HistoryRow, 'work' | 'kind' | 'miner' | 'close' | 'partition'>): string {
+	return row.kind === 'post' ? `${row.miner}/${row.close}/${row.partition}` : row.work;
+}
+
+/** Returns `known` itself if `other` adds nothing. A row only gains information, so replication terminates. */
+export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
+	const gain =
+		OUTCOMES.indexOf(other.outcome) - OUTCOMES.indexOf(known.outcome) ||
+		(known.skipped ?? known.sectors) - (other.skipped ?? other.sectors);
+	const [winner, loser] = gain > 0 ? [other, known] : [known, other];
+	const isSameProof = winner.work === loser.work && (winner.prover ?? loser.prover) === loser.prover;
+	const added = Object.entries(isSameProof ? loser : {}).filter(
+		([field, value]) => value !== null && winner[field as keyof HistoryRow] === null,
+	);
+	const wallMs = Math.min(known.wallMs, other.wallMs);
+	return added.length === 0 && wallMs === winner.wallMs ? winner : { ...winner, ...Object.fromEntries(added), wallMs };
+}
