@@ -10,6 +10,18 @@ export interface RosterMiner {
 	readonly sender: string;
 }
 
+/**
+ * The entry of a miner for which the mesh sends nothing. Release 0.1 requires a unique address as the sender, so the
+ * entry holds the miner's own address, which cannot sign.
+ */
+export function withoutSender(miner: ActorId): RosterMiner {
+	return { miner, sender: `f0${miner}` };
+}
+
+export function hasSender({ miner, sender }: RosterMiner): boolean {
+	return sender !== withoutSender(miner).sender;
+}
+
 export interface RosterPeer {
 	readonly id: NodeId;
 	/** Display name, unique in the roster. */

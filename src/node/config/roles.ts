@@ -1,12 +1,14 @@
 /** A role is effective on a node only if the node's config enables it and the roster grants it. */
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
-import type { Role, Roster, RosterPeer } from '../../domain/roster.ts';
+import { hasSender, type Role, type Roster, type RosterPeer } from '../../domain/roster.ts';
 import type { AlarmFacts } from '../runtime/alarms.ts';
 import { type Config, configuredRoles } from './config.ts';
 
 /** A miner misses every deadline unless each of these roles is effective on some node. */
 const REQUIRED_ROLES = ['chain', 'storage', 'prover', 'submitter'] as const;
+/** Without a sender, an outside system follows the chain and submits. It may also read the sectors. */
+const ROLES_WITHOUT_SENDER = ['prover'] as const;
 
 export interface OwnRoles {
 	/** Effective roles: configured on this node and granted by the roster. */
@@ -30,8 +32,8 @@ export function ownRoles(config: Config, roster: Roster, self: NodeId): OwnRoles
  */
 export function missingRoles(config: Config, roster: Roster, self: NodeId): Map<string, AlarmFacts> {
 	const missing = new Map<string, AlarmFacts>();
-	for (const { miner } of roster.miners) {
-		for (const role of REQUIRED_ROLES) {
+	for (const { miner, sender } of roster.miners) {
+		for (const role of hasSender({ miner, sender }) ? REQUIRED_ROLES : ROLES_WITHOUT_SENDER) {
 			const granted = roster.peers.filter((peer) => isGranted(peer, role, miner));
 			if (granted.some(({ id }) => id !== self || isConfigured(config, role, miner))) continue;
 			const address = minerAddress(miner);
