@@ -2,6 +2,7 @@
  * All limits of the program, grouped by subject. Every queue, map, frame, timeout and retry needs an entry with a
  * reason. `docs/limits.md` is generated from these files.
  */
+import { compatLimits } from './limits/compat.ts';
 import { coreLimits } from './limits/core.ts';
 import { devnetLimits } from './limits/devnet.ts';
 import { fullNodeLimits } from './limits/full-node.ts';
@@ -17,5 +18,6 @@ export const limits = {
 	...provingLimits,
 	...fullNodeLimits,
 	...nodeLimits,
+	...compatLimits,
 	...devnetLimits,
 } as const;

@@ -14,6 +14,8 @@ export interface SectorChallenge {
 export interface VanillaRequest extends SectorChallenge {
 	/** Ascending, at least one, at most one partition. */
 	readonly sectors: readonly CommittedSector[];
+	/** Leaves to prove instead of those that the randomness selects. Only local storage supports this. */
+	readonly challenges?: readonly number[];
 }
 
 /**

@@ -98,8 +98,9 @@ export class NativeVanillaSource implements VanillaSource {
 			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
 			answered = this.#silence.wait(() => job.kill(stuck(limits.vanillaSilenceMs)));
 			try {
-				const { proofType, miner, randomness, sectors } = request;
-				job.send({ type: 'open', proofType, minerId: miner, randomness }, encodeSectorList(sectors)).catch(fail);
+				const { proofType, miner, randomness, challenges, sectors } = request;
+				const header = { type: 'open', proofType, minerId: miner, randomness, challenges };
+				job.send(header, encodeSectorList(sectors)).catch(fail);
 				for (;;) {
 					yield* generated.splice(0);
 					if (failure !== undefined) throw failure;

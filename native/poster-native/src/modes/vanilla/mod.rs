@@ -49,6 +49,7 @@ struct OpenFields {
     proof_type: u64,
     miner_id: u64,
     randomness: String,
+    challenges: Option<Vec<u64>>,
 }
 
 /// Starts the mode: `--storage DIR... [--threads N]`.
@@ -108,10 +109,18 @@ fn open_job(request: &Request) -> Result<OpenJob, JobError> {
         PostKind::Winning => proof_type.sectors_max(),
         PostKind::Window => OPEN_SECTORS_MAX,
     };
+    if let Some(given) = &fields.challenges {
+        let (count, leaves) = (proof_type.challenges(), proof_type.size.shape().leaves());
+        if given.len() != count || given.iter().any(|&leaf| leaf >= leaves) {
+            let reason = format!("expected {count} challenges below {leaves}");
+            return Err(JobError::new(Code::BadRequest, reason));
+        }
+    }
     Ok(OpenJob {
         proof_type,
         miner: request::integer("minerId", fields.miner_id)?,
         randomness: request::randomness(&fields.randomness)?,
+        challenges: fields.challenges,
         sectors: request::sectors(&request.body, max)?,
     })
 }

@@ -23,6 +23,8 @@ pub struct OpenJob {
     pub proof_type: ProofType,
     pub miner: u64,
     pub randomness: Randomness,
+    /// Leaves to prove instead of those that the randomness selects.
+    pub challenges: Option<Vec<u64>>,
     /// Ascending.
     pub sectors: Vec<Sector>,
 }
@@ -213,10 +215,11 @@ fn open_candidate(
     let (job, folder, file) = (Arc::clone(job), cache.to_path_buf(), replica.to_path_buf());
     let storage = Arc::clone(&reader.storage);
     let read = move || {
+        let derive = || challenges(job.proof_type, &job.randomness, sector.number);
         let proof = read_candidate(&VanillaRequest {
             proof_type: job.proof_type,
             sector,
-            challenges: &challenges(job.proof_type, &job.randomness, sector.number),
+            challenges: &job.challenges.clone().unwrap_or_else(derive),
             cache: &folder,
             replica: &file,
         })?;
@@ -276,6 +279,7 @@ mod tests {
             proof_type: ProofType::from_number(10).unwrap(),
             miner: 1001,
             randomness: Randomness::from_hex(&"11".repeat(32)).unwrap(),
+            challenges: None,
             sectors: Vec::new(),
         });
         let sector = recorded_sector();

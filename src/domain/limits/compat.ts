@@ -1,0 +1,44 @@
+/** Limits of the adapters for lotus-miner and Damocles. */
+import { KIB } from './units.ts';
+
+export const compatLimits = {
+	/** Maximum size of a request, response or ext-prover line. A full partition takes 0.6 MB from Lotus and 0.7 MB from Damocles. */
+	compatMessageBytes: 16 * KIB * KIB,
+	/** Timeout of a call to the other system, and the time that a caller has to send its request. */
+	compatCallMs: 30_000,
+	/** Interval between polls of a lotus-miner's session or a Damocles manager's jobs. */
+	compatPollMs: 1_000,
+	/** Pause after a failed poll. */
+	compatRetryMs: 3_000,
+	/** Connections per listener. A Lotus worker reads 32 sectors at once by default. */
+	compatConnections: 1024,
+	/** Go closes idle connections after 90 s. Closing one earlier could race with a request, which Go does not repeat. */
+	compatIdleMs: 120_000,
+	/** The Lotus worker disconnects after this long without a prover. A prover's worker restarts faster. */
+	lotusNoProverMs: 5_000,
+	/** The Lotus worker registers again after this long with fewer slots than it announced. */
+	lotusShrinkMs: 30_000,
+	/** lotus-miner checks a worker every 10 s. After three missed checks, the worker registers again. */
+	lotusSilenceMs: 35_000,
+	/** Concurrent sector reads for one partition that the Lotus worker fetches itself, and for `/remote/vanilla/single`. */
+	remoteReads: 32,
+	/** Maximum size of a `/remote/vanilla/single` request. A WinningPoSt request takes 1 kB. */
+	remoteRequestBytes: 16 * KIB,
+	/** Interval between `StorageList` calls. Lotus locks its whole index to answer one. */
+	proxyListMs: 60_000,
+	/** Maximum size of a `StorageList` response. A million sectors take 55 MB. */
+	proxyListBytes: 256 * KIB * KIB,
+	/** Storage machines whose last failure is remembered, and for how long. They are tried last. */
+	proxyMachines: 1024,
+	proxyFailureMs: 600_000,
+	/** Interval between heartbeats of a Damocles job. The manager gives up after 15 s by default. */
+	damoclesHeartbeatMs: 3_000,
+	/** A Damocles job is dropped after this long, which exceeds a deadline and its challenge lookback. */
+	damoclesJobMs: 3_600_000,
+	/** Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21. */
+	damoclesPartitions: 16,
+	/** Unanswered requests of one ext-prover. Each takes a connection to the control API. */
+	extProverRequests: 32,
+	/** An ext-prover waits this long for a restarting node or prover, because Damocles does not repeat a failed WindowPoSt. */
+	extProverRetryMs: 60_000,
+} as const;
