@@ -1,9 +1,11 @@
 /** The `Devnet.*` methods, with which tests and the demo control the chain. They need an admin token. */
+import { Bitfield } from '../domain/bitfield.ts';
 import { limits } from '../domain/limits.ts';
+import { faultSectors, setAddresses, setBalance, setFeeDebt, terminateSectors } from './actor/amend.ts';
 import type { FullNode } from './full-node.ts';
 import type { Gate } from './gate.ts';
 import { type MethodTable, method } from './rpc/method.ts';
-import { boolean, cid, optionalTokens, uint64 } from './rpc/params.ts';
+import { address, addresses, bitfield, boolean, cid, optionalTokens, uint64 } from './rpc/params.ts';
 import type { RpcServer } from './rpc/server.ts';
 import { tipSetToJson } from './rpc/to-json.ts';
 import { RpcError } from './rpc-error.ts';
@@ -31,6 +33,21 @@ export function controlMethods({ node, ticker, gate, servers }: ChainParts): Met
 			tipSetToJson(await node.reorg(bounded(depth), bounded(apply))),
 		),
 		SetBaseFee: method('admin', [optionalTokens], ([baseFee]) => node.chain.pinBaseFee(baseFee)),
+		TerminateSectors: method('admin', [address, bitfield], ([miner, sectors = Bitfield.empty]) =>
+			node.chain.amend(terminateSectors(miner, sectors)),
+		),
+		FaultSectors: method('admin', [address, bitfield], ([miner, sectors = Bitfield.empty]) =>
+			node.chain.amend(faultSectors(miner, sectors)),
+		),
+		SetFeeDebt: method('admin', [address, optionalTokens], ([miner, debt = 0n]) =>
+			node.chain.amend(setFeeDebt(miner, debt)),
+		),
+		SetBalance: method('admin', [address, optionalTokens], ([actor, balance = 0n]) =>
+			node.chain.amend(setBalance(actor, balance)),
+		),
+		SetAddresses: method('admin', [address, address, addresses], ([miner, worker, control]) =>
+			node.chain.amend(setAddresses(miner, worker, control)),
+		),
 		Freeze: method('admin', [boolean], ([frozen]) => (frozen ? gate.freeze() : gate.thaw())),
 		KillFullNode: method('admin', [uint64], ([index]) => killable(servers, index).close()),
 		DropMessage: method('admin', [cid], ([message]) => node.pool.drop(message)),

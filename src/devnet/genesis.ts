@@ -1,10 +1,12 @@
 /** Builds the genesis state: funded accounts, and miners with their sectors assigned to partitions. */
+
 import { commROfSealedCid, sealedCidOfCommR } from '../codec/cid.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
+import { addFaults } from './actor/partition.ts';
 import type { SectorRange, SectorTable } from './actor/sector-table.ts';
 import {
 	type Account,
@@ -13,6 +15,7 @@ import {
 	type Miner,
 	type Partition,
 	type StateTree,
+	unionOf,
 } from './actor/state.ts';
 import { assignedPeriodOffset, periodStartOf } from './deadlines.ts';
 import { type Key, type KeyType, keyFromSeed, keyOf } from './keys.ts';
@@ -31,6 +34,9 @@ export interface GenesisSector {
 	readonly updated?: boolean;
 	/** By default, whole partitions are assigned to deadlines round-robin. */
 	readonly deadline?: number;
+	readonly faulty?: boolean;
+	/** The sector expires at the first close of its deadline from this epoch on. Default: never. */
+	readonly expiration?: number;
 }
 
 export interface GenesisKey {
@@ -143,6 +149,7 @@ function genesisMiner(
 		sectorSize: shape.sectorSize,
 		partitionSectors,
 		sectors: sectorTable(miner),
+		expirations: expirationsOf(miner),
 		deadlines: assignDeadlines(policy, miner, partitionSectors),
 		periodStart,
 		currentDeadline: Math.floor((startEpoch - periodStart) / policy.challengeWindow),
@@ -162,6 +169,15 @@ function sectorTable({ id, sectors }: GenesisMiner): SectorTable {
 	}
 	check(total <= limits.devnetSectors, `f0${id} has ${total} sectors; the limit is ${limits.devnetSectors}`);
 	return table;
+}
+
+function expirationsOf({ sectors }: GenesisMiner): ReadonlyMap<number, Bitfield> {
+	const groups = [...Map.groupBy(sectors, ({ expiration }) => expiration)];
+	return new Map(groups.flatMap(([epoch, group]) => (epoch === undefined ? [] : [[epoch, numbersOf(group)]])));
+}
+
+function numbersOf(sectors: readonly GenesisSector[]): Bitfield {
+	return unionOf(sectors.map(({ number, count = 1 }) => Bitfield.ofBounds([number, number + count])));
 }
 
 function sectorRange(sector: GenesisSector): SectorRange {
@@ -193,9 +209,12 @@ function assignDeadlines(policy: Policy, { sectors }: GenesisMiner, partitionSec
 			numbers.set(index, assigned);
 		}
 	}
+	const faults = numbersOf(sectors.filter(({ faulty }) => faulty));
 	return Array.from({ length: policy.periodDeadlines }, (_, index) => ({
 		...emptyDeadline,
-		partitions: partitionsOf(numbers.get(index) ?? [], partitionSectors),
+		partitions: partitionsOf(numbers.get(index) ?? [], partitionSectors).map((partition) =>
+			addFaults(partition, faults),
+		),
 	}));
 }
 
@@ -204,6 +223,7 @@ function partitionsOf(numbers: readonly number[], partitionSectors: number): rea
 		sectors: Bitfield.of(numbers.slice(i * partitionSectors, (i + 1) * partitionSectors)),
 		faults: Bitfield.empty,
 		recoveries: Bitfield.empty,
+		terminated: Bitfield.empty,
 	}));
 }
 

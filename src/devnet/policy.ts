@@ -17,9 +17,9 @@ export interface Policy {
 	readonly disputeWindow: number;
 	/** Maximum partitions per SubmitWindowedPoSt. */
 	readonly postedPartitionsMax: number;
-	/** Maximum sectors per SubmitWindowedPoSt, counting every partition as full. */
+	/** Maximum sectors per message. SubmitWindowedPoSt counts every partition as full. */
 	readonly addressedSectorsMax: number;
-	/** Maximum declarations per DeclareFaults or DeclareFaultsRecovered. */
+	/** Maximum partitions per DeclareFaults or DeclareFaultsRecovered. */
 	readonly declarationsMax: number;
 	/** Assumed daily reward per sector in attoFIL, on which fees are based. Mainnet uses a smoothed estimate. */
 	readonly dayRewardPerSector: bigint;

@@ -3,7 +3,7 @@
  * in the totals.
  */
 import { exitCode } from './actor/abort.ts';
-import type { ChainEvent, DisputeEvent } from './actor/events.ts';
+import type { ChainEvent, DisputeEvent, RecoveryEvent } from './actor/events.ts';
 import { ancestry, type TipSetNode } from './chain/tipset.ts';
 
 export interface PartitionStatistics {
@@ -22,6 +22,7 @@ export interface Totals {
 	readonly missedPartitions: number;
 	/** Messages included for a partition after the first. Their gas was wasted. */
 	readonly paidTwice: number;
+	readonly recoveries: Readonly<Record<RecoveryEvent['outcome'], number>>;
 	readonly disputes: Readonly<Record<DisputeEvent['outcome'], number>>;
 }
 
@@ -34,6 +35,7 @@ const NOTHING: Totals = {
 	acceptedPartitions: 0,
 	missedPartitions: 0,
 	paidTwice: 0,
+	recoveries: { declared: 0, repeated: 0, failed: 0 },
 	disputes: { lost: 0, survived: 0, refused: 0 },
 };
 
@@ -87,12 +89,15 @@ function countPartitions(events: readonly ChainEvent[]): readonly PartitionStati
 }
 
 function totals(partitions: readonly PartitionStatistics[], events: readonly ChainEvent[]): Totals {
+	const recoveries = { ...NOTHING.recoveries };
+	for (const event of events) if (event.kind === 'recovery') recoveries[event.outcome]++;
 	const disputes = { ...NOTHING.disputes };
 	for (const event of events) if (event.kind === 'dispute') disputes[event.outcome]++;
 	return {
 		acceptedPartitions: partitions.filter(({ accepted }) => accepted > 0).length,
 		missedPartitions: partitions.filter(({ missed }) => missed).length,
 		paidTwice: partitions.reduce((all, { messages }) => all + Math.max(0, messages - 1), 0),
+		recoveries,
 		disputes,
 	};
 }
@@ -102,6 +107,11 @@ function sum(a: Totals, b: Totals): Totals {
 		acceptedPartitions: a.acceptedPartitions + b.acceptedPartitions,
 		missedPartitions: a.missedPartitions + b.missedPartitions,
 		paidTwice: a.paidTwice + b.paidTwice,
+		recoveries: {
+			declared: a.recoveries.declared + b.recoveries.declared,
+			repeated: a.recoveries.repeated + b.recoveries.repeated,
+			failed: a.recoveries.failed + b.recoveries.failed,
+		},
 		disputes: {
 			lost: a.disputes.lost + b.disputes.lost,
 			survived: a.disputes.survived + b.disputes.survived,

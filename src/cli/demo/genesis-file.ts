@@ -18,6 +18,8 @@ const SectorShape = z.strictObject({
 	sealProof: z.int(),
 	updated: z.boolean().optional(),
 	deadline: z.int().min(0).optional(),
+	faulty: z.boolean().optional(),
+	expiration: z.int().min(0).optional(),
 });
 
 const MinerShape = z.strictObject({

@@ -1,14 +1,14 @@
 /**
  * End-of-epoch cron, which closes a deadline in its last epoch. It faults unproven partitions, snapshots proofs and
- * partitions for disputes, clears PostSubmissions and charges fault fees.
+ * partitions for disputes, clears PostSubmissions, expires sectors and charges fault fees.
  * Source: builtin-actors `handle_proving_deadline`, `deadline_state.rs` `process_deadline_end`.
  */
 import { Bitfield } from '../../domain/bitfield.ts';
 import { deadlineInfo } from '../deadlines.ts';
 import { continuedFaultFee, type Policy, provingPeriod } from '../policy.ts';
 import { applyPenalty } from './monies.ts';
-import { nothingToMiss, recordMissed } from './partition.ts';
-import { type Deadline, type Miner, type StateTree, withDeadline, withMiner } from './state.ts';
+import { nothingToMiss, recordMissed, terminate } from './partition.ts';
+import { type Deadline, type Miner, type StateTree, unionOf, withDeadline, withMiner } from './state.ts';
 
 /** A partition that no accepted message proved while its deadline was open. */
 export interface MissedPartition {
@@ -29,7 +29,7 @@ export function endEpoch(policy: Policy, world: StateTree, epoch: number): Epoch
 	for (const miner of world.miners.values()) {
 		const info = deadlineInfo(policy, miner.periodStart, miner.currentDeadline, epoch);
 		if (epoch < info.close - 1) continue;
-		const closed = closeDeadline(policy, miner);
+		const closed = closeDeadline(policy, miner, epoch);
 		missed.push(
 			...closed.missed.map((partition) => ({
 				miner: miner.id,
@@ -46,6 +46,7 @@ export function endEpoch(policy: Policy, world: StateTree, epoch: number): Epoch
 function closeDeadline(
 	policy: Policy,
 	miner: Miner,
+	epoch: number,
 ): { readonly miner: Miner; readonly burnt: bigint; readonly missed: readonly number[] } {
 	const index = miner.currentDeadline;
 	const before = miner.deadlines[index] as Deadline;
@@ -56,8 +57,9 @@ function closeDeadline(
 		missed.push(i);
 		return recordMissed(partition);
 	});
+	const expired = unionOf([...miner.expirations].flatMap(([at, sectors]) => (at <= epoch ? [sectors] : [])));
 	const deadline: Deadline = {
-		partitions,
+		partitions: partitions.map((partition) => terminate(partition, expired)),
 		posted: Bitfield.empty,
 		proofs: [],
 		closed: { partitions, proofs: before.proofs },

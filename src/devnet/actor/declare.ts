@@ -12,7 +12,7 @@ import { declareFaults as addFaults, declareRecovered as addRecoveries } from '.
 import { type Deadline, type Miner, withDeadline } from './state.ts';
 
 export function declareFaults(context: CallContext, miner: Miner, declared: readonly SectorDeclaration[]): Miner {
-	const byDeadline = grouped(context, 'fault', declared);
+	const byDeadline = grouped(context, declared);
 	requireControl(context, miner);
 	return declare(context, miner, byDeadline, { kind: 'fault', verb: 'declare faults', act: addFaults });
 }
@@ -23,7 +23,7 @@ export function declareFaultsRecovered(
 	miner: Miner,
 	declared: readonly SectorDeclaration[],
 ): { readonly miner: Miner; readonly burnt: bigint } {
-	const byDeadline = grouped(context, 'recovery', declared);
+	const byDeadline = grouped(context, declared);
 	requireControl(context, miner);
 	const repaid = repayDebtsOrAbort(miner);
 	const how = { kind: 'recovery', verb: 'declare recoveries', act: addRecoveries };
@@ -32,12 +32,7 @@ export function declareFaultsRecovered(
 
 type ByDeadline = ReadonlyMap<number, ReadonlyMap<number, Bitfield>>;
 
-function grouped({ policy }: CallContext, kind: string, declared: readonly SectorDeclaration[]): ByDeadline {
-	ensure(
-		declared.length <= policy.declarationsMax,
-		exitCode.illegalArgument,
-		`too many ${kind} declarations for a single message: ${declared.length} > ${policy.declarationsMax}`,
-	);
+function grouped({ policy }: CallContext, declared: readonly SectorDeclaration[]): ByDeadline {
 	const byDeadline = new Map<number, Map<number, Bitfield>>();
 	for (const { deadline, partition, sectors } of declared) {
 		within(`failed to process deadline ${deadline}, partition ${partition}`, () =>
@@ -47,7 +42,19 @@ function grouped({ policy }: CallContext, kind: string, declared: readonly Secto
 		partitions.set(partition, (partitions.get(partition) ?? Bitfield.empty).union(sectors));
 		byDeadline.set(deadline, partitions);
 	}
+	const addressed = [...byDeadline.values()].flatMap((partitions) => [...partitions.values()]);
+	requireAtMost('partitions', addressed.length, policy.declarationsMax);
+	const sectors = addressed.reduce((sum, { size }) => sum + size, 0);
+	requireAtMost('sectors', sectors, policy.addressedSectorsMax);
 	return byDeadline;
+}
+
+function requireAtMost(what: string, count: number, max: number): void {
+	ensure(
+		count <= max,
+		exitCode.illegalArgument,
+		`cannot process requested parameters: too many ${what} ${count}, max ${max}`,
+	);
 }
 
 interface Declaration {

@@ -28,4 +28,11 @@ export interface DisputeEvent {
 	readonly exitCode: number;
 }
 
-export type ChainEvent = PostEvent | DisputeEvent | ({ readonly kind: 'missed' } & MissedPartition);
+/** A DeclareFaultsRecovered that landed. */
+export interface RecoveryEvent {
+	readonly kind: 'recovery';
+	/** `repeated`: it names a sector that was healthy or already recovering. */
+	readonly outcome: 'declared' | 'repeated' | 'failed';
+}
+
+export type ChainEvent = PostEvent | RecoveryEvent | DisputeEvent | ({ readonly kind: 'missed' } & MissedPartition);

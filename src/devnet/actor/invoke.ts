@@ -22,7 +22,7 @@ export interface Invoked {
 	readonly gas: GasClass;
 }
 
-/** Declaration a call ended. */
+/** How a call ended. */
 export interface Landed {
 	readonly cid: CidText;
 	readonly gas: GasClass;
@@ -69,7 +69,7 @@ export function invalidMethod({ method }: Message): Abort {
 	return new Abort(exitCode.unhandledMessage, `invalid method: ${method}`);
 }
 
-/** Returns the event for a submission or dispute. Returns undefined for other methods and undecodable parameters. */
+/** The event for a submission, recovery or dispute. Undefined for other methods and undecodable parameters. */
 export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEvent | undefined {
 	const { cid, failure } = landed;
 	const code = failure?.exitCode ?? exitCode.ok;
@@ -86,6 +86,13 @@ export function eventOf(miner: Miner, message: Message, landed: Landed): ChainEv
 				exitCode: code,
 				verified: landed.gas === 'post-verified',
 			};
+		}
+		if (message.method === minerMethod.declareFaultsRecovered) {
+			const isNew = decodeDeclarations(message.params).every(({ deadline, partition, sectors }) => {
+				const before = miner.deadlines[deadline]?.partitions[partition];
+				return before !== undefined && sectors.isSubsetOf(before.faults.subtract(before.recoveries));
+			});
+			return { kind: 'recovery', outcome: failure !== undefined ? 'failed' : isNew ? 'declared' : 'repeated' };
 		}
 		if (message.method === minerMethod.disputeWindowedPoSt) {
 			const { deadline, postIndex } = decodeDisputeWindowedPoSt(message.params);

@@ -1,7 +1,7 @@
 /** Faults and recoveries of one partition. Source: builtin-actors `actors/miner/src/partition_state.rs`. */
 import { Bitfield } from '../../domain/bitfield.ts';
 import { ensure, exitCode, within } from './abort.ts';
-import { activeSectors, type Deadline, type Partition } from './state.ts';
+import { activeSectors, type Deadline, liveSectors, type Partition } from './state.ts';
 
 /** Marks skipped sectors faulty and retracts their recoveries. */
 export function recordSkipped(partition: Partition, skipped: Bitfield): Partition {
@@ -24,7 +24,7 @@ export function recoverFaults(partition: Partition): Partition {
 
 /** A missed proof faults all sectors and cancels all recoveries. */
 export function recordMissed(partition: Partition): Partition {
-	return { ...partition, faults: partition.sectors, recoveries: Bitfield.empty };
+	return { ...partition, faults: liveSectors(partition), recoveries: Bitfield.empty };
 }
 
 /** True if a missed proof changes nothing, because all sectors are faulty and none is recovering. */
@@ -63,7 +63,16 @@ export function withPartition(deadline: Deadline, index: number, partition: Part
 export function addFaults(partition: Partition, sectors: Bitfield): Partition {
 	return {
 		...partition,
-		faults: partition.faults.union(sectors),
+		faults: partition.faults.union(sectors.intersect(liveSectors(partition))),
+		recoveries: partition.recoveries.subtract(sectors),
+	};
+}
+
+export function terminate(partition: Partition, sectors: Bitfield): Partition {
+	return {
+		...partition,
+		terminated: partition.terminated.union(sectors.intersect(partition.sectors)),
+		faults: partition.faults.subtract(sectors),
 		recoveries: partition.recoveries.subtract(sectors),
 	};
 }

@@ -20,6 +20,8 @@ export interface Partition {
 	readonly faults: Bitfield;
 	/** Faulty sectors that were declared recovered. */
 	readonly recoveries: Bitfield;
+	/** Terminated and expired sectors. They stay in `sectors`, as they do until a partition is compacted. */
+	readonly terminated: Bitfield;
 }
 
 /** An optimistically accepted proof. */
@@ -50,6 +52,8 @@ export interface Miner {
 	readonly partitionSectors: number;
 	/** Fixed at genesis. */
 	readonly sectors: SectorTable;
+	/** Sectors by expiration epoch. Other sectors never expire. */
+	readonly expirations: ReadonlyMap<number, Bitfield>;
 	readonly deadlines: readonly Deadline[];
 	/** The start of the current proving period, and the deadline that cron closes next. */
 	readonly periodStart: number;
@@ -73,8 +77,12 @@ export const emptyDeadline: Deadline = {
 	closed: { partitions: [], proofs: [] },
 };
 
-export function activeSectors({ sectors, faults }: Partition): Bitfield {
-	return sectors.subtract(faults);
+export function liveSectors({ sectors, terminated }: Partition): Bitfield {
+	return sectors.subtract(terminated);
+}
+
+export function activeSectors(partition: Partition): Bitfield {
+	return liveSectors(partition).subtract(partition.faults);
 }
 
 export function unionOf(fields: readonly Bitfield[]): Bitfield {

@@ -9,7 +9,7 @@ import { deadlineInfo, isOpen } from '../deadlines.ts';
 import { Abort, ensure, exitCode, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';
 import { partitionAt, recordSkipped, recoverFaults, withPartition } from './partition.ts';
-import { type Deadline, type Miner, type Partition, unionOf, withDeadline } from './state.ts';
+import { activeSectors, type Deadline, type Miner, type Partition, unionOf, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
 
 const RANDOMNESS_HEX = 64;
@@ -43,9 +43,7 @@ export async function submitWindowedPost(
 	const proven = within(`failed to process post submission for deadline ${current.index}`, () =>
 		recordProven(before, params),
 	);
-	const good = unionOf(proven.touched.map(({ sectors }) => sectors)).subtract(
-		unionOf(proven.touched.map(({ faults }) => faults)),
-	);
+	const good = unionOf(proven.touched.map(activeSectors));
 	ensure(good.size > 0, exitCode.illegalArgument, 'cannot prove partitions with no active sectors');
 	if (proven.recovered) {
 		const verdict = await verifyWindowPost(context, miner, current.challenge, good, proof);

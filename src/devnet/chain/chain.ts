@@ -1,10 +1,12 @@
 /**
  * Builds and reverts tipsets on request, without a clock or I/O. The seed and the messages determine the whole chain.
  */
+
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText, epoch, type Hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
+import type { Amendment } from '../actor/amend.ts';
 import { type Applied, applyMessage } from '../actor/apply.ts';
 import type { CallContext } from '../actor/context.ts';
 import { endEpoch } from '../actor/cron.ts';
@@ -53,6 +55,7 @@ export class Chain {
 	/** Grows with every reorg, so that the new tipsets differ from the reverted ones. */
 	#fork = 0;
 	#pinnedBaseFee: bigint | undefined;
+	readonly #amendments: Amendment[] = [];
 
 	constructor(options: ChainOptions) {
 		this.#options = options;
@@ -87,6 +90,12 @@ export class Chain {
 		this.#pinnedBaseFee = baseFee;
 	}
 
+	/** Applies the change at the start of the next tipset. Throws at once if it does not apply to the head. */
+	amend(amendment: Amendment): void {
+		amendment(this.#head.after);
+		this.#amendments.push(amendment);
+	}
+
 	/** State in which the next tipset's messages will run, `nulls` null rounds later. */
 	worldAfter(node: TipSetNode, nulls: number): { readonly world: StateTree; readonly events: readonly ChainEvent[] } {
 		let { after: world } = node;
@@ -110,7 +119,7 @@ export class Chain {
 		const events = [...started.events];
 		const executed: Executed[] = [];
 		const deferred: { cid: CidText; cause: unknown }[] = [];
-		let { world } = started;
+		let world = this.#amendments.splice(0).reduce((before, amendment) => amendment(before), started.world);
 		const waiting = new Set<string>();
 		for (const { signed, cid } of messages) {
 			// A deferred message also defers its sender's later nonces.

@@ -156,7 +156,7 @@ function checkReplacement(
 function checkFunds(messages: ReadonlyMap<number, PendingMessage>, message: Message, account: Account): void {
 	let required = cost(message);
 	for (const { signed } of messages.values()) {
-		if (signed.message.nonce < message.nonce) required += cost(signed.message);
+		if (signed.message.nonce !== message.nonce) required += cost(signed.message);
 	}
 	if (required > account.balance) {
 		throw new RpcError(

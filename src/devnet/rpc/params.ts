@@ -73,6 +73,14 @@ export const address: Decoder<string> = {
 	},
 };
 
+export const addresses: Decoder<readonly string[]> = {
+	goType: '[]address.Address',
+	read(value) {
+		if (!Array.isArray(value)) throw cannot(value, '[]address.Address');
+		return value.map(address.read);
+	},
+};
+
 export const cid: Decoder<CidText> = {
 	goType: 'cid.Cid',
 	read: (value) => readCid(value),

@@ -13,6 +13,7 @@ import { findSector, type SectorTable } from '../actor/sector-table.ts';
 import {
 	activeSectors,
 	type Deadline,
+	liveSectors,
 	type Miner,
 	type Partition,
 	powerSectors,
@@ -143,7 +144,7 @@ function describePartition(partition: Partition): object {
 		all: partition.sectors,
 		faulty: partition.faults,
 		recovering: partition.recoveries,
-		live: partition.sectors,
+		live: liveSectors(partition),
 		active: activeSectors(partition),
 	});
 }

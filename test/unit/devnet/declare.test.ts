@@ -1,8 +1,10 @@
 /** DeclareFaults and DeclareFaultsRecovered, and what a deadline's close does with them. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeDeclarations, minerMethod } from '../../../src/codec/miner-params.ts';
 import { exitCode } from '../../../src/devnet/actor/abort.ts';
+import { faultSectors, setAddresses, setFeeDebt, terminateSectors } from '../../../src/devnet/actor/amend.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { attoFil, deadlineIndex, partitionIndex } from '../../../src/domain/ids.ts';
@@ -94,11 +96,11 @@ test('too many declarations in one message are refused', async () => {
 	await bench.mineTo(1);
 	const declarations = [4, 5].map((sector) => ({
 		deadline: deadlineIndex(1),
-		partition: partitionIndex(0),
+		partition: partitionIndex(sector),
 		sectors: Bitfield.of([sector]),
 	}));
 	const message = bench.message(minerMethod.declareFaults, encodeDeclarations(declarations));
-	assert.match(await bench.refusal(message), /too many fault declarations for a single message: 2 > 1/);
+	assert.match(await bench.refusal(message), /too many partitions 2, max 1/);
 });
 
 test('an unproven partition is faulted at the close and loses its recoveries', async () => {
@@ -169,4 +171,42 @@ test('a miner in debt cannot declare recoveries until a plain send to it covers 
 	assert.equal((await bench.send(recover())).receipt.exitCode, exitCode.ok);
 	assert.equal(bench.miner.feeDebt, 0n);
 	assert.equal(bench.miner.balance, 5n);
+});
+
+test('a declaration may address only so many sectors', async () => {
+	const bench = new Bench({ policy: { ...SHORT_POLICY, addressedSectorsMax: 1 } });
+	assert.match(await bench.refusal(bench.declaration('recoveries', 1, 0, [4, 5])), /too many sectors 2, max 1/);
+});
+
+test('a terminated sector has no power, and neither recovers nor becomes faulty', async () => {
+	const bench = new Bench();
+	bench.node.chain.amend(faultSectors(`f0${MINER}`, Bitfield.of([4])));
+	bench.node.chain.amend(terminateSectors(`f0${MINER}`, Bitfield.of([4])));
+	await bench.send(bench.declaration('recoveries', 1, 0, [4]));
+	assert.equal(powerSectors(bench.miner), 7);
+	assert.deepEqual(sectorsOf(bench.deadline(1).partitions[0]?.recoveries), []);
+	await bench.openDeadline(2);
+	assert.deepEqual(sectorsOf(bench.deadline(1).partitions[0]?.faults), [5]);
+});
+
+test('a sector expires at the close of its deadline', async () => {
+	const sectors = BENCH_MINER.sectors.map((sector) => (sector.number === 4 ? { ...sector, expiration: 1 } : sector));
+	const bench = new Bench({ miners: [{ ...BENCH_MINER, sectors }] });
+	await bench.openDeadline(1);
+	assert.deepEqual(sectorsOf(bench.deadline(1).partitions[0]?.terminated), []);
+	await bench.openDeadline(2);
+	assert.deepEqual(sectorsOf(bench.deadline(1).partitions[0]?.terminated), [4]);
+});
+
+test('the statistics count repeated recoveries, and those refused for fee debt or a changed worker', async () => {
+	const bench = new Bench();
+	const { chain, statistics } = bench.node;
+	const recover = async () => (await bench.send(bench.declaration('recoveries', 2, 0, [7]))).receipt.exitCode;
+	chain.amend(faultSectors(`f0${MINER}`, Bitfield.of([7])));
+	assert.deepEqual([await recover(), await recover()], [0, 0]);
+	chain.amend(setFeeDebt(`f0${MINER}`, 1n));
+	assert.equal(await recover(), exitCode.actorInsufficientFunds);
+	chain.amend(setAddresses(`f0${MINER}`, 'f0100', []));
+	assert.equal(await recover(), exitCode.forbidden);
+	assert.deepEqual(statistics.report(chain.head).recoveries, { declared: 1, repeated: 1, failed: 2 });
 });

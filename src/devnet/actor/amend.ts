@@ -1,0 +1,62 @@
+/** State changes that stand in for the actor methods that the embedded chain does not implement. */
+import type { Bitfield } from '../../domain/bitfield.ts';
+import { actorId } from '../../domain/ids.ts';
+import { RpcError } from '../rpc-error.ts';
+import { resolve, resolveId } from './apply.ts';
+import { addFaults, terminate } from './partition.ts';
+import { type Account, type Miner, type Partition, type StateTree, withAccount, withMiner } from './state.ts';
+
+/** Throws `RpcError` if it names an unknown actor. */
+export type Amendment = (world: StateTree) => StateTree;
+
+export function terminateSectors(miner: string, sectors: Bitfield): Amendment {
+	return amendPartitions(miner, (partition) => terminate(partition, sectors));
+}
+
+export function faultSectors(miner: string, sectors: Bitfield): Amendment {
+	return amendPartitions(miner, (partition) => addFaults(partition, sectors));
+}
+
+/** Also empties the miner's balance, from which cron would repay the debt. */
+export function setFeeDebt(miner: string, feeDebt: bigint): Amendment {
+	return (world) => withMiner(world, { ...minerAt(world, miner), feeDebt, balance: 0n });
+}
+
+/** Sets the balance of an account or a miner. */
+export function setBalance(address: string, balance: bigint): Amendment {
+	return (world) => {
+		const account = resolve(world, address);
+		return account === undefined
+			? withMiner(world, { ...minerAt(world, address), balance })
+			: withAccount(world, { ...account, balance });
+	};
+}
+
+/** The worker also becomes the owner, so that the previous worker loses control. */
+export function setAddresses(miner: string, worker: string, control: readonly string[]): Amendment {
+	return (world) => {
+		const { id } = accountAt(world, worker);
+		const controlIds = control.map((address) => accountAt(world, address).id);
+		return withMiner(world, { ...minerAt(world, miner), owner: id, worker: id, control: controlIds });
+	};
+}
+
+function amendPartitions(address: string, change: (partition: Partition) => Partition): Amendment {
+	return (world) => {
+		const miner = minerAt(world, address);
+		const deadlines = miner.deadlines.map((deadline) => ({ ...deadline, partitions: deadline.partitions.map(change) }));
+		return withMiner(world, { ...miner, deadlines });
+	};
+}
+
+function minerAt(world: StateTree, address: string): Miner {
+	const miner = world.miners.get(resolveId(world, address) ?? actorId(-1));
+	if (miner === undefined) throw new RpcError(`miner ${address} not found`);
+	return miner;
+}
+
+function accountAt(world: StateTree, address: string): Account {
+	const account = resolve(world, address);
+	if (account === undefined) throw new RpcError(`account ${address} not found`);
+	return account;
+}
