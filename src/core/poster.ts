@@ -218,6 +218,11 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		membership.beginShutdown(state);
 		leases.releaseAll(state);
 	},
+	drain: (state) => {
+		slots.drainSlots(state);
+		leases.releaseSlotless(state);
+	},
+	'claims-reset': leases.resetClaims,
 	'set-aside': onSetAside,
 	'publish-extension': (state, { key, expires, data }) => extensions.publishExtension(state, { key, expires, data }),
 

@@ -2,12 +2,14 @@
  * All limits of the program, grouped by subject. Every queue, map, frame, timeout and retry needs an entry with a
  * reason. `docs/limits.md` is generated from these files.
  */
+
 import { compatLimits } from './limits/compat.ts';
 import { coreLimits } from './limits/core.ts';
 import { devnetLimits } from './limits/devnet.ts';
 import { fullNodeLimits } from './limits/full-node.ts';
 import { networkLimits } from './limits/network.ts';
 import { nodeLimits } from './limits/node.ts';
+import { operationLimits } from './limits/operations.ts';
 import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
 
@@ -18,6 +20,7 @@ export const limits = {
 	...provingLimits,
 	...fullNodeLimits,
 	...nodeLimits,
+	...operationLimits,
 	...compatLimits,
 	...devnetLimits,
 } as const;

@@ -28,6 +28,7 @@ export class FakeControlSource implements ControlSource {
 	readonly runs = new Map<string, ComputeState>();
 	/** The WinningPoSt requests received. */
 	readonly blocks: WinningChallenge[] = [];
+	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
 	stops = 0;
 	banned: readonly Ban[] = [];
 	/** The parameter files that every member serves, and the offset at which a transfer fails. */

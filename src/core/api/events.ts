@@ -42,6 +42,10 @@ export type Event =
 	| { readonly type: 'roster'; readonly roster: Roster; readonly hash: Hex32 }
 	/** The node is shutting down gracefully. */
 	| { readonly type: 'stopping' }
+	/** The node finishes its running proofs and takes no others. */
+	| { readonly type: 'drain' }
+	/** The operator clears the failures of these partitions. */
+	| { readonly type: 'claims-reset'; readonly works: readonly WorkId[] }
 	/** The runner removed these store entries because they crashed the core. */
 	| { readonly type: 'set-aside'; readonly keys: readonly string[] }
 	/** Sets this node's value for an extension key. */

@@ -21,6 +21,7 @@ export { makespanMs } from './makespan.ts';
 export { slotReaders } from './restore.ts';
 export { createSlotsState, type Estimate, type SlotsState } from './state.ts';
 export {
+	drainSlots,
 	freeSlot,
 	isFailing,
 	noteSlotFailure,

@@ -22,6 +22,8 @@ export interface Slots {
 	names: readonly string[];
 	/** The slots out of service, where the reason is known. */
 	out: readonly SlotOut[];
+	/** No slot returns to service. Running proofs continue. */
+	draining: boolean;
 	readonly busy: SortedMap<string, WorkId>;
 	/** Consecutive failed or invalid proofs in each slot. */
 	readonly failures: SortedMap<string, number>;
@@ -50,6 +52,7 @@ export function createSlotsState(config: CoreConfig): SlotsState {
 		slots: {
 			names: config.slots.slice(0, limits.slots),
 			out: [],
+			draining: false,
 			busy: new SortedMap(),
 			failures: new SortedMap(),
 			times: new SortedMap(),

@@ -22,11 +22,17 @@ export function onSlots(state: Uses<'slots'>, { slots, out = [] }: EventOf<'slot
 	for (const { slot } of state.slots.out) {
 		if (!out.some((still) => still.slot === slot)) clearAlarm(state, 'slot-out-of-service', slot);
 	}
-	state.slots.names = slots.slice(0, limits.slots);
+	state.slots.names = state.slots.draining ? [] : slots.slice(0, limits.slots);
 	state.slots.out = out.slice(0, limits.slots);
 	for (const { slot, ...why } of state.slots.out) raiseAlarm(state, 'slot-out-of-service', slot, why);
 	markRecordChanged(state);
 	state.dirty = true;
+}
+
+/** Takes every slot out of service, so that peers stop counting on this node. */
+export function drainSlots(state: Uses<'slots'>): void {
+	state.slots.draining = true;
+	onSlots(state, { type: 'slots', slots: [], out: state.slots.out });
 }
 
 export function occupySlot(state: Uses<'slots'>, work: WorkId, slot: string): void {

@@ -1,4 +1,5 @@
 /** The state and services that the builders in this folder share. */
+
 import type { Event } from '../../core/api.ts';
 import type { State } from '../../core/poster.ts';
 import type { Challenge } from '../../domain/work.ts';
@@ -8,6 +9,7 @@ import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import type { Inbound } from '../membership/inbound.ts';
+import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { Queries } from '../membership/queries.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import type { SharedValues } from '../membership/shared-values.ts';
@@ -27,6 +29,7 @@ export interface Context {
 	readonly alarms: NodeAlarms;
 	readonly values: SharedValues;
 	readonly queries: Queries;
+	readonly operator: OperatorCommands;
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;

@@ -1,4 +1,5 @@
 /** Restores the core and builds its loop, the recorder, the roster keeper and the inbound statement filter. */
+
 import type { CoreConfig, Effect } from '../../core/api.ts';
 import { step } from '../../core/poster.ts';
 import { currentEpoch } from '../../core/runtime/index.ts';
@@ -8,6 +9,7 @@ import { configuredEpochMs, configuredRoles } from '../config/config.ts';
 import { missingRoles } from '../config/roles.ts';
 import type { StartOptions } from '../config/start-options.ts';
 import { Inbound } from '../membership/inbound.ts';
+import { OperatorCommands } from '../membership/operator-commands.ts';
 import { Queries } from '../membership/queries.ts';
 import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
 import { RosterKeeper } from '../membership/roster-keeper.ts';
@@ -73,6 +75,15 @@ export async function openContext(
 	};
 	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
+	const values = stack.use(new SharedValues(state, clock, enqueue));
+	const queries = new Queries(net.streams, home.identity.id);
+	const operator = await OperatorCommands.open({
+		...services,
+		...home,
+		values,
+		queries,
+		roster: () => keeper.current.roster,
+	});
 	const context = {
 		options,
 		services,
@@ -80,8 +91,9 @@ export async function openContext(
 		state,
 		hub,
 		alarms,
-		values: stack.use(new SharedValues(state, clock, enqueue)),
-		queries: new Queries(net.streams, home.identity.id),
+		values,
+		queries,
+		operator: stack.use(operator),
 		times,
 		inbound,
 		keeper,

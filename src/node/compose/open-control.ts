@@ -55,6 +55,7 @@ export async function openControl(
 	const startedWallMs = clock.wallMs();
 	const gauges = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
 	const source: ControlSource = {
+		operator: context.operator,
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),
 		roster: () => keeper.current,

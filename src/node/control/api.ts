@@ -1,9 +1,11 @@
 /** The control API's response types and the interface that it needs from the node (docs/control.md). */
+
 import type { ItemFilter, View } from '../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domain/ids.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
 import type { OwnRoles } from '../config/roles.ts';
+import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { PeerFile } from '../params/exchange.ts';
 import type { SlotTimes } from '../prover/proof-times.ts';
@@ -19,6 +21,7 @@ export interface NodeView extends Omit<View, 'alarms'> {
 
 /** What the node offers to the control API. */
 export interface ControlSource {
+	readonly operator: Pick<OperatorCommands, 'nextVersion' | 'submit'>;
 	/** The current view, limited to the jobs that match `shows`. */
 	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;

@@ -2,6 +2,7 @@
  * The control API: HTTP on a loopback port. Clients authenticate with a token from a file that only the node's user can
  * read. The Host check prevents DNS rebinding.
  */
+
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { createServer, type Server } from 'node:http';
@@ -15,6 +16,7 @@ import type { Log } from '../../ports/log.ts';
 import { writeFileAtomic } from '../home/files.ts';
 import type { ComputeRequest, ControlErrorBody, ControlEvent, ControlFile, ControlSource } from './api.ts';
 import { badRequest, readBody, readJson } from './body.ts';
+import { operatorRoutes } from './operator.ts';
 import { paramsRoute } from './params.ts';
 import { banRows, claimsReport, noItems, shownItems, statusReport } from './views.ts';
 import { winningRoute } from './winning.ts';
@@ -84,6 +86,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	app.use(checkToken(access.token));
 	readRoutes(app, source);
 	writeRoutes(app, source);
+	operatorRoutes(app, source);
 	eventRoute(app, source, access.ending);
 	paramsRoute(app, source, access.ending);
 	winningRoute(app, source, access.ending);

@@ -17,8 +17,8 @@ import type { Quarantine } from './quarantine.ts';
 
 type Entry = readonly [key: string, value: Uint8Array];
 
-/** Key prefixes of manifests, proof timings and set-aside entries. */
-const NON_CORE_PREFIXES = ['m/', 't/', 'x/'];
+/** Key prefixes of manifests, proof timings, set-aside entries, operator settings and the history. */
+const NON_CORE_PREFIXES = ['m/', 't/', 'x/', 'operator/', 'history/'];
 const ASIDE = 'x/';
 /** Key prefixes of results and messages. */
 const OWN_WORK = ['r/', 's/'];

@@ -1,0 +1,28 @@
+/** Operator commands, reports and the history. */
+const DAY_MS = 86_400_000;
+
+export const operationLimits = {
+	/** How long an operator command waits for each member's confirmation. */
+	operatorAnswerMs: 5_000,
+	/** How long a report waits for members before it answers from what this node knows. */
+	reportAnswerMs: 2_000,
+	/** How often a node looks for changes in its profile, in operator settings and in its drain. */
+	operationsPollMs: 1_000,
+	/** Lifetime of a node's profile and of an operator setting's statement: 30 days. Both are renewed. */
+	operationsEpochs: 86_400,
+	/** Partitions in one `claims reset` or `claims remove`, which must fit in a query. */
+	commandWorks: 128,
+	/** Attempts that a prover remembers for `claims --detail`, and removed jobs that `claims` hides. */
+	attemptsKept: 4096,
+	/** How long a drained node waits for a peer to store its last proofs. */
+	drainHandoverMs: 10_000,
+	/** Age and number of history rows, which are also held in memory. 90 days of 150 PiB take 190,000 rows. */
+	historyMs: 90 * DAY_MS,
+	historyRows: 200_000,
+	/** Rows per replication request, write batch and response chunk. */
+	historyPage: 1000,
+	/** How often a node records new outcomes and fetches those of other members. */
+	historyPollMs: 5_000,
+	/** Members per miner from which a node fetches history. */
+	historySources: 2,
+} as const;
