@@ -14,6 +14,7 @@ import { addRosterCommands } from './program/roster.ts';
 export function program(): Command {
 	const root = new Command('poster-node')
 		.description('A mesh of nodes that proves Filecoin storage without a central scheduler.')
+		.version(programVersion(), '-V, --version', 'print the version')
 		.option('--verbose', 'show stack traces and causes of errors')
 		.addHelpText('after', EXIT_HELP)
 		.showHelpAfterError(`(${HELP_ADVICE})`)
