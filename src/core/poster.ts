@@ -167,6 +167,7 @@ function runHousekeeping(state: State): void {
 		dropOrphans(state);
 		expireAlarms(state);
 		extensions.pruneExtensions(state);
+		submission.retireRecoveries(state);
 		sectors.renewHoldings(state);
 		leases.checkFeasible(state, leases.currentLoad(state));
 	});
@@ -283,6 +284,8 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 	'holder-answered': (state, event) => leases.retryObjectedHolders(state, submission.onHolderAnswered(state, event)),
 	'message-checked': submission.onMessageChecked,
 	prepared: submission.onPrepared,
+	recoverable: submission.onRecoverable,
+	'recovery-prepared': submission.onRecoveryPrepared,
 	'prepare-failed': submission.onPrepareFailed,
 	signed: submission.onSigned,
 	'sign-failed': submission.onSignFailed,
@@ -332,6 +335,7 @@ function onStatement(state: State, event: EventOf<'statement'>): void {
 				envelope.from,
 				() => extensions.onExtension(state, { envelope, raw }) && sectors.onHoldingsPage(state, envelope),
 			);
+			submission.onRecoveryStatement(state, { envelope, raw });
 			return;
 		case 'hold':
 			leases.updateHoldings(state, envelope.from, () => sectors.onHoldings(state, { envelope, raw }));

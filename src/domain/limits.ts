@@ -12,10 +12,12 @@ import { nodeLimits } from './limits/node.ts';
 import { operationLimits } from './limits/operations.ts';
 import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
+import { recoveryLimits } from './limits/recovery.ts';
 
 export const limits = {
 	...protocolLimits,
 	...coreLimits,
+	...recoveryLimits,
 	...networkLimits,
 	...provingLimits,
 	...fullNodeLimits,

@@ -33,7 +33,11 @@ export interface Chain {
 	partitions(miner: ActorId, deadline: DeadlineIndex, at: TipSetKey): Promise<readonly PartitionState[]>;
 	sectors(miner: ActorId, numbers: Bitfield, at: TipSetKey): Promise<readonly SectorOnChain[]>;
 	minerInfo(miner: ActorId, at: TipSetKey): Promise<MinerInfo>;
+	/** In attoFIL. Negative by the fee debt that the miner's unlocked funds do not cover. */
+	availableBalance(miner: ActorId, at: TipSetKey): Promise<bigint>;
 	actor(address: string, at: TipSetKey): Promise<ActorState>;
+	/** Rejects with `chain-rpc` if the actor is not an account. */
+	accountKey(address: string, at: TipSetKey): Promise<string>;
 	lookupId(address: string, at: TipSetKey): Promise<string>;
 	/** WindowPoSt challenge randomness of the miner, byte 31 masked. */
 	postRandomness(miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32>;

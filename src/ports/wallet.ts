@@ -1,14 +1,14 @@
 import type { ActorId } from '../domain/ids.ts';
-import type { Gas, PostParams, SignedMessage } from '../domain/message.ts';
+import type { Gas, MinerCall, SignedMessage } from '../domain/message.ts';
 
 /**
- * Signs SubmitWindowedPoSt to configured miners under a fee cap; never raw bytes.
+ * Signs proofs and recoveries to configured miners under a fee cap; never raw bytes.
  * Rejects `wallet-no-key`, `wallet-not-allowed`, `wallet-fee-cap`, or the chain errors of a remote wallet.
  */
 export interface Wallet {
 	/** Key address (f1 or f3) that sends for the miner. */
 	sender(miner: ActorId): string;
-	/** Rejects like `signPost` if the sender's key is missing. */
+	/** Rejects like `sign` if the sender's key is missing. */
 	checkKey(miner: ActorId): Promise<void>;
-	signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage>;
+	sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage>;
 }

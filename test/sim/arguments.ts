@@ -9,6 +9,7 @@ export const USAGE = `npm run sim -- [options]
   --first-seed S     the first of them (default 1)
   --kind short|full  400 virtual seconds, or a whole window of 40 minutes (default short)
   --faults LIST      all, none, or some of ${FAULT_CLASSES.join(', ')} (default all)
+  --recoveries       also declare faulty sectors recovered
   --only LIST        with one seed: indexes of the faults to keep
   --jobs J           processes (default 1)
   --trace            with one seed: print everything that was decided
@@ -23,6 +24,7 @@ export interface Arguments {
 	/** The original argument, for printing the command that repeats a seed. */
 	readonly faults: string;
 	readonly only: readonly number[] | null;
+	readonly recoveries: boolean;
 	readonly jobs: number;
 	readonly trace: boolean;
 	readonly json: boolean;
@@ -44,6 +46,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 			faults: { type: 'string', default: 'all' },
 			only: { type: 'string' },
 			jobs: { type: 'string', default: '1' },
+			recoveries: { type: 'boolean', default: false },
 			trace: { type: 'boolean', default: false },
 			json: { type: 'boolean', default: false },
 		},
@@ -62,6 +65,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 		faults: values.faults,
 		only: only === undefined ? null : listOf(only).map((part) => integer('--only', part, 0, SEED_MOST)),
 		jobs: integer('--jobs', values.jobs, 1, JOBS_MOST),
+		recoveries: values.recoveries,
 		trace,
 		json: values.json,
 	};

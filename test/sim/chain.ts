@@ -30,6 +30,13 @@ const EXIT_OUT_OF_GAS = 7;
 const BASE_FEE = 100n;
 const MESSAGES_PER_TIPSET = 6;
 
+/** The deadline whose fault cutoff falls in a slot's window is this many after it. */
+export const RECOVERY_AHEAD = 2;
+
+export function cutoffOf({ close }: Slot): number {
+	return close - 10;
+}
+
 /** A message in a tipset. */
 export interface Receipt {
 	readonly message: PoolMessage;
@@ -203,6 +210,14 @@ export class SimChain {
 
 	#include(block: Block, message: PoolMessage): void {
 		const { call } = message;
+		if (call?.kind === 'declare-recovered') {
+			const deadline = call.declarations[0].deadline - RECOVERY_AHEAD;
+			const during = this.slots.find(
+				(other) => other.sender === message.signed.message.from && other.deadline === deadline,
+			);
+			block.include(message, block.height < cutoffOf(during) ? 0 : EXIT_REFUSED);
+			return;
+		}
 		const slot = this.slotOf(message);
 		const params = call?.kind === 'submit-post' ? call.params : null;
 		const isOpen = slot !== undefined && block.height >= slot.open && block.height < slot.close;

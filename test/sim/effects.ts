@@ -7,9 +7,10 @@ import type { AgedStatement, Effect, EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, attoFil, epoch, hex32, workIdOf } from '../../src/domain/ids.ts';
 import type { Message, SignedMessage } from '../../src/domain/message.ts';
-import type { Slot } from './chain.ts';
+import type { Slot, Tipset } from './chain.ts';
 import { manifestKey, type SimNode } from './node.ts';
 import { isGoodProof, isGoodSignature, messageSignature } from './proofs.ts';
+import { prepareRecovery } from './recoveries.ts';
 import { sealOwn } from './seal.ts';
 
 const VERIFY_MS = 3;
@@ -85,6 +86,9 @@ export function carryOut(node: SimNode, effect: Effect): void {
 			return;
 		case 'prepare':
 			prepare(node, effect);
+			return;
+		case 'prepare-recovery':
+			node.later(node.world.random.between(...CHAIN_CALL_MS), () => prepareRecovery(node, effect, gasAt));
 			return;
 		case 'sign':
 			sign(node, effect);
@@ -220,7 +224,6 @@ function prepare(node: SimNode, { work, readsPool }: EffectOf<'prepare'>): void 
 		const { head } = fullNode;
 		if (head.height < work.open || head.height >= work.close) return failed(true, 'invalid deadline');
 		const slot = slotOf(node, work);
-		const feeCap = head.baseFee * 2n > FEE_CAP_LEAST ? head.baseFee * 2n : FEE_CAP_LEAST;
 		node.give({
 			type: 'prepared',
 			work: work.id,
@@ -231,9 +234,13 @@ function prepare(node: SimNode, { work, readsPool }: EffectOf<'prepare'>): void 
 			nextNonce: fullNode.nextNonce(senderOf(node, work.miner)),
 			commitEpoch: epoch(head.height - 1),
 			commitRandomness: hex32('00'.repeat(32)),
-			gas: { limit: GAS_LIMIT, feeCap: attoFil(feeCap), premium: attoFil(PREMIUM) },
+			gas: gasAt(head),
 		});
 	});
+}
+
+function gasAt({ baseFee }: Tipset) {
+	return { limit: GAS_LIMIT, feeCap: baseFee * 2n > FEE_CAP_LEAST ? baseFee * 2n : FEE_CAP_LEAST, premium: PREMIUM };
 }
 
 function senderOf(node: SimNode, miner: ActorId): string {
@@ -242,7 +249,7 @@ function senderOf(node: SimNode, miner: ActorId): string {
 	return sender;
 }
 
-function sign(node: SimNode, { work, miner, params, nonce, gas }: EffectOf<'sign'>): void {
+function sign(node: SimNode, { work, miner, call, nonce, gas }: EffectOf<'sign'>): void {
 	const sender = senderOf(node, miner);
 	const message: Message = {
 		version: 0,
@@ -253,7 +260,7 @@ function sign(node: SimNode, { work, miner, params, nonce, gas }: EffectOf<'sign
 		gasLimit: gas.limit,
 		gasFeeCap: gas.feeCap,
 		gasPremium: gas.premium,
-		...encodeMinerCall({ kind: 'submit-post', params }),
+		...encodeMinerCall(call),
 	};
 	const signed: SignedMessage = { message, signatureType: 1, signature: messageSignature(message) };
 	node.answer(SIGN_MS, { type: 'signed', submission: submissionOf(work, signed) });

@@ -64,8 +64,8 @@ export class Invariants {
 
 	/** S1, S5: checks what a machine signs and serves, and that it reports no false clone. */
 	effect(node: SimNode, effect: Effect): void {
-		if (effect.type === 'sign') {
-			const { proof, skipped } = effect.params;
+		if (effect.type === 'sign' && effect.call.kind === 'submit-post') {
+			const { proof, skipped } = effect.call.params;
 			if (!isGoodProof(effect.work, skipped, proof)) this.#violate(`S1 ${this.#name(node)} signs for a bad proof`);
 		} else if (effect.type === 'answer-pull') {
 			for (const { statement } of effect.statements) {

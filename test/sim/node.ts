@@ -2,6 +2,7 @@
  * One simulated machine. Like the real loop, it steps the core through a batch of events, syncs their writes, and then
  * executes their effects.
  */
+
 import { isDeepStrictEqual } from 'node:util';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
 import { createState, isIdle, type State, step, view } from '../../src/core/poster.ts';
@@ -20,6 +21,7 @@ import { SimGather } from './gather.ts';
 import type { Actor } from './heap.ts';
 import { SimProver } from './prover.ts';
 import { Random } from './random.ts';
+import { offerRecoveries } from './recoveries.ts';
 import { sealOwn } from './seal.ts';
 import { SimStorage } from './storage.ts';
 import type { World } from './world.ts';
@@ -313,6 +315,7 @@ export class SimNode implements Actor {
 				for (const { due } of shown.challenges) for (const { sectorRoot } of due) this.holdManifest(sectorRoot);
 				this.give({ type: 'chain-view', view: shown });
 			}
+			if (withPool) offerRecoveries(this, fullNode.head);
 		});
 	}
 

@@ -56,6 +56,17 @@ export function excuseForSkip(plan: Plan, miner: number, deadline: number, secto
 	return isFair && isPossible(plan, plan.faults, Bitfield.of([sector]), span) ? null : 'several';
 }
 
+/** Epochs for a check, the wait behind proofs, and three recovery messages with their turns. */
+const RECOVERY_EPOCHS = 30;
+
+/** True if one honest submitter could send for long enough between the two epochs. */
+export function couldDeclare(plan: Plan, from: number, cutoff: number): boolean {
+	const view = new View(plan, plan.faults, [from * plan.epochMs, cutoff * plan.epochMs]);
+	return view
+		.honest('submitter')
+		.some((node) => lasting(view.submitting(node), RECOVERY_EPOCHS * plan.epochMs).length > 0);
+}
+
 function isPossible(
 	plan: Plan,
 	faults: readonly Fault[],

@@ -64,6 +64,8 @@ export interface Plan {
 	/** Sectors on the disks of each machine, by its place in `machines`. */
 	readonly holdings: readonly Bitfield[];
 	readonly faults: readonly Fault[];
+	/** Each miner also has faulty sectors to declare recovered. */
+	readonly recoveries?: boolean;
 	/** Dry runs that operators request. */
 	readonly dryRuns?: readonly DryRun[];
 	/** All faults have ended by this time. */
@@ -95,9 +97,10 @@ export interface Wanted {
 	readonly nodes: number | null;
 	readonly kind: Kind;
 	readonly classes: readonly FaultClass[];
+	readonly recoveries?: boolean;
 }
 
-export function drawPlan({ seed, nodes, kind, classes }: Wanted): Plan {
+export function drawPlan({ seed, nodes, kind, classes, recoveries = false }: Wanted): Plan {
 	const random = Random.of(seed, 'plan');
 	const count = nodes ?? random.between(2, 20);
 	const { epochMs, firstChallenge, endMs, proveMs: range, delayMs } = TIMING[kind];
@@ -132,7 +135,7 @@ export function drawPlan({ seed, nodes, kind, classes }: Wanted): Plan {
 		faults: [],
 		calmMs: 0,
 	};
-	const plan = { ...calm, holdings: dealSectors(calm, random), dryRuns: drawDryRuns(calm) };
+	const plan = { ...calm, recoveries, holdings: dealSectors(calm, random), dryRuns: drawDryRuns(calm) };
 	return { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
 }
 

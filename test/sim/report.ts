@@ -48,6 +48,7 @@ export class Report {
 	readonly #excusedBy: Record<string, number> = {};
 	readonly #faults: Record<string, number> = {};
 	readonly #paidTwiceBy: Record<string, number> = {};
+	readonly #recoveries: Record<string, number> = {};
 	#seeds = 0;
 	#items = 0;
 	#missed = 0;
@@ -78,6 +79,7 @@ export class Report {
 		this.#bytes += outcome.bytes;
 		for (const name of LATENCIES) this.#histograms[name].add(outcome[name]);
 		addTo(this.#excusedBy, outcome.excusedBy);
+		addTo(this.#recoveries, outcome.recoveries);
 		addTo(this.#faults, outcome.faults);
 		addTo(this.#paidTwiceBy, outcome.paidTwiceBy);
 	}
@@ -103,6 +105,7 @@ export class Report {
 			faults: this.#faults,
 			duplicateGpuPermille: round(share(this.#duplicateMs, this.#gpuMs)),
 			duplicateStartsPer1000: round(share(this.#duplicateStarts, this.#starts)),
+			recoveries: this.#recoveries,
 			paidTwice: this.#paidTwice,
 			paidTwiceBy: this.#paidTwiceBy,
 			claimMs: claimMs.half(),

@@ -26,6 +26,15 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 	});
 }
 
+test('recoveries are declared once under all faults, and cost no proof', () => {
+	for (let seed = 1; seed <= 6; seed++) {
+		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, recoveries: true });
+		const { missed, violations, recoveries } = simulate(plan).outcome;
+		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
+		assert.ok(recoveries.declared > 0, `seed ${seed}`);
+	}
+});
+
 /** Seeds that exposed a miss, a double payment or a clock bug. */
 const FOUND: readonly { readonly seed: number; readonly nodes: number; readonly kind: Kind }[] = [
 	{ seed: 17_000_153, nodes: 3, kind: 'short' },

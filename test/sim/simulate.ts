@@ -5,6 +5,7 @@ import { type Double, FORBIDDEN_DOUBLES } from './doubles.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { type Excuse, excuseFor, excuseForSkip } from './oracle.ts';
 import type { Plan } from './plan.ts';
+import { judgeRecoveries } from './recoveries.ts';
 import { World } from './world.ts';
 
 /** Plain data: it travels between processes. */
@@ -21,6 +22,7 @@ export interface Outcome {
 	readonly gpuMs: { readonly total: number; readonly duplicate: number };
 	readonly proofsStarted: number;
 	readonly duplicateStarts: number;
+	readonly recoveries: { readonly declared: number; readonly excused: number };
 	readonly paidTwice: number;
 	readonly paidTwiceBy: Readonly<Partial<Record<Double, number>>>;
 	/** Backups of slow leases that started while a partition was still unclaimed. */
@@ -62,6 +64,7 @@ function judge(world: World, broken: boolean): Outcome {
 	const { plan, chain, network, watch } = world;
 	const { metrics } = watch;
 	const paidTwiceBy = watch.doubles.count();
+	const recoveries = judgeRecoveries(world);
 	const missed: string[] = [];
 	const excusedBy: Partial<Record<Excuse, number>> = {};
 	for (const slot of broken ? [] : chain.slots) {
@@ -79,8 +82,13 @@ function judge(world: World, broken: boolean): Outcome {
 		virtualMs: plan.endMs,
 		items: chain.slots.reduce((sum, { due }) => sum + due.length, 0),
 		missed,
-		violations: [...watch.violations, ...(broken ? [] : needlessSkips(world)), ...forbiddenDoubles(paidTwiceBy)],
+		violations: [
+			...watch.violations,
+			...(broken ? [] : [...needlessSkips(world), ...recoveries.violations]),
+			...forbiddenDoubles(paidTwiceBy),
+		],
 		excusedBy,
+		recoveries: recoveries.counts,
 		faults: countKinds(plan.faults),
 		gpuMs: metrics.gpuMs(),
 		proofsStarted: metrics.proofsStarted,

@@ -52,7 +52,16 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 			return new ViewReader(chain, partitions, new SenderCheck(chain, () => maxFee));
 		},
 		newSubmitter: (enqueue: Enqueue): Submitter =>
-			new Submitter({ chain, wallet, log: ports.log }, { sender: () => sender, maxFee, enqueue }),
+			new Submitter(
+				{ chain, wallet, log: ports.log },
+				{
+					sender: () => sender,
+					maxFee,
+					enqueue,
+					batch: { maxPartitions: 3000, maxSectors: 25_000 },
+					isOptimistic: () => true,
+				},
+			),
 		async close(): Promise<void> {
 			await chain.close();
 			await devnet.close();

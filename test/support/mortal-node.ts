@@ -235,7 +235,7 @@ class Outside {
 			case 'push': {
 				const { nonce } = effect.signed.message;
 				const message = this.#state.messages.get(effect.cid);
-				const partition = message?.params.partition ?? -1;
+				const partition = message?.submission.call.params?.partition ?? -1;
 				say({ type: 'pushed', cid: effect.cid, nonce, partition });
 				this.#pushed.add(partition);
 				if (this.#pushed.size === PARTITIONS) say({ type: 'done' });

@@ -84,7 +84,7 @@ export class SubmitBench extends CoreBench {
 		const chain = { randomness: work.randomness, posted: false, pool: [], nextNonce: 0, gas };
 		const [sign] = of(this.give({ type: 'prepared', work: work.id, ...at, ...chain }), 'sign');
 		assert.ok(sign !== undefined, 'it signs what was prepared');
-		const submission = messageOf(this, sign.params, { nonce: sign.nonce });
+		const submission = messageOf(this, sign.call.params, { nonce: sign.nonce });
 		return { submission, effects: this.give({ type: 'signed', submission }) };
 	}
 

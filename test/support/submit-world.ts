@@ -19,6 +19,8 @@ import { CoreBench, idleRecord, MINER, seal } from './core.ts';
 /** The only deadline with due partitions. */
 export const OPEN = 40;
 export const CLOSE = 100;
+/** The first of the faulty sectors, if there are any. */
+export const FAULTY = { number: 1_000, deadline: 2, faulty: true };
 /** Just before the challenge. */
 const START = 15;
 const EPOCH_SECONDS = 30;
@@ -40,10 +42,12 @@ interface Told extends Decision {
 
 export class SubmitWorld {
 	readonly chain: ChainBench;
-	readonly nodes: readonly Node[];
+	readonly nodes: Node[];
 	readonly partitions: number;
 	/** What the nodes decided, in order. */
 	readonly decisions: Told[] = [];
+	/** Release 0.1 receives none. */
+	deliversExtensions = true;
 	/** Pending events and calls. Running them in sequence makes the test deterministic. */
 	readonly #todo: (() => void | Promise<void>)[] = [];
 
@@ -67,11 +71,18 @@ export class SubmitWorld {
 	}
 
 	/** `at`: head at which the nodes start. */
-	static async start(t: TestContext, { partitions = 1, submitters = 1, at = OPEN } = {}): Promise<SubmitWorld> {
+	static async start(
+		t: TestContext,
+		{ partitions = 1, submitters = 1, at = OPEN, faulty = 0, partitionSectors = 2 } = {},
+	): Promise<SubmitWorld> {
 		const sectors = Array.from({ length: partitions * 2 }, (_, number) => {
 			return { number, commR: hex32(number.toString(16).padStart(64, '0')), sealProof: 5, deadline: 0 };
 		});
-		const chain = await startChain({ id: MINER, proofType: 10, periodOffset: OPEN, sectors }, { startEpoch: START });
+		if (faulty > 0) sectors.push({ ...sectors[0], ...FAULTY, count: faulty });
+		const chain = await startChain(
+			{ id: MINER, proofType: 10, periodOffset: OPEN, sectors, partitionSectors },
+			{ startEpoch: START },
+		);
 		t.after(() => chain.close());
 		while (chain.devnet.node.chain.head.height < at - 1) await chain.devnet.node.mine();
 		const world = new SubmitWorld(chain, partitions, submitters);
@@ -127,13 +138,13 @@ export class SubmitWorld {
 
 	/** Pushes an external message from the mesh's sender, cheap enough that a proof could replace it. */
 	async sendAlongside(gasFeeCap = attoFil(200_000n)): Promise<CidText> {
-		return this.#send(this.chain.sender, { gasLimit: 2_000_000, gasPremium: attoFil(50_000n), gasFeeCap });
+		return this.send(this.chain.sender, { gasLimit: 2_000_000, gasPremium: attoFil(50_000n), gasFeeCap });
 	}
 
 	/** Raises the base fee above the external messages' fee cap, so that they stay pending. */
 	async leaveStuck(count: number): Promise<void> {
 		const gas = { gasLimit: 2_000_000, gasFeeCap: attoFil(150_000n) };
-		for (let i = 0; i < count; i++) await this.#send(this.chain.sender, gas);
+		for (let i = 0; i < count; i++) await this.send(this.chain.sender, gas);
 		this.chain.devnet.node.chain.pinBaseFee(attoFil(160_000n));
 	}
 
@@ -141,10 +152,10 @@ export class SubmitWorld {
 	async crowd(times: number, leavesRoom = false): Promise<void> {
 		const gasPremium = attoFil(BigInt(times) * 100_000n);
 		const gasLimit = BLOCK_GAS_LIMIT - (leavesRoom ? ONE_POST_GAS : 0);
-		await this.#send(this.chain.devnet.faucet, { gasLimit, gasPremium, gasFeeCap: attoFil(2n * gasPremium) });
+		await this.send(this.chain.devnet.faucet, { gasLimit, gasPremium, gasFeeCap: attoFil(2n * gasPremium) });
 	}
 
-	async #send(from: string, gas: Partial<Message>): Promise<CidText> {
+	async send(from: string, gas: Partial<Message>): Promise<CidText> {
 		const { chain, devnet } = this.chain;
 		const message: Message = {
 			version: 0,
@@ -207,6 +218,7 @@ export class SubmitWorld {
 		const { submitter, enqueue, core } = node;
 		if (effect.type === 'publish') {
 			const { envelope } = effect;
+			if (envelope.kind === 'ext' && !this.deliversExtensions) return;
 			const statement = {
 				type: 'statement',
 				envelope,
@@ -220,6 +232,7 @@ export class SubmitWorld {
 		} else if (effect.type === 'check-message') enqueue({ type: 'message-checked', cid: effect.cid, verdict: 'good' });
 		else if (effect.type === 'probe') enqueue({ type: 'probed', peer: effect.peer, alive: true });
 		else if (effect.type === 'prepare') this.#todo.push(() => submitter.prepare(effect));
+		else if (effect.type === 'prepare-recovery') this.#todo.push(() => submitter.prepareRecovery(effect));
 		else if (effect.type === 'sign') this.#todo.push(() => submitter.sign(effect));
 		else if (effect.type === 'push') this.#todo.push(() => submitter.push(effect));
 		else if (effect.type === 'search') this.#todo.push(() => submitter.search(effect));

@@ -8,7 +8,7 @@ import { signingBytes } from '../../codec/message.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Gas, PostParams, SignedMessage } from '../../domain/message.ts';
+import type { Gas, MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { Wallet } from '../../ports/wallet.ts';
 import { PostPolicy, type WalletOptions } from './post-policy.ts';
 import { type SigningKey, signingKey } from './signing-key.ts';
@@ -42,8 +42,8 @@ export class KeyFileWallet implements Wallet {
 		this.#keyOf(this.sender(miner));
 	}
 
-	async signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage> {
-		const message = this.#policy.message(miner, params, nonce, gas);
+	async sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
+		const message = this.#policy.message(miner, call, nonce, gas);
 		const key = this.#keyOf(message.from);
 		return { message, signatureType: key.signatureType, signature: key.sign(signingBytes(message)) };
 	}

@@ -4,7 +4,15 @@
  */
 import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
-import { readBoolean, readInteger, readList, readObject, readString, writeBytes } from '../../codec/json-read.ts';
+import {
+	readBigInt,
+	readBoolean,
+	readInteger,
+	readList,
+	readObject,
+	readString,
+	writeBytes,
+} from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
 import { signedMessageCid } from '../../codec/message.ts';
@@ -213,6 +221,11 @@ export class LotusChain implements Chain {
 		return this.#call('StateMinerInfo', [minerAddress(miner), key(at)], state.minerInfoFromJson);
 	}
 
+	availableBalance(miner: ActorId, at: TipSetKey): Promise<bigint> {
+		const params = [minerAddress(miner), key(at)];
+		return this.#call('StateMinerAvailableBalance', params, (result) => readBigInt(result, 'balance'));
+	}
+
 	async actor(address: string, at: TipSetKey): Promise<ActorState> {
 		const method = 'StateGetActor';
 		// For an unknown actor, Forest returns null and Lotus returns an error.
@@ -221,6 +234,10 @@ export class LotusChain implements Chain {
 		);
 		if (found === undefined) throw rpcError(method, { code: 1, message: 'actor not found' });
 		return found;
+	}
+
+	accountKey(address: string, at: TipSetKey): Promise<string> {
+		return this.#call('StateAccountKey', [address, key(at)], (result) => lotus.addressFromJson(result, 'key address'));
 	}
 
 	lookupId(address: string, at: TipSetKey): Promise<string> {

@@ -1,12 +1,13 @@
 /**
- * The signing policy: only SubmitWindowedPoSt, to a configured miner, from its sender, within the fee limit. Wallets
- * build the message here and never accept raw bytes, so a bug elsewhere cannot make them sign anything else.
+ * The signing policy: only SubmitWindowedPoSt and DeclareFaultsRecovered, to a configured miner, from its sender, within
+ * the fee limit. Wallets build the message here and never accept raw bytes, so a bug elsewhere cannot make them sign
+ * anything else.
  */
 import { addressText, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeMinerCall } from '../../codec/miner-params.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../domain/ids.ts';
-import type { Gas, Message, PostParams } from '../../domain/message.ts';
+import type { Gas, Message, MinerCall } from '../../domain/message.ts';
 
 export interface WalletOptions {
 	/** Each miner's sender (f1 or f3). It is read on every use because a new roster may change it. */
@@ -37,9 +38,14 @@ export class PostPolicy {
 	}
 
 	/** The message to sign; throws `wallet-not-allowed`, `wallet-fee-cap`. */
-	message(miner: ActorId, post: PostParams, nonce: number, gas: Gas): Message {
+	message(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Message {
+		if (call.kind !== 'submit-post' && call.kind !== 'declare-recovered') {
+			throw new PosterError('wallet-not-allowed', `this node does not sign ${call.kind} messages`, {
+				advice: 'Send the message with another tool.',
+			});
+		}
 		this.#checkFee(miner, gas);
-		const { method, params } = encodeMinerCall({ kind: 'submit-post', params: post });
+		const { method, params } = encodeMinerCall(call);
 		return {
 			version: 0,
 			to: minerAddress(miner),

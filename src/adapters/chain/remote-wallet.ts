@@ -6,7 +6,7 @@ import { parseAddress } from '../../codec/address.ts';
 import { messageCid, signingBytes } from '../../codec/message.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import type { Gas, Message, PostParams, SignedMessage } from '../../domain/message.ts';
+import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { Wallet } from '../../ports/wallet.ts';
@@ -34,8 +34,8 @@ export class RemoteWallet implements Wallet {
 		await this.#checkKey(this.sender(miner));
 	}
 
-	async signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage> {
-		const message = this.#policy.message(miner, params, nonce, gas);
+	async sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
+		const message = this.#policy.message(miner, call, nonce, gas);
 		const signed = await this.#signRemotely(message);
 		if (messageCid(signed.message) !== messageCid(message)) throw tampered('it signed a different message');
 		const { protocol, payload } = parseAddress(message.from);

@@ -1,6 +1,7 @@
 /** The chain state that the runner reports to the core. */
 
 import type { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorState } from '../../domain/chain.ts';
 import type { ActorId, AttoFil, CidText, Epoch } from '../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { Challenge, DuePartition } from '../../domain/work.ts';
@@ -42,6 +43,8 @@ export interface ChainView {
 		 * signing.
 		 */
 		readonly pool: readonly PoolMessage[] | null;
+		/** The actor before the head's messages. Without it, fee caps are not fitted to the balance. */
+		readonly actor?: ActorState;
 		/** Why the chain would reject the sender's messages, if it would. */
 		readonly fault?: SenderFault | null;
 	};

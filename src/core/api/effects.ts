@@ -3,7 +3,8 @@
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { Envelope, Statement } from '../../domain/envelope.ts';
 import type { ActorId, CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
-import type { Gas, PostParams, SignedMessage } from '../../domain/message.ts';
+import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Digest, Pull } from '../../domain/sync.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Alarm, AlarmCode, Decision } from './decisions.ts';
@@ -96,6 +97,8 @@ export type Effect =
 			/** Also read the mpool, because another submitter may have signed since the last view. */
 			readonly readsPool: boolean;
 	  }
+	/** Choose one message's worth of these sectors and estimate its gas. Answer: `recovery-prepared` or `prepare-failed`. */
+	| { readonly type: 'prepare-recovery'; readonly work: RecoveryItem; readonly sectors: Bitfield }
 	/** Build and sign the message. Answer: `signed` or `sign-failed`. */
 	| {
 			readonly type: 'sign';
@@ -103,7 +106,7 @@ export type Effect =
 			readonly miner: ActorId;
 			/** The key address that the nonce belongs to. */
 			readonly sender: string;
-			readonly params: PostParams;
+			readonly call: MinerCall;
 			readonly nonce: number;
 			readonly gas: Gas;
 	  }
@@ -112,7 +115,12 @@ export type Effect =
 	/** Push the message to the mpool. Answer: `pushed`. */
 	| { readonly type: 'push'; readonly cid: CidText; readonly signed: SignedMessage }
 	/** Search the chain for the message or its replacement. Answer: `searched`. */
-	| { readonly type: 'search'; readonly cid: CidText; readonly work: WorkItem }
+	| {
+			readonly type: 'search';
+			readonly cid: CidText;
+			readonly message: Message;
+			readonly work: WorkItem | RecoveryItem;
+	  }
 	/** Read which partitions were posted when the deadline closed. Answer: `looked-back`. */
 	| { readonly type: 'look-back'; readonly work: WorkItem }
 

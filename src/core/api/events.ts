@@ -3,10 +3,11 @@
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
 import type { Envelope, Extension } from '../../domain/envelope.ts';
-import type { ActorId, CidText, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
-import type { Gas } from '../../domain/message.ts';
+import type { ActorId, AttoFil, CidText, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
+import type { Gas, SectorDeclaration } from '../../domain/message.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { ProofEstimate } from '../../domain/record.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { Digest, Pull } from '../../domain/sync.ts';
@@ -192,7 +193,22 @@ export type Event =
 			/** Estimated by executing the call at the head. */
 			readonly gas: Gas;
 	  }
-	/** Answer to `prepare` if the chain rejected the call (`refused`) or the full node did not answer. */
+	/** The outcome of checking faulty sectors. The good ones are to be declared recovered. */
+	| { readonly type: 'recoverable'; readonly work: RecoveryItem; readonly good: Bitfield; readonly bad: Bitfield }
+	/** Answer to `prepare-recovery`. */
+	| {
+			readonly type: 'recovery-prepared';
+			readonly work: WorkId;
+			readonly epoch: Epoch;
+			/** The requested sectors that are recovering or no longer faulty. */
+			readonly settled: Bitfield;
+			/** Null if there is nothing to declare now. */
+			readonly batch: { readonly declarations: readonly SectorDeclaration[]; readonly gas: Gas } | null;
+			/** The sender's nonce in the state from which the faults were read. */
+			readonly actorNonce: number;
+			readonly nextNonce: number;
+	  }
+	/** Answer to a preparation if the chain rejected the call (`refused`) or the full node did not answer. */
 	| {
 			readonly type: 'prepare-failed';
 			readonly work: WorkId;
@@ -216,6 +232,8 @@ export type Event =
 			readonly cid: CidText;
 			readonly epoch: Epoch;
 			readonly lookup: MessageLookup | null;
+			/** What the message cost, if known. */
+			readonly fee?: AttoFil;
 			readonly posted: boolean;
 	  }
 	/** Answer to `look-back`. `posted` is null if the query failed. */

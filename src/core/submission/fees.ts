@@ -5,16 +5,15 @@ import { limits } from '../../domain/limits.ts';
 import type { Gas } from '../../domain/message.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
 import { isInMpool, isLive, messagesFor, messagesFrom } from './messages.ts';
-import type { Message, Uses } from './state.ts';
+import type { Message, Target, Uses } from './state.ts';
 
 /** The FVM's SysErrOutOfGas (FIP-0030). */
 const OUT_OF_GAS = 'exit-7';
 
-/** Adds 25% to the gas limit for each earlier message of the partition that ran out of gas. */
-export function applyGasReserve(state: Uses<'messages'>, partition: Partition, gas: Gas): Gas {
-	const failures = messagesFor(state, partition).filter(({ dead }) => dead === OUT_OF_GAS).length;
+/** Adds 25% to the gas limit for each earlier message of the target that ran out of gas. */
+export function applyGasReserve(state: Uses<'messages'>, target: Target, gas: Gas): Gas {
+	const failures = messagesFor(state, target).filter(({ dead }) => dead === OUT_OF_GAS).length;
 	return { ...gas, limit: Math.floor((gas.limit * (4 + failures)) / 4) };
 }
 

@@ -2,80 +2,78 @@
 
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
-import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { raisePartitionAlarm } from '../deadlines/index.ts';
 import { clearAlarm, emit, logDecision, type Runtime } from '../runtime/index.ts';
 import { isInvalid, liveMessageOf, markDead, messagesFor, messagesFrom, stuckSubject } from './messages.ts';
 import { isOpen } from './readiness.ts';
-import { type Message, progressOf, type Sender, type Uses } from './state.ts';
+import { type Message, progressOf, type Sender, type Target, type Uses } from './state.ts';
+import { carriesProof, isPosted, isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
 import { availableSubmitters } from './turns.ts';
 
 export function trackInclusion(
-	state: Uses<'roster' | 'partitions' | 'messages'>,
+	state: Uses<'roster' | 'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
 	sender: Sender,
 ): void {
 	for (const message of messagesFrom(state, sender.address)) {
-		const partition = state.partitions.get(message.submission.work);
-		if (partition === undefined || isInvalid(message)) continue;
-		if (message.done && !isReverted(view, message, partition)) continue;
+		const target = targetOf(state, message.submission.work);
+		if (target === undefined || isInvalid(message)) continue;
+		if (message.done && !isReverted(view, message, target)) continue;
 		message.done = false;
-		trackMessage(state, view, message, partition);
+		trackMessage(state, view, message, target);
 	}
 }
 
 /** True if a deep reorg removed a confirmed message. */
-function isReverted(view: ChainView, message: Message, partition: Partition): boolean {
-	return view.sender.nonce <= message.nonce || (!partition.posted && isOpen(view, partition));
+function isReverted(view: ChainView, message: Message, target: Target): boolean {
+	return view.sender.nonce <= message.nonce || (!isRecovery(target) && !target.posted && isOpen(view, target));
 }
 
-function trackMessage(
-	state: Uses<'roster' | 'messages'>,
-	view: ChainView,
-	message: Message,
-	partition: Partition,
-): void {
+function trackMessage(state: Uses<'roster' | 'messages'>, view: ChainView, message: Message, target: Target): void {
 	const { epoch } = view;
 	if (message.seenEpoch < 0) message.seenEpoch = epoch;
 	if (view.sender.nonce <= message.nonce) {
 		message.passedEpoch = null;
 		// Revive a displaced message only if its partition has no other live message. Otherwise both would land.
-		const isRevived = message.dead === 'nonce-taken' && liveMessageOf(state, partition) === undefined;
+		const isRevived =
+			message.dead === 'nonce-taken' && !isRecovery(target) && liveMessageOf(state, target) === undefined;
 		if (message.includedAt !== null || isRevived) {
 			// A reorg freed the nonce, so push the same bytes again.
 			message.includedAt = null;
 			message.dead = null;
 			message.pushAgainEpoch = null;
-			logDecision(state, 'reverted', 'reorg', { work: partition.item.id, facts: { nonce: message.nonce } });
+			logDecision(state, 'reverted', 'reorg', { work: target.item.id, facts: { nonce: message.nonce } });
 		}
-		if (epoch >= partition.item.close && message.dead === null) markDead(state, message, 'closed');
+		if (epoch >= target.item.close && message.dead === null) markDead(state, message, 'closed');
 		return;
 	}
 	message.passedEpoch ??= epoch;
-	if (
-		message.searching ||
-		message.searchedEpoch >= epoch ||
-		epoch > partition.item.close + limits.announcementGraceEpochs
-	)
+	if (message.searching || message.searchedEpoch >= epoch || epoch > target.item.close + limits.announcementGraceEpochs)
 		return;
-	if (!isWorthSearching(state, message, partition, epoch)) return;
-	searchMessage(state, message, partition, epoch);
+	if (!isWorthSearching(state, message, target, epoch)) return;
+	searchMessage(state, message, target, epoch);
 }
 
-export function searchMessage(state: Runtime, message: Message, partition: Partition, epoch: number): void {
+export function searchMessage(state: Runtime, message: Message, target: Target, epoch: number): void {
 	message.searching = true;
 	message.searchedEpoch = epoch;
-	emit(state, { type: 'search', cid: message.submission.cid, work: partition.item });
+	emit(state, {
+		type: 'search',
+		cid: message.submission.cid,
+		work: target.item,
+		message: message.submission.signed.message,
+	});
 }
 
 /** An included message is looked up again at confirmation depth, or when a reorg makes its partition unproven. */
-function isWorthSearching(state: Uses<'messages'>, message: Message, { posted }: Partition, epoch: number): boolean {
+function isWorthSearching(state: Uses<'messages'>, message: Message, target: Target, epoch: number): boolean {
 	const { dead, includedAt, searchedEpoch } = message;
 	if (dead === 'nonce-taken') {
 		const known = rivalsOf(state, message).some((rival) => rival.includedAt !== null);
 		return !known && epoch >= searchedEpoch + limits.confirmationEpochs;
 	}
-	if (dead !== null && dead !== 'closed') return false;
-	return includedAt === null || !posted || epoch >= includedAt + limits.confirmationEpochs;
+	if (dead !== null && dead !== 'closed' && dead !== 'yielded') return false;
+	return includedAt === null || !isPosted(target) || epoch >= includedAt + limits.confirmationEpochs;
 }
 
 /** The sender's other messages with the same nonce. */
@@ -84,18 +82,18 @@ function rivalsOf(state: Uses<'messages'>, message: Message): readonly Message[]
 }
 
 /** Another message took the nonce. The partition needs a new message, and the turns start again. */
-function displace(state: Uses<'partitions' | 'submissions'>, message: Message): void {
+function displace(state: Uses<'partitions' | 'recoveries' | 'submissions'>, message: Message): void {
 	if (message.dead === 'nonce-taken') return;
 	markDead(state, message, 'nonce-taken');
 	const { work: id } = message.submission;
-	const partition = state.partitions.get(id);
-	if (partition !== undefined) progressOf(state, partition).readyEpoch = null;
+	const target = targetOf(state, id);
+	if (target !== undefined) progressOf(state, target).readyEpoch = null;
 	logDecision(state, 'displaced', 'nonce-taken', { work: id, facts: { nonce: message.nonce } });
 }
 
 export function onSearched(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'submissions' | 'messages'>,
-	{ cid, epoch, lookup, posted }: EventOf<'searched'>,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'recoveries' | 'submissions' | 'messages'>,
+	{ cid, epoch, lookup, posted, fee }: EventOf<'searched'>,
 ): void {
 	const message = state.messages.get(cid);
 	if (message === undefined) return;
@@ -109,8 +107,12 @@ export function onSearched(
 		if (passedFor >= limits.displacedEpochs) displace(state, message);
 		return;
 	}
-	const partition = state.partitions.get(message.submission.work);
-	const about = { work: message.submission.work, facts: { nonce: message.nonce, exit: lookup.exitCode } };
+	const target = targetOf(state, message.submission.work);
+	const { work, signed } = message.submission;
+	const { exitCode: exit, height, gasUsed } = lookup;
+	const kind = carriesProof(message) ? 'post' : 'recovery';
+	const cost = { gasUsed, gasLimit: signed.message.gasLimit, ...(fee === undefined ? {} : { fee: String(fee) }) };
+	const about = { work, facts: { nonce: message.nonce, exit, kind, cid, height, ...cost } };
 	if (lookup.message !== cid) {
 		displace(state, message);
 		return;
@@ -119,7 +121,7 @@ export function onSearched(
 	if (lookup.exitCode !== 0) {
 		markDead(state, message, `exit-${lookup.exitCode}`);
 		logDecision(state, 'submission-refused', `exit-${lookup.exitCode}`, about);
-		if (partition !== undefined) noteFailedMessage(state, partition, epoch);
+		if (target !== undefined) noteFailedMessage(state, target, epoch);
 		detectDoubleSubmission(state, message);
 		return;
 	}
@@ -138,6 +140,7 @@ export function onSearched(
 
 /** Raises an alarm if a second message was paid for after the partition's proof landed. */
 function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message: Message): void {
+	if (!carriesProof(message)) return;
 	const { work } = message.submission;
 	for (const other of state.messages.values()) {
 		if (other === message || other.submission.work !== work) continue;
@@ -154,23 +157,23 @@ function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message:
  * one costs gas.
  */
 function noteFailedMessage(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'submissions' | 'messages'>,
-	partition: Partition,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'recoveries' | 'submissions' | 'messages'>,
+	target: Target,
 	epoch: number,
 ): void {
-	const codes = messagesFor(state, partition).flatMap(({ dead }) => (dead?.startsWith('exit-') === true ? [dead] : []));
+	const codes = messagesFor(state, target).flatMap(({ dead }) => (dead?.startsWith('exit-') === true ? [dead] : []));
 	const again = codes.length >= limits.refusalsAlarming;
 	// Restart the turns only once. A submitter whose messages always fail must not stay first.
-	if (!again) progressOf(state, partition).readyEpoch = null;
-	const hasTime = epoch + limits.confirmationEpochs < partition.item.close - limits.doubtfulEpochs;
+	if (!again) progressOf(state, target).readyEpoch = null;
+	const hasTime = epoch + limits.confirmationEpochs < target.item.close - limits.doubtfulEpochs;
 	const pause = again ? limits.refusedRetryEpochs : 1;
 	// After a second failure every submitter is on turn. Stagger them, starting with the next in rank.
-	const order = availableSubmitters(state, partition);
+	const order = availableSubmitters(state, target);
 	const place = (order.indexOf(state.config.self) + 1 + codes.length * (order.length - 1)) % Math.max(1, order.length);
 	const wait = limits.confirmationEpochs + (again ? place * limits.fallbackEpochs : 0);
-	progressOf(state, partition).retryEpoch = epoch + (hasTime ? wait : pause);
+	progressOf(state, target).retryEpoch = epoch + (hasTime ? wait : pause);
 	if (again)
-		raisePartitionAlarm(state, 'submission-fails', partition.item.id, {
+		raiseTargetAlarm(state, 'submission-fails', target, {
 			messages: codes.length,
 			code: codes.at(-1) ?? '',
 		});

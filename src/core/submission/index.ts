@@ -1,5 +1,6 @@
-/** Gets results on chain: signing, nonces, fees and inclusion. */
+/** Gets proofs and recoveries on chain: signing, nonces, fees and inclusion. */
 
+export { onRecoveryPrepared } from './declare.ts';
 export { onSearched } from './inclusion.ts';
 export {
 	awaitsValidation,
@@ -14,6 +15,7 @@ export {
 } from './messages.ts';
 export { detectMissed, isMissed, onLookedBack } from './missed.ts';
 export { applyMpool, onPushed } from './mpool.ts';
+export { onRecoverable, onRecoveryStatement, retireRecoveries } from './recoveries.ts';
 export { submissionReaders } from './restore.ts';
 export { onPrepared, onPrepareFailed, onSigned, onSignFailed } from './sign.ts';
 export { checkSkips, isCheckingSkips, onHolderAnswered } from './skip-checks.ts';

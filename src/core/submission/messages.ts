@@ -1,37 +1,35 @@
 /** The table of signed messages, with its indexes and status predicates. */
 
 import { resultHash, shortHash } from '../../codec/work-id.ts';
-import { assert } from '../../domain/errors.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { ChainView } from '../api.ts';
-import { isReplicated, type Partition } from '../deadlines/index.ts';
+import { isReplicated } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, clearAlarmsOf, del, derived, keys, type Runtime, SortedMap } from '../runtime/index.ts';
-import { type Message, senderAt, type Uses } from './state.ts';
+import { type Message, senderAt, type Target, type Uses } from './state.ts';
+import { carriesProof, isRecovery } from './targets.ts';
 
 /** Adds an unvalidated message, or returns the identical known one. The caller enforces quotas. */
 export function addMessage(
 	state: Uses<'chain' | 'results' | 'senders' | 'messages'>,
-	partition: Partition,
+	target: Target,
 	submission: Submission,
-	seenEpoch: number = viewEpoch(state, partition),
+	seenEpoch: number = viewEpoch(state, target),
 ): Message {
 	const { call, signed, cid } = submission;
-	assert(call.kind === 'submit-post', 'only SubmitWindowedPoSt messages are tracked');
 	const short = shortHash(submission.bytes);
 	const known = state.messages.get(cid);
 	if (known?.shortHash === short && known.submission.work === submission.work) return known;
 	const message: Message = {
 		submission,
-		params: call.params,
 		sender: signed.message.from,
 		nonce: signed.message.nonce,
 		statement: null,
 		shortHash: short,
-		hash: resultHash(call.params.proof, call.params.skipped),
+		hash: call.kind === 'submit-post' ? resultHash(call.params.proof, call.params.skipped) : null,
 		withheld: false,
 		proofValid: false,
 		signatureValid: false,
@@ -57,7 +55,7 @@ export function addMessage(
 	};
 	state.messages.set(cid, message);
 	senderAt(state, message.sender);
-	if (bestResult(state, partition)?.hash === message.hash) message.proofValid = true;
+	if (isRecovery(target) || bestResult(state, target)?.hash === message.hash) message.proofValid = true;
 	state.dirty = true;
 	return message;
 }
@@ -100,24 +98,24 @@ export function isInMpool({ sender: { pool } }: ChainView, { inMpool, seenInMpoo
  * The epoch of the miner's local view, or -1. Message timers use only this epoch, because a false epoch from peers
  * could delay a message past the close.
  */
-export function viewEpoch({ chain }: Uses<'chain'>, { item }: Partition): number {
+export function viewEpoch({ chain }: Uses<'chain'>, { item }: Target): number {
 	return chain.views.get(item.miner)?.epoch ?? -1;
 }
 
 /** A message for the partition that has landed or still can. */
-export function liveMessageOf(state: Uses<'roster' | 'messages'>, partition: Partition): Message | undefined {
-	return trackedMessagesOf(state, partition).find(isLive);
+export function liveMessageOf(state: Uses<'roster' | 'messages'>, target: Target): Message | undefined {
+	return trackedMessagesOf(state, target).find(isLive);
 }
 
 /** The partition's messages from the current sender. Those of a previous sender are no longer tracked. */
-export function trackedMessagesOf(state: Uses<'roster' | 'messages'>, partition: Partition): readonly Message[] {
-	const address = senderOf(state, partition.item.miner);
-	return messagesFor(state, partition).filter(({ sender }) => sender === address);
+export function trackedMessagesOf(state: Uses<'roster' | 'messages'>, target: Target): readonly Message[] {
+	const address = senderOf(state, target.item.miner);
+	return messagesFor(state, target).filter(({ sender }) => sender === address);
 }
 
-/** All known messages for the partition, by CID. */
-export function messagesFor(state: Uses<'messages'>, partition: Partition): readonly Message[] {
-	return byWorkId(state.messages).get(partition.item.id) ?? [];
+/** All known messages for the target, by CID. */
+export function messagesFor(state: Uses<'messages'>, target: Target): readonly Message[] {
+	return byWorkId(state.messages).get(target.item.id) ?? [];
 }
 
 /** All known messages of the sender, in `compareMessages` order. */
@@ -131,12 +129,13 @@ export function currentMessages(state: Uses<'messages'>, address: string): reado
 	return live.filter((message, i) => live[i - 1]?.nonce !== message.nonce);
 }
 
-/** Sorts by nonce, then highest premium, then lowest CID. */
+/** Sorts by nonce, then proofs first, then highest premium, then lowest CID. */
 export function compareMessages(
 	a: Pick<Message, 'nonce' | 'submission'>,
 	b: Pick<Message, 'nonce' | 'submission'>,
 ): number {
 	if (a.nonce !== b.nonce) return a.nonce - b.nonce;
+	if (carriesProof(a) !== carriesProof(b)) return carriesProof(a) ? -1 : 1;
 	const premiums = b.submission.signed.message.gasPremium - a.submission.signed.message.gasPremium;
 	if (premiums !== 0n) return premiums > 0n ? 1 : -1;
 	return a.submission.cid < b.submission.cid ? -1 : 1;
@@ -172,7 +171,7 @@ export function noteStored(state: Uses<'recentMessages'>, message: Message): voi
 	state.recentMessages = [message.shortHash, ...state.recentMessages].slice(0, limits.recordSubmissions);
 }
 
-/** Deletes this module's data about retired partitions. */
+/** Deletes this module's data about retired targets. */
 export function forgetSubmissions(state: Uses<'submissions' | 'messages'>, ids: readonly WorkId[]): void {
 	for (const id of ids) {
 		if (state.submissions.get(id)?.watched) del(state, keys.watched(id));
@@ -182,7 +181,8 @@ export function forgetSubmissions(state: Uses<'submissions' | 'messages'>, ids: 
 		const { cid } = message.submission;
 		state.messages.delete(cid);
 		clearAlarmsOf(state, cid);
-		// Only validated messages were stored.
-		if (isAccepted(message) || message.withheld) del(state, keys.submission(message.sender, message.nonce, cid));
+		// Only validated proofs were stored. A recovery expires with its extension statement.
+		if (carriesProof(message) && (isAccepted(message) || message.withheld))
+			del(state, keys.submission(message.sender, message.nonce, cid));
 	}
 }

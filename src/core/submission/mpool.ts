@@ -3,11 +3,12 @@
 import { limits } from '../../domain/limits.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { ChainView, EventOf, PoolMessage } from '../api.ts';
-import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { clearAlarm, emit, logDecision, type Runtime, raiseAlarm } from '../runtime/index.ts';
 import { addMessage, currentMessages } from './messages.ts';
-import { type Message, progressOf, type Sender, type SubmissionContext, type Uses } from './state.ts';
+import { type Message, progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
+import { raiseTargetAlarm, targetOf } from './targets.ts';
 import { landingEpochs, rankForMessage, rankStep } from './turns.ts';
 import { acceptIfValid, findMismatch, isRefuted } from './validate.ts';
 
@@ -19,7 +20,7 @@ export function pushMessage(state: Runtime, message: Message, why: string): void
 }
 
 export function onPushed(
-	state: Uses<'partitions' | 'chain' | 'submissions' | 'messages'>,
+	state: Uses<'partitions' | 'recoveries' | 'chain' | 'submissions' | 'messages'>,
 	{ cid, code, detail }: EventOf<'pushed'>,
 ): void {
 	const message = state.messages.get(cid);
@@ -28,48 +29,48 @@ export function onPushed(
 	if (code === null) message.seenInMpool = true;
 	message.outbid = code === 'chain-outbid';
 	state.dirty = true;
-	const partition = state.partitions.get(message.submission.work);
-	const view = partition && state.chain.views.get(partition.item.miner);
-	if (partition === undefined || view === undefined) return;
+	const target = targetOf(state, message.submission.work);
+	const view = target && state.chain.views.get(target.item.miner);
+	if (target === undefined || view === undefined) return;
 	// Retry a failed push in the next epoch. Repeat a successful one only if the mpool loses the message.
-	message.pushAgainEpoch = view.epoch + (code === null ? landingEpochs(view, partition.item.close) : 1);
-	if (code === null) clearAlarm(state, 'submission-refused', partition.item.id);
-	else if (detail !== undefined) noteRejection(state, partition, code, detail);
+	message.pushAgainEpoch = view.epoch + (code === null ? landingEpochs(view, target.item.close) : 1);
+	if (code === null) clearAlarm(state, 'submission-refused', target.item.id);
+	else if (detail !== undefined) noteRejection(state, target, code, detail);
 }
 
 export function noteRejection(
-	state: Uses<'partitions' | 'submissions'>,
-	partition: Partition,
+	state: Uses<'partitions' | 'recoveries' | 'submissions'>,
+	target: Target,
 	code: string,
 	detail: string,
 ): void {
 	const {
 		item: { id },
-	} = partition;
-	const submission = progressOf(state, partition);
+	} = target;
+	const submission = progressOf(state, target);
 	submission.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
 	if (submission.rejections >= limits.refusalsAlarming)
-		raisePartitionAlarm(state, 'submission-refused', id, { code, detail });
+		raiseTargetAlarm(state, 'submission-refused', target, { code, detail });
 }
 
 /**
  * Pushes messages that the mpool lacks: the signer at once, other submitters by rank. Pushing the same bytes is free.
  */
 export function repushMissing(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'messages'>,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
 	sender: Sender,
 ): void {
 	for (const message of currentMessages(state, sender.address)) {
 		if (message.inMpool || message.pushing || message.nonce < view.sender.nonce) continue;
-		const partition = state.partitions.get(message.submission.work);
-		if (partition === undefined || message.includedAt !== null) continue;
+		const target = targetOf(state, message.submission.work);
+		if (target === undefined || message.includedAt !== null) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;
-		const step = isOwn ? 0 : rankStep(view.epoch, partition.item.close);
+		const step = isOwn ? 0 : rankStep(view.epoch, target.item.close);
 		// Every other submitter waits at least one step. Check that before computing the rank.
 		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + step)) continue;
-		const rank = rankForMessage(state, message, partition);
+		const rank = rankForMessage(state, message, target);
 		if (view.epoch < (message.pushAgainEpoch ?? message.seenEpoch + rank * step)) continue;
 		pushMessage(state, message, rank === 0 ? 'not-in-pool' : 'fallback');
 	}

@@ -4,7 +4,6 @@ import { attoFil } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { SignedMessage } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
 import { projectedBaseFee } from './fees.ts';
 import { currentMessages, isInMpool, isLive, messagesFrom } from './messages.ts';
 import { pushMessage } from './mpool.ts';
@@ -12,6 +11,7 @@ import { mpoolNonces } from './nonces.ts';
 import { isMessageDue } from './readiness.ts';
 import { signReplacement } from './replace-by-fee.ts';
 import type { Message, Sender, SubmissionContext, Uses } from './state.ts';
+import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
 import { availableSubmitters, rankStep } from './turns.ts';
 
 interface Gap {
@@ -27,20 +27,22 @@ export function fillGap(state: SubmissionContext, view: ChainView, sender: Sende
 	const gap = findGap(state, view, sender);
 	if (gap === null || sender.busy !== null || view.epoch < sender.replaceFailedEpoch + limits.fallbackEpochs) return;
 	const next = mostUrgentBlocked(state, view, sender, gap.nonce);
-	const partition = next === undefined ? undefined : state.partitions.get(next.submission.work);
-	if (next === undefined || partition === undefined) return;
+	const target = next === undefined ? undefined : targetOf(state, next.submission.work);
+	if (next === undefined || target === undefined) return;
+	// A recovery is not worth replacing an external message.
+	if (gap.isOccupied && isRecovery(target)) return;
 	// A message for a closed deadline still consumes its nonce, if the nonce is free and the fee cap is high enough.
 	const late = messagesFrom(state, sender.address).find(
 		({ nonce, dead, submission: { signed } }) =>
 			!gap.isOccupied && nonce === gap.nonce && dead === 'closed' && signed.message.gasFeeCap >= view.baseFee,
 	);
-	const { close } = partition.item;
+	const { close } = target.item;
 	const urgentFrom = close - limits.hurryEpochs;
 	const timeout = late?.inMpool === true ? limits.stuckEpochs : limits.fallbackEpochs;
 	// An external message may still land. Near the close it is replaced, because it can be resent later and a proof
 	// cannot.
 	const due = gap.isOccupied ? Math.max(gap.epoch + timeout, urgentFrom) : gap.epoch + timeout;
-	const rank = Math.max(0, availableSubmitters(state, partition).indexOf(state.config.self));
+	const rank = Math.max(0, availableSubmitters(state, target).indexOf(state.config.self));
 	if (view.epoch < due + rank * rankStep(view.epoch, close)) return;
 	// The next new message takes the lowest free nonce and fills the gap at no extra cost.
 	if (view.epoch < urgentFrom && late?.inMpool !== false && isMessageDue(state, view, sender)) return;
@@ -52,7 +54,7 @@ export function fillGap(state: SubmissionContext, view: ChainView, sender: Sende
 	}
 	const { gasPremium: premium } = next.submission.signed.message;
 	const pay = { feeCap: attoFil(view.baseFee * 2n), premium };
-	signReplacement(state, sender, next, { partition, nonce: gap.nonce, ...pay }, 'fills-gap');
+	signReplacement(state, view, next, { target, nonce: gap.nonce, ...pay }, 'fills-gap');
 }
 
 /**
@@ -88,15 +90,18 @@ function findGap(state: Uses<'chain' | 'messages'>, view: ChainView, sender: Sen
  * actor's next nonce, and only if there is no other.
  */
 function mostUrgentBlocked(
-	state: Uses<'partitions' | 'messages'>,
+	state: Uses<'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
 	{ address }: Sender,
 	nonce: number,
 ): Message | undefined {
-	const partitionOf = ({ submission }: Message): Partition | undefined => state.partitions.get(submission.work);
+	const closeOf = ({ submission }: Message): number => targetOf(state, submission.work)?.item.close ?? 0;
 	const behind = currentMessages(state, address)
-		.filter((message) => message.nonce > nonce && partitionOf(message)?.posted === false)
-		.sort((a, b) => (partitionOf(a)?.item.close ?? 0) - (partitionOf(b)?.item.close ?? 0));
+		.filter((message) => {
+			const target = targetOf(state, message.submission.work);
+			return message.nonce > nonce && target !== undefined && !isPosted(target);
+		})
+		.sort((a, b) => Number(carriesProof(b)) - Number(carriesProof(a)) || closeOf(a) - closeOf(b));
 	// Also count messages still being validated, and those in the head tipset, whose partitions show as posted an epoch
 	// later.
 	const isOnly = ({ nonce: theirs, submission: { work } }: Message): boolean =>

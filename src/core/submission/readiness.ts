@@ -9,7 +9,7 @@ import { bestResult, hasManySkips, hasUnbackedSkip, isReopened, resultsOf } from
 import { isEpochReached, isReached } from '../runtime/index.ts';
 import { awaitsValidation, liveMessageOf, trackedMessagesOf } from './messages.ts';
 import { mayUseNextNonce, pendingCount } from './nonces.ts';
-import { progressOf, type Sender, type SubmissionContext, type Uses } from './state.ts';
+import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
 
 /**
@@ -127,7 +127,7 @@ function hasTimeToWait(
  * as open, and messages for them waste gas. A majority is required because trusting one wrong peer would miss every
  * deadline.
  */
-function isClosedElsewhere(state: Uses<'peers'>, { item }: Partition): boolean {
+export function isClosedElsewhere(state: Uses<'peers'>, { item }: Target): boolean {
 	const marks = state.peers.values().flatMap(({ mark }) => mark ?? []);
 	if (!marks.some(({ epoch }) => epoch >= item.close)) return false;
 	const reported = marks.filter(({ at }) => !isReached(state, at + limits.rankMs + 1));

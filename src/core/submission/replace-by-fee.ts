@@ -4,11 +4,13 @@ import { attoFil } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
 import { emit, logDecision, raiseAlarm } from '../runtime/index.ts';
 import { priceAtNonce, projectedBaseFee } from './fees.ts';
+import { exceedsBalance, fitToBalance } from './funds.ts';
 import { currentMessages, isInMpool, isLive, messagesFrom, stuckSubject } from './messages.ts';
-import type { Message, Sender, Uses } from './state.ts';
+import type { Message, Sender, Target, Uses } from './state.ts';
+import { senderAt } from './state.ts';
+import { isRecovery, targetOf } from './targets.ts';
 import { landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
 
 /**
@@ -17,7 +19,7 @@ import { landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
  * has a few epochs to land, fewer near the close.
  */
 export function replaceStuck(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'chain' | 'messages'>,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'recoveries' | 'chain' | 'senders' | 'messages'>,
 	view: ChainView,
 	sender: Sender,
 ): void {
@@ -36,11 +38,13 @@ export function replaceStuck(
 	if (sender.busy !== null || view.epoch - sender.replaceFailedEpoch < limits.fallbackEpochs) return;
 	const isOutbid = isQueueTooSlow(state, view, pending);
 	for (const message of pending) {
-		const partition = state.partitions.get(message.submission.work);
-		if (partition === undefined || !mayLand(view.epoch, partition.item.close)) continue;
-		const isUrgent = view.epoch >= partition.item.close - limits.hurryEpochs;
-		const turn = rankForMessage(state, message, partition) * rankStep(view.epoch, partition.item.close);
-		const least = landingEpochs(view, partition.item.close) + turn;
+		const target = targetOf(state, message.submission.work);
+		if (target === undefined || !mayLand(view.epoch, target.item.close)) continue;
+		// A recovery is as urgent as the proofs that wait behind it.
+		const close = Math.min(...(isRecovery(target) ? pending : [message]).map((other) => closeOf(state, other)));
+		const isUrgent = view.epoch >= close - limits.hurryEpochs;
+		const turn = rankForMessage(state, message, target) * rankStep(view.epoch, close);
+		const least = landingEpochs(view, close) + turn;
 		const timeout = isUrgent ? least : limits.stuckEpochs + turn;
 		const age = view.epoch - message.seenEpoch;
 		if (waited < timeout || age < least) continue;
@@ -48,9 +52,12 @@ export function replaceStuck(
 		if (message.cappedEpoch === view.epoch) continue;
 		// At the operator's limit the fee cap cannot rise, but the premium can once the base fee has fallen.
 		if (message.cappedEpoch !== null && gasFeeCap - view.baseFee <= gasPremium) continue;
-		if (gasFeeCap < projectedBaseFee(view)) {
+		if (exceedsBalance(state, view, message)) {
+			const pay = { feeCap: gasFeeCap, premium: gasPremium };
+			signReplacement(state, view, message, { target, nonce: message.nonce, ...pay }, 'exceeds-balance');
+		} else if (gasFeeCap < projectedBaseFee(view)) {
 			const pay = { feeCap: attoFil(view.baseFee * 2n), premium: gasPremium };
-			signReplacement(state, sender, message, { partition, nonce: message.nonce, ...pay }, 'fee-too-low');
+			signReplacement(state, view, message, { target, nonce: message.nonce, ...pay }, 'fee-too-low');
 		} else if (
 			isOutbid &&
 			age >= timeout &&
@@ -58,7 +65,7 @@ export function replaceStuck(
 			mayRaisePremium(state, message)
 		) {
 			const pay = { feeCap: attoFil(gasFeeCap + gasPremium), premium: attoFil(gasPremium * 2n) };
-			signReplacement(state, sender, message, { partition, nonce: message.nonce, ...pay }, 'outbid');
+			signReplacement(state, view, message, { target, nonce: message.nonce, ...pay }, 'outbid');
 		} else continue;
 		return;
 	}
@@ -68,15 +75,23 @@ export function replaceStuck(
  * True if the pending messages will not land in time at the recent inclusion rate. A long queue alone does not raise
  * premiums.
  */
-function isQueueTooSlow(state: Uses<'partitions' | 'messages'>, view: ChainView, pending: readonly Message[]): boolean {
+function isQueueTooSlow(
+	state: Uses<'partitions' | 'recoveries' | 'messages'>,
+	view: ChainView,
+	pending: readonly Message[],
+): boolean {
 	const since = view.epoch - limits.stuckEpochs;
 	const passed = currentMessages(state, view.sender.address).filter(
 		({ passedEpoch }) => (passedEpoch ?? -1) > since,
 	).length;
-	return pending.some(({ submission }, place) => {
-		const close = state.partitions.get(submission.work)?.item.close ?? Number.MAX_SAFE_INTEGER;
-		return (place + 1) * limits.stuckEpochs > passed * (close - limits.lastEpochs - view.epoch);
-	});
+	return pending.some(
+		(message, place) =>
+			(place + 1) * limits.stuckEpochs > passed * (closeOf(state, message) - limits.lastEpochs - view.epoch),
+	);
+}
+
+function closeOf(state: Uses<'partitions' | 'recoveries'>, { submission }: Message): number {
+	return targetOf(state, submission.work)?.item.close ?? Number.MAX_SAFE_INTEGER;
 }
 
 /**
@@ -94,22 +109,29 @@ function firstSeen(state: Uses<'messages'>, { sender, nonce }: Message): number 
 }
 
 interface Replacement extends Omit<Gas, 'limit'> {
-	readonly partition: Partition;
+	readonly target: Target;
 	readonly nonce: number;
 }
 
 export function signReplacement(
-	state: Uses<'chain' | 'messages'>,
-	sender: Sender,
+	state: Uses<'roster' | 'partitions' | 'chain' | 'senders' | 'messages'>,
+	view: ChainView,
 	message: Message,
-	{ partition, nonce, feeCap, premium }: Replacement,
+	{ target, nonce, feeCap, premium }: Replacement,
 	why: string,
 ): void {
 	const { gasLimit, gasFeeCap } = message.submission.signed.message;
-	const gas = priceAtNonce(state, sender.address, nonce, { limit: gasLimit, feeCap: gasFeeCap, premium }, feeCap);
-	sender.busy = { work: partition.item.id, nonce, replaces: message.submission.cid };
-	logDecision(state, 'replace', why, { work: partition.item.id, facts: { nonce } });
+	const sender = senderAt(state, message.sender);
+	const wanted = priceAtNonce(state, sender.address, nonce, { limit: gasLimit, feeCap: gasFeeCap, premium }, feeCap);
+	const gas = fitToBalance(state, view, target, nonce, wanted);
+	if (gas === null || gas.premium < wanted.premium) {
+		// A proof is tried again, because the operator may add funds. A recovery gives up its nonce.
+		if (isRecovery(target)) message.cappedEpoch = view.epoch;
+		return;
+	}
+	sender.busy = { work: target.item.id, nonce, replaces: message.submission.cid };
+	logDecision(state, 'replace', why, { work: target.item.id, facts: { nonce } });
 	// A replacement carries the same proof, even if a better one is known by now.
-	const { id, miner } = partition.item;
-	emit(state, { type: 'sign', work: id, miner, sender: sender.address, params: message.params, nonce, gas });
+	const { id, miner } = target.item;
+	emit(state, { type: 'sign', work: id, miner, sender: sender.address, call: message.submission.call, nonce, gas });
 }

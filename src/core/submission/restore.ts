@@ -2,6 +2,7 @@ import type { CidText } from '../../domain/ids.ts';
 import { partitionReader } from '../deadlines/index.ts';
 import { type StatementOf, type StoreReader, storedStatements } from '../runtime/index.ts';
 import { addMessage, noteStored } from './messages.ts';
+import { onRecoveryStatement } from './recoveries.ts';
 import { progressOf, type SubmissionContext } from './state.ts';
 
 export function submissionReaders(state: SubmissionContext): readonly StoreReader[] {
@@ -11,6 +12,7 @@ export function submissionReaders(state: SubmissionContext): readonly StoreReade
 			restore: storedStatements(state, 'sub', (statement) => restoreMessage(state, statement)),
 			isOrphan: ([, , cid]) => !state.messages.has(cid as CidText),
 		},
+		{ prefix: 'ext', restore: storedStatements(state, 'ext', (statement) => onRecoveryStatement(state, statement)) },
 		partitionReader(state, 'w', (partition) => {
 			progressOf(state, partition).watched = true;
 		}),

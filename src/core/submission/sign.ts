@@ -8,17 +8,19 @@ import { attoFil, type CidText, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PostParams } from '../../domain/message.ts';
 import type { Submission } from '../../domain/submission.ts';
-import type { ChainView, EventOf, PoolMessage } from '../api.ts';
-import { byEarliestClose, markPosted, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import type { ChainView, EffectOf, EventOf, PoolMessage } from '../api.ts';
+import { byEarliestClose, markPosted, type Partition } from '../deadlines/index.ts';
 import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, emit, logDecision } from '../runtime/index.ts';
 import { applyGasReserve, applyUrgencyPremium, isUselessReplacement, priceAtNonce } from './fees.ts';
+import { exceedsBalance, fitToBalance } from './funds.ts';
 import { addMessage, compareMessages, currentMessages, isLive, trackedMessagesOf, viewEpoch } from './messages.ts';
 import { noteRejection, pushMessage } from './mpool.ts';
-import { nextNonce } from './nonces.ts';
+import { nextNonce, pendingCount } from './nonces.ts';
 import { isLastChance, whyNotSign, whyViewUnusable } from './readiness.ts';
-import { progressOf, type Sender, type SubmissionContext, type Uses } from './state.ts';
+import { progressOf, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
+import { isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
 import { isAnySubmitterUnavailable, mayLand } from './turns.ts';
 import { acceptIfValid } from './validate.ts';
 
@@ -95,7 +97,6 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 		prepare(state, partition, view, sender, true);
 		return;
 	}
-	clearAlarm(state, 'submission-refused', event.work);
 	const params: PostParams = {
 		deadline: partition.item.deadline,
 		partition: partition.item.partition,
@@ -107,11 +108,31 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 	};
 	const nonce = nextNonce(state, view, event.nextNonce);
 	const wanted = applyUrgencyPremium(applyGasReserve(state, partition, event.gas), event.epoch, partition.item.close);
-	const gas = priceAtNonce(state, sender.address, nonce, wanted, attoFil(0n));
-	sender.busy = { work: event.work, nonce };
-	logDecision(state, 'sign', 'turn-has-come', { work: event.work, facts: { nonce } });
-	const { miner } = partition.item;
-	emit(state, { type: 'sign', work: event.work, miner, sender: sender.address, params, nonce, gas });
+	signNew(state, view, partition, { call: { kind: 'submit-post', params }, nonce, gas: wanted });
+}
+
+/** Prices a message for its nonce and the sender's balance, and has it signed. */
+export function signNew(
+	state: SubmissionContext,
+	view: ChainView,
+	target: Target,
+	{ call, nonce, gas: wanted }: Pick<EffectOf<'sign'>, 'call' | 'nonce' | 'gas'>,
+): void {
+	const { id: work, miner } = target.item;
+	const sender = senderAt(state, view.sender.address);
+	const gas = fitToBalance(state, view, target, nonce, priceAtNonce(state, sender.address, nonce, wanted, attoFil(0n)));
+	if (gas === null) {
+		sender.busy = null;
+		progressOf(state, target).retryEpoch = view.epoch + 1;
+		// Pending messages release what they reserve when they land.
+		if (pendingCount(state, view) === 0)
+			noteRejection(state, target, 'not-enough-funds', `${sender.address} has not enough funds for the message`);
+		return;
+	}
+	clearAlarm(state, 'submission-refused', work);
+	sender.busy = { work, nonce };
+	logDecision(state, 'sign', isRecovery(target) ? 'recovery' : 'turn-has-come', { work, facts: { nonce } });
+	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas });
 }
 
 /**
@@ -136,44 +157,51 @@ function hasNewMpoolMessage(
 }
 
 export function onPrepareFailed(
-	state: Uses<'partitions' | 'chain' | 'submissions' | 'senders'>,
+	state: Uses<'partitions' | 'recoveries' | 'chain' | 'submissions' | 'senders'>,
 	{ work: id, code, refused, detail }: EventOf<'prepare-failed'>,
 ): void {
 	const sender = senderBusyWith(state, id);
 	if (sender !== undefined) sender.busy = null;
-	const partition = state.partitions.get(id);
-	if (partition === undefined) return;
+	const target = targetOf(state, id);
+	if (target === undefined) return;
+	if (isRecovery(target)) target.preparing = false;
 	// A rejection is likely to repeat for a while. A full node that did not answer may be back at the next head.
-	progressOf(state, partition).retryEpoch = viewEpoch(state, partition) + (refused ? limits.refusedRetryEpochs : 1);
-	noteRejection(state, partition, code, detail);
+	progressOf(state, target).retryEpoch = viewEpoch(state, target) + (refused ? limits.refusedRetryEpochs : 1);
+	noteRejection(state, target, code, detail);
 }
 
 /** Stores, publishes and pushes the message, in that order, so that any node that has it can take over. */
 export function onSigned(state: SubmissionContext, { submission }: EventOf<'signed'>): void {
-	const partition = state.partitions.get(submission.work);
+	const target = targetOf(state, submission.work);
 	const sender = senderBusyWith(state, submission.work);
 	if (sender === undefined) return;
 	const replaced = sender.busy?.replaces;
 	sender.busy = null;
 	state.dirty = true;
-	if (partition === undefined) return;
+	if (target === undefined) return;
 	// Another submitter or a clone of this node may have signed meanwhile. This message has not left the node, so discard
 	// it.
-	if (state.identity.cloned || isRedundant(state, partition, submission, replaced)) {
-		if (replaced !== undefined) sender.replaceFailedEpoch = viewEpoch(state, partition);
+	if (state.identity.cloned || isRedundant(state, target, submission, replaced)) {
+		if (replaced !== undefined) sender.replaceFailedEpoch = viewEpoch(state, target);
 		return;
 	}
 	const before = replaced === undefined ? undefined : state.messages.get(replaced);
-	const baseFee = state.chain.views.get(partition.item.miner)?.baseFee ?? 0n;
-	if (before !== undefined && isUselessReplacement(submission, before, baseFee)) {
-		before.cappedEpoch = viewEpoch(state, partition);
+	const view = state.chain.views.get(target.item.miner);
+	if (
+		before &&
+		view &&
+		isUselessReplacement(submission, before, view.baseFee) &&
+		!exceedsBalance(state, view, before)
+	) {
+		before.cappedEpoch = viewEpoch(state, target);
 		return;
 	}
-	const message = addMessage(state, partition, submission);
+	const message = addMessage(state, target, submission);
 	message.proofValid = true;
 	message.signatureValid = true;
 	acceptIfValid(state, submission.cid, message);
-	sender.lastSigned = { cid: submission.cid, epoch: viewEpoch(state, partition) };
+	// Records acknowledge only proofs.
+	if (!isRecovery(target)) sender.lastSigned = { cid: submission.cid, epoch: viewEpoch(state, target) };
 	pushMessage(state, message, 'signed');
 }
 
@@ -186,18 +214,19 @@ export function onSigned(state: SubmissionContext, { submission }: EventOf<'sign
  */
 function isRedundant(
 	state: Uses<'roster' | 'messages'>,
-	partition: Partition,
+	target: Target,
 	submission: Submission,
 	replaced: CidText | undefined,
 ): boolean {
 	const { nonce, from } = submission.signed.message;
-	if (from !== senderOf(state, partition.item.miner) || !selfHasRole(state, 'submitter', partition.item.miner))
-		return true;
+	if (from !== senderOf(state, target.item.miner) || !selfHasRole(state, 'submitter', target.item.miner)) return true;
 	const replacedNonce = replaced === undefined ? undefined : state.messages.get(replaced)?.nonce;
 	const holder = currentMessages(state, from).find((other) => other.nonce === nonce);
 	if (replacedNonce !== nonce && holder !== undefined && holder.submission.work !== submission.work) return true;
-	for (const other of trackedMessagesOf(state, partition).filter(isLive)) {
+	for (const other of trackedMessagesOf(state, target).filter(isLive)) {
 		if (other.nonce === nonce && compareMessages(other, { nonce, submission }) < 0) return true;
+		// A recovery may take several messages.
+		if (isRecovery(target)) continue;
 		// A message that fills a gap lands before those with higher nonces.
 		if (replaced !== undefined && other.nonce > nonce) continue;
 		if (other.nonce !== nonce && replacedNonce !== nonce && other.nonce !== replacedNonce) return true;
@@ -206,19 +235,19 @@ function isRedundant(
 }
 
 export function onSignFailed(
-	state: Uses<'roster' | 'partitions' | 'chain' | 'submissions' | 'senders'>,
+	state: Uses<'roster' | 'partitions' | 'recoveries' | 'chain' | 'submissions' | 'senders'>,
 	{ work: id, code }: EventOf<'sign-failed'>,
 ): void {
 	const sender = senderBusyWith(state, id);
 	const replaced = sender?.busy?.replaces;
 	if (sender !== undefined) sender.busy = null;
-	const partition = state.partitions.get(id);
-	if (partition === undefined) return;
-	const epoch = viewEpoch(state, partition);
+	const target = targetOf(state, id);
+	if (target === undefined) return;
+	const epoch = viewEpoch(state, target);
 	if (sender !== undefined && replaced !== undefined) sender.replaceFailedEpoch = epoch;
-	progressOf(state, partition).retryEpoch = epoch + 1;
+	progressOf(state, target).retryEpoch = epoch + 1;
 	logDecision(state, 'submission-refused', code, { work: id });
-	raisePartitionAlarm(state, 'submission-refused', id, {
+	raiseTargetAlarm(state, 'submission-refused', target, {
 		code,
 		detail: `signing failed on ${nameOf(state, state.config.self)}`,
 	});

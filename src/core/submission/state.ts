@@ -1,6 +1,6 @@
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
-import type { PostParams } from '../../domain/message.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';
@@ -10,20 +10,31 @@ import type { ProofsState } from '../proofs/index.ts';
 import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
 import type { FailedAttempts, SectorsState } from '../sectors/index.ts';
 
-/** A signed SubmitWindowedPoSt message from this node, a peer or the mpool. */
+export interface Recovery {
+	readonly item: RecoveryItem;
+	/** Faulty sectors that passed this node's check, until the chain shows them as recovering. */
+	sectors: Bitfield;
+	/** When this node first had sectors to declare. */
+	dueEpoch: number | null;
+	preparing: boolean;
+}
+
+export type Target = Partition | Recovery;
+
+/** A signed message from this node, a peer or the mpool. */
 export interface Message {
 	readonly submission: Submission;
-	readonly params: PostParams;
 	readonly sender: string;
 	readonly nonce: number;
 	/** Null until a submitter publishes the message to the mesh. */
-	statement: StatementOf<'sub'> | null;
+	statement: StatementOf<'sub'> | StatementOf<'ext'> | null;
 	/** The first 8 bytes of the SHA-256 of the signed bytes. */
 	readonly shortHash: string;
-	/** The result hash of its proof and skipped sectors. */
-	readonly hash: Hex32;
+	/** The result hash of its proof and skipped sectors. Null for a recovery. */
+	readonly hash: Hex32 | null;
 	/** Signed here in a previous run and possibly unknown to everyone else (withheld.ts). */
 	withheld: boolean;
+	/** Also true if it carries no proof. */
 	proofValid: boolean;
 	signatureValid: boolean;
 	checkingProof: boolean;
@@ -92,7 +103,7 @@ export interface SkipChecks {
 	readonly attempts: SortedMap<NodeId, FailedAttempts>;
 }
 
-/** The submission progress of one partition. */
+/** The submission progress of one target. */
 export interface Progress {
 	/** The epoch since which a message could have been sent. Submitters count their turns from it. */
 	readyEpoch: number | null;
@@ -110,6 +121,7 @@ export interface Progress {
 
 export interface SubmissionState {
 	readonly submissions: SortedMap<WorkId, Progress>;
+	readonly recoveries: SortedMap<WorkId, Recovery>;
 	readonly senders: SortedMap<string, Sender>;
 	readonly messages: SortedMap<CidText, Message>;
 	/** Short hashes of the messages stored last, newest first. The heartbeat record acknowledges them. */
@@ -129,10 +141,16 @@ export type SubmissionContext = Runtime &
 export type Uses<K extends keyof SubmissionContext> = Runtime & Pick<SubmissionContext, K>;
 
 export function createSubmissionState(): SubmissionState {
-	return { submissions: new SortedMap(), senders: new SortedMap(), messages: new SortedMap(), recentMessages: [] };
+	return {
+		submissions: new SortedMap(),
+		recoveries: new SortedMap(),
+		senders: new SortedMap(),
+		messages: new SortedMap(),
+		recentMessages: [],
+	};
 }
 
-export function progressOf(state: Uses<'submissions'>, { item }: Partition): Progress {
+export function progressOf(state: Uses<'submissions'>, { item }: Target): Progress {
 	return state.submissions.obtain(item.id, createProgress);
 }
 

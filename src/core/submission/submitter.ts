@@ -7,6 +7,7 @@ import { minerAddress } from '../../codec/address.ts';
 import type { ChainView } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
 import { clearAlarm, type Runtime, raiseAlarm } from '../runtime/index.ts';
+import { prepareRecovery, yieldToProofs } from './declare.ts';
 import { trackInclusion } from './inclusion.ts';
 import { repushMissing } from './mpool.ts';
 import { fillGap } from './nonce-gaps.ts';
@@ -29,6 +30,7 @@ export function driveSubmissions(state: SubmissionContext): void {
 		const sender = senderAt(state, address);
 		resolveWithheld(state, view, sender);
 		trackInclusion(state, view, sender);
+		yieldToProofs(state, view, sender);
 		repushMissing(state, view, sender);
 		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
 		if (isSynced(state) && !state.identity.cloned) {
@@ -37,6 +39,7 @@ export function driveSubmissions(state: SubmissionContext): void {
 		}
 		if (sender.busy === null) prepareNext(state, view, sender);
 	}
+	prepareRecovery(state);
 }
 
 /** Keeps `sender-refused` raised while the chain would reject the sender's messages. */

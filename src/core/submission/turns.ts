@@ -3,23 +3,23 @@
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
 import { isPresent, ranking, senderOf } from '../membership/index.ts';
-import type { Message, Uses } from './state.ts';
+import type { Message, Target, Uses } from './state.ts';
 
 /** The submitters that are present and have a working full node, in order. */
-export function availableSubmitters(state: Uses<'roster' | 'peers'>, partition: Partition): readonly NodeId[] {
-	return allSubmitters(state, partition).filter((id) => isAvailable(state, id));
+export function availableSubmitters(state: Uses<'roster' | 'peers'>, target: Target): readonly NodeId[] {
+	return allSubmitters(state, target).filter((id) => isAvailable(state, id));
 }
 
 /** All partitions of a deadline share one order, so that one node normally signs them all. */
-function allSubmitters(state: Uses<'roster'>, { item }: Partition): readonly NodeId[] {
+function allSubmitters(state: Uses<'roster'>, { item }: Target): readonly NodeId[] {
 	const address = senderOf(state, item.miner) ?? '';
-	return ranking(state, `${address}/${item.periodStart}/${item.deadline}`, 'submitter', item.miner);
+	const period = item.kind === 'recovery' ? item.close : item.periodStart;
+	return ranking(state, `${address}/${period}/${item.deadline}`, 'submitter', item.miner);
 }
 
-export function ranksBeforeSelf(state: Uses<'roster'>, partition: Partition, id: NodeId): boolean {
-	const order = allSubmitters(state, partition);
+export function ranksBeforeSelf(state: Uses<'roster'>, target: Target, id: NodeId): boolean {
+	const order = allSubmitters(state, target);
 	return order.indexOf(id) < order.indexOf(state.config.self);
 }
 
@@ -32,14 +32,10 @@ function isAvailable(state: Uses<'peers'>, id: NodeId): boolean {
  * The available submitters whose turn has come after `steps` steps. A silent submitter keeps its step, because it may
  * be signing across a network split and its message needs time to reach the mpool.
  */
-export function submittersOnTurn(
-	state: Uses<'roster' | 'peers'>,
-	partition: Partition,
-	steps: number,
-): readonly NodeId[] {
+export function submittersOnTurn(state: Uses<'roster' | 'peers'>, target: Target, steps: number): readonly NodeId[] {
 	const ready: NodeId[] = [];
 	let absent = 0;
-	for (const id of allSubmitters(state, partition)) {
+	for (const id of allSubmitters(state, target)) {
 		if (!isPresent(state, id)) absent = Math.min(absent + 1, limits.absentSteps);
 		// A present submitter without a full node cannot sign, so it takes no step.
 		if (!isAvailable(state, id)) continue;
@@ -79,13 +75,13 @@ export function stepsSince(since: number, epoch: number, close: number): number 
 }
 
 /** An unavailable submitter may still be signing. */
-export function isAnySubmitterUnavailable(state: Uses<'roster' | 'peers'>, partition: Partition): boolean {
-	return allSubmitters(state, partition).some((id) => !isAvailable(state, id));
+export function isAnySubmitterUnavailable(state: Uses<'roster' | 'peers'>, target: Target): boolean {
+	return allSubmitters(state, target).some((id) => !isAvailable(state, id));
 }
 
 /** This node's rank for pushing or replacing a message: the signer first, then rendezvous order. */
-export function rankForMessage(state: Uses<'roster' | 'peers'>, message: Message, partition: Partition): number {
+export function rankForMessage(state: Uses<'roster' | 'peers'>, message: Message, target: Target): number {
 	const signer = message.statement?.envelope.from;
-	const order = availableSubmitters(state, partition).filter((id) => id !== signer);
+	const order = availableSubmitters(state, target).filter((id) => id !== signer);
 	return signer === state.config.self ? 0 : 1 + Math.max(0, order.indexOf(state.config.self));
 }

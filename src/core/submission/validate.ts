@@ -5,6 +5,7 @@
  */
 
 import { minerAddress } from '../../codec/address.ts';
+import { recoveryExtension } from '../../codec/recovery.ts';
 import { shortHash } from '../../codec/work-id.ts';
 import type { CidText, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -12,6 +13,7 @@ import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { EventOf } from '../api.ts';
 import { manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { extensionsOf, publishExtension } from '../extensions/index.ts';
 import { hasRole, publish, selfHasRole, senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import {
@@ -115,8 +117,7 @@ export function validateMessages(state: SubmissionContext): void {
 	}
 	for (const [cid, known] of state.messages) {
 		const message = reattribute(state, known);
-		const partition = state.partitions.get(message.submission.work);
-		if (partition === undefined || !awaitsValidation(message)) continue;
+		if (!awaitsValidation(message)) continue;
 		if (!isReached(state, message.retryAt)) continue;
 		const author = authorOf(state, message);
 		const ofAuthor = byAuthor.get(author) ?? 0;
@@ -129,9 +130,15 @@ export function validateMessages(state: SubmissionContext): void {
 		}
 		// Verify the proof only after the signature.
 		if (!message.signatureValid || message.proofValid || message.checkingProof) continue;
+		const {
+			hash,
+			submission: { work, call },
+		} = message;
+		const partition = state.partitions.get(work);
+		if (partition === undefined || call.kind !== 'submit-post' || hash === null) continue;
 		const sectors = manifestOf(state, partition);
 		if (running >= limits.verifications || sectors === null) continue;
-		const { proof, skipped } = message.params;
+		const { proof, skipped } = call.params;
 		// The chain rejects skipped sectors outside the partition. The verifier would not notice them.
 		if (!skipped.isSubsetOf(sectors)) {
 			refute(state, message, 'skips');
@@ -139,7 +146,7 @@ export function validateMessages(state: SubmissionContext): void {
 		}
 		message.checkingProof = true;
 		running++;
-		emit(state, { type: 'verify', work: partition.item, hash: message.hash, proof, skipped });
+		emit(state, { type: 'verify', work: partition.item, hash, proof, skipped });
 	}
 }
 
@@ -203,6 +210,14 @@ function dropForged(state: Uses<'senders' | 'messages'>, { sender, shortHash: sh
 export function acceptIfValid(state: SubmissionContext, cid: CidText, message: Message): void {
 	if (!isAccepted(message)) return;
 	const { submission } = message;
+	const recovery = state.recoveries.get(submission.work);
+	if (recovery !== undefined) {
+		if (message.statement !== null) return;
+		const extension = recoveryExtension(recovery.item, submission);
+		publishExtension(state, extension);
+		message.statement = extensionsOf(state, state.config.self).get(extension.key) ?? null;
+		return;
+	}
 	if (message.statement === null) {
 		const partition = state.partitions.get(submission.work);
 		if (partition === undefined || !selfHasRole(state, 'submitter', partition.item.miner)) return;
@@ -263,7 +278,8 @@ function reattribute(state: SubmissionContext, message: Message): Message {
 		else if (manifestOf(state, partition) !== null) {
 			message.alternatives.delete(author);
 			const { statement: before } = message;
-			if (before !== null) message.alternatives.set(before.envelope.from, before);
+			if (before?.envelope.kind === 'sub')
+				message.alternatives.set(before.envelope.from, { ...before, envelope: before.envelope });
 			const proofValid = bestResult(state, partition)?.hash === message.hash;
 			const updated = { ...message, submission: body, statement, proofValid, checkingProof: false, dead: null };
 			state.messages.set(body.cid, updated);

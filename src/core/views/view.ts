@@ -173,6 +173,10 @@ function submissionView(
 		return { phase: 'waiting', reason: whyUnsent(state, partition), cid: null, nonce: null, includedAt: null };
 	}
 	const { submission, nonce, includedAt } = shown;
+	// Other software proved the partition, so the mesh's message no longer matters.
+	if (shown.dead !== null && partition.posted) {
+		return { phase: 'waiting', reason: 'posted', cid: null, nonce: null, includedAt: null };
+	}
 	return {
 		...phaseOf(shown, viewEpoch(state, partition)),
 		cid: submission.cid,

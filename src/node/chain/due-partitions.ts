@@ -15,7 +15,7 @@ import {
 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Manifest } from '../../domain/manifest.ts';
-import type { DuePartition } from '../../domain/work.ts';
+import type { DuePartition, WorkItem } from '../../domain/work.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { ManifestStore } from './manifest-store.ts';
 
@@ -30,6 +30,7 @@ export interface DueQuery {
 }
 
 interface Known {
+	readonly isRecovering: boolean;
 	readonly toProve: Bitfield;
 	readonly due: DuePartition;
 }
@@ -37,6 +38,7 @@ interface Known {
 interface Wanted {
 	readonly key: string;
 	readonly index: PartitionIndex;
+	readonly isRecovering: boolean;
 	readonly toProve: Bitfield;
 }
 
@@ -87,6 +89,11 @@ export class DuePartitions {
 		);
 	}
 
+	/** True if the partition was read and had no recovering sectors. */
+	isOptimistic({ miner, open, deadline, partition }: WorkItem): boolean {
+		return this.#known.get(`${miner}/${open}/${deadline}/${partition}`)?.isRecovering === false;
+	}
+
 	/** Evicts the miner's deadlines that opened before `openEpoch`. */
 	forget(miner: ActorId, openEpoch: number): void {
 		for (const key of this.#known.keys()) {
@@ -105,6 +112,7 @@ export class DuePartitions {
 		return partitions.map((state, index) => ({
 			key: `${miner}/${openEpoch}/${deadline}/${index}`,
 			index: partitionIndex(index),
+			isRecovering: state.recovering.size > 0,
 			toProve: sectorsToProve(state),
 		}));
 	}
@@ -116,11 +124,15 @@ export class DuePartitions {
 			const some = partitions.slice(from, from + limits.chainPartitionsPerCall);
 			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
-			for (const { key, index, toProve } of some) {
+			for (const { key, index, toProve, isRecovering } of some) {
 				const manifest = manifestOf(sectors.filter(({ number }) => toProve.has(number)));
 				const root = await this.#book.put(manifest);
 				this.#held(root, toProve);
-				const known = { toProve, due: { partition: index, sectorCount: manifest.length, sectorRoot: root } };
+				const known = {
+					toProve,
+					isRecovering,
+					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
+				};
 				this.#known.set(key, known);
 				found.set(key, known);
 			}

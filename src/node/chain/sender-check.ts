@@ -2,12 +2,14 @@
  * Checks in advance that a miner's sender can submit proofs. Otherwise a wrong address, a missing key or a low balance
  * would first show as a failed gas estimate during an open deadline.
  */
+
 import { isUnreachable } from '../../adapters/chain/errors.ts';
 import { minerAddress } from '../../codec/address.ts';
 import type { SenderFault } from '../../core/api.ts';
 import type { ActorState, TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Wallet } from '../../ports/wallet.ts';
 
@@ -18,10 +20,10 @@ export interface SenderQuery {
 	/** The key and the miner's addresses are checked once per proving period, and at every head while the check fails. */
 	readonly periodStart: Epoch;
 	readonly at: TipSetKey;
+	readonly baseFee: AttoFil;
 }
 
-export interface SenderState {
-	readonly nonce: number;
+export interface SenderState extends ActorState {
 	/** Null if the sender can submit. */
 	readonly fault: SenderFault | null;
 }
@@ -48,9 +50,13 @@ export class SenderCheck {
 		if (actor === undefined) {
 			// A new account starts at nonce 0.
 			const advice = 'Fund the address, or change the sender with `poster-node roster miner sender`.';
-			return { nonce: 0, fault: { reason: `${query.sender} does not exist on the chain`, advice } };
+			return {
+				nonce: 0,
+				balance: attoFil(0n),
+				fault: { reason: `${query.sender} does not exist on the chain`, advice },
+			};
 		}
-		return { nonce: actor.nonce, fault: (await this.#setupFault(query)) ?? this.#balanceFault(query, actor) };
+		return { ...actor, fault: (await this.#setupFault(query)) ?? this.#balanceFault(query, actor) };
 	}
 
 	async #actor({ sender, at }: SenderQuery): Promise<ActorState | undefined> {
@@ -98,18 +104,18 @@ export class SenderCheck {
 		};
 	}
 
-	#balanceFault({ miner, sender }: SenderQuery, { balance }: ActorState): SenderFault | null {
-		const maxFee = this.#maxFee(miner) ?? attoFil(0n);
-		if (balance >= maxFee) return null;
+	/** Fee caps are fitted to the balance, so it need not cover `max_fee_fil`. */
+	#balanceFault({ miner, sender, baseFee }: SenderQuery, { balance }: ActorState): SenderFault | null {
+		if (this.#maxFee(miner) === undefined || balance > baseFee * BigInt(limits.postGas)) return null;
 		return {
-			reason: `${sender} has ${filText(balance)} FIL, but one message may cost ${filText(maxFee)}`,
-			advice: 'Fund the address, or lower submitter.max_fee_fil.',
+			reason: `${sender} has ${filText(balance)} FIL, which does not pay for one proof`,
+			advice: 'Fund the address.',
 		};
 	}
 }
 
 /** Formats attoFIL as FIL, such as `0.5` or `12`. */
-function filText(amount: AttoFil): string {
+export function filText(amount: AttoFil): string {
 	const digits = amount.toString().padStart(ATTO_DIGITS + 1, '0');
 	return `${digits.slice(0, -ATTO_DIGITS)}.${digits.slice(-ATTO_DIGITS)}`.replace(/\.?0+$/, '');
 }

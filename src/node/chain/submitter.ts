@@ -1,16 +1,23 @@
 /** Runs the core's message effects: prepare, sign, push and search. */
+
 import { minerAddress } from '../../codec/address.ts';
 import { encodeMinerCall } from '../../codec/miner-params.ts';
 import { submissionOf } from '../../codec/submission.ts';
-import type { EffectOf, Event, PoolMessage } from '../../core/api.ts';
-import type { TipSet, TipSetKey } from '../../domain/chain.ts';
+import type { EffectOf, Event, EventOf, PoolMessage } from '../../core/api.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
-import { type ActorId, type AttoFil, attoFil, epoch } from '../../domain/ids.ts';
-import type { Gas, Message, PostParams } from '../../domain/message.ts';
+import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Gas, Message, MinerCall, PostParams } from '../../domain/message.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Wallet } from '../../ports/wallet.ts';
+import { messageFee } from './message-fee.ts';
+import { PendingRecoveries } from './pending-recoveries.ts';
+import { type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
 
 export interface SubmitterPorts {
@@ -23,18 +30,27 @@ export interface SubmitterOptions {
 	/** The miner's sender in the roster. */
 	readonly sender: (miner: ActorId) => string | undefined;
 	readonly maxFee: AttoFil;
+	readonly batch: BatchLimits;
+	/** True if the partition is known to have no recovering sectors, so that the chain will not verify its proof. */
+	readonly isOptimistic: (work: WorkItem) => boolean;
 	readonly enqueue: (event: Event) => void;
 }
 
 export class Submitter {
 	readonly #ports: SubmitterPorts;
 	readonly #options: SubmitterOptions;
-	/** The last gas estimate for each miner. */
+	/** Each miner's last gas estimate for an optimistically accepted proof. */
 	readonly #estimates = new Map<ActorId, Gas>();
+	readonly #pending: PendingRecoveries;
 
 	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
 		this.#ports = ports;
 		this.#options = options;
+		this.#pending = new PendingRecoveries(ports.chain);
+	}
+
+	lastEstimate(miner: ActorId): Gas | undefined {
+		return this.#estimates.get(miner);
 	}
 
 	/**
@@ -52,16 +68,63 @@ export class Submitter {
 			]);
 			this.#options.enqueue({ type: 'prepared', work: work.id, epoch: head.height, ...prepared, ...queue });
 		} catch (error) {
-			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'failed to prepare a message');
-			this.#options.enqueue({
-				type: 'prepare-failed',
-				work: work.id,
-				code: error.code,
-				refused: error.code === 'chain-rpc',
-				detail: error.message,
-			});
+			this.#prepareFailed(work.id, error);
 		}
+	}
+
+	/** Effect `prepare-recovery`. */
+	async prepareRecovery({ work, sectors }: EffectOf<'prepare-recovery'>): Promise<void> {
+		const { chain } = this.#ports;
+		const sender = this.#options.sender(work.miner) ?? '';
+		try {
+			const head = await chain.head();
+			const [partitions, actor] = await Promise.all([
+				chain.partitions(work.miner, work.deadline, head.key),
+				chain.actor(sender, head.key),
+			]);
+			const settled = sectors.subtract(undeclared(partitions));
+			const hasWork = settled.size < sectors.size;
+			const batch = hasWork ? await this.#batch(work, partitions, sectors, head) : null;
+			const nonces = { actorNonce: actor.nonce, nextNonce: (await nextNonceOf(chain, sender)) ?? 0 };
+			this.#options.enqueue({
+				type: 'recovery-prepared',
+				work: work.id,
+				epoch: head.height,
+				settled,
+				batch,
+				...nonces,
+			});
+		} catch (error) {
+			this.#prepareFailed(work.id, error);
+		}
+	}
+
+	/** Halves the batch until its gas fits. The actor loads every declared sector. */
+	async #batch(
+		work: RecoveryItem,
+		partitions: readonly PartitionState[],
+		good: Bitfield,
+		head: TipSet,
+	): Promise<EventOf<'recovery-prepared'>['batch']> {
+		const wanted = good.subtract(await this.#pending.read(work, head));
+		for (let { maxSectors } = this.#options.batch; ; ) {
+			const declarations = nextBatch(work.deadline, partitions, wanted, { ...this.#options.batch, maxSectors });
+			if (declarations.length === 0) return null;
+			maxSectors = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0) >> 1;
+			try {
+				const gas = await this.#estimate(work.miner, { kind: 'declare-recovered', declarations }, head.key);
+				if (gas.limit <= limits.recoveryGas || maxSectors === 0) return { declarations, gas };
+			} catch (error) {
+				if (maxSectors === 0 || !isPosterError(error, 'chain-rpc') || !/out ?of ?gas/i.test(error.message)) throw error;
+			}
+		}
+	}
+
+	#prepareFailed(work: WorkId, error: unknown): void {
+		if (!isPosterError(error)) throw error;
+		const { code, message: detail } = error;
+		this.#ports.log.warn({ error, code, work }, 'failed to prepare a message');
+		this.#options.enqueue({ type: 'prepare-failed', work, code, refused: code === 'chain-rpc', detail });
 	}
 
 	async #readChainState(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, head: TipSet) {
@@ -81,7 +144,7 @@ export class Submitter {
 	}
 
 	/** Effect `sign`. */
-	async sign({ work, miner, sender, params, nonce, gas }: EffectOf<'sign'>): Promise<void> {
+	async sign({ work, miner, sender, call, nonce, gas }: EffectOf<'sign'>): Promise<void> {
 		const { wallet } = this.#ports;
 		try {
 			if (wallet === undefined) {
@@ -93,7 +156,7 @@ export class Submitter {
 				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-sender-changed' });
 				return;
 			}
-			const signed = await wallet.signPost(miner, params, nonce, this.#capFee(gas));
+			const signed = await wallet.sign(miner, call, nonce, this.#capFee(gas));
 			this.#options.enqueue({ type: 'signed', submission: submissionOf(work, signed) });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
@@ -116,22 +179,36 @@ export class Submitter {
 	}
 
 	/** Effect `search`. */
-	async search({ cid, work }: EffectOf<'search'>): Promise<void> {
+	async search({ cid, work, message }: EffectOf<'search'>): Promise<void> {
 		const { chain } = this.#ports;
 		try {
 			const head = await chain.head();
 			// No proof can land before its challenge epoch.
-			const lookback = Math.max(1, head.height - work.challenge);
+			const lookback = work.kind === 'recovery' ? limits.retentionEpochs : Math.max(1, head.height - work.challenge);
 			const lookup = (await chain.searchMessage(cid, head.key, lookback)) ?? null;
-			// The actor clears PostSubmissions at the close, so only the exit code shows whether a last-epoch message
-			// succeeded.
-			const isEmptied = lookup !== null && lookup.height >= work.close;
-			const posted = isEmptied ? lookup.exitCode === 0 : lookup !== null && (await this.#isPosted(work, lookup.tipSet));
-			this.#options.enqueue({ type: 'searched', cid, epoch: head.height, lookup, posted });
+			const posted = lookup !== null && (await this.#tookEffect(work, lookup));
+			const cost = lookup?.message === cid ? await this.#cost(message, lookup) : {};
+			this.#options.enqueue({ type: 'searched', cid, epoch: head.height, lookup, posted, ...cost });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.debug({ code: error.code, cid }, 'failed to search for a message');
 			this.#options.enqueue({ type: 'searched', cid, epoch: epoch(-1), lookup: null, posted: false });
+		}
+	}
+
+	/** The actor clears PostSubmissions at the close, so only the exit code shows whether a last-epoch proof succeeded. */
+	async #tookEffect(work: WorkItem | RecoveryItem, { height, exitCode, tipSet }: MessageLookup): Promise<boolean> {
+		return work.kind === 'recovery' || height >= work.close ? exitCode === 0 : this.#isPosted(work, tipSet);
+	}
+
+	/** The fee is only reported, so a failed read leaves it out. */
+	async #cost(message: Message, { height, tipSet, gasUsed }: MessageLookup): Promise<{ readonly fee?: AttoFil }> {
+		try {
+			const including = await this.#ports.chain.tipSetByHeight(epoch(height - 1), tipSet);
+			return { fee: messageFee(message, gasUsed, including.parentBaseFee) };
+		} catch (error) {
+			if (isPosterError(error)) return {};
+			throw error;
 		}
 	}
 
@@ -188,13 +265,15 @@ export class Submitter {
 
 	/**
 	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the miner's last
-	 * estimate plus 25 %, with a fee cap that covers twice the base fee.
+	 * estimate plus 25 %, with a fee cap that covers twice the base fee. A proof with recovering sectors is verified on
+	 * chain and needs over seven times the gas, so it neither uses nor replaces that estimate.
 	 */
 	async #gas(work: WorkItem, params: PostParams, { key, parentBaseFee }: TipSet): Promise<Gas> {
-		const known = this.#estimates.get(work.miner);
+		const isOptimistic = this.#options.isOptimistic(work);
+		const known = isOptimistic ? this.#estimates.get(work.miner) : undefined;
 		try {
-			const gas = await this.#estimate(work, params, key);
-			this.#estimates.set(work.miner, gas);
+			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, key);
+			if (isOptimistic) this.#estimates.set(work.miner, gas);
 			return gas;
 		} catch (error) {
 			if (known === undefined || !isPosterError(error, 'chain-timeout')) throw error;
@@ -208,12 +287,12 @@ export class Submitter {
 		}
 	}
 
-	async #estimate(work: WorkItem, params: PostParams, at: TipSetKey): Promise<Gas> {
-		const { method, params: bytes } = encodeMinerCall({ kind: 'submit-post', params });
+	async #estimate(miner: ActorId, call: MinerCall, at: TipSetKey): Promise<Gas> {
+		const { method, params: bytes } = encodeMinerCall(call);
 		const message: Message = {
 			version: 0,
-			to: minerAddress(work.miner),
-			from: this.#options.sender(work.miner) ?? '',
+			to: minerAddress(miner),
+			from: this.#options.sender(miner) ?? '',
 			nonce: 0,
 			value: attoFil(0n),
 			gasLimit: 0,

@@ -70,8 +70,8 @@ export class ViewReader {
 		const info = await this.#chain.provingDeadline(miner, at);
 		const windows = dueDeadlines(info);
 		const { periodStart } = info;
-		const [{ nonce, fault }, proofType, deadlines] = await Promise.all([
-			this.#senders.read({ miner, sender, periodStart, at }),
+		const [{ fault, ...actor }, proofType, deadlines] = await Promise.all([
+			this.#senders.read({ miner, sender, periodStart, at, baseFee: head.parentBaseFee }),
 			this.#proofType(miner, periodStart, at),
 			windows.length === 0 ? [] : this.#chain.deadlines(miner, at),
 		]);
@@ -85,7 +85,7 @@ export class ViewReader {
 			miner,
 			epoch: head.height,
 			challenges,
-			sender: { address: sender, nonce, fault, pool: null },
+			sender: { address: sender, nonce: actor.nonce, actor, fault, pool: null },
 			baseFee: head.parentBaseFee,
 		};
 	}

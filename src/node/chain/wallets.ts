@@ -4,7 +4,7 @@ import { RemoteWallet } from '../../adapters/chain/remote-wallet.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import type { Gas, PostParams, SignedMessage } from '../../domain/message.ts';
+import type { Gas, MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Log } from '../../ports/log.ts';
@@ -100,8 +100,8 @@ class WalletByMiner implements RosterWallet {
 		await this.#of(miner).checkKey(miner);
 	}
 
-	async signPost(miner: ActorId, params: PostParams, nonce: number, gas: Gas): Promise<SignedMessage> {
-		return this.#of(miner).signPost(miner, params, nonce, gas);
+	async sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
+		return this.#of(miner).sign(miner, call, nonce, gas);
 	}
 
 	#of(miner: ActorId): Wallet {

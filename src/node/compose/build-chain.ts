@@ -48,6 +48,8 @@ export function buildChain({
 		{
 			sender: (id) => miners().find(({ miner }) => miner === id)?.sender,
 			maxFee: signs?.maxFeeFil ?? attoFil(0n),
+			batch: { maxPartitions: 10, maxSectors: 25_000 },
+			isOptimistic: (work) => partitions.isOptimistic(work),
 			enqueue,
 		},
 	);

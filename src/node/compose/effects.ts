@@ -106,6 +106,8 @@ export class Effects {
 				return parts.prefetcher?.load(effect);
 			case 'prepare':
 				return present(parts.submitter).prepare(effect);
+			case 'prepare-recovery':
+				return present(parts.submitter).prepareRecovery(effect);
 			case 'sign':
 				return present(parts.submitter).sign(effect);
 			case 'check-message':

@@ -9,7 +9,7 @@ import { RemoteWallet } from '../../../../src/adapters/chain/remote-wallet.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import { actorId, attoFil } from '../../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
-import { postParams } from '../../../compliance/wallet.ts';
+import { postCall } from '../../../compliance/wallet.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../support/memory-metrics.ts';
 import { scriptedNode } from '../../../support/scripted-node.ts';
@@ -41,9 +41,7 @@ test('a remotely signed message must be unchanged and have a valid signature', a
 			const chain = new LotusChain(components, { endpoints: [{ url: node.url }] });
 			t.after(() => chain.close());
 			const wallet = new RemoteWallet({ chain, verifier: { verifySignature } }, optionsFor(sender));
-			await assert.rejects(wallet.signPost(miner, postParams, 7, gas), (error) =>
-				isPosterError(error, 'chain-bad-answer'),
-			);
+			await assert.rejects(wallet.sign(miner, postCall, 7, gas), (error) => isPosterError(error, 'chain-bad-answer'));
 		});
 	}
 });
@@ -113,6 +111,6 @@ test('each key file signs for its own sender', async () => {
 	}
 	const wallet = await KeyFileWallet.open(paths, { miners, maxFee: attoFil(10n ** 18n) });
 	for (const [id, { sender }] of miners) {
-		assert.equal((await wallet.signPost(id, postParams, 0, gas)).message.from, sender);
+		assert.equal((await wallet.sign(id, postCall, 0, gas)).message.from, sender);
 	}
 });

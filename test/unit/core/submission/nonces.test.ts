@@ -125,7 +125,7 @@ test('a stuck external message is replaced near the close, and not before', () =
 		assert.deepEqual(of([...bench.see(at, { pool: [foreign, submission] }), ...bench.second()], 'sign'), []);
 	}
 	const [sign] = of(bench.see(hurry, { pool: [foreign, submission] }), 'sign');
-	assert.deepEqual([sign?.params.partition, sign?.nonce], [0, 0]);
+	assert.deepEqual([sign?.call.params.partition, sign?.nonce], [0, 0]);
 	assert.ok((sign?.gas.premium ?? 0n) > 500n, 'the pool takes it instead');
 });
 

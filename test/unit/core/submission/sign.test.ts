@@ -219,7 +219,10 @@ test('a signed message is discarded if another partition took its nonce meanwhil
 		const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
 		assert.ok(sign !== undefined);
 		if (isTaken) adopt(bench, 1);
-		const effects = bench.give({ type: 'signed', submission: messageOf(bench, sign.params, { nonce: sign.nonce }) });
+		const effects = bench.give({
+			type: 'signed',
+			submission: messageOf(bench, sign.call.params, { nonce: sign.nonce }),
+		});
 		assert.equal(of(effects, 'push').length, isTaken ? 0 : 1);
 	}
 });
@@ -242,7 +245,7 @@ test('a signed message is discarded if the node lost the submitter role meanwhil
 	assert.ok(sign !== undefined);
 	const roster = bench.rosterOf({ p: ['prover'], self: ['chain'], other: ['chain', 'submitter'] }, 2);
 	bench.give({ type: 'roster', roster, hash: hex32('12'.repeat(32)) });
-	const effects = bench.give({ type: 'signed', submission: messageOf(bench, sign.params, { nonce: sign.nonce }) });
+	const effects = bench.give({ type: 'signed', submission: messageOf(bench, sign.call.params, { nonce: sign.nonce }) });
 	assert.deepEqual(of(effects, 'push'), []);
 });
 
@@ -389,7 +392,7 @@ test('a sender is freed if its partition is retired during signing', () => {
 			const [sign] = of(bench.give(preparedFor(prepare)), 'sign');
 			assert.ok(sign !== undefined);
 			forget();
-			bench.give({ type: 'signed', submission: messageOf(bench, sign.params, { nonce: sign.nonce }) });
+			bench.give({ type: 'signed', submission: messageOf(bench, sign.call.params, { nonce: sign.nonce }) });
 		}
 		const effects = [...bench.see(NOW + 1), ...bench.prove(1), ...bench.see(NOW + 2), ...bench.second()];
 		assert.equal(of(effects, 'prepare').length, 1, until);
@@ -429,8 +432,8 @@ test('prepare is repeated for a result with fewer skips, but not for an equivale
 	assert.ok(lower !== undefined);
 	bench.prove(0, Bitfield.of([1]), lower);
 	const [sign] = of(bench.give(preparedFor(second)), 'sign');
-	assert.equal(sign?.params.skipped.size, 1);
-	assert.equal(sign?.params.proof[0], lower, 'the best one of now');
+	assert.equal(sign?.call.params.skipped.size, 1);
+	assert.equal(sign?.call.params.proof[0], lower, 'the best one of now');
 });
 
 test('a submitter with a cloned key signs nothing', () => {

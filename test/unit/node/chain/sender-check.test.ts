@@ -38,7 +38,13 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 	const { key: at } = await chain.head();
 	const worker = devnet.workers.get(MINER)?.address ?? '';
 	const check = (maxFee?: AttoFil, wallet?: Pick<Wallet, 'checkKey'>) => new SenderCheck(chain, () => maxFee, wallet);
-	const ask = (sender: string, periodStart = 0) => ({ miner: MINER, sender, periodStart: epoch(periodStart), at });
+	const ask = (sender: string, periodStart = 0) => ({
+		miner: MINER,
+		sender,
+		periodStart: epoch(periodStart),
+		at,
+		baseFee: 100n,
+	});
 	return {
 		worker,
 		faucet: devnet.faucet,
@@ -53,7 +59,7 @@ test('a valid sender is checked once per proving period', async (t) => {
 	const { worker, check, ask, infos } = await setup(t);
 	const senders = check();
 	for (const period of [0, 0, 60, 60]) {
-		assert.deepEqual(await senders.read(ask(worker, period)), { nonce: 0, fault: null });
+		assert.equal((await senders.read(ask(worker, period))).fault, null);
 	}
 	assert.equal(infos(), 2);
 });
@@ -80,10 +86,10 @@ test('a sender that is not on chain is a fault and does not fail the read', asyn
 
 test('only a signing node requires funds for one message', async (t) => {
 	const { worker, balance, check, ask } = await setup(t);
-	assert.equal((await check(balance).read(ask(worker))).fault, null);
-	const { fault } = await check(attoFil(balance + 5n * 10n ** 17n)).read(ask(worker));
-	assert.match(fault?.reason ?? '', /has \d+ FIL, but one message may cost \d+\.5$/);
-	assert.match(fault?.advice ?? '', /max_fee_fil/);
+	assert.equal((await check(attoFil(2n * balance)).read(ask(worker))).fault, null, 'the limit may exceed the balance');
+	const expensive = { ...ask(worker), baseFee: balance / 1_000_000n };
+	assert.match((await check(balance).read(expensive)).fault?.reason ?? '', /has 10000 FIL, which does not pay for one/);
+	assert.equal((await check().read(expensive)).fault, null);
 });
 
 test('a missing key or a wallet error is a fault and does not fail the read', async (t) => {

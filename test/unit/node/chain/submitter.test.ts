@@ -44,6 +44,7 @@ async function look(
 		postRandomness: () => Promise.resolve(work.randomness),
 		commitRandomness: () => Promise.resolve(hex32('00'.repeat(32))),
 		estimateGas: (message) => Promise.resolve(message),
+		tipSetByHeight: () => Promise.reject(new PosterError('chain-timeout', 'no answer')),
 		pending: () => Promise.resolve([]),
 		nextNonce: () => Promise.resolve(7),
 		...change,
@@ -51,7 +52,12 @@ async function look(
 	const events: Event[] = [];
 	const submitter = new Submitter(
 		{ chain: chain as Chain, wallet: undefined, log: memoryLog() },
-		{ sender: () => SENDER, maxFee: attoFil(1n), enqueue: (event) => void events.push(event) },
+		{
+			sender: () => SENDER,
+			isOptimistic: ({ partition }) => partition === work.partition,
+			maxFee: attoFil(1n),
+			enqueue: (event) => void events.push(event),
+		},
 	);
 	await ask(submitter);
 	return events.at(-1) as Event;
@@ -132,6 +138,34 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 	assert.equal((await answers(0)).type, 'prepare-failed', 'nobody knows what it needs');
 });
 
+test('a recovering partition neither uses nor replaces the estimate of a plain one', async () => {
+	const recovering = { ...PREPARE, work: { ...work, partition: work.partition + 1 } };
+	const after = (effects, gasLimits: number[]) =>
+		look(
+			[],
+			async (submitter) => {
+				for (const effect of effects) await submitter.prepare(effect);
+			},
+			{
+				estimateGas: async (message) => {
+					if (gasLimits.length === 0) throw new PosterError('chain-timeout', 'no answer');
+					return { ...message, gasLimit: gasLimits.shift() };
+				},
+			},
+		);
+	assert.equal((await after([PREPARE, recovering], [20])).type, 'prepare-failed');
+	assert.equal((await after([PREPARE, recovering, PREPARE], [20, 145])).gas.limit, 25);
+});
+
+test('the fee of a landed message has the base fee, the overestimation burn and the tip', async () => {
+	const message = { gasLimit: 1_250, gasFeeCap: 107n, gasPremium: 10n };
+	const { fee } = await look([], (submitter) => submitter.search({ type: 'search', cid: 'm', work, message }), {
+		searchMessage: async () => ({ message: 'm', height: 50, exitCode: 0, gasUsed: 1_000, tipSet: INCLUDED }),
+		tipSetByHeight: async (height) => ({ parentBaseFee: height === 49 ? 100n : 1n }),
+	});
+	assert.equal(fee, 100n * (1_000n + 37n) + 7n * 1_250n);
+});
+
 test('fees above max_fee_fil are lowered to it', async () => {
 	const allowed = attoFil(1_000_000n);
 	const miners = new Map([[work.miner, { sender: secpAddress(new Uint8Array(65)) }]]);
@@ -139,7 +173,7 @@ test('fees above max_fee_fil are lowered to it', async () => {
 	const wallet: Wallet = {
 		sender: (miner) => policy.sender(miner),
 		checkKey: async () => undefined,
-		signPost: async (...call) => ({
+		sign: async (...call) => ({
 			message: policy.message(...call),
 			signatureType: 1,
 			signature: new Uint8Array(65),
@@ -170,7 +204,15 @@ test('fees above max_fee_fil are lowered to it', async () => {
 	] as const) {
 		const gas = { limit, feeCap: attoFil(feeCap), premium: attoFil(premium) };
 		const sender = policy.sender(work.miner);
-		await submitter.sign({ type: 'sign', work: work.id, miner: work.miner, sender, params, nonce: 0, gas });
+		await submitter.sign({
+			type: 'sign',
+			work: work.id,
+			miner: work.miner,
+			sender,
+			call: { kind: 'submit-post', params },
+			nonce: 0,
+			gas,
+		});
 		const { message } = (events.pop() as EventOf<'signed'>).submission.signed;
 		assert.deepEqual([message.gasFeeCap, message.gasPremium], signed);
 	}

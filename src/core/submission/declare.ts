@@ -1,0 +1,142 @@
+/**
+ * Decides when to sign DeclareFaultsRecovered. The chain accepts and charges for a repeated declaration, so the nonce
+ * serves as a compare-and-swap: the faults and the nonce are read from one state, and the message takes that nonce.
+ */
+
+import { limits } from '../../domain/limits.ts';
+import type { ChainView, EventOf } from '../api.ts';
+import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
+import { clearAlarm, emit, isEpochReached, logDecision } from '../runtime/index.ts';
+import { applyGasReserve, projectedBaseFee } from './fees.ts';
+import { currentMessages, markDead, messagesFrom } from './messages.ts';
+import { noteRejection } from './mpool.ts';
+import { nextNonce } from './nonces.ts';
+import { isClosedElsewhere, isMessageDue, whyViewUnusable } from './readiness.ts';
+import { signNew } from './sign.ts';
+import { progressOf, type Recovery, type Sender, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { carriesProof } from './targets.ts';
+import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
+
+/** Prepares one recovery at a time, earliest cutoff first. The sender stays free for proofs meanwhile. */
+export function prepareRecovery(state: SubmissionContext): void {
+	const recoveries = state.recoveries.values();
+	if (recoveries.some(({ preparing }) => preparing)) return;
+	const wanted = recoveries.filter(({ sectors }) => sectors.size > 0).sort((a, b) => a.item.close - b.item.close);
+	for (const recovery of wanted) {
+		const view = state.chain.views.get(recovery.item.miner);
+		const reason = view === undefined ? 'no-full-node' : whyNotDeclare(state, recovery, view);
+		progressOf(state, recovery).reason = reason ?? 'ready';
+		if (reason !== null) continue;
+		recovery.preparing = true;
+		emit(state, { type: 'prepare-recovery', work: recovery.item, sectors: recovery.sectors });
+		return;
+	}
+}
+
+/** Why this node should not start a message for the recovery now, or null if it should. */
+function whyNotDeclare(state: SubmissionContext, recovery: Recovery, view: ChainView): string | null {
+	const { miner, close } = recovery.item;
+	const { epoch } = view;
+	const progress = progressOf(state, recovery);
+	if (!selfHasRole(state, 'submitter', miner)) return 'no-submitter-role';
+	if (state.identity.cloned) return 'key-cloned';
+	if (!isSynced(state)) return 'not-synced';
+	if (view.sender.address !== senderOf(state, miner) || whyViewUnusable(state, view) !== null) return 'old-view';
+	if (!mayLand(epoch, close) || isClosedElsewhere(state, recovery)) return 'closed';
+	recovery.dueEpoch ??= epoch;
+	if (epoch < progress.retryEpoch) return 'refused-lately';
+	if (isRecoveryPending(state, view)) {
+		progress.readyEpoch = null;
+		return 'message-known';
+	}
+	progress.readyEpoch ??= epoch;
+	const onTurn = submittersOnTurn(state, recovery, stepsSince(progress.readyEpoch, epoch, close));
+	if (!onTurn.includes(state.config.self)) return 'better-ranked';
+	const sender = senderAt(state, view.sender.address);
+	return sender.busy !== null || isProofDue(state, sender) || isProofUrgent(state, sender) ? 'proofs-first' : null;
+}
+
+/** An executed message counts until its receipt is known, but a failing search must not block the next one. */
+function isRecoveryPending(state: Uses<'messages'>, { sender, epoch }: ChainView): boolean {
+	return messagesFrom(state, sender.address).some(
+		(message) =>
+			!carriesProof(message) &&
+			message.dead === null &&
+			message.includedAt === null &&
+			epoch < (message.passedEpoch ?? epoch) + limits.displacedEpochs,
+	);
+}
+
+function viewsOf(state: Uses<'chain'>, { address }: Sender): readonly ChainView[] {
+	return state.chain.views.values().filter(({ sender }) => sender.address === address);
+}
+
+function isProofDue(state: SubmissionContext, sender: Sender): boolean {
+	return viewsOf(state, sender).some((view) => isMessageDue(state, view, sender));
+}
+
+/** Near its close, a proof has no time to lose a race for a nonce. Its signer may not see recoveries (release 0.1). */
+function isProofUrgent(state: Uses<'chain'>, sender: Sender): boolean {
+	return viewsOf(state, sender).some(({ challenges }) =>
+		challenges.some(
+			({ challenge, due, posted }) =>
+				posted !== null &&
+				isEpochReached(state, challenge.close - limits.doubtfulEpochs) &&
+				due.some(({ partition }) => !posted.has(partition)),
+		),
+	);
+}
+
+export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'recovery-prepared'>): void {
+	const recovery = state.recoveries.get(event.work);
+	if (recovery === undefined) return;
+	recovery.preparing = false;
+	recovery.sectors = recovery.sectors.subtract(event.settled);
+	state.dirty = true;
+	if (recovery.sectors.size === 0) clearAlarm(state, 'submission-refused', event.work);
+	const view = state.chain.views.get(recovery.item.miner);
+	if (view === undefined || whyNotDeclare(state, recovery, view) !== null) return;
+	progressOf(state, recovery).retryEpoch = view.epoch + 1;
+	const nonce = nextNonce(state, view, event.nextNonce);
+	if (event.batch === null || !mayLand(event.epoch, recovery.item.close)) return;
+	if (!isFenced(state, recovery, view, event.actorNonce, nonce)) return;
+	const { declarations, gas } = event.batch;
+	if (gas.feeCap < projectedBaseFee(view)) {
+		noteRejection(state, recovery, 'wallet-fee-cap', 'the base fee exceeds what submitter.max_fee_fil allows');
+		return;
+	}
+	const call = { kind: 'declare-recovered', declarations } as const;
+	signNew(state, view, recovery, { call, nonce, gas: applyGasReserve(state, recovery, gas) });
+}
+
+/**
+ * True if no other recovery can land between the state that was read and `nonce`. A busy sender may never be idle, so
+ * after a wait it is enough that all messages in between are known to be something else.
+ */
+function isFenced(state: Uses<'messages'>, recovery: Recovery, view: ChainView, from: number, nonce: number): boolean {
+	if (nonce <= from) return nonce === from;
+	const { recoveryWaitEpochs: wait } = limits;
+	if (view.epoch < Math.min((recovery.dueEpoch ?? view.epoch) + wait, recovery.item.close - wait)) return false;
+	const known = messagesFrom(state, view.sender.address).map(({ submission }) => submission);
+	const between = [...known, ...(view.sender.pool ?? [])].filter(
+		({ signed: { message } }) => message.nonce >= from && message.nonce < nonce,
+	);
+	const nonces = new Set(between.map(({ signed }) => signed.message.nonce));
+	return nonces.size === nonce - from && between.every(({ call }) => call?.kind !== 'declare-recovered');
+}
+
+/** Frees the nonce of a stuck recovery for a proof. The sectors are declared again afterwards. */
+export function yieldToProofs(state: SubmissionContext, view: ChainView, sender: Sender): void {
+	if (state.recoveries.size === 0) return;
+	const pending = currentMessages(state, sender.address).filter(({ nonce }) => nonce >= view.sender.nonce);
+	for (const message of pending.filter((other) => !carriesProof(other))) {
+		const { nonce, submission, seenEpoch, cappedEpoch } = message;
+		const isUnderpriced = submission.signed.message.gasFeeCap < view.baseFee;
+		const isStuck = isUnderpriced || (nonce === view.sender.nonce && view.epoch >= seenEpoch + limits.fallbackEpochs);
+		// For a proof that is already signed, raising the recovery's fee is cheaper than signing the proof again.
+		const blocks = cappedEpoch !== null && pending.some((other) => other.nonce > nonce);
+		if (!isStuck || !(blocks || isProofDue(state, sender))) continue;
+		markDead(state, message, 'yielded');
+		logDecision(state, 'displaced', 'yielded', { work: submission.work, facts: { nonce } });
+	}
+}

@@ -1,0 +1,79 @@
+/**
+ * Fits fee caps to the sender's balance. The mpool reserves gas limit times fee cap for every pending message (Lotus
+ * `checkBalance`), and an estimated cap is about ten times the base fee.
+ */
+
+import { attoFil } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Gas } from '../../domain/message.ts';
+import type { ChainView } from '../api.ts';
+import { senderOf } from '../membership/index.ts';
+import { projectedBaseFee } from './fees.ts';
+import { currentMessages, liveMessageOf } from './messages.ts';
+import type { Message, Target, Uses } from './state.ts';
+import { isRecovery } from './targets.ts';
+
+/** The balance that other messages leave for the one at `nonce`. Null if the balance is unknown. */
+function availableFunds(state: Uses<'messages'>, { sender, baseFee }: ChainView, nonce: number): bigint | null {
+	if (sender.actor === undefined) return null;
+	const own = currentMessages(state, sender.address).filter((other) => other.nonce < nonce || other.seenInMpool);
+	const others = [...(sender.pool ?? []), ...own.map(({ submission }) => submission)];
+	let funds: bigint = sender.actor.balance;
+	for (const [at, message] of new Map(others.map(({ signed }) => [signed.message.nonce, signed.message]))) {
+		if (at === nonce || at < sender.actor.nonce) continue;
+		// A message in the head tipset reserves nothing, but the actor's balance does not show its cost yet.
+		const price = at < sender.nonce ? min(message.gasFeeCap, baseFee + message.gasPremium) : message.gasFeeCap;
+		funds -= price * BigInt(message.gasLimit) + message.value;
+	}
+	return funds;
+}
+
+/**
+ * Lowers the fee cap to the message's share of the funds. A proof may exceed its share to cover the base fee. A
+ * recovery gets half of what the due proofs leave. Returns null if the funds do not cover the base fee.
+ */
+export function fitToBalance(
+	state: Uses<'roster' | 'partitions' | 'messages'>,
+	view: ChainView,
+	target: Target,
+	nonce: number,
+	gas: Gas,
+): Gas | null {
+	const funds = availableFunds(state, view, nonce);
+	if (funds === null) return gas;
+	const limit = BigInt(gas.limit);
+	const price = projectedBaseFee(view) + gas.premium;
+	const others = BigInt(countUnfunded(state, view, target));
+	const share = isRecovery(target)
+		? (funds - others * BigInt(limits.postGas) * price) / 2n
+		: max(funds / (others + 1n), min(funds, limit * price));
+	const feeCap = share / limit;
+	if (feeCap >= gas.feeCap) return gas;
+	if (feeCap <= view.baseFee) return null;
+	return { limit: gas.limit, feeCap: attoFil(feeCap), premium: attoFil(min(gas.premium, feeCap)) };
+}
+
+/** The sender's other due partitions that have no message in an mpool yet. */
+function countUnfunded(state: Uses<'roster' | 'partitions' | 'messages'>, view: ChainView, target: Target): number {
+	return state.partitions.values().filter((partition) => {
+		const { item, posted, localView } = partition;
+		if (item.kind !== 'post' || item.close <= view.epoch || posted || localView !== 'agrees') return false;
+		if (partition === target || senderOf(state, item.miner) !== view.sender.address) return false;
+		return liveMessageOf(state, partition)?.seenInMpool !== true;
+	}).length;
+}
+
+/** True if the message reserves more than is left, for example after a withdrawal. No block can include it. */
+export function exceedsBalance(state: Uses<'messages'>, view: ChainView, { nonce, submission }: Message): boolean {
+	const funds = availableFunds(state, view, nonce);
+	const { gasFeeCap, gasLimit } = submission.signed.message;
+	return funds !== null && gasFeeCap * BigInt(gasLimit) > funds;
+}
+
+function min(a: bigint, b: bigint): bigint {
+	return a < b ? a : b;
+}
+
+function max(a: bigint, b: bigint): bigint {
+	return a > b ? a : b;
+}

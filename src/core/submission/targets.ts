@@ -1,0 +1,31 @@
+/** A message's target is what it must achieve before an epoch: a partition's proof or a deadline's recovery. */
+
+import { minerAddress } from '../../codec/address.ts';
+import type { WorkId } from '../../domain/ids.ts';
+import type { AlarmCode } from '../api.ts';
+import { raisePartitionAlarm } from '../deadlines/index.ts';
+import { type Facts, raiseAlarm } from '../runtime/index.ts';
+import type { Message, Recovery, Target, Uses } from './state.ts';
+
+export function targetOf(state: Uses<'partitions' | 'recoveries'>, id: WorkId): Target | undefined {
+	return state.partitions.get(id) ?? state.recoveries.get(id);
+}
+
+export function isRecovery(target: Target): target is Recovery {
+	return target.item.kind === 'recovery';
+}
+
+export function isPosted(target: Target): boolean {
+	return !isRecovery(target) && target.posted;
+}
+
+export function carriesProof({ submission }: Pick<Message, 'submission'>): boolean {
+	return submission.call.kind === 'submit-post';
+}
+
+export function raiseTargetAlarm(state: Uses<'partitions'>, code: AlarmCode, { item }: Target, facts: Facts): void {
+	if (item.kind === 'recovery') {
+		const location = { miner: minerAddress(item.miner), deadline: item.deadline, method: 'DeclareFaultsRecovered' };
+		raiseAlarm(state, code, item.id, { ...location, ...facts });
+	} else raisePartitionAlarm(state, code, item.id, facts);
+}

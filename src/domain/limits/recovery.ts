@@ -1,0 +1,28 @@
+/** Bounds of fault recovery and of the sender's funds. */
+import { KIB } from './units.ts';
+
+export const recoveryLimits = {
+	/** Sectors per declaration (builtin-actors `ADDRESSED_SECTORS_MAX`). */
+	addressedSectors: 25_000,
+	/** Parameters of a recovery message. With its other fields it fits `submissionBytes`. */
+	recoveryBytes: 30 * KIB,
+	/** A recovery that needs more gas is halved: a quarter of a block, which leaves room for the proofs behind it. */
+	recoveryGas: 2_500_000_000,
+	/** Faulty sectors are checked from this many challenge windows before their fault cutoff: two hours on mainnet. */
+	recoveryLeadWindows: 4,
+	/** How long a recovery waits for the sender's pending messages before it queues behind them. */
+	recoveryWaitEpochs: 10,
+	/** Interval at which a submitter looks for a new head to plan recoveries and check funds. */
+	recoveryPollMs: 250,
+	/** `recover` commands that a submitter remembers, and how long it works on one that is no longer polled. */
+	recoverCommands: 16,
+	recoverIdleMs: 60_000,
+	/** Failed sector copies that `recover` lists. */
+	recoverProblems: 100,
+	/** Assumed gas limit and premium (attoFIL) of a proof that has no estimate yet: 19 M measured on Lotus, plus 25%. */
+	postGas: 24_000_000,
+	postPremium: 100_000n,
+	/** `low-balance` is raised below this many proving periods of fees, and cleared at `fundedPeriods`. */
+	lowBalancePeriods: 7,
+	fundedPeriods: 10,
+} as const;
