@@ -1,6 +1,6 @@
-/** Builds the Rust worker if it is missing (`--cuda`: the one for NVIDIA GPUs), with progress, and prints its path as the last line. */
+/** Builds the Rust worker if it is missing (`--cuda` or `--opencl`: the one for GPUs), with progress, and prints its path as the last line. */
 import { resolve } from 'node:path';
-import { type BuildProgress, defaultCacheDir, ensureNative } from '../src/adapters/native/build.ts';
+import { type BuildProgress, binaryVariable, defaultCacheDir, ensureNative } from '../src/adapters/native/build.ts';
 
 function show({ done, total, leftMs }: BuildProgress): void {
 	const left = leftMs === undefined ? '' : `, about ${Math.ceil(leftMs / 1000)} s left`;
@@ -9,12 +9,12 @@ function show({ done, total, leftMs }: BuildProgress): void {
 	else if (done % 25 === 0) process.stderr.write(`${line}\n`);
 }
 
-const cuda = process.argv.includes('--cuda');
+const gpu = (['cuda', 'opencl'] as const).find((name) => process.argv.includes(`--${name}`));
 const path = await ensureNative({
 	sources: resolve(import.meta.dirname, '../native'),
 	cacheDir: defaultCacheDir(process.env),
-	cuda,
-	binary: process.env[cuda ? 'POSTER_NATIVE_CUDA' : 'POSTER_NATIVE'],
+	gpu,
+	binary: process.env[binaryVariable(gpu)],
 	onProgress: show,
 });
 process.stdout.write(`${path}\n`);

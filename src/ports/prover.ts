@@ -22,6 +22,19 @@ export interface ProofJob {
 	readonly spool: Spool;
 	/** Forces the rust-fil-proofs engine, because this job has crashed workers before. */
 	readonly stock?: boolean;
+	/** Lets the own engine prove a partly filled partition in less time than a full one. */
+	readonly mergePadding?: boolean;
+	/** Forces the own engine with these kernels and without fallback, for a benchmark. */
+	readonly kernels?: GpuKernels;
+}
+
+/** Whose FFTs and MSMs run on a GPU. */
+export type GpuKernels = 'bellperson' | 'sppark';
+
+export interface GpuInfo {
+	readonly memoryBytes: number;
+	/** The kernels that the worker can run on this device. */
+	readonly kernels: readonly GpuKernels[];
 }
 
 /** `own` is native/post-prover. `stock` is rust-fil-proofs. */
@@ -41,6 +54,7 @@ export interface ProofOutput {
 	readonly peakRssMb?: number;
 	/** The engine that computed the proof, if reported. */
 	readonly engine?: ProofEngine;
+	readonly kernels?: GpuKernels;
 	/** The reason why this job fell back from post-prover to rust-fil-proofs. */
 	readonly alarm?: string;
 }
@@ -63,6 +77,8 @@ export interface ProverSlot {
 	readonly program?: object;
 	/** Set for built-in CPU slots. */
 	readonly memory?: MemoryMode | undefined;
+	/** Set once a built-in worker has found its GPU. */
+	readonly gpu?: GpuInfo | undefined;
 	/** Calls `onPhase` only for the worker's progress frames and for `waits`. */
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput>;
 	/**

@@ -19,14 +19,27 @@ export interface BuildProgress {
 	readonly leftMs: number | undefined;
 }
 
+export type GpuBackend = 'cuda' | 'opencl';
+
+const BUILD_NEEDS = {
+	cpu: 'Rust 1.89 or newer and a C compiler; nothing else',
+	cuda: 'Rust 1.89 or newer, C and C++ compilers, the CUDA toolkit (nvcc in PATH) and libcuda of the driver or of its stubs',
+	opencl: 'Rust 1.89 or newer, a C compiler and libOpenCL.so (ocl-icd-opencl-dev on Debian and Ubuntu)',
+};
+
+/** The environment variable that names a ready binary. */
+export function binaryVariable(gpu: GpuBackend | undefined): string {
+	return gpu === undefined ? 'POSTER_NATIVE' : `POSTER_NATIVE_${gpu.toUpperCase()}`;
+}
+
 export interface NativeBuildOptions {
 	/** Folder with the cargo workspace. */
 	readonly sources: string;
 	/** Where binaries and cargo's target folder are kept; see `defaultCacheDir`. */
 	readonly cacheDir: string;
-	/** Build for NVIDIA GPUs. This is a separate binary, because it cannot start without the driver. @default false */
-	readonly cuda?: boolean;
-	/** A ready binary that is used as it is (environment variables POSTER_NATIVE and POSTER_NATIVE_CUDA). */
+	/** Build for GPUs. This is a separate binary, because it cannot start without the driver. */
+	readonly gpu?: GpuBackend | undefined;
+	/** A ready binary that is used as it is (see `binaryVariable`). */
 	readonly binary?: string | undefined;
 	readonly onProgress?: (progress: BuildProgress) => void;
 	/** Kills the build and its compilers. */
@@ -43,14 +56,15 @@ export function defaultCacheDir(env: NodeJS.ProcessEnv): string {
 
 /** Path of an executable worker. Errors: `native-missing`, `native-no-cargo`, `native-no-nvcc`, `native-build`, the signal's reason. */
 export async function ensureNative(options: NativeBuildOptions): Promise<string> {
-	const { cuda = false } = options;
+	const { gpu } = options;
+	const suffix = gpu === undefined ? '' : `-${gpu}`;
 	if (options.binary !== undefined) return requireExecutable(options.binary);
 	const hash = (await sourceHash(options.sources)).slice(0, 16);
-	const built = join(options.cacheDir, 'native', hash, cuda ? 'poster-native-cuda' : 'poster-native');
+	const built = join(options.cacheDir, 'native', hash, `poster-native${suffix}`);
 	if (await isExecutable(built)) return built;
-	if (cuda) await requireNvcc();
+	if (gpu === 'cuda') await requireNvcc();
 	// Separate target folders, because a change of features rebuilds everything, including minutes of nvcc.
-	const target = join(options.cacheDir, cuda ? 'target-cuda' : 'target');
+	const target = join(options.cacheDir, `target${suffix}`);
 	await mkdir(target, { recursive: true });
 	await cargoBuild(target, options);
 	await mkdir(join(built, '..'), { recursive: true });
@@ -73,7 +87,7 @@ async function requireExecutable(path: string): Promise<string> {
 	if (await isExecutable(path)) return path;
 	throw new PosterError('native-missing', `${path} is not an executable file`, {
 		advice:
-			'POSTER_NATIVE and POSTER_NATIVE_CUDA must name poster-native binaries; unset them to build from the sources.',
+			'POSTER_NATIVE, POSTER_NATIVE_CUDA and POSTER_NATIVE_OPENCL must name poster-native binaries; unset them to build from the sources.',
 	});
 }
 
@@ -83,7 +97,7 @@ async function requireNvcc(): Promise<void> {
 	for (const folder of folders) if (await isExecutable(join(folder, 'nvcc'))) return;
 	throw new PosterError('native-no-nvcc', 'cannot build the GPU worker: nvcc is not in PATH', {
 		advice:
-			'Install the CUDA toolkit and put its bin folder into PATH, name a ready binary with POSTER_NATIVE_CUDA or [native] gpu_worker, or use CPU slots.',
+			'Install the CUDA toolkit and put its bin folder into PATH, name a ready binary with POSTER_NATIVE_CUDA or [native] gpu_worker, set [native] gpu_backend = "opencl", or use CPU slots.',
 	});
 }
 
@@ -92,7 +106,7 @@ async function sourceHash(sources: string): Promise<string> {
 	const hash = createHash('sha256');
 	const names = await readdir(sources, { recursive: true });
 	for (const name of names.sort()) {
-		if (/(^|\/)(target|fuzz|tests)(\/|$)/.test(name) || !/\.(rs|toml|lock|json)$/.test(name)) continue;
+		if (/(^|\/)(target|fuzz|tests)(\/|$)/.test(name) || !/\.(rs|cu|toml|lock|json)$/.test(name)) continue;
 		const path = join(sources, name);
 		if ((await stat(path)).isFile()) hash.update(`${name}\0`).update(await readFile(path));
 	}
@@ -100,11 +114,11 @@ async function sourceHash(sources: string): Promise<string> {
 }
 
 async function cargoBuild(target: string, options: NativeBuildOptions): Promise<void> {
-	const { sources, cuda = false, onProgress, signal } = options;
+	const { sources, gpu, onProgress, signal } = options;
 	signal?.throwIfAborted();
 	const lock = await readFile(join(sources, 'Cargo.lock'), 'utf8');
 	const total = lock.split('[[package]]').length - 1;
-	const features = cuda ? ['--features', 'cuda'] : [];
+	const features = gpu === undefined ? [] : ['--features', gpu];
 	const args = ['build', '--release', '--locked', '-p', 'poster-native', ...features];
 	args.push('--message-format', 'json-render-diagnostics');
 	const cargo = spawn('cargo', args, {
@@ -149,9 +163,7 @@ async function cargoBuild(target: string, options: NativeBuildOptions): Promise<
 	signal?.throwIfAborted();
 	if (code !== 0) {
 		throw new PosterError('native-build', `cargo build of the native worker failed (exit ${code}):\n${errors}`, {
-			advice: cuda
-				? 'It needs Rust 1.89 or newer, a C compiler, the CUDA toolkit (nvcc in PATH) and libcuda of the driver or of its stubs.'
-				: 'It needs Rust 1.89 or newer and a C compiler; nothing else.',
+			advice: `It needs ${BUILD_NEEDS[gpu ?? 'cpu']}.`,
 		});
 	}
 }

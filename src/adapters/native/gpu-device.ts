@@ -13,7 +13,7 @@ import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type { GpuInfo, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
 import { CANCELLED } from './native-child.ts';
 import { cancelled } from './prover.ts';
 
@@ -171,6 +171,10 @@ class GpuSlot implements ProverSlot {
 		this.spareOf = spareOf;
 		this.#device = device;
 		this.#slot = slot;
+	}
+
+	get gpu(): GpuInfo | undefined {
+		return this.#slot.gpu;
 	}
 
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {

@@ -5,7 +5,16 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { MemoryMode, ProofEngine, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import type {
+	GpuInfo,
+	GpuKernels,
+	MemoryMode,
+	ProofEngine,
+	ProofJob,
+	ProofOutput,
+	ProofPhase,
+	ProverSlot,
+} from '../../ports/prover.ts';
 import { booleanField, type FrameHeader, frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
@@ -21,6 +30,7 @@ export interface ProverDialect {
 export class NativeProverSlot implements ProverSlot {
 	readonly name: string;
 	memory: MemoryMode | undefined;
+	gpu: GpuInfo | undefined;
 	readonly #child: NativeChild;
 	readonly #clock: Clock;
 	readonly #dialect: ProverDialect;
@@ -51,7 +61,12 @@ export class NativeProverSlot implements ProverSlot {
 
 	/** Names of the worker's GPUs. Rejects if the worker fails to start or the signal aborts. */
 	async gpus(signal?: AbortSignal): Promise<readonly string[]> {
-		return readGpus(await this.#child.start(signal));
+		const hello = await this.#child.start(signal);
+		const { gpuMemory, kernels } = hello;
+		if (typeof gpuMemory === 'number' && Array.isArray(kernels)) {
+			this.gpu = { memoryBytes: gpuMemory, kernels: kernels.filter(isKernels) };
+		}
+		return readGpus(hello);
 	}
 
 	get activity(): string | undefined {
@@ -171,7 +186,7 @@ const OWN_DIALECT: ProverDialect = {
 /** An external prover's process may hold other jobs, so it is always asked to cancel first. */
 export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, cancels: 'any' };
 
-function proveHeader({ statement, spool, stock }: ProofJob): FrameHeader {
+function proveHeader({ statement, spool, stock, mergePadding, kernels }: ProofJob): FrameHeader {
 	return {
 		type: 'prove',
 		proofType: statement.proofType,
@@ -181,6 +196,8 @@ function proveHeader({ statement, spool, stock }: ProofJob): FrameHeader {
 		slots: statement.sectors.map((sector) => spool.slotOf(sector.number)),
 		progress: true,
 		...(stock === true && { stock }),
+		...(mergePadding === true && { mergePadding }),
+		...(kernels !== undefined && { kernels }),
 	};
 }
 
@@ -198,12 +215,16 @@ function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofOutp
 	const phases = header['phases'];
 	if (typeof phases !== 'object' || phases === null) throw frameError('a proof without phases');
 	const gpus = readGpus(hello);
+	const { kernels } = header;
+	// Timings are kept by device, and those of sppark do not apply to other kernels.
+	const suffix = kernels === 'sppark' ? ' (sppark)' : '';
 	return {
 		proof: new Uint8Array(body),
 		phaseMs: Object.fromEntries(Object.keys(phases).map((name) => [name, numberField(phases as FrameHeader, name)])),
 		...(typeof header['peakRssMb'] === 'number' && { peakRssMb: header['peakRssMb'] }),
 		// A GPU worker reports `gpu: false` after a CPU fallback.
-		device: gpus.length > 0 && header['gpu'] !== false ? gpus.join(', ') : 'cpu',
+		device: gpus.length > 0 && header['gpu'] !== false ? gpus.join(', ') + suffix : 'cpu',
+		...(isKernels(kernels) && { kernels }),
 		...readEngine(header),
 		...(typeof header['alarm'] === 'string' && { alarm: header['alarm'].slice(0, limits.errorChars) }),
 	};
@@ -211,6 +232,10 @@ function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofOutp
 
 function readEngine({ engine }: FrameHeader): { readonly engine?: ProofEngine } {
 	return engine === 'own' || engine === 'stock' ? { engine } : {};
+}
+
+function isKernels(name: unknown): name is GpuKernels {
+	return name === 'bellperson' || name === 'sppark';
 }
 
 function readGpus(hello: FrameHeader): string[] {

@@ -6,7 +6,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { type FrameHeader, frameError, numberField } from './frame.ts';
+import { frameError, numberField } from './frame.ts';
 import { runNative } from './one-shot.ts';
 
 export interface SelfTest {
@@ -32,16 +32,18 @@ export interface SelfTestResult {
 	/** Both times include the start-up cost of a first proof. */
 	readonly stockMs: number;
 	readonly ownMs: number;
+	/** Present on a CUDA device. sppark's kernels are selected if they pass and are faster than bellperson's. */
+	readonly sppark?: { readonly selected: boolean } & ({ readonly ms: number } | { readonly error: string });
 }
 
-/** Takes as long as two proofs. Rejects with `self-test-failed` or the signal's reason. */
+/** Takes as long as two proofs, or three on a CUDA device. Rejects with `self-test-failed` or the signal's reason. */
 export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<SelfTestResult> {
 	const { command, keys, decoded, proofType, gpu, scratch } = test;
 	const [native = '', ...args] = [
 		...[...command, 'self-test', ...keys, '--own-dir', decoded],
 		...['--proof-type', String(proofType), ...(gpu ? ['--gpu'] : [])],
 	];
-	let result: FrameHeader | undefined;
+	const result: Record<string, unknown> = {};
 	try {
 		// Use empty directories, as the slots do, so that no stray settings or lock file applies.
 		const cwd = join(scratch, 'cwd');
@@ -49,9 +51,21 @@ export async function selfTest(test: SelfTest, signal: AbortSignal): Promise<Sel
 		await mkdir(cwd, { recursive: true });
 		await mkdir(tmp, { recursive: true });
 		const env = { ...process.env, ...test.env, TMPDIR: test.tmpDir ?? tmp };
-		await runNative(native, args, (line) => (result = line), signal, { cwd, env });
-		if (result?.['bitEqual'] !== true) throw frameError('a self-test without equal proofs');
-		return { proofType, stockMs: numberField(result, 'stockMs'), ownMs: numberField(result, 'ownMs') };
+		await runNative(native, args, (line) => Object.assign(result, line), signal, { cwd, env }).catch(
+			(error: unknown) => {
+				// Only sppark runs after the first line, so a crash there leaves the pass valid.
+				if (result['bitEqual'] !== true || !isPosterError(error, 'native-command')) throw error;
+				result['sppark'] = { selected: false, error: error.message };
+			},
+		);
+		if (result['bitEqual'] !== true) throw frameError('a self-test without equal proofs');
+		const sppark = result['sppark'] as SelfTestResult['sppark'];
+		return {
+			proofType,
+			stockMs: numberField(result, 'stockMs'),
+			ownMs: numberField(result, 'ownMs'),
+			...(sppark && { sppark }),
+		};
 	} catch (cause) {
 		signal.throwIfAborted();
 		const why = cause instanceof Error ? cause.message : String(cause);

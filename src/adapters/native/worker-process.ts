@@ -327,12 +327,25 @@ function refusalIn(cause: PosterError): PosterError | undefined {
 
 /** Exit code after a fatal error. */
 const FATAL_EXIT = 2;
+/** Exit code of the dynamic loader and of shells when a file is missing. */
+const LOADER_EXIT = 127;
 
 function spawnError(file: string, advice: string, cause: Error): PosterError {
 	return new PosterError('native-spawn', `${file} could not be started`, { cause, advice });
 }
 
 function exitError(code: number | null, signal: NodeJS.Signals | null): PosterError {
+	if (code === LOADER_EXIT) {
+		return new PosterError(
+			'native-exited',
+			`the native worker ended with exit code ${code}: a shared library or program is missing`,
+			{
+				advice:
+					'A CUDA worker needs the NVIDIA driver (libcuda.so.1), and an OpenCL worker needs libOpenCL.so.1. Run `ldd` on the worker.',
+				meta: { exitCode: code, signal },
+			},
+		);
+	}
 	const how = signal === null ? `with exit code ${code}` : `by ${signal}`;
 	return new PosterError('native-exited', `the native worker ended ${how}`, {
 		advice:

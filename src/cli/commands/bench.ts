@@ -15,7 +15,13 @@ import { planSelfTests } from '../../node/prover/self-tests.ts';
 import { decodedFolder } from '../../node/workers/builtin-provers.ts';
 import { checkGpuLocks } from '../../node/workers/gpu-locks.ts';
 import { gpuCommand } from '../../node/workers/native-command.ts';
-import { checkCores, checkResources, slotsInMemory, thisMachine } from '../../node/workers/resources.ts';
+import {
+	checkCores,
+	checkGpuMemory,
+	checkResources,
+	slotsInMemory,
+	thisMachine,
+} from '../../node/workers/resources.ts';
 import { startWorkers } from '../../node/workers/workers.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../end-signals.ts';
@@ -112,6 +118,7 @@ async function measure(
 			const proofTypes = chosen(all, size);
 			await workers.requireProvers();
 			const wanted = { config, members: 1, proofTypes, slotFilters };
+			checkGpuMemory(workers.slots, wanted);
 			const memory = checkResources(wanted, machine);
 			workers.setMemoryMode(memory);
 			const selfTests: DeviceSelfTest[] = [];
@@ -137,7 +144,11 @@ async function measure(
 				slotFilters,
 				repetitions: repeat,
 				onStep: (step) =>
-					line.show(`${step.slot} ${step.proof} ${step.stock} ${step.repetition}`, renderBenchStep(step), 0),
+					line.show(
+						`${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`,
+						renderBenchStep(step),
+						0,
+					),
 				signal,
 			});
 			if (results.length === 0) throw nothingToMeasure();

@@ -1,6 +1,7 @@
 /** The output of `bench prove`: the time per partition, by slot and phase. */
 import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
+import type { EngineResult } from '../../node/prover/bench-engines.ts';
 import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/prover/bench-prove.ts';
 import type { Spread } from '../../node/prover/proof-times.ts';
 import { duration } from './duration.ts';
@@ -26,14 +27,39 @@ export interface DeviceSelfTest extends SelfTestResult {
 	readonly on: string;
 }
 
-export function renderSelfTest({ on, proofType, stockMs, ownMs }: DeviceSelfTest): string {
+export function renderSelfTest({ on, proofType, stockMs, ownMs, sppark }: DeviceSelfTest): string {
 	const times = `${duration(ownMs)} (rust-fil-proofs: ${duration(stockMs)})`;
-	return `${circuitName(proofType)} on ${on}: the built-in prover passed the self-test. Its first proof took ${times}.`;
+	return `${circuitName(proofType)} on ${on}: the built-in prover passed the self-test. Its first proof took ${times}.${spparkVerdict(sppark)}`;
+}
+
+function spparkVerdict(sppark: SelfTestResult['sppark']): string {
+	if (sppark === undefined) return '';
+	if ('error' in sppark) return `\nsppark's kernels failed and are not used: ${sppark.error}`;
+	return `\nsppark's kernels passed in ${duration(sppark.ms)}${sppark.selected ? ' and are now used' : ", but bellperson's are faster"}.`;
+}
+
+function engineTable(engines: readonly EngineResult[]): string {
+	const stockMs = engines.find(({ engine }) => engine === 'stock')?.whole?.p50Ms;
+	const ratio = ({ whole }: EngineResult): string => (whole && stockMs ? (whole.p50Ms / stockMs).toFixed(2) : '-');
+	const table = renderTable<EngineResult>(
+		[
+			{ title: 'Engine', align: 'left', cell: ({ engine }) => engine },
+			{ title: 'Kernels', align: 'left', cell: ({ kernels }) => kernels ?? 'CPU' },
+			{ title: 'p50', align: 'right', cell: ({ whole }) => (whole ? duration(whole.p50Ms) : 'failed') },
+			{ title: 'Ratio to stock', align: 'right', cell: ratio },
+			{ title: 'In use', align: 'left', cell: ({ selected }) => (selected ? 'yes' : 'no') },
+		],
+		engines,
+	);
+	return [
+		table,
+		...engines.flatMap(({ kernels, error }) => (error === null ? [] : `${kernels} failed: ${error}`)),
+	].join('\n');
 }
 
 export function renderBench(result: BenchResult): string {
 	const { slot, proof, sectors, engine, repetitions, firstMs, whole, phases, peakRssMb, partitionsPerHour } = result;
-	const { inFlight, stock } = result;
+	const { inFlight, stock, engines } = result;
 	const row = (what: string, spread: Spread): Row => ({ what, ...spread, share: spread.p50Ms / whole.p50Ms });
 	const rows = [...Object.entries(phases).map(([name, spread]) => row(name, spread)), row('whole proof', whole)];
 	const together = inFlight === null ? [] : [twoInFlight(inFlight)];
@@ -43,12 +69,14 @@ export function renderBench(result: BenchResult): string {
 		`The first proof took ${duration(firstMs)}. Sequential throughput: ${partitionsPerHour} partitions per hour.${memory(peakRssMb)}`,
 		...together,
 		...(stock === null ? [] : [stockComparison(stock)]),
+		...(engines.length > 1 ? ['', engineTable(engines)] : []),
 	].join('\n');
 }
 
-export function renderBenchStep({ slot, proof, repetition, repetitions, stock, phase }: BenchStep): string {
+export function renderBenchStep({ slot, proof, repetition, repetitions, stock, kernels, phase }: BenchStep): string {
 	const which = repetition === 0 ? 'warming up' : `proof ${repetition} of ${repetitions}`;
-	return `${proof} in ${slot}${stock ? ' with rust-fil-proofs' : ''}, ${which}: ${phase ?? 'verifying'}`;
+	const other = stock ? 'rust-fil-proofs' : kernels;
+	return `${proof} in ${slot}${other === undefined ? '' : ` with ${other}`}, ${which}: ${phase ?? 'verifying'}`;
 }
 
 function madeBy(engine: BenchResult['engine'], device: string): string {

@@ -8,7 +8,7 @@ import type { StartOptions } from '../config/start-options.ts';
 import { NO_KEYS, type ProofKeys, readProofKeys, readWinningTypes, type WinningTypes } from '../params/proof-keys.ts';
 import { checkGpuLocks } from '../workers/gpu-locks.ts';
 import { gpuCommand, nativeCommand, verifies } from '../workers/native-command.ts';
-import { checkCores, checkResources, slotsInMemory, thisMachine } from '../workers/resources.ts';
+import { checkCores, checkGpuMemory, checkResources, slotsInMemory, thisMachine } from '../workers/resources.ts';
 import { startWorkers, type Workers } from '../workers/workers.ts';
 
 export interface OpenedWorkers extends ProofKeys {
@@ -43,6 +43,7 @@ export async function openWorkers(
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
 	await raceSignal(workers.requireProvers(), signal);
 	const wanted = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
+	checkGpuMemory(workers.slots, wanted);
 	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(workers.slots, wanted, machine);
 	if (slots.length < workers.slots.length) {

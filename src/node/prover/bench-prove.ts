@@ -12,10 +12,11 @@ import { circuitName } from '../../domain/parameters.ts';
 import { type PoStProofType, proofShape } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import type { ProofEngine, ProverSlot } from '../../ports/prover.ts';
+import type { GpuKernels, ProofEngine, ProverSlot } from '../../ports/prover.ts';
 import type { Home } from '../home/home.ts';
 import { lockHome } from '../home/lock.ts';
 import type { Workers } from '../workers/workers.ts';
+import { compareEngines, type EngineChoice, type EngineResult } from './bench-engines.ts';
 import { ProofTimes, type Spread, spreadOf } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 
@@ -29,6 +30,8 @@ export interface BenchStep {
 	readonly repetitions: number;
 	/** The stock engine runs for comparison. */
 	readonly stock: boolean;
+	/** These kernels run for comparison. */
+	readonly kernels?: GpuKernels;
 	/** The phase that begins; null when the proof is verified. */
 	readonly phase: string | null;
 }
@@ -38,7 +41,7 @@ export interface BenchResult {
 	readonly proofType: PoStProofType;
 	/** `window 32GiB` */
 	readonly proof: string;
-	/** The circuit's sector count. A partial partition takes equally long. */
+	/** The circuit's sector count. The timings are those of a full partition. */
 	readonly sectors: number;
 	readonly device: string;
 	/** Null if the worker does not report it. */
@@ -58,6 +61,8 @@ export interface BenchResult {
 	readonly inFlight: InFlight | null;
 	/** The stock engine's timings. Null unless the own engine ran and the stock engine fits into memory. */
 	readonly stock: StockResult | null;
+	/** Every engine that ran in this slot, the selected one first. */
+	readonly engines: readonly EngineResult[];
 }
 
 export interface StockResult {
@@ -115,31 +120,34 @@ async function benchSlot(
 	const job = await workers.sample(proofType, signal);
 	/** Phase names in order of appearance. */
 	const order = new Set<string>();
-	const one = async (repetition: number, place: ProverSlot = slot, stock = false) => {
-		const step = { slot: place.name, proof, repetition, repetitions, stock };
+	const one = async (repetition: number, place: ProverSlot = slot, choice: EngineChoice = {}) => {
+		const step = { slot: place.name, proof, repetition, repetitions, stock: false, ...choice };
 		const startedMs = clock.now();
 		const begins = ({ phase, state }: { phase: string; state: string }): void => {
 			if (state !== 'start') return;
 			order.add(phase);
 			onStep({ ...step, phase });
 		};
-		const made = await place.prove({ ...job, stock }, begins, signal);
+		const made = await place.prove({ ...job, stock: false, ...choice }, begins, signal);
 		const ms = clock.now() - startedMs;
 		onStep({ ...step, phase: null });
 		const { ok, detail } = await workers.verifier.verifyPost(job.statement, made.proof, signal);
 		if (!ok) throw refused(place.name, proof, detail);
 		return { ...made, ms, slot: place.name };
 	};
-	const inRow = async (place: ProverSlot, stock = false) => {
+	const inRow = async (place: ProverSlot, choice: EngineChoice = {}) => {
 		const samples: Awaited<ReturnType<typeof one>>[] = [];
-		for (let n = 1; n <= repetitions; n++) samples.push(await one(n, place, stock));
+		for (let n = 1; n <= repetitions; n++) samples.push(await one(n, place, choice));
 		return samples;
+	};
+	const timeWith = async (choice: EngineChoice) => {
+		await one(0, slot, choice);
+		const samples = await inRow(slot, choice);
+		return { samples, whole: spreadOf(samples.map(({ ms }) => ms)) };
 	};
 	/** Runs last, because it would raise the peak memory reported for the own engine. */
 	const compared = async (own: Spread): Promise<StockResult> => {
-		await one(0, slot, true);
-		const samples = await inRow(slot, true);
-		const whole = spreadOf(samples.map(({ ms }) => ms));
+		const { samples, whole } = await timeWith({ stock: true });
 		const ratio = Math.round((100 * own.p50Ms) / Math.max(1, whole.p50Ms)) / 100;
 		return { whole, phases: phasesOf(samples, order), ratio };
 	};
@@ -155,6 +163,8 @@ async function benchSlot(
 				? (await Promise.all([slot, spare].map((place) => inRow(place)))).flat()
 				: [];
 		const bothMs = Math.max(1, clock.now() - startedMs);
+		const stock = engine === 'own' && slot.memory !== 'low' ? await compared(whole) : null;
+		const measured = { engine, kernels: samples.at(-1)?.kernels ?? null, whole, stock: stock?.whole };
 		return {
 			slot: slot.name,
 			proofType,
@@ -170,7 +180,8 @@ async function benchSlot(
 			partitionsPerHour: perHour(1, whole.p50Ms),
 			samples: samples.map(({ ms, phaseMs }) => ({ ms, phaseMs })),
 			inFlight: spare === undefined || both.length === 0 ? null : inFlightOf(spare, both, bothMs, whole),
-			stock: engine === 'own' && slot.memory !== 'low' ? await compared(whole) : null,
+			stock,
+			engines: await compareEngines(slot, measured, async (choice) => (await timeWith(choice)).whole),
 		};
 	} finally {
 		await rm(job.spool.path, { force: true });

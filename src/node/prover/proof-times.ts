@@ -20,6 +20,8 @@ const PREFIX = 't/';
  * during a self-test.
  */
 const STOCK_SLOWDOWN = 4;
+/** The same relative to sppark's kernels, which are estimated to be 10 to 20 times faster. */
+const STOCK_SLOWDOWN_SPPARK = 32;
 /** `params` is slow in a new process. `read` is the same for both engines. */
 const LOADING = 'params';
 const READING = 'read';
@@ -156,7 +158,8 @@ export class ProofTimes {
 			if (engine === 'own') return {};
 			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(known.whole) } : phases;
 		}
-		const whole = spreadOf(known.whole.map((ms) => ms * STOCK_SLOWDOWN));
+		const slowdown = known.device.endsWith('(sppark)') ? STOCK_SLOWDOWN_SPPARK : STOCK_SLOWDOWN;
+		const whole = spreadOf(known.whole.map((ms) => ms * slowdown));
 		if (engine === 'own') return { ...phases, [LOADING]: whole };
 		const either = ([name, own]: [string, Spread]): [string, Spread] => [name, name === READING ? own : whole];
 		return Object.fromEntries(Object.entries(phases).map(either));

@@ -16,6 +16,7 @@ import type { PostStatement, Verifier } from '../../ports/verifier.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import type { StepTimes } from '../runtime/step-times.ts';
+import { planPadding } from './padding.ts';
 import { PhaseWatch } from './phase-watch.ts';
 import { trackProgress } from './proof-progress.ts';
 import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
@@ -118,8 +119,9 @@ export class Proving {
 			const statement = await this.#statement(work, skipped);
 			const track = (): ReturnType<typeof trackProgress> => trackProgress(proofTimes.phases(name, work.proofType));
 			let permilleOf = track();
+			const { mergePadding, isRepresentative } = planPadding(proofTimes, name, statement);
 			const made = await slot.prove(
-				{ statement, spool, stock },
+				{ statement, spool, stock, mergePadding },
 				(phase) => {
 					stopwatch.onPhase(phase);
 					watch.onPhase(phase);
@@ -136,13 +138,14 @@ export class Proving {
 			this.#running.delete(name);
 			times.set(work.id, 'prove', proveMs);
 			// Timings are not representative after an engine fallback or a pause.
-			if (made.alarm === undefined && pausedMs === 0) {
+			const isTimed = made.alarm === undefined && pausedMs === 0 && isRepresentative({ ...made, ms: proveMs });
+			if (isTimed) {
 				this.#made.set(name, { proofType: work.proofType, done: { ms: proveMs, ...made }, proof: made.proof });
 			}
 			const measure = {
 				...(wasOwn && made.engine === 'stock' && ({ anew: true } as const)),
 				// A worker may pause late or not at all, so the paused time is not exact.
-				...((made.alarm !== undefined || pausedMs > 0) && ({ untimed: true } as const)),
+				...(!isTimed && ({ untimed: true } as const)),
 			};
 			enqueue({ type: 'proved', work: work.id, slot: name, proof: made.proof, proveMs, ...measure });
 			for (const event of engineEvents(name, work.proofType, made)) enqueue(event);

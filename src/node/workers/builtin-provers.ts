@@ -24,6 +24,8 @@ export interface OwnProver {
 	readonly first: NativeProverSlot;
 	/** The main slot and, for a GPU, the spare slot. */
 	readonly slots: readonly ProverSlot[];
+	/** The same slots without the GPU's fault handling. */
+	readonly natives: readonly NativeProverSlot[];
 }
 
 /** One process for each entry of the config. */
@@ -45,7 +47,12 @@ export function ownProvers(
 		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
 		assert(first !== undefined, 'a slot has a name');
 		const slots = [first, ...others] as const;
-		return { config: slot, first, slots: kind === 'gpu' ? new GpuDevice(slots, clock, log).slots : slots };
+		return {
+			config: slot,
+			first,
+			natives: slots,
+			slots: kind === 'gpu' ? new GpuDevice(slots, clock, log).slots : slots,
+		};
 	});
 }
 
@@ -87,6 +94,9 @@ export function hasSpare({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: P
 /** Restricts a worker to its own device. */
 export function deviceEnv({ kind, device }: Pick<ProverSlotConfig, 'kind' | 'device'>): Record<string, string> {
 	if (kind === 'cpu') return { BELLMAN_NO_GPU: '1' };
-	// Number devices as nvidia-smi does. By default, CUDA puts the fastest first.
-	return { CUDA_DEVICE_ORDER: 'PCI_BUS_ID', ...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device) }) };
+	// Number devices as nvidia-smi does. By default, CUDA puts the fastest first. AMD's OpenCL reads GPU_DEVICE_ORDINAL.
+	return {
+		CUDA_DEVICE_ORDER: 'PCI_BUS_ID',
+		...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device), GPU_DEVICE_ORDINAL: String(device) }),
+	};
 }

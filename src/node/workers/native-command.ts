@@ -1,6 +1,6 @@
 /** Finds the native worker: from the config, from the environment, or by building it. */
 import { resolve } from 'node:path';
-import { defaultCacheDir, ensureNative } from '../../adapters/native/build.ts';
+import { binaryVariable, defaultCacheDir, ensureNative, type GpuBackend } from '../../adapters/native/build.ts';
 import type { NodeLog } from '../../adapters/observe/log.ts';
 import { type Config, configuredRoles } from '../config/config.ts';
 import { makeFolder } from '../home/files.ts';
@@ -16,10 +16,10 @@ export function verifies(config: Config): boolean {
 export async function nativeCommand(config: Config, log: NodeLog, signal: AbortSignal): Promise<readonly string[]> {
 	if (config.native.worker !== undefined) return config.native.worker;
 	if (!verifies(config)) return ['poster-native'];
-	return [await built(process.env['POSTER_NATIVE'], false, log, signal)];
+	return [await built(undefined, log, signal)];
 }
 
-/** The CUDA build; undefined where no GPU slot needs it. Rejects like `ensureNative`. */
+/** The GPU build; undefined where no GPU slot needs it. Rejects like `ensureNative`. */
 export async function gpuCommand(
 	config: Config,
 	log: NodeLog,
@@ -27,18 +27,19 @@ export async function gpuCommand(
 ): Promise<readonly string[] | undefined> {
 	const slots = config.prover?.slots ?? [];
 	if (!slots.some(({ kind, worker }) => kind === 'gpu' && worker === undefined)) return undefined;
-	return config.native.gpuWorker ?? [await built(process.env['POSTER_NATIVE_CUDA'], true, log, signal)];
+	return config.native.gpuWorker ?? [await built('cuda', log, signal)];
 }
 
-async function built(binary: string | undefined, cuda: boolean, log: NodeLog, signal: AbortSignal): Promise<string> {
+async function built(gpu: GpuBackend | undefined, log: NodeLog, signal: AbortSignal): Promise<string> {
+	const binary = process.env[binaryVariable(gpu)];
 	const cacheDir = defaultCacheDir(process.env);
 	if (binary === undefined) await makeFolder(cacheDir);
 	return ensureNative({
 		sources: NATIVE_SOURCES,
 		cacheDir,
-		cuda,
+		gpu,
 		binary,
 		signal,
-		onProgress: ({ done, total, leftMs }) => log.info({ done, total, leftMs, cuda }, 'building the native worker'),
+		onProgress: ({ done, total, leftMs }) => log.info({ done, total, leftMs, gpu }, 'building the native worker'),
 	});
 }

@@ -70,7 +70,7 @@ async function findGpu(slot: NativeProverSlot): Promise<PosterError | undefined>
 	}
 	return new PosterError('prover-no-gpu', `the slot ${slot.name} is configured as a GPU, but its worker found none`, {
 		advice:
-			'Check nvidia-smi, the `device` of the slot, and that [native] gpu_worker is a CUDA build. Or use CPU slots.',
+			'Check nvidia-smi or clinfo, the `device` of the slot, and that [native] gpu_worker is a CUDA or OpenCL build. Or use CPU slots.',
 		meta: { slot: slot.name },
 	});
 }

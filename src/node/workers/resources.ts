@@ -62,6 +62,9 @@ const STREAMING_BASE_BYTES = 1e9;
 const RESIDENT_BYTES_PER_CONSTRAINT = 420;
 /** A witness that waits for its GPU: three 32-byte values per domain element and one per variable. */
 const SYNTHESIS_BYTES_PER_CONSTRAINT = 136;
+const SCALAR_BYTES = 32;
+/** An allowance for the driver's context and the kernels' code. */
+const GPU_DRIVER_BYTES = 2 ** 28;
 const CORES = '/sys/devices/system/cpu/online';
 /** The cgroup's cpuset, if there is one. */
 const CONTAINER_CORES = '/sys/fs/cgroup/cpuset.cpus.effective';
@@ -106,6 +109,25 @@ function checkOpenFiles({ config, members }: Workload, { openFiles }: Machine): 
 		advice: 'Raise the limit: `ulimit -n 65536` in the shell, LimitNOFILE=65536 in a systemd unit.',
 		meta: { openFiles, needed },
 	});
+}
+
+/** Throws `prover-gpu-memory`. bellperson's FFT holds two vectors on the device, and every engine may need that FFT. */
+export function checkGpuMemory(slots: readonly Pick<ProverSlot, 'name' | 'gpu'>[], workload: Workload): void {
+	for (const { name, types } of ownSlots(workload)) {
+		const available = slots.find((slot) => slot.name === name)?.gpu?.memoryBytes;
+		const type = largest(types);
+		if (available === undefined || type === undefined) continue;
+		const needed = 2 * SCALAR_BYTES * 2 ** Math.ceil(Math.log2(constraints(type))) + GPU_DRIVER_BYTES;
+		if (needed <= available) continue;
+		throw new PosterError(
+			'prover-gpu-memory',
+			`the GPU of ${name} has ${bytesText(available)} of memory, but ${circuitName(type)} needs ${bytesText(needed)}`,
+			{
+				advice: 'Use a larger GPU, limit the slot to smaller sectors with proof_types, or make it a CPU slot.',
+				meta: { slot: name, needed, available },
+			},
+		);
+	}
 }
 
 /** Drops the GPUs' spare slots unless there is memory for all of them. */
@@ -177,7 +199,7 @@ function ownSlots({ config, proofTypes, slotFilters }: Workload) {
 	return (config.prover?.slots ?? []).flatMap((slot, index) => {
 		const filter = slotFilters.find((known) => known.slot === slotName(slot, index));
 		const types = filter?.proofTypes ?? proofTypes;
-		return slot.worker === undefined ? [{ slot, types }] : [];
+		return slot.worker === undefined ? [{ slot, name: slotName(slot, index), types }] : [];
 	});
 }
 

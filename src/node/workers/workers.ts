@@ -34,7 +34,7 @@ export interface Workers {
 	 * it has no storage or chain role.
 	 */
 	requireProvers(): Promise<void>;
-	/** Applies to all later proofs in built-in CPU slots. */
+	/** Applies to all later proofs in built-in slots. */
 	setMemoryMode(mode: MemoryMode): void;
 	close(): Promise<void>;
 }
@@ -80,9 +80,10 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
 		},
 		setMemoryMode: (memory) => {
-			for (const { config: slot, first } of own) {
-				if (slot.kind !== 'cpu' || slot.worker !== undefined) continue;
-				first.memory = memory;
+			for (const { config: slot, first, natives } of own) {
+				// A GPU slot always has room for the stock engine.
+				if (slot.worker !== undefined || (slot.kind === 'gpu' && memory === 'low')) continue;
+				for (const native of natives) native.memory = memory;
 				components.log.info({ slot: first.name, memory }, 'chose the memory mode of a prover slot');
 			}
 		},

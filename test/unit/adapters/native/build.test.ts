@@ -45,7 +45,7 @@ test('a build for GPUs without nvcc is refused before anything is compiled', asy
 	t.after(() => {
 		process.env['PATH'] = path;
 	});
-	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), cuda: true });
+	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), gpu: 'cuda' });
 	await assert.rejects(build, { code: 'native-no-nvcc', advice: /POSTER_NATIVE_CUDA/ });
 	assert.deepEqual(await pids(), []);
 });

@@ -286,3 +286,27 @@ test('a damaged parameter file raises the slot’s alarm at the first failure, a
 		[{ type: 'measure-failed', slot: 'a', reason: 'reason of bad-params', advice: 'fix it' }],
 	);
 });
+
+test('a fast proof of a partly filled partition never lowers the estimates', async (t) => {
+	const clock = new ManualClock();
+	const { slot, proofTimes, proving, work, events } = await oneSlot(t, clock);
+	const proof = new Uint8Array(192);
+	t.mock.method(FakeVerifier.prototype, 'verifyPost', async () => ({ ok: true }));
+	const prove = async (ms: number, skipped: Bitfield) => {
+		let merged: boolean | undefined;
+		slot.prove = async ({ mergePadding }) => {
+			merged = mergePadding;
+			clock.advance(ms);
+			return { proof, phaseMs: {}, device: 'cpu', engine: 'own' };
+		};
+		await proving.prove({ type: 'prove', work, slot: 'a', skipped, stock: false, attempts: 0, spareMs: 0 });
+		await proving.verify({ type: 'verify', work, hash: resultHash(proof, skipped), proof, skipped });
+		const timed = events.findLast((event) => event.type === 'proved')?.untimed !== true;
+		return { merged, timed, samples: proofTimes.whole('a', work.proofType)?.proofs };
+	};
+	const half = Bitfield.of([1]);
+	assert.deepEqual(await prove(900, half), { merged: false, timed: true, samples: 1 }, 'the first proof');
+	assert.deepEqual(await prove(300, half), { merged: true, timed: false, samples: 1 });
+	assert.deepEqual(await prove(800, Bitfield.empty), { merged: true, timed: true, samples: 2 }, 'a full partition');
+	assert.deepEqual(await prove(2_000, half), { merged: true, timed: true, samples: 3 }, 'the slot became slower');
+});
