@@ -67,16 +67,24 @@ async function post(bench: Bench, work: WorkItem, skipped: Bitfield): Promise<Ev
 	const { commitEpoch, commitRandomness, gas } = prepared;
 	const { deadline, partition, proofType } = work;
 	const params = { deadline, partition, skipped, proofType, proof, commitEpoch, commitRandomness };
-	await submitter.sign({ type: 'sign', work: work.id, miner: work.miner, sender, params, nonce: 0, gas });
+	await submitter.sign({
+		type: 'sign',
+		work: work.id,
+		miner: work.miner,
+		sender,
+		call: { kind: 'submit-post', params },
+		nonce: 0,
+		gas,
+	});
 	const submission = last('signed')?.submission;
 	assert.ok(submission, JSON.stringify(last('sign-failed')));
 	await submitter.push({ type: 'push', cid: submission.cid, signed: submission.signed });
 	assert.deepEqual(last('pushed'), { type: 'pushed', cid: submission.cid, code: null });
-	await submitter.search({ type: 'search', cid: submission.cid, work });
+	await submitter.search({ type: 'search', cid: submission.cid, work, message: submission.signed.message });
 	assert.equal(last('searched')?.lookup, null, 'a pending message is on no chain');
 	await devnet.node.mine();
 	await devnet.node.mine();
-	await submitter.search({ type: 'search', cid: submission.cid, work });
+	await submitter.search({ type: 'search', cid: submission.cid, work, message: submission.signed.message });
 	return last('searched') as EventOf<'searched'>;
 }
 
@@ -171,7 +179,15 @@ test('a pending message appears in the view and in the prepare result', async (t
 	const { deadline, partition, proofType } = work;
 	const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof, commitEpoch, commitRandomness };
 	// The nonce gap keeps the message in the mpool.
-	await submitter.sign({ type: 'sign', work: work.id, miner: MINER, sender, params, nonce: 1, gas });
+	await submitter.sign({
+		type: 'sign',
+		work: work.id,
+		miner: MINER,
+		sender,
+		call: { kind: 'submit-post', params },
+		nonce: 1,
+		gas,
+	});
 	const submission = last('signed')?.submission;
 	assert.ok(submission);
 	await submitter.push({ type: 'push', cid: submission.cid, signed: submission.signed });

@@ -261,7 +261,7 @@ class Outside {
 	}
 
 	/** Each run signs different bytes, so that a second signature is detected. */
-	#signed({ work, params, nonce, gas }: EffectOf<'sign'>): Event {
+	#signed({ work, call, nonce, gas }: EffectOf<'sign'>): Event {
 		const message: Message = {
 			version: 0,
 			to: minerAddress(MINER),
@@ -271,7 +271,7 @@ class Outside {
 			gasLimit: gas.limit + this.#state.identity.incarnation,
 			gasFeeCap: gas.feeCap,
 			gasPremium: gas.premium,
-			...encodeMinerCall({ kind: 'submit-post', params }),
+			...encodeMinerCall(call),
 		};
 		const signed = { message, signatureType: 1, signature: new Uint8Array(65) } as const;
 		return { type: 'signed', submission: submissionOf(work, signed) };

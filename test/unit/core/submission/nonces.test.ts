@@ -106,7 +106,7 @@ test('a gap is left for an upcoming message, or else filled by signing a blocked
 			signs.push(...of(effects, 'sign'));
 		}
 		assert.deepEqual(
-			signs.map(({ params, nonce }) => [params.partition, nonce]),
+			signs.map(({ call: { params }, nonce }) => [params.partition, nonce]),
 			[[proven ? 0 : 1, 0]],
 		);
 	}
@@ -166,7 +166,11 @@ function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submiss
 	for (let i = 0; i < 30; i++) {
 		const next: Effect[] = [];
 		for (const { cid } of of(effects, 'push')) next.push(...bench.give({ type: 'pushed', cid, code: null }));
-		for (const { params, nonce, gas } of of(effects, 'sign')) {
+		for (const {
+			call: { params },
+			nonce,
+			gas,
+		} of of(effects, 'sign')) {
 			const change = { nonce, gasFeeCap: gas.feeCap, gasPremium: gas.premium };
 			const submission = messageOf(bench, params, change);
 			signed.push(submission);
@@ -242,7 +246,11 @@ test('a message at the fee limit is replaced once and does not block later repla
 	const pushed: unknown[] = [];
 	const answer = (effects: readonly Effect[]): void => {
 		pushed.push(...of(effects, 'push'));
-		for (const { params, nonce, gas } of of(effects, 'sign')) {
+		for (const {
+			call: { params },
+			nonce,
+			gas,
+		} of of(effects, 'sign')) {
 			signed.push(nonce);
 			const anew = messageOf(bench, params, { nonce, gasFeeCap, gasPremium: gas.premium });
 			answer([...bench.give({ type: 'signed', submission: anew }), ...bench.second()]);
@@ -263,7 +271,11 @@ test("a peer's message above the local fee limit is tried at most once an epoch,
 	let signed = 0;
 	const answer = (effects: readonly Effect[]): void => {
 		assert.deepEqual(of(effects, 'push'), []);
-		for (const { params, nonce, gas } of of(effects, 'sign')) {
+		for (const {
+			call: { params },
+			nonce,
+			gas,
+		} of of(effects, 'sign')) {
 			signed++;
 			const anew = messageOf(bench, params, { nonce, gasFeeCap: attoFil(1_900n), gasPremium: gas.premium });
 			answer([...bench.give({ type: 'signed', submission: anew }), ...bench.second()]);
@@ -352,7 +364,11 @@ class Market {
 		const { bench } = this;
 		if (effect.type === 'prepare') return bench.give(preparedFor(effect));
 		if (effect.type === 'sign') {
-			const { nonce, params, gas } = effect;
+			const {
+				nonce,
+				call: { params },
+				gas,
+			} = effect;
 			const gasFeeCap = attoFil(gas.feeCap < most ? gas.feeCap : most);
 			return bench.give({
 				type: 'signed',

@@ -229,7 +229,7 @@ function show(
 	nonce: number = own.nonce + 2,
 ): readonly Effect[] {
 	const shown = world.chain.view();
-	const proven = posted ? Bitfield.of([own.params.partition]) : Bitfield.empty;
+	const proven = posted ? Bitfield.of([own.submission.call.params.partition]) : Bitfield.empty;
 	const challenges = shown.challenges.map((entry) => ({ ...entry, posted: proven }));
 	const view = { ...shown, challenges, sender: { ...shown.sender, nonce } };
 	const now = state.now + 1_000;

@@ -46,7 +46,15 @@ async function setup(roster = rosterOf(own)) {
 		const proof = new Uint8Array(192);
 		const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof, commitEpoch, commitRandomness };
 		const gas = { limit: 1, feeCap: attoFil(1n), premium: attoFil(1n) };
-		await submitter.sign({ type: 'sign', work: work.id, miner, sender, params, nonce: 7, gas });
+		await submitter.sign({
+			type: 'sign',
+			work: work.id,
+			miner,
+			sender,
+			call: { kind: 'submit-post', params },
+			nonce: 7,
+			gas,
+		});
 		return events.pop();
 	};
 	return { wallet, sign, log };
