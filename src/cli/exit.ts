@@ -1,5 +1,6 @@
 /** Exit codes and error output. */
 import { PosterError } from '../domain/errors.ts';
+import { safeLines } from '../domain/safe-text.ts';
 
 export const EXIT = {
 	ok: 0,
@@ -16,14 +17,14 @@ export const EXIT = {
 } as const;
 
 const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
-	[/^usage$/, EXIT.usage],
+	[/^(usage|bad-value)$/, EXIT.usage],
 	// A restart may fix these: a full or failing disk, a corrupt store, or a previous process that is still exiting.
 	[/^(store-(full|io|locked|corrupt)|home-in-use)$/, EXIT.failed],
 	// A restart may fix these too, because a configured path may be mounted after the node starts.
 	[/^(config-(params|path)|(prover|winning)-no-(params|key))$/, EXIT.failed],
-	[/^node-not-running$/, EXIT.notRunning],
+	[/^(node-not-running|invite-unreachable)$/, EXIT.notRunning],
 	[
-		/^(roster-signature|roster-older|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*)$/,
+		/^(roster-signature|roster-older|operator-(only|signature)|invite-(used|expired|revoked|altered)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*)$/,
 		EXIT.refused,
 	],
 	[/^(config|home|key|roster|store|file|invite)-/, EXIT.home],
@@ -51,7 +52,8 @@ export function errorText(error: unknown, verbose: boolean): string {
 }
 
 export function errorJson(error: unknown): object {
-	if (!(error instanceof PosterError)) return { error: { code: 'internal', message: String(error), advice: null } };
+	if (!(error instanceof PosterError))
+		return { error: { code: 'internal', message: safeLines(String(error)), advice: null } };
 	return { error: { code: error.code, message: error.message, advice: error.advice ?? null } };
 }
 

@@ -1,12 +1,26 @@
 /** Parsers for command line values. Commander adds the option's name to their errors. */
-import { InvalidArgumentError, Option } from 'commander';
-import { actorIdOfAddress, normalizeAddress, parseAddress } from '../codec/address.ts';
+import { existsSync } from 'node:fs';
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
-import { canonicalNetwork } from '../domain/network.ts';
-import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
+import { networkName } from '../domain/network.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
-import { isParameterSource } from '../node/config/fields.ts';
+import {
+	badValue,
+	findChoice,
+	parseChoice,
+	parseDuration,
+	parseFil,
+	parseList,
+	parseMiner,
+	parseSectorSize,
+	parseSize,
+	unquote,
+} from '../domain/values.ts';
+import { parseParameterSource } from '../node/config/fields.ts';
+import { parsePath } from '../node/config/paths.ts';
+import { parseListenAddress, parsePeerAddress } from '../node/config/peer-address.ts';
 import { defaultHome } from '../node/home/home.ts';
 
 /** Upper bound for deadline indexes, partition indexes and ports. */
@@ -22,96 +36,122 @@ export function jsonOption(): Option {
 	return new Option('--json', 'print the result as JSON');
 }
 
+export function kindOption(what = 'kind of PoSt'): Option {
+	return new Option('--kind <kind>', what).choices(['window', 'winning', 'both']);
+}
+
+/** Adapts a shared parser to Commander. */
+export function flag<T>(parse: (text: string) => T): (text: string) => T {
+	return (text) => {
+		try {
+			return parse(text);
+		} catch (error) {
+			if (!isPosterError(error, 'bad-value')) throw error;
+			throw new InvalidArgumentError(`${error.message.replace(/^./, (first) => first.toUpperCase())}.`);
+		}
+	};
+}
+
+/** A flag that can be repeated and that takes comma lists. */
+export function listFlag<T>(
+	parse: (text: string) => T,
+	split: (text: string) => string[] = parseList,
+): (text: string, before?: readonly T[]) => readonly T[] {
+	return (text, before = []) => {
+		const items = split(text);
+		// An empty value gets the item's own error.
+		return [...before, ...(items.length === 0 ? [''] : items).map(flag(parse))];
+	};
+}
+
+export function oneOf<T extends string>(choices: readonly T[]): (text: string) => T {
+	return flag((text) => parseChoice(text, choices));
+}
+
+/** Makes every option with `choices` accept any letter case. */
+export function relaxChoices({ options, commands }: Command): void {
+	for (const option of options) {
+		const { argChoices } = option;
+		const parse = option.parseArg?.bind(option);
+		if (argChoices === undefined || parse === undefined) continue;
+		option.argParser((text, before) => parse(findChoice(text, argChoices) ?? text, before));
+	}
+	commands.forEach(relaxChoices);
+}
+
 export function count(min: number, max: number): (text: string) => number {
 	return (text) => {
-		const value = Number(text);
-		if (!/^\d+$/.test(text) || value < min || value > max) {
+		const digits = unquote(text).replace(/(?<=\d)_(?=\d)/g, '');
+		const value = Number(digits);
+		if (!/^\d+$/.test(digits) || value < min || value > max) {
 			throw new InvalidArgumentError(`Expected an integer from ${min} to ${max}.`);
 		}
 		return value;
 	};
 }
 
+/** For a flag whose name ends in `-ms`. It also takes a unit, as in `15s`. */
+export function milliseconds(min: number, max: number): (text: string) => number {
+	return flag((text) => {
+		const ms = parseDuration(text, 'ms');
+		if (ms < min || ms > max) throw badValue(`expected a duration from ${min}ms to ${max / 1000}s`);
+		return ms;
+	});
+}
+
 export function nameText(text: string): string {
-	if (!NAME.test(text))
-		throw new InvalidArgumentError('Expected 1 to 63 letters, digits, dots, dashes or underscores.');
-	return text;
+	const name = unquote(text);
+	if (NAME.test(name)) return name;
+	throw new InvalidArgumentError('Expected 1 to 63 letters, digits, dots, dashes or underscores.');
 }
 
 export function networkText(text: string): string {
-	return canonicalNetwork(nameText(text));
-}
-
-/** Rejects an empty path, as from an unset shell variable. It would resolve to the working directory. */
-export function pathText(text: string): string {
-	if (text === '') throw new InvalidArgumentError('The path is empty.');
-	return text;
-}
-
-export function minerId(text: string): ActorId {
-	return addressed('Expected a miner address such as f01000.', () => actorIdOfAddress(text));
-}
-
-/** Repeatable. */
-export function minerIds(text: string, before: readonly ActorId[] = []): readonly ActorId[] {
-	return [...before, minerId(text)];
+	return networkName(nameText(text));
 }
 
 /** Returns the normalized address. Only f1 and f3 addresses can sign. */
 export function senderAddress(text: string): string {
-	const message = 'Expected an f1 or f3 address.';
-	return addressed(message, () => {
-		const { protocol } = parseAddress(text);
-		if (protocol !== 1 && protocol !== 3) throw new InvalidArgumentError(message);
-		return normalizeAddress(text);
-	});
+	const address = unquote(text).toLowerCase();
+	try {
+		if ([1, 3].includes(parseAddress(address).protocol)) return normalizeAddress(address);
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+	}
+	throw new InvalidArgumentError('Expected an f1 or f3 address. `lotus wallet list` prints them in full.');
 }
 
-/** Repeatable. */
-export function senders(text: string, before: readonly string[] = []): readonly string[] {
-	return [...before, senderAddress(text)];
-}
+export const sizeBytes = flag(parseSize);
+export const durationMs = flag(parseDuration);
+export const filAmount = flag(parseFil);
+export const pathText = flag(parsePath);
+export const minerId = flag(parseMiner);
+export const minerIds = listFlag(parseMiner, splitMiners);
+export const senders = listFlag(senderAddress);
+export const sectorSizes = listFlag(parseSectorSize, (text) => parseList(text, ','));
+export const pathList = listFlag(parsePath, splitPaths);
+export const sources = listFlag(parseParameterSource, splitPaths);
+export const peerAddresses = listFlag(parsePeerAddress);
+export const listenAddresses = listFlag(parseListenAddress);
 
 /** `all` becomes the empty list, which means all miners in a roster. */
-export function minerList(text: string): readonly ActorId[] {
-	if (text === 'all') return [];
-	return text.split(',').map((item) => minerId(item.trim()));
+export function minerList(text: string, before?: readonly ActorId[]): readonly ActorId[] {
+	return findChoice(text, ['all']) === undefined ? minerIds(text, before) : [];
 }
 
-export function roleList(text: string): readonly Role[] {
-	return text.split(',').map((item) => {
-		const role = ROLES.find((known) => known === item.trim());
-		if (role === undefined) throw new InvalidArgumentError(`Roles are ${ROLES.join(', ')}, separated by commas.`);
-		return role;
-	});
-}
-
-export function kindOption(what = 'kind of PoSt'): Option {
-	return new Option('--kind <kind>', what).choices(['window', 'winning', 'both']);
-}
-
-/** Repeatable. */
-export function sectorSizes(text: string, before: readonly SectorSizeName[] = []): readonly SectorSizeName[] {
-	const size = SECTOR_SIZES.find((name) => name === text);
-	if (size === undefined) throw new InvalidArgumentError(`Sector sizes are ${SECTOR_SIZES.join(', ')}.`);
-	return [...before, size];
+export function roleList(text: string, before?: readonly Role[]): readonly Role[] {
+	return findChoice(text, ['all']) === undefined ? listFlag(oneOf(ROLES))(text, before) : ROLES;
 }
 
 export function texts(text: string, before: readonly string[] = []): readonly string[] {
 	return [...before, text];
 }
 
-/** Repeatable. */
-export function sources(text: string, before: readonly string[] = []): readonly string[] {
-	if (!isParameterSource(text)) throw new InvalidArgumentError('Expected a directory or an http(s) URL.');
-	return [...before, text];
+function splitMiners(text: string): string[] {
+	if (!/^\d{1,3}([, ]\d{3})+$/.test(text)) return parseList(text);
+	throw new InvalidArgumentError('This could be one miner or several. Write f01000 or f01000,f01001.');
 }
 
-function addressed<T>(message: string, run: () => T): T {
-	try {
-		return run();
-	} catch (error) {
-		if (isPosterError(error)) throw new InvalidArgumentError(message);
-		throw error;
-	}
+/** The name of an existing directory can contain a comma. */
+function splitPaths(text: string): string[] {
+	return existsSync(text) ? [text] : parseList(text, ',');
 }

@@ -1,4 +1,8 @@
 /** Results go to stdout and diagnostics go to stderr, so a pipe carries only the result. */
+import { escapeControls, safeLines } from '../domain/safe-text.ts';
+
+const ESCAPE = '\u001b';
+const COLOR = new RegExp(`(${ESCAPE}\\[\\d{1,2}m)`);
 
 let readerLeft = (): void => process.exit();
 
@@ -17,13 +21,22 @@ export function ignoreClosedStdout(): void {
 
 /** One JSON value on one line. */
 export function printJson(value: unknown): void {
-	process.stdout.write(`${JSON.stringify(value)}\n`);
+	process.stdout.write(`${escapeControls(JSON.stringify(value))}\n`);
 }
 
 export function printText(text: string): void {
-	process.stdout.write(`${text}\n`);
+	process.stdout.write(`${keepingColors(text, escapeControls)}\n`);
 }
 
 export function printRemark(text: string): void {
-	process.stderr.write(`${text}\n`);
+	process.stderr.write(`${keepingColors(text, safeLines)}\n`);
+}
+
+/** Cleans the text between the sequences that `styleText` writes. Without a terminal, those are not ours either. */
+function keepingColors(text: string, clean: (text: string) => string): string {
+	if (!process.stdout.isTTY && process.env['FORCE_COLOR'] === undefined) return clean(text);
+	return text
+		.split(COLOR)
+		.map((part, index) => (index % 2 === 0 ? clean(part) : part))
+		.join('');
 }

@@ -1,7 +1,8 @@
 /** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
 import { Command } from 'commander';
+import { safeLines } from '../domain/safe-text.ts';
 import { programVersion } from '../node/runtime/version.ts';
-import { homeOption, jsonOption } from './options.ts';
+import { homeOption, jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
@@ -19,7 +20,7 @@ export function program(): Command {
 		.addHelpText('after', EXIT_HELP)
 		.showHelpAfterError(`(${HELP_ADVICE})`)
 		// Set before adding commands, which inherit it. With --json, `run` prints the error instead.
-		.configureOutput({ writeErr: (text) => void (wantsJson() || process.stderr.write(text)) })
+		.configureOutput({ writeErr: (text) => void (wantsJson() || process.stderr.write(safeLines(text))) })
 		.exitOverride();
 	addHomeCommands(root);
 	addRosterCommands(root);
@@ -37,6 +38,7 @@ export function program(): Command {
 		.description('print the version')
 		.addOption(jsonOption())
 		.action(({ json }) => (json ? printJson({ version: programVersion() }) : printText(programVersion())));
+	relaxChoices(root);
 	return root;
 }
 

@@ -1,7 +1,9 @@
 /**
  * The project's error type. `code` is stable and is used in metric labels, exit codes and tests. `message` says what
- * happened. `advice` says what the operator can do about it.
+ * happened. `advice` says what the operator can do about it. Neither can contain a secret or a control character.
  */
+import { safeLines } from './safe-text.ts';
+
 export interface PosterErrorInit {
 	readonly cause?: unknown;
 	readonly advice?: string | undefined;
@@ -16,9 +18,9 @@ export class PosterError extends Error {
 	readonly meta: Readonly<Record<string, string | number | boolean | null>>;
 
 	constructor(code: string, message: string, init: PosterErrorInit = {}) {
-		super(message, init.cause === undefined ? undefined : { cause: init.cause });
+		super(safeLines(message), init.cause === undefined ? undefined : { cause: init.cause });
 		this.code = code;
-		this.advice = init.advice;
+		this.advice = init.advice && safeLines(init.advice);
 		this.meta = init.meta ?? {};
 	}
 }

@@ -11,3 +11,10 @@ export function canonicalNetwork(name: string): string {
 export function isPublicNetwork(name: string): boolean {
 	return ['mainnet', 'calibrationnet'].includes(canonicalNetwork(name));
 }
+
+/** Maps the common spellings of a public network to its name. The name of a private network stays as typed. */
+export function networkName(typed: string): string {
+	if (/^(filecoin[-_]?)?(main([-_]?net)?|testnetnet)$/i.test(typed)) return 'mainnet';
+	if (/^(filecoin[-_]?)?cali(b|bration)?([-_]?(test)?net)?$/i.test(typed)) return 'calibrationnet';
+	return /^butterfly([-_]?net)?$/i.test(typed) ? 'butterflynet' : typed;
+}

@@ -10,12 +10,12 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
-import { ENDPOINT_FORMAT, parseEndpoint } from './endpoint-url.ts';
+import { parseApiInfo } from './endpoint-url.ts';
 import { badResponse, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
 import { type bulkReaders, decodeResponse, errorInResponse } from './responses.ts';
 
 export interface EndpointOptions {
-	/** `http://host:port/rpc/v1`. The path is optional. */
+	/** A URL or Lotus API info. `token` overrides a token in it. */
 	readonly url: string;
 	/** A JWT. Without one, a full node grants at most read permission. */
 	readonly token?: string;
@@ -58,14 +58,11 @@ export class RpcEndpoint {
 
 	constructor(components: RpcComponents, { url, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
-		const parsed = parseEndpoint(url);
-		if (parsed === undefined) {
-			throw new PosterError('config-invalid', 'invalid full node URL', { advice: `Use ${ENDPOINT_FORMAT}.` });
-		}
+		const parsed = parseApiInfo(url);
 		this.url = parsed.label;
 		this.href = parsed.href;
-		this.#token = token;
-		this.#readToken = readToken ?? (async () => token);
+		this.#token = token ?? parsed.token;
+		this.#readToken = readToken ?? (async () => this.#token);
 		this.#timeoutMs = timeoutMs;
 	}
 

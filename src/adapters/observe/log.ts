@@ -1,6 +1,7 @@
 /** Implements `Log` with pino: one JSON object per line on stderr. Command output uses stdout. */
 import { pino } from 'pino';
 import { PosterError } from '../../domain/errors.ts';
+import { safeJson } from '../../domain/safe-text.ts';
 import type { Log } from '../../ports/log.ts';
 import { createClock } from './clock.ts';
 import { LineWriter } from './line-writer.ts';
@@ -34,6 +35,7 @@ export function createLog(options: LogOptions): NodeLog {
 			base: options.base,
 			timestamp: pino.stdTimeFunctions.isoTime,
 			formatters: { level: (level) => ({ level }) },
+			hooks: { streamWrite: safeJson },
 			serializers: { error: errorFacts, cause: errorFacts },
 		},
 		writer,

@@ -3,13 +3,12 @@ import '../../node/runtime/young-generation.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { checkNetwork, loadConfig } from '../../node/config/config.ts';
-import { isDialable } from '../../node/config/dialable.ts';
+import { parsePeerAddress } from '../../node/config/peer-address.ts';
 import type { StartOptions } from '../../node/config/start-options.ts';
 import { readAddresses } from '../../node/home/address-file.ts';
 import { openHome } from '../../node/home/home.ts';
 import { loadRoster, ownEntry } from '../../node/membership/roster-file.ts';
 import { programVersion } from '../../node/runtime/version.ts';
-import { checkDialable } from '../dialable.ts';
 import { untilShutdown } from '../end-signals.ts';
 import { ignoreClosedStdout, printJson, printRemark, printText } from '../output.ts';
 
@@ -36,7 +35,6 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 }
 
 async function prepare(options: StartCommandOptions, signal: AbortSignal): Promise<StartOptions> {
-	for (const address of options.bootstrap ?? []) checkDialable(address, '--bootstrap');
 	const home = await openHome(options.home);
 	const config = await loadConfig(options.config ?? home.paths.config);
 	const roster = await loadRoster(home);
@@ -48,10 +46,22 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.
 		printRemark(`${error.message}.\n  ${error.advice}\n  Waiting for a roster that lists this node.`);
 	}
-	const invited = await readAddresses(home.paths.addresses, limits.inviteBytes);
-	for (const address of invited.filter((line) => !isDialable(line))) {
-		printRemark(`${home.paths.addresses}: ignoring ${address}, which is not a multiaddr with a full peer id`);
-	}
-	const bootstrap = [...(options.bootstrap ?? []), ...config.network.bootstrap, ...invited.filter(isDialable)];
+	const bootstrap = [
+		...(options.bootstrap ?? []),
+		...config.network.bootstrap,
+		...(await savedAddresses(home.paths.addresses)),
+	];
 	return { home, config, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
+}
+
+async function savedAddresses(file: string): Promise<string[]> {
+	return (await readAddresses(file, limits.inviteBytes)).flatMap((line) => {
+		try {
+			return [parsePeerAddress(line)];
+		} catch (error) {
+			if (!isPosterError(error, 'bad-value')) throw error;
+			printRemark(`${file}: ignoring ${line}: ${error.message}`);
+			return [];
+		}
+	});
 }

@@ -1,6 +1,15 @@
 /** Commands that initialize and start a node. */
 import { type Command, Option } from 'commander';
-import { homeOption, jsonOption, minerIds, nameText, networkText, pathText, senders, texts } from '../options.ts';
+import {
+	homeOption,
+	jsonOption,
+	minerIds,
+	nameText,
+	networkText,
+	pathText,
+	peerAddresses,
+	senders,
+} from '../options.ts';
 
 export function addHomeCommands(root: Command): void {
 	root
@@ -24,7 +33,7 @@ export function addHomeCommands(root: Command): void {
 		.description('run the node')
 		.addOption(homeOption())
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-		.option('--bootstrap <multiaddr>', 'peer to dial first (repeatable)', texts)
+		.option('--bootstrap <multiaddr>', 'peer to dial first (repeatable)', peerAddresses)
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
 }

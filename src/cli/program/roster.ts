@@ -10,9 +10,9 @@ import {
 	nameText,
 	networkText,
 	pathText,
+	peerAddresses,
 	roleList,
 	senderAddress,
-	texts,
 } from '../options.ts';
 
 /** Member options shared by `add` and `set`. */
@@ -78,7 +78,11 @@ export function addRosterCommands(root: Command): void {
 		.description('write an invitation file for a new machine')
 		.addOption(homeOption())
 		.requiredOption('--out <file>', 'output file (created with mode 0600, because it contains the mesh key)', pathText)
-		.option('--address <multiaddr>', "bootstrap address to include besides the running node's own (repeatable)", texts)
+		.option(
+			'--address <multiaddr>',
+			"bootstrap address to include besides the running node's own (repeatable)",
+			peerAddresses,
+		)
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/roster.ts')).rosterInvite(options));
 }

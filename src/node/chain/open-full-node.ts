@@ -4,17 +4,15 @@ import { raceSignal } from 'race-signal';
 import { missingPermission } from '../../adapters/chain/errors.ts';
 import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../adapters/chain/rpc-endpoint.ts';
-import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { isPosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { StartOptions } from '../config/start-options.ts';
-import { readSecretFile } from '../home/files.ts';
+import { readToken } from '../config/token-file.ts';
 import { openWallets, type RosterWallet, requiredPermission } from './wallets.ts';
-
-const TOKEN_BYTES = 4096;
 
 export interface FullNodePorts {
 	readonly clock: Clock;
@@ -81,15 +79,4 @@ async function checkFullNodes(
 async function endpoint({ url, tokenFile }: { url: string; tokenFile?: string | undefined }): Promise<EndpointOptions> {
 	if (tokenFile === undefined) return { url };
 	return { url, token: await readToken(tokenFile), readToken: () => readToken(tokenFile) };
-}
-
-async function readToken(path: string): Promise<string> {
-	const bytes = await readSecretFile(path, TOKEN_BYTES);
-	const token = bytes?.toString('utf8').trim() ?? '';
-	// `fetch` rejects other characters in a header, with an error that quotes the token.
-	if (/^[\x21-\x7e]+$/.test(token)) return token;
-	throw new PosterError('chain-token', `${path} must contain exactly one token`, {
-		advice: 'Save the output of `lotus auth create-token` in this file.',
-		meta: { path },
-	});
 }

@@ -1,15 +1,18 @@
 /** Loads config.toml. Sections enable roles, so a misspelled name is always an error. */
 import { access } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { dirname, resolve } from 'node:path';
-import { parse, TomlError } from 'smol-toml';
 import type { z } from 'zod';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
-import { readSmallFile } from '../home/files.ts';
+import { fromEnv } from './environment.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
+import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
+import type { Table } from './normalize.ts';
+import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
+
+export { isUrl, MESH_SOURCE } from './fields.ts';
 
 type CamelKey<S extends string> = S extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelKey<Tail>>}` : S;
 type Camel<T> = T extends string | number | bigint | boolean | undefined
@@ -24,30 +27,39 @@ type Parsed = Camel<z.output<typeof configSchema>>;
 export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
 export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
 
-/** The same relative path works in a checkout and in the package. */
-const EXAMPLES = resolve(import.meta.dirname, '../../../bootstrap');
+/**
+ * Loads a file on top of the files that it extends. `overrides` come from flags. Rejects `config-missing`,
+ * `config-syntax`, `config-invalid`, `config-path`.
+ */
+export async function loadConfig(file: string, overrides: Table = {}): Promise<Config> {
+	return resolveConfig(await readLayer(file), file, overrides);
+}
 
-/** Rejects `config-missing`, `config-syntax`, `config-invalid`, `config-path`. */
-export async function loadConfig(file: string): Promise<Config> {
-	const bytes = await readSmallFile(file, limits.configFileBytes);
-	if (bytes === undefined) {
-		throw new PosterError('config-missing', `${file} does not exist`, {
-			advice: `Pass --config, or copy an example from ${EXAMPLES} (its README.md describes them).`,
-			meta: { file },
-		});
-	}
-	const config = parseConfig(bytes.toString('utf8'), file);
+/** Like `loadConfig`, for a layer that is not saved in `file` yet. */
+export async function resolveConfig(layer: Table, file: string, overrides: Table = {}): Promise<Config> {
+	const { extends: base = layer['extends'] } = overrides;
+	const { table, files } = await withBases({ ...layer, extends: base }, file);
+	const config = validate(overlay(table, overrides), file, files.join(' on top of '));
 	await checkFiles(config, file);
 	return config;
 }
 
-/** `file` appears in errors, and relative paths resolve against its directory. */
+/** `file` appears in errors, and relative paths resolve against its directory. It ignores `extends`. */
 export function parseConfig(text: string, file: string): Config {
-	const result = configSchema.safeParse(parseToml(text, file), { error: defaultMessage });
-	if (!result.success) throw invalid(file, explainIssues(result.error.issues));
-	const config = resolvePaths(camel(result.data) as Parsed, dirname(resolve(file)));
+	return validate(parseLayer(text, file), file, file);
+}
+
+function validate(table: Table, file: string, origin: string): Config {
+	const folder = dirname(resolve(file));
+	const result = configSchema.safeParse(withoutDisabled(table), { error: defaultMessage });
+	if (!result.success) throw invalid(file, origin, explainIssues(result.error.issues));
+	const parsed = camel(result.data) as Parsed;
+	const config = {
+		...parsed,
+		proofs: { ...parsed.proofs, params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)) },
+	};
 	const problems = crossSectionProblems(config);
-	if (problems.length > 0) throw invalid(file, problems);
+	if (problems.length > 0) throw invalid(file, origin, problems);
 	return config;
 }
 
@@ -91,36 +103,14 @@ export function configuredRoles(config: Config): readonly ('chain' | 'storage' |
 
 /** The default parameter directory of rust-fil-proofs. */
 export function defaultParams(env: NodeJS.ProcessEnv): string {
-	return env['FIL_PROOFS_PARAMETER_CACHE'] ?? '/var/tmp/filecoin-proof-parameters';
+	return fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', parsePath) ?? '/var/tmp/filecoin-proof-parameters';
 }
 
-/** The parameter source that means all connected provers. Write `./mesh` for a directory of that name. */
-export const MESH_SOURCE = 'mesh';
-
-/** Distinguishes a gateway from a directory. */
-export function isUrl(source: string): boolean {
-	return /^https?:\/\//i.test(source);
-}
-
-function parseToml(text: string, file: string): unknown {
-	try {
-		return parse(text);
-	} catch (error) {
-		if (!(error instanceof TomlError)) throw error;
-		const reason = error.message.split('\n')[0];
-		// The parser's error quotes the surrounding lines, which may contain a secret. Keep only its first line.
-		throw new PosterError('config-syntax', `${file}:${error.line}:${error.column}: ${reason}`, {
-			advice: 'Strings and paths need quotes. See docs/config.md for all options.',
-			meta: { file, line: error.line, column: error.column },
-		});
-	}
-}
-
-function invalid(file: string, problems: readonly string[]): PosterError {
+function invalid(file: string, origin: string, problems: readonly string[]): PosterError {
 	const shown = problems.slice(0, limits.configIssues).map((text) => `  ${text}`);
 	const more = problems.length - shown.length;
 	if (more > 0) shown.push(`  and ${more} more`);
-	return new PosterError('config-invalid', `${file} is not valid:\n${shown.join('\n')}`, {
+	return new PosterError('config-invalid', `${origin} is not valid:\n${shown.join('\n')}`, {
 		advice: 'See docs/config.md for all options.',
 		meta: { file, issues: problems.length },
 	});
@@ -135,44 +125,6 @@ function camel(value: unknown): unknown {
 
 function camelKey(key: string): string {
 	return key.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
-}
-
-function resolvePaths(config: Parsed, folder: string): Config {
-	const at = (path: string): string =>
-		path === '~' || path.startsWith('~/') ? resolve(homedir(), path.slice(2)) : resolve(folder, path);
-	const { chain, storage, prover, submitter, proofs, spool } = config;
-	const withToken = <T extends { readonly tokenFile?: string | undefined }>(node: T): T =>
-		node.tokenFile === undefined ? node : { ...node, tokenFile: at(node.tokenFile) };
-	return {
-		...config,
-		...(chain && { chain: { ...withToken(chain), fallback: chain.fallback.map(withToken) } }),
-		...(storage && { storage: { ...storage, paths: storage.paths.map(at) } }),
-		...(prover && {
-			prover: {
-				...prover,
-				slots: prover.slots.map((slot) => (slot.lockDir === undefined ? slot : { ...slot, lockDir: at(slot.lockDir) })),
-				external: prover.external.map((entry) => ({ ...entry, bin: at(entry.bin) })),
-			},
-		}),
-		...(submitter && {
-			submitter: {
-				...submitter,
-				miners: submitter.miners.map((item) => ({
-					...item,
-					wallet: item.wallet === 'node' ? 'node' : at(item.wallet),
-				})),
-			},
-		}),
-		proofs: {
-			params: at(proofs.params ?? defaultParams(process.env)),
-			sources: proofs.sources.map((source) => (isUrl(source) || source === MESH_SOURCE ? source : at(source))),
-			engine: proofs.engine,
-			multiplesBytes: proofs.multiplesBytes,
-			...(proofs.decoded !== undefined && { decoded: at(proofs.decoded) }),
-			...(proofs.testParameters !== undefined && { testParameters: at(proofs.testParameters) }),
-		},
-		...(spool.path !== undefined && { spool: { ...spool, path: at(spool.path) } }),
-	};
 }
 
 /**

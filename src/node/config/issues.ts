@@ -61,13 +61,19 @@ function knownKeys(path: readonly PropertyKey[]): string[] {
 	return inner instanceof z.ZodObject ? Object.keys(inner.shape) : [];
 }
 
-/** Strips defaults, optionals and transforms from a schema. For a union, returns its array option. */
-export function unwrap(schema: unknown): unknown {
-	if (schema instanceof z.ZodUnion) return schema.options.find((option) => option instanceof z.ZodArray) ?? schema;
-	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
-		return unwrap(schema.unwrap());
+/** Strips defaults, optionals and transforms. Of a union, returns the array option, unless `value` is a number. */
+export function unwrap(schema: unknown, value?: unknown): unknown {
+	if (schema instanceof z.ZodUnion) {
+		const list = schema.options.find((option) => option instanceof z.ZodArray);
+		const isNumber = typeof value === 'number' || (typeof value === 'string' && /^\s*\d+\s*$/.test(value));
+		const number = list && isNumber ? schema.options.find((option) => option instanceof z.ZodNumber) : undefined;
+		return number ?? list ?? schema;
 	}
-	return schema instanceof z.ZodPipe ? unwrap(schema.in) : schema;
+	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
+		return unwrap(schema.unwrap(), value);
+	}
+	if (!(schema instanceof z.ZodPipe)) return schema;
+	return unwrap(schema.in instanceof z.ZodTransform ? schema.out : schema.in, value);
 }
 
 /** The closest known name, if at most a third of its letters differ. */

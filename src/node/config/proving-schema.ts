@@ -3,7 +3,20 @@ import { z } from 'zod';
 import { limits } from '../../domain/limits.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { command, GIB, isParameterSource, MIB, miner, optionDocs, path, sectionDocs } from './fields.ts';
+import { parseSectorSize } from '../../domain/values.ts';
+import {
+	byteSize,
+	command,
+	duration,
+	GIB,
+	MIB,
+	miner,
+	optionDocs,
+	parameterSource,
+	parsed,
+	path,
+	sectionDocs,
+} from './fields.ts';
 
 function isAscending(cores: string): boolean {
 	return cores.split(',').every((range) => {
@@ -28,9 +41,8 @@ const jobFilter = {
 
 /** CPU affinity and priority of a slot. */
 const scheduling = {
-	cpus: z
-		.string()
-		.regex(/^\d{1,4}(-\d{1,4})?(,\d{1,4}(-\d{1,4})?)*$/, 'expected a CPU list such as "0-7,16"')
+	cpus: parsed((text) => text.trim().replace(/\s*([,-])\s*/g, '$1'))
+		.pipe(z.string().regex(/^\d{1,4}(-\d{1,4})?(,\d{1,4}(-\d{1,4})?)*$/, 'expected a CPU list such as "0-7,16"'))
 		.refine(isAscending, 'ranges must be ascending')
 		.optional(),
 	nice: z.int().min(0).max(19).optional(),
@@ -69,7 +81,7 @@ const external = z.strictObject({
 	protocol: z.enum(['frames', 'damocles']).default('frames'),
 	concurrency: z.int().min(1).max(limits.externalConcurrency).default(1),
 	weight: z.int().min(0).max(1000).default(1),
-	ready_timeout_ms: z.int().min(100).max(600_000).default(5_000),
+	ready_timeout_ms: duration(100, 600_000).default(5_000),
 	...scheduling,
 	...jobFilter,
 });
@@ -93,17 +105,14 @@ export const prover = z
 				trade:
 					'threads defaults to cores / slots. A GPU slot runs native.gpu_worker, which sees only its own device. To share a GPU with a sealing process, set lock_dir to the TMPDIR of that process. Unless engine is stock, each GPU gets a second slot that prepares the next proof, if 17 GB more memory is available (32 GiB sectors). GPU slots are untested on hardware. The first start benchmarks each sector size in the background. See docs/proving.md for memory needs.',
 			}),
-		memory_bytes: z
-			.int()
-			.min(MIB)
-			.max(64 * 1024 * GIB)
+		memory_bytes: byteSize(MIB, 64 * 1024 * GIB)
 			.optional()
 			.register(optionDocs, {
 				what: 'Memory that all built-in slots may use together.',
-				unit: 'bytes (default: all memory of the machine or its cgroup)',
+				unit: 'size (default: all memory of the machine or its cgroup)',
 				trade:
 					'Decides whether CPU slots keep the parameters in memory or stream them. The node refuses to start if its slots do not fit even when streaming (docs/proving.md).',
-				example: '137438953472',
+				example: '"128 GiB"',
 			}),
 		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
 			what: 'External provers (docs/prover-protocol.md). Set slots = 0 to use only these.',
@@ -164,7 +173,7 @@ export const proofs = z
 			example: '"/var/tmp/filecoin-proof-parameters"',
 		}),
 		sources: z
-			.array(path.refine(isParameterSource, 'expected a directory or an http(s) URL'))
+			.array(parameterSource)
 			.min(1)
 			.max(limits.paramsSources)
 			.default(['https://proofs.filecoin.io/ipfs/'])
@@ -172,9 +181,20 @@ export const proofs = z
 				what: 'Sources that `poster-node params fetch` tries, in order.',
 				unit: 'IPFS gateway URLs, directories, or "mesh" for the connected provers',
 				trade:
-					'A local copy is faster. "mesh" needs a running node. Every file is checked against its published digest.',
+					'A local copy is faster. For `params fetch`, "mesh" needs a running node. Every file is checked against its published digest.',
 				example: '["/mnt/share/filecoin-proof-parameters", "https://proofs.filecoin.io/ipfs/"]',
 			}),
+		sector_sizes: z.array(parsed(parseSectorSize)).min(1).max(5).optional().register(optionDocs, {
+			what: 'Sector sizes to fetch parameters for.',
+			unit: 'sector sizes (default: 32GiB)',
+			trade: 'A slot with proof_types fetches those types instead.',
+			example: '["32GiB"]',
+		}),
+		fetch_on_start: z.boolean().default(false).register(optionDocs, {
+			what: 'Fetch missing parameter files from the sources before the node starts.',
+			unit: 'true or false',
+			trade: 'No role works until the download is complete.',
+		}),
 		engine: z.enum(['auto', 'stock', 'own']).default('auto').register(optionDocs, {
 			what: 'SNARK engine of the built-in slots: own (post-prover, see docs/proving.md) or stock (bellperson).',
 			unit: 'auto, stock or own',
@@ -187,17 +207,14 @@ export const proofs = z
 			trade: 'The .flat files that release 0.1 wrote here are unused and can be deleted.',
 			example: '"/var/lib/poster-node/decoded"',
 		}),
-		multiples_bytes: z
-			.int()
-			.min(0)
-			.max(64 * 1024 * GIB)
+		multiples_bytes: byteSize(0, 64 * 1024 * GIB)
 			.default(0)
 			.register(optionDocs, {
 				what: 'Memory per proof type for precomputed multiples of the MSM bases, which speed up the own engine on CPUs.',
-				unit: 'bytes per CPU slot, in addition to the parameters',
+				unit: 'size per CPU slot, in addition to the parameters',
 				trade:
 					'Helps only small circuits on few cores (docs/proving.md), not 32 GiB WindowPoSt, and can be slower with 8 or more threads. Each worker computes them during its first proof, which is then much slower. They are used only with resident parameters.',
-				example: '200000000',
+				example: '"200 MB"',
 			}),
 		test_parameters: path.optional().register(optionDocs, {
 			what: 'Directory with test parameters to use instead of the published ones.',

@@ -3,22 +3,29 @@
  * all generated from this schema.
  */
 import { z } from 'zod';
-import { ENDPOINT_FORMAT, parseEndpoint } from '../../adapters/chain/endpoint-url.ts';
-import { attoFil } from '../../domain/ids.ts';
-import { address, command, dialAddress, GIB, MIB, miner, optionDocs, path, sectionDocs } from './fields.ts';
+import {
+	address,
+	apiInfo,
+	byteSize,
+	command,
+	duration,
+	filAmount,
+	GIB,
+	listenAddress,
+	MIB,
+	miner,
+	optionDocs,
+	path,
+	sectionDocs,
+	wallet,
+} from './fields.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
 
 const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$/;
-const FIL = /^\d{1,10}(\.\d{1,18})?$/;
-
-function parseFil(text: string): bigint {
-	const [whole = '', fraction = ''] = text.split('.');
-	return BigInt(whole + fraction.padEnd(18, '0'));
-}
 
 const network = z
 	.strictObject({
-		listen: z.array(address).min(1).max(16).default(['/ip4/0.0.0.0/tcp/4101']).register(optionDocs, {
+		listen: z.array(listenAddress).min(1).max(16).default(['/ip4/0.0.0.0/tcp/4101']).register(optionDocs, {
 			what: 'Addresses to listen on.',
 			unit: 'multiaddrs (TCP)',
 			trade: 'Port 0 picks a free port. Peers learn it only after this node dials one of them.',
@@ -29,11 +36,11 @@ const network = z
 			trade: 'Needed behind NAT or a load balancer. A wrong address makes this node unreachable.',
 			example: '["/dns4/poster.example.net/tcp/4101"]',
 		}),
-		bootstrap: z.array(dialAddress).max(64).default([]).register(optionDocs, {
+		bootstrap: z.array(address).max(64).default([]).register(optionDocs, {
 			what: 'Peers to dial first, in addition to those from --bootstrap and the invitation.',
-			unit: 'multiaddrs with peer id',
+			unit: 'multiaddrs or host:port',
 			trade: 'List two machines so that one can be down. The node discovers the other members from them.',
-			example: '["/ip4/192.0.2.1/tcp/4101/p2p/12D3KooW…"]',
+			example: '["/ip4/192.0.2.1/tcp/4101"]',
 		}),
 		dht: z.boolean().default(true).register(optionDocs, {
 			what: 'Publish and look up sector holders in the DHT.',
@@ -44,16 +51,13 @@ const network = z
 	.register(sectionDocs, { what: 'Peer-to-peer connections.' });
 
 /** With any of the four schemes, heads arrive over WebSocket, or by polling if the server refuses the upgrade. */
-const nodeUrl = z
-	.string()
-	.trim()
-	.refine((text) => parseEndpoint(text) !== undefined, `expected ${ENDPOINT_FORMAT}`);
+const nodeUrl = apiInfo.trim();
 
 const chain = z
 	.strictObject({
 		url: nodeUrl.register(optionDocs, {
 			what: 'JSON-RPC endpoint of a full node (Lotus, Forest or Venus).',
-			unit: 'URL',
+			unit: 'URL, multiaddr, or API info as in FULLNODE_API_INFO',
 			trade: 'A Lotus gateway is not enough: it lacks StateMinerPartitions and StateMinerSectors.',
 			example: '"ws://127.0.0.1:1234/rpc/v1"',
 		}),
@@ -92,14 +96,11 @@ const storage = z
 			trade: 'More threads hide disk latency until the disks thrash.',
 			example: '8',
 		}),
-		cache_bytes: z
-			.int()
-			.min(MIB)
-			.max(64 * GIB)
-			.default(512 * MIB)
+		cache_bytes: byteSize(MIB, 64 * GIB)
+			.prefault('512 MiB')
 			.register(optionDocs, {
 				what: 'Memory for prefetched vanilla proofs.',
-				unit: 'bytes',
+				unit: 'size',
 				trade: 'A full 32 GiB partition takes 59 MB. When the cache is full, vanilla proofs are generated on request.',
 			}),
 		worker: command.optional().register(optionDocs, {
@@ -113,29 +114,22 @@ const storage = z
 
 const submitter = z
 	.strictObject({
-		max_fee_fil: z
-			.string('expected a quoted amount of FIL such as "0.5"')
-			.regex(FIL)
-			.refine((text) => /[1-9]/.test(text), 'must be greater than 0')
-			.default('0.5')
-			.transform((text) => attoFil(parseFil(text)))
+		max_fee_fil: filAmount
+			.refine((amount) => amount > 0n, 'must be greater than 0')
+			.prefault('0.5')
 			.register(optionDocs, {
 				what: 'Maximum fee of one message: gas limit times fee cap.',
-				unit: 'FIL, in quotes',
+				unit: 'amount of FIL',
 				trade:
 					'The node never signs a more expensive message, so a low limit can miss a deadline when the base fee is high.',
 			}),
-		miners: z
-			.array(z.strictObject({ miner, wallet: path }))
-			.min(1)
-			.max(1024)
-			.register(optionDocs, {
-				what: 'Miners to submit proofs for, each with its wallet.',
-				unit: '[{ miner = id, wallet = "node" or path of a Lotus key file }]',
-				trade:
-					'"node" signs in the full node and needs a token with sign permission. A key file (mode 0600) signs locally and needs a token with write permission.',
-				example: '[{ miner = "f01000", wallet = "node" }]',
-			}),
+		miners: z.array(z.strictObject({ miner, wallet })).min(1).max(1024).register(optionDocs, {
+			what: 'Miners to submit proofs for, each with its wallet.',
+			unit: '[{ miner = id, wallet = "node" or path of a Lotus key file }]',
+			trade:
+				'"node" signs in the full node and needs a token with sign permission. A key file (mode 0600) signs locally and needs a token with write permission.',
+			example: '[{ miner = "f01000", wallet = "node" }]',
+		}),
 	})
 	.register(sectionDocs, { what: 'Submitter role: signs and pushes SubmitWindowedPoSt messages. Needs [chain].' });
 
@@ -147,14 +141,11 @@ const spool = z
 			trade: 'Use a local disk or tmpfs. The prover reads each byte once.',
 			example: '"/var/cache/poster-node"',
 		}),
-		max_bytes: z
-			.int()
-			.min(MIB)
-			.max(1024 * GIB)
-			.default(2 * GIB)
+		max_bytes: byteSize(MIB, 1024 * GIB)
+			.prefault('2 GiB')
 			.register(optionDocs, {
 				what: 'Maximum size of the spool.',
-				unit: 'bytes',
+				unit: 'size',
 				trade: 'Limits how many partitions are fetched ahead. A full 32 GiB partition takes 59 MB.',
 			}),
 	})
@@ -176,14 +167,21 @@ const control = z
 	.register(sectionDocs, { what: 'The HTTP API that the CLI uses.' });
 
 export const configSchema = z.strictObject({
+	extends: path.optional().register(optionDocs, {
+		what: 'A shared config file. This file overrides it key by key.',
+		unit: 'path',
+		trade:
+			'An array replaces the shared one. To drop a shared section, write `prover = false` above the first section.',
+		example: '"/mnt/share/poster-node/config.toml"',
+	}),
 	log_level: z.enum(['debug', 'info', 'warn', 'error']).default('info').register(optionDocs, {
 		what: 'Lowest severity to log.',
 		unit: 'debug, info, warn or error',
 		trade: 'info logs every state change. The volume of debug grows with the traffic.',
 	}),
-	epoch_ms: z.int().min(50).max(600_000).optional().register(optionDocs, {
+	epoch_ms: duration(50, 600_000).optional().register(optionDocs, {
 		what: 'Duration of an epoch.',
-		unit: 'milliseconds (default: 30000 on mainnet and calibrationnet, measured elsewhere)',
+		unit: 'duration (default: 30000 on mainnet and calibrationnet, measured elsewhere)',
 		trade:
 			'Set it only on a custom network, because a wrong value shifts every deadline. Without it, a chain node starts from the block delay of its full node and measures five heads. Other nodes start from 30 s and measure eight epochs.',
 		example: '1000',

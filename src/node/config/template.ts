@@ -85,7 +85,7 @@ function registered<Doc extends object>(schema: z.ZodType, registry: z.core.$Zod
 
 function defaultOf(schema: z.ZodType): string {
 	if (schema instanceof z.ZodPipe) return defaultOf(schema.in as z.ZodType);
-	return schema instanceof z.ZodDefault ? toml(schema.def.defaultValue) : 'required';
+	return schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault ? toml(schema.def.defaultValue) : 'required';
 }
 
 /** Formats an inline TOML value. JSON strings and numbers are valid TOML. */

@@ -1,13 +1,13 @@
 /** Files in the home with one multiaddr per line. */
 import type { AddressFile } from '../../adapters/libp2p/connections/address-book.ts';
 import { limits } from '../../domain/limits.ts';
+import { decodeText, parseList } from '../../domain/values.ts';
 import { readSmallFile, writeFileAtomic } from './files.ts';
 
 /** Empty when there is no such file. Rejects `file-too-long`, `file-io`. */
 export async function readAddresses(path: string, maxBytes: number): Promise<readonly string[]> {
 	const bytes = await readSmallFile(path, maxBytes);
-	const lines = bytes?.toString('utf8').split('\n') ?? [];
-	return lines.filter((line) => line !== '');
+	return bytes === undefined ? [] : parseList(decodeText(bytes), '\n');
 }
 
 /** Persists the members' last known addresses. */

@@ -5,6 +5,7 @@ import { Ed25519Identity, publicKeyOf } from '../../adapters/identity/ed25519.ts
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { decodeText } from '../../domain/values.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
 import { decodeMeshKey, encodeMeshKey } from './mesh-key.ts';
 
@@ -134,14 +135,14 @@ export async function readOperatorKey({ paths, operatorId }: Home): Promise<Ed25
 
 async function readOperatorId(paths: HomePaths): Promise<NodeId> {
 	const bytes = required(paths.operatorId, await readSmallFile(paths.operatorId, limits.keyFileBytes));
-	const id = bytes.toString('utf8').trim();
+	const id = decodeText(bytes).trim();
 	if (publicKeyOf(id) === undefined)
 		throw badKey(paths.operatorId, 'it does not contain an Ed25519 peer id', OPERATOR_ADVICE);
 	return nodeId(id);
 }
 
 async function readKey(path: string): Promise<Ed25519Identity> {
-	const text = required(path, await readSecretFile(path, limits.keyFileBytes)).toString('utf8');
+	const text = decodeText(required(path, await readSecretFile(path, limits.keyFileBytes)));
 	try {
 		return Ed25519Identity.fromProtobuf(Buffer.from(text, 'base64'));
 	} catch (error) {

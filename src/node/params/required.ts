@@ -20,14 +20,15 @@ export interface NamedParameters {
 const DEFAULT_SIZE: SectorSizeName = '32GiB';
 
 export function wantedParameters(
-	{ prover, winning }: Pick<Config, 'prover' | 'winning'>,
+	{ prover, winning, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'proofs'>>,
 	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
 ): readonly ParameterFile[] {
 	const { slots = [], external = [] } = prover ?? {};
+	const usual = proofs?.sectorSizes ?? [DEFAULT_SIZE];
 	/** Only built-in slots need parameters. An external prover has its own, so the node needs only the verifying key. */
-	const own = new Set(slots.flatMap(({ proofTypes }) => proofTypes ?? typesOf('window', sizes ?? [DEFAULT_SIZE])));
+	const own = new Set(slots.flatMap(({ proofTypes }) => proofTypes ?? typesOf('window', sizes ?? usual)));
 	const others = external.flatMap(({ proofTypes }) => proofTypes ?? []);
-	const configured = own.size + others.length > 0 ? [...own, ...others] : typesOf('window', [DEFAULT_SIZE]);
+	const configured = own.size + others.length > 0 ? [...own, ...others] : typesOf('window', usual);
 	const windows = sizes === undefined ? configured : typesOf('window', sizes);
 	const winningTypes =
 		sizes === undefined ? (winning?.proofTypes ?? windows.map(winningTypeOf)) : typesOf('winning', sizes);

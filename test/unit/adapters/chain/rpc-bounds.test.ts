@@ -4,7 +4,6 @@ import type { AddressInfo } from 'node:net';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
-import { parseEndpoint } from '../../../../src/adapters/chain/endpoint-url.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { sealedCidOfCommR } from '../../../../src/codec/cid.ts';
 import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
@@ -373,22 +372,6 @@ test('an error inside a large answer keeps its code and text', async (t) => {
 		chain.pending([]),
 		(error) => isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === 1 && error.message === 'load failed',
 	);
-});
-
-test('full node URLs are normalized, and other schemes and credentials are refused', () => {
-	assert.equal(parseEndpoint('http://127.0.0.1:1234')?.href, 'http://127.0.0.1:1234/rpc/v1');
-	assert.equal(parseEndpoint('ws://127.0.0.1:1234/rpc/v1')?.href, 'http://127.0.0.1:1234/rpc/v1');
-	assert.equal(parseEndpoint('WSS://node.example/rpc/v1')?.href, 'https://node.example/rpc/v1');
-	for (const url of [
-		'',
-		'node',
-		'ftp://node',
-		'http://user:pw@node',
-		'http://node/rpc/v1?token=x',
-		'/ip4/127.0.0.1/tcp/1234/http',
-	]) {
-		assert.equal(parseEndpoint(url), undefined, url);
-	}
 });
 
 function numbersOf({ params }: NodeRequest): number[] {

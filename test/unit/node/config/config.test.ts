@@ -24,28 +24,27 @@ const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text
 
 /** Invalid configs and their expected errors. */
 const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
-	['[network]\nlisten = "/ip4/0.0.0.0/tcp/1"', 'config-invalid', /network\.listen: expected an array/],
 	['[network]\nlisten = []', 'config-invalid', /network\.listen: length must be at least 1/],
 	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /network\.listen\[0\]: expected a multiaddr/],
-	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1"]', 'config-invalid', /must end in \/p2p\//],
+	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1/p2p/12D3KooW"]', 'config-invalid', /peer id is incomplete/],
 	['[network]\nlistn = []', 'config-invalid', /network: unknown option "listn"; did you mean "listen"\?/],
 	['[chian]\n', 'config-invalid', /unknown option or section "chian"; did you mean "chain"\?/],
 	['[networks]\n', 'config-invalid', /unknown option or section "networks"; did you mean "network"\?/],
-	['[wallet]\n', 'config-invalid', /"wallet"; expected one of log_level, epoch_ms, network, chain/],
+	['[wallet]\n', 'config-invalid', /"wallet"; expected one of extends, log_level, epoch_ms, network, chain/],
 	[
 		'[prover]\nslots = [{ knd = "cpu" }]',
 		'config-invalid',
 		/prover\.slots\[0\]: unknown option "knd"; did you mean "kind"\?/,
 	],
 	['[prover]\nslots = 0', 'config-invalid', /prover\.slots: must be at least 1/],
-	['[prover]\nslots = "2"', 'config-invalid', /prover\.slots: expected a count from 1 to 64/],
+	['[prover]\nslots = "two"', 'config-invalid', /prover\.slots: expected a count from 1 to 64/],
 	[
 		'[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "t" }, { kind = "gpu", device = 1, lock_dir = "t" }]',
 		'config-invalid',
 		/prover\.slots: two GPUs must not share a lock_dir/,
 	],
 	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
-	['[chain]\nurl = "lotus:1234"', 'config-invalid', /chain\.url: expected a URL/],
+	['[chain]\nurl = "lotus"', 'config-invalid', /chain\.url: expected a URL/],
 	['[storage]\npaths = []', 'config-invalid', /storage\.paths: length must be at least 1/],
 	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
 	[
@@ -53,12 +52,11 @@ const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
 		'config-invalid',
 		/submitter\.miners\[0\]\.miner: expected a miner address/,
 	],
-	['[submitter]\nmax_fee_fil = 0.5\nminers = []', 'config-invalid', /max_fee_fil: expected a quoted amount/],
-	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: expected a quoted amount of FIL/],
+	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: expected an amount such as/],
 	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', 'config-invalid', /max_fee_fil: must be greater than 0/],
 	['[control]\naddress = "0.0.0.0:4150"', 'config-invalid', /control\.address: expected a loopback address/],
 	['[control]\naddress = "127.0.0.1:70000"', 'config-invalid', /above 65535/],
-	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: expected an integer/],
+	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: the smallest unit is 1 ms/],
 	['epoch_ms = 1', 'config-invalid', /epoch_ms/],
 	['log_level = "loud"', 'config-invalid', /log_level/],
 	['[network\n', 'config-syntax', /config\.toml:1:/],
@@ -90,6 +88,7 @@ test('a name with a missing letter gets the right suggestion', () => {
 	assert.ok(names.length > 25);
 	fc.assert(
 		fc.property(fc.constantFrom(...names), fc.nat({ max: 20 }), ({ section, key }, at) => {
+			fc.pre(key[at % key.length] !== '_');
 			const typo = key.slice(0, at % key.length) + key.slice((at % key.length) + 1);
 			const text = `${section === undefined ? '' : `[${section}]\n`}${typo} = 1`;
 			assert.throws(() => parse(text), new RegExp(`unknown option.* "${typo}"; did you mean "${key}"`));
@@ -276,7 +275,7 @@ test('no config error shows a token or key, whichever option it was pasted into'
 	const token = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
 	const apiInfo = `${token}:/ip4/127.0.0.1/tcp/1234/http`;
 	const chain = '[chain]\nurl = "ws://127.0.0.1:1234"\n';
-	const urls = [apiInfo, `ws://${apiInfo}`, 'ws://user:s3cret@127.0.0.1', 'ws://127.0.0.1/rpc/v1?token=s3cret'];
+	const urls = [`${apiInfo}x`, `ws://${apiInfo}`, 'ws://user:s3cret@127.0.0.1', 'ws://127.0.0.1/rpc/v1?key=s3cret'];
 	const keys = [`${'7b22'.repeat(30)}s3cret`, '{"Type":"bls","PrivateKey":"a/s3cret="}'];
 	for (const text of [
 		...urls.flatMap((url) => [`[chain]\nurl = "${url}"`, `${chain}fallback = [{ url = "${url}" }]`]),
@@ -285,7 +284,7 @@ test('no config error shows a token or key, whichever option it was pasted into'
 		`${chain}token_file = "${apiInfo}"`,
 		`${chain}token = "${token}"`,
 		`${chain}"${token}" = true`,
-		`${chain}fallback = ["${apiInfo}"]`,
+		`${chain}fallback = ["${apiInfo}x"]`,
 		`chain = "${apiInfo}"`,
 		`[chain]\nurl = ${apiInfo}`,
 		`# ${apiInfo}\n[chain`,
