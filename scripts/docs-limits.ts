@@ -5,7 +5,18 @@ import { limits } from '../src/domain/limits.ts';
 
 const repository = join(import.meta.dirname, '..');
 /** Files in src/domain/limits, in page order. */
-const SUBJECTS = ['core', 'protocol', 'network', 'proving', 'full-node', 'node', 'operations', 'compat', 'devnet'];
+const SUBJECTS = [
+	'core',
+	'protocol',
+	'network',
+	'proving',
+	'requests',
+	'full-node',
+	'node',
+	'operations',
+	'compat',
+	'devnet',
+];
 const HEAD = `# Limits
 
 These limits are fixed. For the settings that an operator can change, see [Configuration](config.md).

@@ -8,7 +8,7 @@ import { cborBitfield, cborEpoch, cborWorkId, hexBytes, U32_MAX, U53_MAX } from 
 import { encodeBitfield } from './rle-plus.ts';
 
 /** Sets of sectors of one partition. */
-const PARTITION_BOUNDS = {
+export const PARTITION_BOUNDS = {
 	maxBytes: limits.partitionSetBytes,
 	maxRuns: limits.manifestSectors,
 	maxSize: limits.manifestSectors,

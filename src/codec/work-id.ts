@@ -4,7 +4,14 @@
  */
 import type { Bitfield } from '../domain/bitfield.ts';
 import { type Hex32, hex32, type WorkId, workIdOf } from '../domain/ids.ts';
-import { type Challenge, type ChallengeKey, challengeKeyOf, type DuePartition, type WorkItem } from '../domain/work.ts';
+import {
+	type Challenge,
+	type ChallengeKey,
+	challengeKeyOf,
+	type DuePartition,
+	WORK_KINDS,
+	type WorkItem,
+} from '../domain/work.ts';
 import { encodeCbor } from './cbor.ts';
 import { toHex } from './hex.ts';
 import { CHALLENGE_KEY_BYTES, hexBytes, SHORT_HASH_BYTES } from './mesh-cbor.ts';
@@ -37,7 +44,7 @@ export function resultHash(proof: Uint8Array, skipped: Bitfield): Hex32 {
 
 export function challengeTuple(challenge: Challenge): readonly unknown[] {
 	return [
-		challenge.kind === 'dry' ? 1 : 0,
+		WORK_KINDS.indexOf(challenge.kind),
 		challenge.nonce,
 		challenge.miner,
 		challenge.periodStart,

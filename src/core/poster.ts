@@ -122,6 +122,7 @@ function runRules(state: State): void {
 
 	membership.probeSilent(state, state.peerLeases.size > 0);
 	updateDeadlines(state, (usage) => deadlines.announceDue(state, usage));
+	updateDeadlines(state, (usage) => deadlines.trackRequests(state, usage));
 	deadlines.fetchManifests(state);
 	submission.validateMessages(state);
 

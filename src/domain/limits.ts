@@ -13,6 +13,7 @@ import { operationLimits } from './limits/operations.ts';
 import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
 import { recoveryLimits } from './limits/recovery.ts';
+import { requestLimits } from './limits/requests.ts';
 
 export const limits = {
 	...protocolLimits,
@@ -20,6 +21,7 @@ export const limits = {
 	...recoveryLimits,
 	...networkLimits,
 	...provingLimits,
+	...requestLimits,
 	...fullNodeLimits,
 	...nodeLimits,
 	...operationLimits,

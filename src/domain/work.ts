@@ -2,13 +2,17 @@
 import type { ActorId, DeadlineIndex, Epoch, Hex32, PartitionIndex, WorkId } from './ids.ts';
 import type { PoStProofType } from './proof.ts';
 
-/** `post` is due on chain. `dry` is an operator's dry run, which has the lowest priority and is never submitted. */
-export type WorkKind = 'post' | 'dry';
+/**
+ * `post` is due on chain, and only it is submitted. `dry` is an operator's dry run, which has the lowest priority.
+ * `request` is a proof for an outside system. It has no deadline index, and its `close` is a local estimate.
+ */
+export const WORK_KINDS = ['post', 'dry', 'request'] as const;
+export type WorkKind = (typeof WORK_KINDS)[number];
 
 /** The values that all partitions of a deadline share. */
 export interface Challenge {
 	readonly kind: WorkKind;
-	/** Distinguishes dry runs. Always 0 for `post`. */
+	/** Distinguishes dry runs and requests. Always 0 for `post`. */
 	readonly nonce: number;
 	readonly miner: ActorId;
 	readonly periodStart: Epoch;

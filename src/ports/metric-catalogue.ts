@@ -130,6 +130,16 @@ export const METRICS = {
 		labels: { code },
 		help: 'Spool files that could not be removed.',
 	},
+	poster_requests_total: {
+		kind: 'counter',
+		unit: 'calls',
+		labels: {
+			source: 'the adapter',
+			kind: '`window` or `winning`',
+			outcome: "`good`, `skipped`, `cancelled`, or the error's code",
+		},
+		help: 'Proofs that outside systems requested from this node.',
+	},
 	poster_winning_asked_total: {
 		kind: 'counter',
 		unit: 'proofs',

@@ -22,7 +22,7 @@ export type ProofRequest = {
 );
 
 export interface WindowProof {
-	/** Verified, over the sectors that were not skipped. It may be null if any was skipped: ask again without them. */
+	/** A verified proof, or null if any sector was skipped. The caller then asks again without those. */
 	readonly proof: Uint8Array | null;
 	/** Sectors that no storage node could read, ascending. Always empty for ready vanilla proofs. */
 	readonly skipped: readonly SectorNumber[];
@@ -32,7 +32,7 @@ export interface WindowProof {
  * Equal requests share one proof, which is cancelled when the last caller aborts. Methods reject with the signal's
  * reason, or with a `PosterError` whose message and advice are safe to pass to the caller: `request-invalid`,
  * `request-unknown-miner`, `request-unsupported`, `request-too-many`, `request-no-prover`, `request-timeout`,
- * `request-removed` or `winning-…`.
+ * `request-removed`, `request-no-storage`, `proof-type` or `winning-…`.
  */
 export interface ProofService {
 	proveWindow(request: ProofRequest, signal: AbortSignal): Promise<WindowProof>;

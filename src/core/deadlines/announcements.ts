@@ -144,6 +144,7 @@ export function pruneAnnouncers(
 	}
 	for (const partition of state.partitions.values()) {
 		const { item, announcers, tombstones } = partition;
+		if (item.kind === 'request') continue;
 		const lost = [...announcers.keys(), ...tombstones.keys()].filter(
 			(from) => !hasRole(state, from, 'chain', item.miner),
 		);

@@ -16,6 +16,7 @@ export {
 	timeLeftMs,
 } from './partitions.ts';
 export { isConfirmed, isRejected, soleAnnouncer, urgency, whyNotDue } from './quorum.ts';
+export { requestsIn, suppliersOf, trackRequests } from './requests.ts';
 export { deadlineReaders, partitionReader } from './restore.ts';
 export { retireExpired, takeRetired } from './retention.ts';
 export { createDeadlinesState, type DeadlinesState, type Partition, type Usage } from './state.ts';

@@ -14,15 +14,16 @@ export const ANNOUNCER_QUORUM = 2;
 /** Larger than any real epoch. */
 const AFTER_ALL_EPOCHS = 2 ** 48;
 
-/** True if the local full node or a quorum of announcers shows the partition as due. */
+/** True if the local full node or a quorum of announcers shows the partition as due. A request needs neither. */
 export function isConfirmed(state: Uses<'roster'>, partition: Partition): boolean {
-	if (partition.localView === 'agrees') return true;
+	if (partition.localView === 'agrees' || partition.item.kind === 'request') return true;
 	if (partition.announcers.size >= ANNOUNCER_QUORUM) return true;
 	return partition.announcers.size >= quorumFor(state, partition);
 }
 
 /** True if a quorum retracted the partition and fewer than two announcers still support it. */
 export function isCancelled(state: Uses<'roster'>, partition: Partition): boolean {
+	if (partition.item.kind === 'request') return partition.announcers.size === 0;
 	if (partition.localView === 'agrees' || partition.tombstones.size === 0) return false;
 	if (partition.item.kind === 'dry') return true;
 	if (countSupporters(partition) >= ANNOUNCER_QUORUM) return false;

@@ -88,7 +88,7 @@ export function retireExpired(
 		item.kind === 'post'
 			? epoch > item.close + limits.retentionEpochs &&
 				isReached(state, firstSeenAt + (item.close - item.challenge) * longEpochMs(state.clock))
-			: epoch > item.close + limits.announcementGraceEpochs;
+			: item.kind === 'dry' && epoch > item.close + limits.announcementGraceEpochs;
 	const ended = state.partitions
 		.values()
 		.filter((partition) => (isOver(partition) || isTooFarAhead(usage, partition, latest)) && !usage.hasJob(partition))
@@ -150,6 +150,13 @@ export function retire(
 		state.announcements.statements.delete(key);
 	}
 	const rootsLeft = new Set(left.map(({ item }) => item.sectorRoot));
+	for (const { item } of partitions) {
+		const manifest = item.kind === 'request' ? state.manifests.get(item.sectorRoot) : undefined;
+		if (manifest?.sectors == null) continue;
+		// Callers retry at once, so leave the manifest to `pruneManifests`.
+		manifest.retryAt = state.now + limits.namelessManifestMs;
+		rootsLeft.add(item.sectorRoot);
+	}
 	for (const root of new Set(partitions.map(({ item }) => item.sectorRoot)).difference(rootsLeft)) {
 		state.manifests.delete(root);
 		emit(state, { type: 'forget-manifest', root });

@@ -3,6 +3,7 @@ import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { ChallengeKey, WorkItem } from '../../domain/work.ts';
 import type { ChainView } from '../api.ts';
+import type { ExtensionsState } from '../extensions/index.ts';
 import type { MembershipState, Version } from '../membership/index.ts';
 import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
 
@@ -22,6 +23,8 @@ export interface Partition {
 	localView: 'agrees' | 'differs' | 'unknown';
 	/** The local full node shows the partition in the deadline's PostSubmissions. */
 	posted: boolean;
+	/** Set for a request. `suppliers` are the requesters that have its vanilla proofs. */
+	request?: { readonly dueAt: number; readonly suppliers: readonly NodeId[] };
 }
 
 /** Read-only queries that keep partitions in use from being evicted. The caller supplies them. */
@@ -65,7 +68,10 @@ export interface DeadlinesState {
 }
 
 /** Everything that this module can see. It changes a lower module's state only through that module's functions. */
-export type DeadlinesContext = Runtime & Pick<MembershipState, 'identity' | 'roster' | 'peers'> & DeadlinesState;
+export type DeadlinesContext = Runtime &
+	Pick<MembershipState, 'identity' | 'roster' | 'peers'> &
+	ExtensionsState &
+	DeadlinesState;
 
 /** The part of the context that one function needs. */
 export type Uses<K extends keyof DeadlinesContext> = Runtime & Pick<DeadlinesContext, K>;

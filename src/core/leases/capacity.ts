@@ -43,7 +43,7 @@ export function jobsByUrgency(
 
 /** The number of jobs, not counting dry runs. */
 export function countDueJobs(state: Uses<'partitions' | 'jobs'>): number {
-	return state.jobs.keys().filter((id) => state.partitions.get(id)?.item.kind === 'post').length;
+	return state.jobs.keys().filter((id) => state.partitions.get(id)?.item.kind !== 'dry').length;
 }
 
 /**

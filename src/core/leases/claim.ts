@@ -44,7 +44,7 @@ export function claimPartitions(state: LeasesContext, partitions: readonly Parti
 		claimOf(state, partition).availableAt = null;
 		return false;
 	});
-	const hadUnclaimed = free.some(({ item }) => item.kind === 'post');
+	const hadUnclaimed = free.some(({ item }) => item.kind !== 'dry');
 	let claimed = false;
 	for (const partition of inClaimOrder(state, free, served)) {
 		const claim = claimOf(state, partition);
@@ -83,7 +83,7 @@ function inClaimOrder(
 		ranking(state, partition.item.id, 'prover', partition.item.miner).indexOf(state.config.self);
 	const unconfirmed = partitions.some((partition) => !isConfirmed(state, partition)) ? unconfirmedServed(state) : null;
 	const key = (partition: Partition): readonly number[] => [
-		partition.item.kind === 'post' ? 0 : 1,
+		partition.item.kind === 'dry' ? 1 : 0,
 		isConfirmed(state, partition) ? 0 : 1 + (unconfirmed?.get(soleAnnouncer(partition)) ?? 0),
 		partition.item.close,
 		served.has(partition.item.miner) ? 1 : 0,

@@ -86,6 +86,10 @@ export function yieldLeases(state: LeasesContext): void {
 		const partition = state.partitions.get(id);
 		const job = state.jobs.get(id);
 		if (partition === undefined || job === undefined) continue;
+		if (partition.item.kind === 'request' && isRejected(state, partition)) {
+			releaseJob(state, id, 'lost', 'caller-left');
+			continue;
+		}
 		if (isClosed(state, partition)) {
 			noteUnfinishedProof(state, partition, job);
 			releaseJob(state, id, 'lost', 'past-close');

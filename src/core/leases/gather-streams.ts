@@ -36,6 +36,8 @@ export function onGathered(state: Uses<'jobs'>, { work: id, peer, ok, failed }: 
 	job.gathered = job.gathered.union(ok);
 	if (ok.size > 0) job.progressAt = state.now;
 	const bad = Bitfield.of(failed.map(({ sector }) => sector));
+	const definite = failed.filter(({ code }) => code !== 'unavailable');
+	if (definite.length > 0) job.rejected = job.rejected.union(Bitfield.of(definite.map(({ sector }) => sector)));
 	const share = job.shares.get(peer);
 	if (share !== undefined) {
 		share.pending = share.pending.subtract(ok).subtract(bad);

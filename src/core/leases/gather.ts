@@ -6,7 +6,7 @@
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { isConfirmed, manifestOf, type Partition } from '../deadlines/index.ts';
+import { isConfirmed, manifestOf, type Partition, suppliersOf } from '../deadlines/index.ts';
 import { objectedSectors } from '../proofs/index.ts';
 import { isReached, isWithin, longEpochMs, type Runtime } from '../runtime/index.ts';
 import { eligibleSlots, proofEstimate } from '../slots/index.ts';
@@ -15,6 +15,7 @@ import { askAllStorage, assignSectors, lookUpProviders } from './gather-sources.
 import { finishGather, isStalled, startStreams } from './gather-streams.ts';
 import { isQueued } from './jobs.ts';
 import { isLatestStart, type Load, neededMs } from './load.ts';
+import { gatherSupplied } from './requests.ts';
 import { skipOrRelease } from './skip-sectors.ts';
 import type { Job, LeasesContext, Share, Uses } from './state.ts';
 
@@ -87,6 +88,10 @@ function planGather(
 	const missing = needed.subtract(job.gathered);
 	if (missing.size === 0) {
 		finishGather(state, job, Bitfield.empty);
+		return;
+	}
+	if (suppliersOf(partition).length > 0) {
+		gatherSupplied(state, job, partition, missing);
 		return;
 	}
 	// Fetch objected sectors first. Without them a second proof is pointless.

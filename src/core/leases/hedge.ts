@@ -65,7 +65,7 @@ export function hedgePartitions(state: LeasesContext, partitions: readonly Parti
 function isFull(state: LeasesContext, partition: Partition): boolean {
 	const free = ownCapacity(state) - countDueJobs(state);
 	if (state.config.slotFilters.length === 0 || free < 0) return free <= 0;
-	const isDue = (id: WorkId): boolean => state.partitions.get(id)?.item.kind === 'post';
+	const isDue = (id: WorkId): boolean => (state.partitions.get(id)?.item.kind ?? 'dry') !== 'dry';
 	const rivals = competingJobs(state, partition).map((job) => job.work);
 	const eligible = eligibleSlots(state, partition);
 	const busy = eligible.flatMap((name) => state.slots.busy.get(name) ?? []);

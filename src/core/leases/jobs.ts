@@ -45,6 +45,7 @@ export function createJob(
 		phase: 'gather',
 		permille: 0,
 		gathered: Bitfield.empty,
+		rejected: Bitfield.empty,
 		shares: new SortedMap(),
 		attempts: new SortedMap(),
 		providers: null,

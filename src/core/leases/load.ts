@@ -98,7 +98,7 @@ function isBeingProven(state: LeasesContext, partition: Partition): boolean {
 /** Excludes partitions that nobody will prove, so that they do not rush the others. */
 function needsProof(state: Uses<'roster' | 'manifests' | 'results'>, partition: Partition): boolean {
 	const open =
-		partition.item.kind === 'post' &&
+		partition.item.kind !== 'dry' &&
 		bestResult(state, partition) === null &&
 		!partition.posted &&
 		!isClosed(state, partition);

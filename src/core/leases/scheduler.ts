@@ -6,6 +6,7 @@ import { planGathers } from './gather.ts';
 import { hedgePartitions } from './hedge.ts';
 import { currentLoad } from './load.ts';
 import { releaseHung } from './prove.ts';
+import { publishUnreadable } from './requests.ts';
 import type { LeasesContext } from './state.ts';
 
 /** Runs the lease rules in order. Returns true if this node took a new lease. */
@@ -17,5 +18,6 @@ export function scheduleJobs(state: LeasesContext, partitions: readonly Partitio
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	planGathers(state, load);
 	assignSlots(state, load);
+	publishUnreadable(state);
 	return claimed || hedged;
 }

@@ -12,6 +12,7 @@ import { allStreamsStalled, finishGather } from './gather-streams.ts';
 import { releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
 import { preempt } from './preemption.ts';
+import { releaseUnobtainable } from './requests.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /**
@@ -46,6 +47,10 @@ export function skipOrRelease(
 	const others = missing.subtract(unobtainable);
 	const backed = backedSkips(state, partition, unobtainable).size === unobtainable.size;
 	if (others.size > 0 && !(late && later.size === 0 && allStreamsStalled(state, job))) return;
+	if (partition.item.kind === 'request') {
+		releaseUnobtainable(state, job, partition, missing);
+		return;
+	}
 	if (!backed && !late) {
 		releaseIncomplete(state, job, partition, missing, 'holders-exhausted');
 		return;

@@ -49,6 +49,8 @@ export interface Claim {
 	incomplete: number;
 	/** No sector arrived at all, so do not retry even at the latest start time. */
 	nothingGathered: boolean;
+	/** For a request: the sectors that this node reports as unreadable. */
+	unreadable: Bitfield | null;
 }
 
 /** This node's work on a partition that it has leased: gather, ready, prove, verify. */
@@ -62,6 +64,8 @@ export interface Job {
 	permille: number;
 	/** Sectors whose vanilla proofs are in the spool. */
 	gathered: Bitfield;
+	/** Sectors for which a peer answered with a definite failure or an invalid vanilla proof. */
+	rejected: Bitfield;
 	readonly shares: SortedMap<NodeId, Share>;
 	readonly attempts: SortedMap<NodeId, FailedAttempts>;
 	/** The miner's storage nodes according to the DHT. Null until a lookup is needed. */
@@ -159,6 +163,7 @@ function createClaim(): Claim {
 		exhausted: new SortedMap(),
 		incomplete: 0,
 		nothingGathered: false,
+		unreadable: null,
 	};
 }
 

@@ -1,7 +1,7 @@
 /** The roster: who is a member, and which roles it has for which miners. */
 
 import type { ActorId, Hex32, NodeId } from '../../domain/ids.ts';
-import type { Role, Roster } from '../../domain/roster.ts';
+import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
 import { markRecordChanged, raiseAlarm } from '../runtime/index.ts';
 import { indexRoster, type Uses } from './state.ts';
 
@@ -52,6 +52,12 @@ export function membersWith(state: Uses<'roster'>, role: Role, miner?: ActorId):
 /** The miner's sender address, or undefined if the miner is not in the roster. */
 export function senderOf(state: Uses<'roster'>, miner: ActorId): string | undefined {
 	return state.roster.senders.get(miner);
+}
+
+/** True if the roster gives the miner a sender that can sign. */
+export function sendsFor(state: Uses<'roster'>, miner: ActorId): boolean {
+	const sender = senderOf(state, miner);
+	return sender !== undefined && hasSender({ miner, sender });
 }
 
 export function nameOf(state: Uses<'roster'>, id: NodeId): string {

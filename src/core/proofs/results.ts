@@ -202,7 +202,8 @@ function rejectResult(
 	results.invalid = [hash, ...results.invalid].slice(0, limits.badResults);
 	logDecision(state, 'result-refused', 'does-not-verify', { work: partition.item.id, peer: from });
 	raisePartitionAlarm(state, 'bad-result', from, { work: partition.item.id });
-	if (from === state.config.self) return;
+	// Distrust is counted in epochs, so it would never end in a mesh that only serves requests.
+	if (from === state.config.self || partition.item.kind === 'request') return;
 	dropCandidatesFrom(state, from);
 	distrustPeer(state, from);
 }

@@ -11,7 +11,7 @@ import { type ActorId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';
-import { publish, selfHasRole } from '../membership/index.ts';
+import { publish, selfHasRole, sendsFor } from '../membership/index.ts';
 import { clearAlarm, epochNow, ignore, keys, put, raiseAlarm, writeStatement } from '../runtime/index.ts';
 import { pagedHoldings, pagesByMiner, totalRunsWith } from './holdings.ts';
 import type { Uses } from './state.ts';
@@ -105,8 +105,9 @@ function publishPages(
 	if (encoded === null || encoded.size > room) return false;
 	const pages = new Map(encoded);
 	const epoch = epochNow(state);
-	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known.
-	if (epoch < 0) return true;
+	// A page needs an expiry epoch. `renewHoldings` publishes it once the epoch is known. A miner without a sender may
+	// have no chain node, so its pages cannot wait.
+	if (epoch < 0 && sendsFor(state, miner)) return true;
 	const published = pagedHoldings(state, self, miner)?.pages;
 	// A page that lost its last sector is published empty once and then expires.
 	for (const [index, { body }] of published ?? []) {

@@ -136,7 +136,7 @@ function itemView(
 						proveMs: best.result.proveMs,
 						copies: replicasOf(state, partition).length,
 					},
-		submission: item.kind === 'dry' ? null : submissionView(state, partition, inProgress),
+		submission: item.kind !== 'post' ? null : submissionView(state, partition, inProgress),
 	};
 }
 

@@ -5,9 +5,12 @@ import { ManifestExchange } from '../chain/manifest-exchange.ts';
 import { Prober } from '../membership/prober.ts';
 import { SyncExchange } from '../membership/sync-exchange.ts';
 import { serveParams } from '../params/exchange.ts';
+import type { RequestService } from '../requests/request-service.ts';
 import { LookupTimer } from '../runtime/lookup-timer.ts';
+import { serveVanilla } from '../storage/vanilla-server.ts';
 import { buildGathering } from './build-gathering.ts';
 import { buildProving } from './build-proving.ts';
+import { buildRequests } from './build-requests.ts';
 import { buildStorage } from './build-storage.ts';
 import { buildWinning, type Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
@@ -16,6 +19,7 @@ import { Effects } from './effects.ts';
 export interface Parts {
 	readonly effects: Effects;
 	readonly manifests: ManifestExchange;
+	readonly requests: RequestService;
 	/** Undefined without [winning]. */
 	readonly winning: Winning | undefined;
 	/** Registers the protocol handlers and starts background work. */
@@ -28,9 +32,11 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 	const { streams, directory, mesh } = net;
 	const { identity } = options.home;
 	const storage = buildStorage(context);
-	const { gatherer, questions } = await buildGathering(context, storage?.vanilla);
+	const requested = buildRequests(context, storage?.vanilla);
+	const { gatherer, questions } = await buildGathering(context, requested.vanilla);
 	const { proving, pause, start } = buildProving(context, gatherer);
 	const winning = await buildWinning(context, { local: storage?.vanilla, pause });
+	const requests = await requested.createService(winning);
 	const manifests = new ManifestExchange({ streams, book, log }, { enqueue });
 	const prober = new Prober({ mesh, streams, clock }, enqueue);
 	const sync = new SyncExchange(
@@ -70,11 +76,12 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		times.serve(streams);
 		const { params, testParameters } = options.config.proofs;
 		if (testParameters === undefined) serveParams(streams, params);
-		storage?.vanilla.serveOn(streams);
+		serveVanilla(streams, requested.vanilla);
+		requested.start(winning);
 		if (chain !== undefined) serveDryRuns(streams, { start: chain.announce, withdraw: chain.withdraw });
 		winning?.serve(fatal);
 		// Start last, because slot events cause effects that may need any component.
 		start();
 	};
-	return { effects, manifests, winning, serve };
+	return { effects, manifests, requests, winning, serve };
 }

@@ -1,6 +1,5 @@
 /** Builds the storage role: the vanilla proof server, the prefetcher and the holdings scan. */
-import { currentEpoch } from '../../core/runtime/index.ts';
-import type { Epoch } from '../../domain/ids.ts';
+import { currentEpoch, longEpochMs } from '../../core/runtime/index.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { servedMiners } from '../config/served-miners.ts';
@@ -26,7 +25,11 @@ export function buildStorage({ options, services, stack, state, enqueue }: Conte
 	stack.defer(() => vanilla.stop());
 	const prefetcher = new PrefetchLoader({ book, log }, (works) => vanilla.prefetch(works));
 	stack.defer(() => prefetcher.stop());
-	const epoch = (): Epoch => currentEpoch(state.clock, clock.now());
+	const epoch = (): number => {
+		const known = currentEpoch(state.clock, clock.now());
+		// A mesh without a chain node knows no epoch, but must still retry failed sectors.
+		return known >= 0 ? known : Math.floor(clock.now() / longEpochMs(state.clock));
+	};
 	stack.defer(onEachEpoch(clock, epoch, () => vanilla.epochPassed()));
 	return { vanilla, prefetcher };
 }
@@ -54,7 +57,7 @@ export function startHoldings({
 }
 
 /** Calls `passed` after each epoch change. Returns a cancel function. */
-function onEachEpoch(clock: Clock, current: () => Epoch, passed: () => void): () => void {
+function onEachEpoch(clock: Clock, current: () => number, passed: () => void): () => void {
 	let last = current();
 	let cancel = (): void => undefined;
 	const look = (): void => {

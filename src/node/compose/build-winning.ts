@@ -6,6 +6,7 @@ import { inspect, shortEpochMs } from '../../core/runtime/index.ts';
 import { holdersOf } from '../../core/sectors/index.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
 import { servedMiners } from '../config/served-miners.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
 import { makeFolder } from '../home/files.ts';
@@ -18,6 +19,8 @@ import type { Context } from './context.ts';
 
 export interface Winning {
 	readonly requests: WinningRequests;
+	/** The types that this node can prove at once. */
+	readonly provable: () => readonly PoStProofType[];
 	readonly serve: (fatal: (error: unknown) => void) => void;
 }
 
@@ -81,7 +84,7 @@ export async function buildWinning(context: Context, { local, pause }: WinningPa
 		if (local !== undefined || prover !== undefined) server.serveOn(net.streams);
 		prover?.start(fatal);
 	};
-	return { requests, serve };
+	return { requests, provable: () => prover?.warmTypes() ?? [], serve };
 }
 
 /** This node first, then the connected ones. */

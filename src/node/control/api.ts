@@ -95,7 +95,7 @@ export interface StatusReport extends NodeFacts {
 
 export interface ClaimRow {
 	readonly work: string;
-	readonly kind: 'post' | 'dry';
+	readonly kind: 'post' | 'dry' | 'request';
 	/** `f01000` */
 	readonly miner: string;
 	readonly deadline: number;

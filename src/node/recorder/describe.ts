@@ -40,5 +40,5 @@ function isDecision(notice: Notice): notice is Decision {
 function itemText(state: State, work: WorkId): string | null {
 	const item = state.partitions.get(work)?.item;
 	if (item === undefined) return null;
-	return `f0${item.miner} ${item.deadline}/${item.partition}${item.kind === 'dry' ? ' dry' : ''}`;
+	return `f0${item.miner} ${item.deadline}/${item.partition}${item.kind === 'post' ? '' : ` ${item.kind}`}`;
 }

@@ -17,6 +17,7 @@ import type { Metrics } from '../../ports/metrics.ts';
 import type { BulkWriter, Streams } from '../../ports/streams.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import { SectorBatch } from '../gather/sector-batch.ts';
+import type { LocalSectors } from '../gather/work-gather.ts';
 import { asRequest } from '../runtime/as-request.ts';
 import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
 import { ProofCache } from './proof-cache.ts';
@@ -70,10 +71,7 @@ export class VanillaServer {
 	}
 
 	serveOn(streams: Streams): void {
-		streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
-			const request = asRequest(() => decodeVanillaRequest(bytes));
-			await pipe(this.generate(request, signal), (groups) => writeRecords(groups, bulk));
-		});
+		serveVanilla(streams, this);
 	}
 
 	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
@@ -209,6 +207,13 @@ export class VanillaServer {
 		this.#metrics.count('poster_vanilla_served_total', { outcome: 'proof' in record ? from : record.failure });
 		return record;
 	}
+}
+
+export function serveVanilla(streams: Streams, local: LocalSectors): void {
+	streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
+		const request = asRequest(() => decodeVanillaRequest(bytes));
+		await pipe(local.generate(request, signal), (groups) => writeRecords(groups, bulk));
+	});
 }
 
 /** Applies the stream's backpressure to `groups`. */

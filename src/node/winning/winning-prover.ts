@@ -78,6 +78,10 @@ export class WinningProver {
 		await this.#warming;
 	}
 
+	warmTypes(): readonly PoStProofType[] {
+		return this.#options.proofTypes.filter((type) => this.#isWarm(type));
+	}
+
 	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
 	offer(proofType: PoStProofType): number {
 		if (!this.#options.proofTypes.includes(proofType))

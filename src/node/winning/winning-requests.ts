@@ -74,9 +74,9 @@ export class WinningRequests {
 
 	/**
 	 * Rejects `winning-no-key`, `winning-too-many`, `winning-budget`, `winning-no-holder`, `winning-no-prover`,
-	 * `winning-failed`, `winning-timeout`, or the signal's reason.
+	 * `winning-failed`, `winning-timeout`, or the signal's reason. `supplied` is the caller's own vanilla proof.
 	 */
-	async prove(challenge: WinningChallenge, outer: AbortSignal): Promise<WinningProof> {
+	async prove(challenge: WinningChallenge, outer: AbortSignal, supplied?: Uint8Array): Promise<WinningProof> {
 		const { clock, metrics, log } = this.#parts;
 		this.#admit(challenge);
 		const startedMs = clock.now();
@@ -86,7 +86,8 @@ export class WinningRequests {
 		this.#running++;
 		let outcome = 'good';
 		try {
-			const [vanilla, offers] = await Promise.all([this.#vanilla(challenge, signal), this.#offers(challenge, signal)]);
+			const checked = supplied === undefined ? this.#vanilla(challenge, signal) : this.#check(challenge, supplied);
+			const [vanilla, offers] = await Promise.all([checked, this.#offers(challenge, signal)]);
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
@@ -125,13 +126,9 @@ export class WinningRequests {
 
 	/** Fetches and checks the vanilla proof. An invalid one would waste the time of two provers. */
 	async #vanilla(challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
-		const { holders, checker, folder } = this.#parts;
-		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> => {
-			const vanilla = await this.#fetchVanilla(peer, challenge, until);
-			const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
-			await withChecked(checker, path, challenge, vanilla, async () => undefined);
-			return vanilla;
-		};
+		const { holders } = this.#parts;
+		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> =>
+			this.#check(challenge, await this.#fetchVanilla(peer, challenge, until));
 		const patienceMs = limits.winningPatienceMs;
 		const attempts = holders(challenge).map((peer) => ({ go: (until: AbortSignal) => open(peer, until), patienceMs }));
 		return this.#first(
@@ -141,6 +138,12 @@ export class WinningRequests {
 			'winning-no-holder',
 			'no storage node supplied the vanilla proof',
 		);
+	}
+
+	#check(challenge: WinningChallenge, vanilla: Uint8Array): Promise<Uint8Array> {
+		const { checker, folder } = this.#parts;
+		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
+		return withChecked(checker, path, challenge, vanilla, async () => vanilla);
 	}
 
 	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {

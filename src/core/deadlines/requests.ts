@@ -1,0 +1,103 @@
+/**
+ * Keeps the partition table in step with the members' lists of open requests. A request's announcers are the members
+ * that still wait for it. Requests run on local time, so they work in a mesh that knows no epoch.
+ */
+
+import { decodeOpenRequests, OPEN_REQUESTS_KEY, requestItem } from '../../codec/requests.ts';
+import type { Extension } from '../../domain/envelope.ts';
+import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import { senderOf, type Version } from '../membership/index.ts';
+import { currentEpoch, derived, isReached, longEpochMs, msUntil, type Runtime } from '../runtime/index.ts';
+import { addPartition } from './partitions.ts';
+import { evictFor, retire } from './retention.ts';
+import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+
+interface Listing {
+	readonly from: NodeId;
+	readonly version: Version;
+	readonly item: WorkItem;
+	readonly supplied: boolean;
+}
+
+/** A cache outside the state, because the rules read every list in each run. */
+const listingsCache = new WeakMap<Extension, readonly Listing[]>();
+
+export const requestsIn = derived((partitions: readonly Partition[]) =>
+	partitions.filter(({ item }) => item.kind === 'request'),
+);
+
+export function trackRequests(state: DeadlinesContext, usage: Usage): void {
+	const listings = state.extensions.keys().flatMap((author) => listingsOf(state, author));
+	for (const { item, from } of listings) {
+		if (state.partitions.has(item.id)) continue;
+		evictFor(state, usage, [item], from);
+		addPartition(state, item, from);
+	}
+	const byWork = Map.groupBy(listings, ({ item }): WorkId => item.id);
+	for (const partition of requestsIn(state.partitions)) {
+		const dueAt = updateRequesters(state, partition, byWork.get(partition.item.id) ?? []);
+		const isUnused = partition.announcers.size === 0 && !usage.hasJob(partition);
+		if (isUnused && (!usage.hasResult(partition) || isReached(state, dueAt + limits.requestKeptMs))) {
+			retire(state, [partition], 'request-ended');
+		} else {
+			setClose(state, partition, dueAt);
+		}
+	}
+}
+
+/** A silent member's requests lapse. A short outage does not cancel them, because that would discard running proofs. */
+function listingsOf(state: Uses<'roster' | 'peers' | 'extensions'>, from: NodeId): readonly Listing[] {
+	const envelope = state.extensions.get(from)?.get(OPEN_REQUESTS_KEY)?.envelope;
+	const member = state.roster.byId.get(from);
+	if (envelope === undefined || member === undefined) return [];
+	const peer = state.peers.get(from);
+	if (from !== state.config.self && (peer?.record == null || isReached(state, peer.recordAt + limits.rankMs)))
+		return [];
+	const { body, incarnation, sequence } = envelope;
+	const listings =
+		listingsCache.get(body) ??
+		decodeOpenRequests(body).map((request) => ({
+			from,
+			version: { incarnation, sequence },
+			item: requestItem(state.config.network, request),
+			supplied: request.supplied,
+		}));
+	listingsCache.set(body, listings);
+	return listings.filter(
+		({ item: { miner } }) =>
+			senderOf(state, miner) !== undefined && (member.miners.length === 0 || member.miners.includes(miner)),
+	);
+}
+
+/** Returns the request's due time. Each new requester gets the full time, and the last one to leave ends it. */
+function updateRequesters(state: Runtime, partition: Partition, listings: readonly Listing[]): number {
+	const { announcers } = partition;
+	let dueAt = partition.request?.dueAt ?? state.now;
+	if (listings.some(({ from }) => !announcers.has(from))) dueAt = state.now + limits.requestMs;
+	if (listings.length === 0) dueAt = Math.min(dueAt, state.now);
+	for (const from of announcers.keys()) announcers.delete(from);
+	for (const { from, version } of listings) announcers.set(from, version);
+	partition.request = { dueAt, suppliers: listings.filter(({ supplied }) => supplied).map(({ from }) => from) };
+	return dueAt;
+}
+
+/** Expresses the due time as an epoch, by which the rules order all work. While no epoch is known, it counts down. */
+function setClose(state: Uses<'partitions'>, partition: Partition, dueAt: number): void {
+	const { clock, now } = state;
+	const current = currentEpoch(clock, now);
+	const epochMs = longEpochMs(clock);
+	const beganAt = now + (msUntil(clock, current, now, epochMs) ?? -(now % epochMs));
+	// Set a timer for the next update.
+	isReached(state, beganAt + epochMs);
+	const close = epoch(current + Math.floor((dueAt - beganAt) / epochMs));
+	const { item } = partition;
+	// Replace the entry, so that the indexes by close are rebuilt.
+	if (close !== item.close) state.partitions.set(item.id, { ...partition, item: { ...item, close } });
+}
+
+/** The members that serve the partition's vanilla proofs in place of the storage nodes. */
+export function suppliersOf({ request }: Partition): readonly NodeId[] {
+	return request?.suppliers ?? [];
+}

@@ -1,0 +1,34 @@
+/** Limits of proofs that outside systems request, and of the miner modes. */
+import { KIB } from './units.ts';
+
+export const requestLimits = {
+	// Requested proofs.
+	/** Open requests per node. Their list takes 11 KiB. */
+	openRequests: 128,
+	/** Callers that wait on one node, including those that share a request. */
+	requestCallers: 512,
+	/** Vanilla proofs that a node holds for its callers: 36 full partitions. */
+	requestVanillaBytes: 2 * KIB * KIB * KIB,
+	/** The time from a deadline's challenge to its close. A request is scheduled to finish within it, and then fails. */
+	requestMs: 2_400_000,
+	/** A caller that lost its connection can still get the finished proof for this long. */
+	requestKeptMs: 600_000,
+	/** A request fails after this long without a prover in service, which is enough for a node to restart. */
+	requestNoProverMs: 30_000,
+	/** How long a request waits for an unreachable storage node. Its caller then has time to retry without the sectors. */
+	requestHolderMs: 600_000,
+	/** How often a node checks its open requests and advertises changes to its slots. */
+	requestCheckMs: 250,
+
+	// Curio.
+	/** A full partition of vanilla proofs takes 56 MiB. */
+	curioMessageBytes: 64 * KIB * KIB,
+	/** Concurrent calls per connection. Curio's default MaxPending is 10. */
+	curioCalls: 32,
+	/** Pings an idle caller, to cancel the requests of a machine that lost power. */
+	curioKeepaliveMs: 30_000,
+
+	// Miner modes.
+	/** By default, standby sends this many epochs before the close. That leaves 12 before messages count as urgent. */
+	standbyEpochs: 20,
+} as const;

@@ -1,0 +1,65 @@
+/** Builds the service for proofs that outside systems request. */
+import { membersWith } from '../../core/membership/index.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { servedMiners } from '../config/served-miners.ts';
+import type { LocalSectors } from '../gather/work-gather.ts';
+import { RequestService } from '../requests/request-service.ts';
+import { RequestSlots } from '../requests/request-slots.ts';
+import { WindowRequests } from '../requests/window-requests.ts';
+import { verifies } from '../workers/native-command.ts';
+import type { Winning } from './build-winning.ts';
+import type { Context } from './context.ts';
+
+export interface Requests {
+	/** The vanilla proofs that this node serves: those that callers supplied, or else those of its storage. */
+	readonly vanilla: LocalSectors;
+	readonly createService: (winning: Winning | undefined) => Promise<RequestService>;
+	/** Starts the periodic checks. The loop must be running. */
+	readonly start: (winning: Winning | undefined) => void;
+}
+
+export function buildRequests(context: Context, storage: LocalSectors | undefined): Requests {
+	const { options, services, stack, state, values, hub, keeper, enqueue } = context;
+	const { workers, book, clock, log, metrics } = services;
+	const { self } = state.config;
+	const slots = new RequestSlots(state, values, clock);
+	const window = new WindowRequests({
+		state,
+		book,
+		clock,
+		enqueue,
+		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
+	});
+	const vanilla: LocalSectors = {
+		async *generate(request, signal) {
+			const supplied = window.supplied(request);
+			if (supplied !== undefined) yield supplied;
+			else if (storage !== undefined) yield* storage.generate(request, signal);
+			else throw new PosterError('no-storage', 'this node has no storage role');
+		},
+	};
+	const createService = async (winning: Winning | undefined): Promise<RequestService> =>
+		new RequestService({
+			window,
+			winning: winning?.requests,
+			slots,
+			verifiable: verifies(options.config) ? (await workers.verifier.keys()).map(({ proofType }) => proofType) : [],
+			miners: () => servedMiners(keeper.current.roster, self).map(({ miner }) => miner),
+			hasStorage: (miner) => membersWith(state, 'storage', miner).some((id) => id !== self || storage !== undefined),
+			clock,
+			log,
+			metrics,
+		});
+	const start = (winning: Winning | undefined): void => {
+		const check = (): void => {
+			cancel = clock.after(limits.requestCheckMs, check);
+			slots.advertise(winning && { proofTypes: winning.provable(), miners: options.config.winning?.miners ?? null });
+			window.check();
+		};
+		let cancel = clock.after(0, check);
+		stack.defer(() => cancel());
+		stack.defer(hub.subscribe(({ type }) => type === 'result-stored' && window.check()));
+	};
+	return { vanilla, createService, start };
+}

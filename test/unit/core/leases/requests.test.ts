@@ -1,0 +1,164 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decodeUnreadable, encodeOpenRequests, requestItem, UNREADABLE_KEY } from '../../../../src/codec/requests.ts';
+import { resultHash } from '../../../../src/codec/work-id.ts';
+import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
+import { CoreBench, DUE_CHALLENGE, idleRecord, MINER, published } from '../../../support/core.ts';
+import { of } from '../../../support/submit-bench.ts';
+
+const sectors = Bitfield.of([1, 2]);
+const { randomness } = DUE_CHALLENGE;
+const REQUEST = {
+	proofType: 10,
+	miner: MINER,
+	randomness,
+	sectorCount: 2,
+	sectorRoot: '44'.repeat(32),
+	supplied: false,
+};
+const SUPPLIED = { ...REQUEST, supplied: true };
+const work = requestItem('corenet', REQUEST).id;
+
+function list(bench, from, requests) {
+	bench.hear(from, { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1);
+	for (const { sectorRoot: root } of requests) bench.give({ type: 'manifest-held', root, sectors });
+	return [...bench.hear(from, { kind: 'ext', body: encodeOpenRequests(requests) }, -1), ...bench.second()];
+}
+
+/** A prover in a mesh that knows no epoch. `a` and `b` request proofs, and `disk` stores the sectors. */
+function chainless() {
+	const bench = new CoreBench({ self: ['prover'], a: [], b: [], disk: ['storage'], p: ['prover'], c: ['chain'] });
+	for (const name of ['a', 'b', 'disk']) bench.give({ type: 'connected', peer: bench.id(name) });
+	bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
+	wait(bench, limits.firstSyncMs);
+	return bench;
+}
+
+/** Keeps `a` alive and answers DHT lookups. */
+function wait(bench, ms) {
+	return Array.from({ length: ms / 1000 }, () => [
+		...bench.hear('a', { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1),
+		...bench.give({ type: 'holders-found', miner: MINER, peers: [] }),
+		...bench.second(),
+	]).flat();
+}
+
+function deliver(bench, from, failed = []) {
+	const peer = bench.id(from);
+	const ok = sectors.subtract(Bitfield.of(failed.map(({ sector }) => sector)));
+	return [
+		...bench.give({ type: 'gathered', work, peer, ok, failed }),
+		...bench.give({ type: 'gather-ended', work, peer, code: null }),
+	];
+}
+
+function reported(bench) {
+	const body = bench.state.extensions.get(bench.id('self'))?.get(UNREADABLE_KEY)?.envelope.body;
+	return decodeUnreadable(body).flatMap((report) => [...report.sectors]);
+}
+
+test('a request is proven without an epoch, and its proof is kept for a retry and then deleted', () => {
+	const bench = chainless();
+	assert.equal(of(list(bench, 'a', [REQUEST]), 'gather')[0].shares[0].peer, bench.id('disk'));
+	deliver(bench, 'disk');
+	const proof = new Uint8Array(192);
+	bench.give({ type: 'proved', work, slot: 'slot0', proof, proveMs: 1 });
+	const verified = bench.give({ type: 'verified', work, hash: resultHash(proof, Bitfield.empty), verdict: 'good' });
+	assert.equal(published(verified, 'res').length, 1);
+	list(bench, 'a', []);
+	assert.deepEqual(decided(list(bench, 'a', [REQUEST]), 'claim'), []);
+	list(bench, 'a', []);
+	const later = wait(bench, limits.requestKeptMs + limits.namelessManifestMs + 2000);
+	assert.equal(of(later, 'forget-manifest').length, 1);
+	assert.deepEqual(
+		[...bench.disk.keys()].filter((key) => key.includes(work)),
+		[],
+	);
+});
+
+test('equal requests share one proof, which is cancelled when the last requester leaves', () => {
+	const bench = chainless();
+	const effects = [...list(bench, 'a', [REQUEST]), ...list(bench, 'b', [REQUEST]), ...deliver(bench, 'disk')];
+	assert.equal(of(effects, 'prove').length, 1);
+	assert.equal(of(list(bench, 'a', []), 'prove-cancel').length, 0);
+	assert.equal(of(list(bench, 'b', []), 'prove-cancel').length, 1);
+	assert.equal(bench.state.partitions.size, 0);
+});
+
+test('the requests of a silent member lapse', () => {
+	const bench = chainless();
+	list(bench, 'b', [REQUEST]);
+	deliver(bench, 'disk');
+	assert.equal(of(wait(bench, limits.rankMs - 5000), 'prove-cancel').length, 0);
+	assert.equal(of(wait(bench, 6000), 'prove-cancel').length, 1);
+});
+
+test('a running request survives a roster change and the first known epoch', () => {
+	const bench = chainless();
+	list(bench, 'a', [REQUEST]);
+	deliver(bench, 'disk');
+	bench.grow('p', 2);
+	bench.hear('c', { kind: 'rec', body: idleRecord({ chain: true }) }, 5_000_000);
+	wait(bench, 3000);
+	assert.equal(bench.state.jobs.get(work).phase, 'prove');
+	assert.equal(bench.state.partitions.get(work).item.close, 5_000_079);
+});
+
+test('a request is taken over from a dead prover', () => {
+	const bench = chainless();
+	const peer = bench.id('p');
+	bench.hear('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf({ id: work })] }) }, -1);
+	assert.deepEqual(of(list(bench, 'a', [SUPPLIED]), 'gather'), []);
+	bench.give({ type: 'disconnected', peer, cause: 'reset' });
+	const effects = [...bench.give({ type: 'probed', peer, alive: false }), ...bench.second()];
+	assert.equal(decided(effects, 'takeover').length, 1);
+	assert.deepEqual(of(effects, 'gather')[0].shares, [{ peer: bench.id('a'), sectors }]);
+});
+
+test('a request displaces a dry run', () => {
+	const bench = new ClaimBench();
+	bench.announce(itemOf(0, { kind: 'dry', nonce: 1 }));
+	assert.equal(bench.state.jobs.size, 1);
+	list(bench, 'a', [REQUEST]);
+	assert.deepEqual(bench.state.jobs.keys(), [work]);
+});
+
+test('a sector that its holder fails twice is reported without a proof, and the report ends with the request', () => {
+	const bench = chainless();
+	const failed = [{ sector: 2, code: 'unreadable' }];
+	list(bench, 'a', [REQUEST]);
+	deliver(bench, 'disk', failed);
+	wait(bench, 31_000);
+	assert.deepEqual(reported(bench), []);
+	assert.deepEqual(of([...deliver(bench, 'disk', failed), ...wait(bench, 1000)], 'prove'), []);
+	assert.deepEqual(reported(bench), [2]);
+	list(bench, 'a', []);
+	assert.deepEqual(reported(bench), []);
+	assert.equal(decided(list(bench, 'a', [REQUEST]), 'claim').length, 1);
+});
+
+test('the sectors of an offline holder are reported only after a long wait', () => {
+	const bench = chainless();
+	bench.give({ type: 'disconnected', peer: bench.id('disk'), cause: 'closed' });
+	list(bench, 'a', [REQUEST]);
+	wait(bench, limits.requestHolderMs - 5000);
+	assert.deepEqual(reported(bench), []);
+	wait(bench, 40_000);
+	assert.deepEqual(reported(bench), [1, 2]);
+});
+
+test('an invalid supplied vanilla proof is reported at once', () => {
+	const bench = chainless();
+	list(bench, 'a', [SUPPLIED]);
+	deliver(bench, 'a', [{ sector: 1, code: 'merkle' }]);
+	assert.deepEqual(reported(bench), [1]);
+});
+
+test('a malformed list and a request for an unknown miner add nothing', () => {
+	const bench = chainless();
+	list(bench, 'a', [{ ...REQUEST, miner: 7 }]);
+	list(bench, 'b', [{ ...REQUEST, proofType: 99 }]);
+	assert.equal(bench.state.partitions.size, 0);
+});
