@@ -6,9 +6,9 @@
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
+import { bytes32, winningType } from '../../compat/damocles/task.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { WINNING_TYPES } from '../../domain/parameters.ts';
 import { connectControl } from '../control-client.ts';
 
 export interface WinningProverOptions {
@@ -16,19 +16,11 @@ export interface WinningProverOptions {
 }
 
 const READY = 'winning_post processor ready';
-const TYPE = /^StackedDrgWinning(\w+)V1$/;
 
-const bytes32 = z
-	.array(z.int().min(0).max(255))
-	.length(32)
-	.transform((bytes) => Buffer.from(bytes).toString('hex'));
 const Line = z.object({ id: z.int().min(0), task: z.unknown().optional() });
 const Task = z.object({
 	miner_id: z.int().min(0),
-	proof_type: z
-		.string()
-		.transform((name) => WINNING_TYPES[`winning-${TYPE.exec(name)?.[1] ?? ''}`])
-		.pipe(z.int({ error: 'expected a WinningPoSt proof type' })),
+	proof_type: winningType,
 	replicas: z.tuple([z.object({ sector_id: z.int().min(0), comm_r: bytes32 })]),
 	seed: bytes32,
 });

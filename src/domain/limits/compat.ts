@@ -10,6 +10,8 @@ export const compatLimits = {
 	compatPollMs: 1_000,
 	/** Pause after a failed poll. */
 	compatRetryMs: 3_000,
+	/** A starting node has this long to find provers before their absence raises an alarm. */
+	compatStartMs: 30_000,
 	/** Connections per listener. A Lotus worker reads 32 sectors at once by default. */
 	compatConnections: 1024,
 	/** Go closes idle connections after 90 s. Closing one earlier could race with a request, which Go does not repeat. */

@@ -10,6 +10,7 @@ import { checkGpuLocks } from '../workers/gpu-locks.ts';
 import { gpuCommand, nativeCommand, verifies } from '../workers/native-command.ts';
 import { checkCores, checkGpuMemory, checkResources, slotsInMemory, thisMachine } from '../workers/resources.ts';
 import { startWorkers, type Workers } from '../workers/workers.ts';
+import { openProxy } from './open-proxy.ts';
 
 export interface OpenedWorkers extends ProofKeys {
 	readonly workers: Workers;
@@ -49,5 +50,6 @@ export async function openWorkers(
 	if (slots.length < workers.slots.length) {
 		log.info({}, 'not enough memory for spare GPU slots: synthesis will not overlap with proving');
 	}
-	return { workers: { ...workers, slots }, ...keys, winningTypes };
+	const source = await openProxy({ home, config }, workers, clock, stack);
+	return { workers: { ...workers, slots, source }, ...keys, winningTypes };
 }

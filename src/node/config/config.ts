@@ -2,6 +2,7 @@
 import { access } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
+import { damoclesPaths, lotusPaths } from '../../compat/storage/store-paths.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
@@ -41,7 +42,18 @@ export async function resolveConfig(layer: Table, file: string, overrides: Table
 	const { table, files } = await withBases({ ...layer, extends: base }, file);
 	const config = validate(overlay(table, overrides), file, files.join(' on top of '));
 	await checkFiles(config, file);
-	return config;
+	const { storage } = config;
+	return storage === undefined ? config : { ...config, storage: { ...storage, paths: await storagePaths(storage) } };
+}
+
+async function storagePaths({
+	paths,
+	lotusStorage = [],
+	damoclesConfig,
+}: NonNullable<Config['storage']>): Promise<string[]> {
+	const lotus = await Promise.all(lotusStorage.map(lotusPaths));
+	const damocles = damoclesConfig === undefined ? [] : await damoclesPaths(damoclesConfig);
+	return [...new Set([...paths, ...lotus.flat(), ...damocles])];
 }
 
 /** `file` appears in errors, and relative paths resolve against its directory. It ignores `extends`. */
@@ -58,7 +70,7 @@ function validate(table: Table, file: string, origin: string): Config {
 		...parsed,
 		proofs: { ...parsed.proofs, params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)) },
 	};
-	const problems = crossSectionProblems(config);
+	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
 	if (problems.length > 0) throw invalid(file, origin, problems);
 	return config;
 }
@@ -77,6 +89,23 @@ function crossSectionProblems({ submitter, chain, prover, storage }: Config): st
 	const slots = [...(prover?.slots ?? []), ...(prover?.external ?? [])];
 	if (process.platform !== 'linux' && slots.some(({ cpus }) => cpus !== undefined)) {
 		problems.push('prover: cpus is supported only on Linux');
+	}
+	return problems;
+}
+
+function adapterProblems({ storage, remoteVanilla, lotusWorker, winning }: Config): string[] {
+	const problems: string[] = [];
+	const isLocal = [storage?.paths, storage?.lotusStorage, storage?.damoclesConfig].some((given) => given?.length);
+	if (storage !== undefined && !isLocal && !storage.proxy?.length) {
+		problems.push('storage.paths: is required unless lotus_storage, damocles_config or proxy is set');
+	}
+	// A custom worker may ignore explicit challenges, and would then prove the wrong leaves.
+	if (remoteVanilla !== undefined && (!isLocal || storage?.worker !== undefined)) {
+		problems.push('[remote_vanilla] needs local storage paths, and does not work with storage.worker');
+	}
+	if (lotusWorker?.winning === true && winning === undefined) problems.push('lotus_worker.winning needs [winning]');
+	if (lotusWorker?.window === false && !(lotusWorker.winning ?? winning)) {
+		problems.push('lotus_worker: window and winning are both off');
 	}
 	return problems;
 }

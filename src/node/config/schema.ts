@@ -3,6 +3,7 @@
  * all generated from this schema.
  */
 import { z } from 'zod';
+import { compatSections, foreignStorage } from './compat-schema.ts';
 import {
 	address,
 	apiInfo,
@@ -84,12 +85,13 @@ const chain = z
 
 const storage = z
 	.strictObject({
-		paths: z.array(path).min(1).max(1024).register(optionDocs, {
+		paths: z.array(path).max(1024).default([]).register(optionDocs, {
 			what: 'Storage paths that contain sealed/ and cache/, or update/ and update-cache/.',
 			unit: 'paths',
 			trade: 'The node reports a missing or empty path and keeps using the others.',
 			example: '["/mnt/sectors-1", "/mnt/sectors-2"]',
 		}),
+		...foreignStorage,
 		threads: z.int().min(1).max(1024).optional().register(optionDocs, {
 			what: 'Number of vanilla proofs to generate in parallel.',
 			unit: 'threads (default: all cores)',
@@ -192,6 +194,7 @@ export const configSchema = z.strictObject({
 	prover: prover.optional(),
 	winning: winning.optional(),
 	submitter: submitter.optional(),
+	...compatSections,
 	proofs: proofs.prefault({}),
 	native: native.prefault({}),
 	spool: spool.prefault({}),

@@ -62,11 +62,11 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		entries,
 	);
 	const winningSlot = prover && winning && openWinning(options, winning.worker, open, clock);
-	const takesSectors = prover !== undefined || submitter !== undefined || winning !== undefined;
+	const takesSectors = [prover, submitter, winning, config.lotusWorker, storage?.proxy].some(Boolean);
 	const checker = takesSectors
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;
-	const source = storage && openSource(options, storage, open, clock);
+	const source = storage?.paths.length ? openSource(options, storage, open, clock) : undefined;
 	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
 	return {
 		verifier,

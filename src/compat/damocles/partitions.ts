@@ -1,0 +1,39 @@
+/** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
+import { limits } from '../../domain/limits.ts';
+import type { ManifestSector } from '../../domain/manifest.ts';
+import { proofShape } from '../../domain/proof.ts';
+import type { SectorChallenge } from '../../domain/vanilla.ts';
+import type { ProofService, WindowProof } from '../../ports/proof-service.ts';
+import { invalidRequest } from '../input.ts';
+
+export interface WindowBatch extends SectorChallenge {
+	readonly sectors: readonly ManifestSector[];
+}
+
+/** Groups sectors as the verifier does: without the substitutes for faulty sectors, ascending, in full partitions. */
+export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSector[][] {
+	const unique = [...new Map(sectors.map((sector) => [sector.number, sector])).values()];
+	unique.sort((a, b) => a.number - b.number);
+	const size = proofShape(proofType).partitionSectors;
+	const most = size * limits.damoclesPartitions;
+	if (unique.length === 0 || unique.length > most) throw invalidRequest(`expected 1 to ${most} sectors`);
+	return [...Map.groupBy(unique, (_, index) => Math.floor(index / size)).values()];
+}
+
+/**
+ * Proves the partitions in parallel and concatenates their proofs, because a message holds exactly one `PoStProof`.
+ * It reports the skipped sectors of all partitions together, so that one more request suffices.
+ */
+export async function proveBatch(service: ProofService, batch: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
+	const done = new AbortController();
+	const running = AbortSignal.any([signal, done.signal]);
+	try {
+		const results = await Promise.all(
+			splitPartitions(batch).map((sectors) => service.proveWindow({ ...batch, source: 'damocles', sectors }, running)),
+		);
+		const skipped = results.flatMap((result) => result.skipped);
+		return { proof: skipped.length > 0 ? null : Buffer.concat(results.flatMap(({ proof }) => proof ?? [])), skipped };
+	} finally {
+		done.abort();
+	}
+}

@@ -1,0 +1,130 @@
+/** Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker). */
+import { z } from 'zod';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { minerField, parseRequest, sectorField } from '../input.ts';
+import { type CompatPorts, errorText, poll } from '../ports.ts';
+import { RpcClient, type RpcTarget } from '../rpc-client.ts';
+import { proveBatch, splitPartitions } from './partitions.ts';
+import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
+
+const JOBS = z.array(z.object({ Id: z.string().max(256), Input: z.unknown().optional() })).nullish();
+const SECTOR = z
+	.object({ SectorId: sectorField, CommR: bytes32, Upgrade: z.boolean().default(false) })
+	.transform(({ SectorId, CommR, Upgrade }) => ({ number: SectorId, commR: CommR, updated: Upgrade }));
+const INPUT = z
+	.object({ Sectors: z.array(SECTOR), MinerId: minerField, ProofType: windowType, Seed: bytes32 })
+	.transform((input) => ({
+		sectors: input.Sectors,
+		miner: input.MinerId,
+		proofType: input.ProofType,
+		randomness: input.Seed,
+	}));
+
+type Outcome = readonly [output: object | null, errorReason: string];
+
+export class DamoclesWorker {
+	readonly #ports: CompatPorts;
+	readonly #rpc: RpcClient;
+	readonly #name: string;
+	/** The number of partitions of each running job. */
+	readonly #jobs = new Map<string, number>();
+	readonly #stopping = new AbortController();
+	readonly #polling: Promise<void>;
+
+	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
+		this.#ports = ports;
+		this.#rpc = new RpcClient(manager, 'Venus');
+		this.#name = `poster-node-${name}`;
+		this.#polling = poll(
+			ports,
+			`damocles/${new URL(manager.label).host}`,
+			() => this.#allocate(),
+			this.#stopping.signal,
+		);
+	}
+
+	/** The manager reassigns the running jobs when their heartbeats stop. */
+	async close(): Promise<void> {
+		this.#stopping.abort();
+		await this.#polling;
+	}
+
+	/** Takes one job at a time, because a job's number of partitions is unknown until it arrives. */
+	async #allocate(): Promise<void> {
+		const { service } = this.#ports;
+		const miners = service.miners().filter((miner) => service.slots('window', miner) > 0);
+		// The manager reads an empty list as all miners.
+		if (miners.length === 0) {
+			throw new PosterError('request-no-prover', 'no WindowPoSt prover is in service, so this node takes no jobs', {
+				advice: 'Start a prover or a damocles-worker. The manager does not prove its jobs itself.',
+			});
+		}
+		const params = [{ AllowedMiners: miners, AllowedProofTypes: WINDOW_NAMES }, 1, this.#name];
+		while (this.#jobs.values().reduce((sum, count) => sum + count, 0) < service.slots('window')) {
+			const jobs = await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#stopping.signal);
+			// `wdpost reset` offers a running job again.
+			const fresh = jobs?.filter(({ Id }) => !this.#jobs.has(Id)) ?? [];
+			if (fresh.length === 0) return;
+			for (const { Id, Input } of fresh) void this.#run(Id, Input);
+		}
+	}
+
+	/** Never rejects. */
+	async #run(job: string, input: unknown): Promise<void> {
+		const { clock, log } = this.#ports;
+		const ending = new AbortController();
+		const signal = AbortSignal.any([ending.signal, this.#stopping.signal]);
+		const cancel = clock.after(limits.damoclesJobMs, () => ending.abort(new Error('the job outlasted its deadline')));
+		this.#jobs.set(job, 1);
+		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
+		try {
+			const outcome = await this.#prove(job, input, signal);
+			while (!(await this.#tell('WdPoStFinishJob', [job, ...outcome], signal))) {
+				await clock.sleep(limits.compatRetryMs, signal);
+			}
+			if (outcome[0] === null) log.warn({ job, reason: outcome[1] }, 'a Damocles job failed');
+			else log.info({ job }, 'finished a Damocles job');
+		} catch (error) {
+			if (!this.#stopping.signal.aborted) log.warn({ job, reason: errorText(error) }, 'dropped a Damocles job');
+		} finally {
+			cancel();
+			ending.abort();
+			this.#jobs.delete(job);
+		}
+	}
+
+	async #prove(job: string, input: unknown, signal: AbortSignal): Promise<Outcome> {
+		try {
+			const batch = parseRequest(INPUT, input);
+			const partitions = splitPartitions(batch).length;
+			this.#jobs.set(job, partitions);
+			this.#ports.log.info({ job, miner: batch.miner, partitions }, 'took a Damocles job');
+			const { proof, skipped } = await proveBatch(this.#ports.service, batch, signal);
+			return [{ proofs: proof === null ? [] : [Buffer.from(proof).toString('base64')], faults: skipped }, ''];
+		} catch (error) {
+			signal.throwIfAborted();
+			return [null, errorText(error)];
+		}
+	}
+
+	/** Each job has its own call, because the manager rejects a whole list if one job in it is gone. */
+	async #heartbeat(job: string, signal: AbortSignal): Promise<never> {
+		for (;;) {
+			await this.#ports.clock.sleep(limits.damoclesHeartbeatMs, signal);
+			await this.#tell('WdPoStHeartbeatJobs', [[job], this.#name], signal);
+		}
+	}
+
+	/** Returns false if the call is worth repeating. Rejects if the job was removed or finished by another worker. */
+	async #tell(method: string, params: readonly unknown[], signal: AbortSignal): Promise<boolean> {
+		try {
+			await this.#rpc.call(method, params, z.unknown(), signal);
+			return true;
+		} catch (error) {
+			if (!isPosterError(error) || error.message.includes('key not found')) throw error;
+			this.#ports.log.warn({ method, reason: error.message }, 'a call to the Damocles manager failed');
+			return false;
+		}
+	}
+}

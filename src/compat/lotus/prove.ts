@@ -1,0 +1,119 @@
+/**
+ * `GenerateWindowPoSt` and `GenerateWinningPoSt`. Lotus removes substitute sectors, sorts the rest and sends one
+ * partition per call. The challenges follow from the randomness and do not depend on the partition's index.
+ */
+import { setMaxListeners } from 'node:events';
+import { z } from 'zod';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { type ActorId, hex32, type SectorNumber } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ManifestSector } from '../../domain/manifest.ts';
+import type { SectorChallenge } from '../../domain/vanilla.ts';
+import type { WindowProof } from '../../ports/proof-service.ts';
+import { Semaphore } from '../../ports/semaphore.ts';
+import { minerField, parseRequest } from '../input.ts';
+import type { CompatPorts } from '../ports.ts';
+import type { RemoteReader } from '../storage/remote-reader.ts';
+import { challengedSector } from './wire.ts';
+
+export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
+	/** The miner that issued the caller's token. */
+	readonly miner: ActorId | undefined;
+	readonly reader: RemoteReader;
+}
+
+const RANDOMNESS = z
+	.string()
+	.regex(/^[A-Za-z0-9+/]{43}=$/, 'expected 32 bytes in base64')
+	.transform((text) => {
+		const bytes = Buffer.from(text, 'base64');
+		bytes.writeUInt8(bytes.readUInt8(31) & 0x3f, 31);
+		return hex32(bytes.toString('hex'));
+	});
+const SECTORS = z.array(challengedSector.transform(({ sector }) => sector)).min(1);
+const WINDOW = z.tuple([z.int(), minerField, SECTORS, z.int().min(0), RANDOMNESS]);
+const WINNING = z.tuple([z.int(), minerField, SECTORS, RANDOMNESS]);
+
+export async function generateWindow(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
+	const [proofType, miner, sectors, , randomness] = parseRequest(WINDOW, params);
+	checkMiner(context, miner);
+	const { proof, skipped } = await proveWindow(context, { proofType, miner, randomness }, sectors, signal);
+	if (proof !== null && skipped.length === 0) return { PoStProofs: encodeProof(proofType, proof), Skipped: null };
+	// An error would hide the list. Lotus repeats the call without these sectors.
+	return {
+		PoStProofs: { PoStProof: 0, ProofBytes: null },
+		Skipped: skipped.map((sector) => ({ Miner: miner, Number: sector })),
+	};
+}
+
+/** A skipped sector becomes faulty, so it is reported only if the miner's own machines cannot read it either. */
+async function proveWindow(
+	{ service, reader, log }: ProveContext,
+	challenge: SectorChallenge,
+	sectors: readonly ManifestSector[],
+	signal: AbortSignal,
+): Promise<WindowProof> {
+	const request = { source: 'lotus', ...challenge };
+	const result = await service.proveWindow({ ...request, sectors }, signal).catch((error: unknown) => {
+		if (!isPosterError(error, 'request-no-storage')) throw error;
+		return { proof: null, skipped: sectors.map(({ number }) => number) };
+	});
+	if (result.skipped.length === 0) return result;
+	const missing = new Set(result.skipped);
+	const { lacking = [], held = [] } = Object.groupBy(sectors, ({ number }) =>
+		missing.has(number) ? 'lacking' : 'held',
+	);
+	const vanilla: Uint8Array[] = [];
+	for (const group of [lacking, held]) {
+		const { proofs, skipped } = await readSectors(reader, challenge, group, signal);
+		if (skipped.length > 0) return { proof: null, skipped };
+		vanilla.push(...proofs);
+	}
+	log.info({ miner: challenge.miner, sectors: missing.size }, 'read sectors through lotus-miner that the mesh lacks');
+	return service.proveWindow({ ...request, vanilla }, signal);
+}
+
+export async function generateWinning(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
+	const [proofType, miner, sectors, randomness] = parseRequest(WINNING, params);
+	checkMiner(context, miner);
+	const { service, reader } = context;
+	const request = { source: 'lotus', proofType, miner, randomness };
+	const proof = await service.proveWinning({ ...request, sectors }, signal).catch(async (error: unknown) => {
+		if (!isPosterError(error, 'winning-no-holder', 'request-no-storage')) throw error;
+		const { proofs } = await readSectors(reader, request, sectors, signal);
+		if (proofs.length === 0) throw error;
+		return service.proveWinning({ ...request, vanilla: proofs }, signal);
+	});
+	return [encodeProof(proofType, proof)];
+}
+
+async function readSectors(
+	reader: RemoteReader,
+	challenge: SectorChallenge,
+	sectors: readonly ManifestSector[],
+	signal: AbortSignal,
+): Promise<{ proofs: Uint8Array[]; skipped: SectorNumber[] }> {
+	const permits = new Semaphore(limits.remoteReads);
+	setMaxListeners(0, signal);
+	const results = await Promise.all(
+		sectors.map(async (sector) => {
+			const release = await permits.acquire(signal);
+			return reader.read(challenge, sector, signal).finally(release);
+		}),
+	);
+	return {
+		proofs: results.flatMap((result) => ('proof' in result ? [result.proof] : [])),
+		skipped: results.flatMap((result) => ('proof' in result ? [] : [result.sector])),
+	};
+}
+
+function checkMiner(context: ProveContext, miner: ActorId): void {
+	if (miner === context.miner) return;
+	throw new PosterError('request-unknown-miner', `this worker is not registered for f0${miner}`, {
+		advice: 'Add that miner to the roster and to lotus_worker.api_info.',
+	});
+}
+
+function encodeProof(proofType: number, proof: Uint8Array): object {
+	return { PoStProof: proofType, ProofBytes: Buffer.from(proof).toString('base64') };
+}

@@ -1,0 +1,135 @@
+/**
+ * Keeps one worker registered with a lotus-miner while the mesh can prove for it. The rules follow from Lotus's
+ * storage/sealer/sched_post.go, which reads `Info` once and then calls `Session` every 10 s.
+ */
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { type ActorId, actorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { CompatPorts } from '../ports.ts';
+import type { RpcClient } from '../rpc-client.ts';
+import type { WorkerKind } from './worker-info.ts';
+
+/** Lotus removes a worker that reports this session. */
+export const CLOSED_SESSION = '00000000-0000-0000-0000-000000000000';
+const MINER_ADDRESS = z.string().regex(/^[ft]0\d{1,15}$/);
+
+export class Registration {
+	readonly kind: WorkerKind;
+	readonly rpc: RpcClient;
+	miner: ActorId | undefined;
+	session = CLOSED_SESSION;
+	/** The slots that the session announced. */
+	slots = 0;
+	/** False after `lotus-worker stop` or `SetEnabled(false)`. */
+	enabled = true;
+	readonly #ports: CompatPorts;
+	#minerSession = '';
+	#calls = 0;
+	#service = new AbortController();
+	#heartbeatMs = 0;
+	#hadProverMs = 0;
+	#hadAllSlotsMs = 0;
+
+	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
+		this.#ports = ports;
+		this.rpc = rpc;
+		this.kind = kind;
+	}
+
+	/** Answers the miner's check of a session. */
+	heartbeat(session: string): string {
+		if (session === this.session) {
+			this.#heartbeatMs = this.#ports.clock.now();
+			return session;
+		}
+		// An error only disables the worker. Lotus panics if it retries a running call on a worker that it has removed.
+		if (this.#calls > 0) throw new Error('this session was replaced and is finishing its proofs');
+		return CLOSED_SESSION;
+	}
+
+	/** Runs a proof, which fails when the mesh has no prover left. */
+	async run<T>(prove: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
+		this.#service.signal.throwIfAborted();
+		this.#calls++;
+		try {
+			return await prove(AbortSignal.any([signal, this.#service.signal]));
+		} finally {
+			this.#calls--;
+		}
+	}
+
+	/** Registers or disconnects as needed. Rejects with the reason why the miner cannot use this worker. */
+	async update(urlOf: (session: string) => string, signal: AbortSignal): Promise<void> {
+		const { service, clock } = this.#ports;
+		const miner = await this.#identify(signal);
+		const slots = this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner) : 0;
+		const now = clock.now();
+		if (slots > 0) this.#hadProverMs = now;
+		if (slots >= this.slots) this.#hadAllSlotsMs = now;
+		const isClosed = this.session === CLOSED_SESSION;
+		if (slots === 0) {
+			if (isClosed || now - this.#hadProverMs >= limits.lotusNoProverMs) this.#disconnect(this.#whyIdle(miner));
+			return;
+		}
+		const isResized = slots > this.slots || now - this.#hadAllSlotsMs >= limits.lotusShrinkMs;
+		const isForgotten = now - this.#heartbeatMs >= limits.lotusSilenceMs;
+		if (isClosed || isForgotten || (isResized && this.kind === 'window')) await this.#connect(urlOf, slots, signal);
+	}
+
+	/** A new miner session means a restart, which forgets all workers. */
+	async #identify(signal: AbortSignal): Promise<ActorId> {
+		const session = await this.rpc.call('Session', [], z.string(), signal);
+		if (session === this.#minerSession && this.miner !== undefined) return this.miner;
+		this.miner = actorId(Number((await this.rpc.call('ActorAddress', [], MINER_ADDRESS, signal)).slice(2)));
+		this.#minerSession = session;
+		this.session = CLOSED_SESSION;
+		return this.miner;
+	}
+
+	/** Every attempt has its own session and URL. Lotus can panic when it removes a session that registered twice. */
+	async #connect(urlOf: (session: string) => string, slots: number, signal: AbortSignal): Promise<void> {
+		const { clock, log } = this.#ports;
+		if (this.#service.signal.aborted) this.#service = new AbortController();
+		this.session = randomUUID();
+		this.slots = slots;
+		this.#heartbeatMs = this.#hadAllSlotsMs = clock.now();
+		try {
+			await this.rpc.call('WorkerConnect', [urlOf(this.session)], z.unknown(), signal);
+		} catch (error) {
+			const { session } = this;
+			this.session = CLOSED_SESSION;
+			if (!isPosterError(error, 'adapter-rpc')) throw error;
+			// Without the session, the alarm's text stays the same between attempts.
+			throw new PosterError(error.code, error.message.replaceAll(session, 'SESSION'), {
+				advice: 'lotus-miner must reach this node. Check lotus_worker.listen, lotus_worker.announce and the firewall.',
+			});
+		}
+		log.info({ miner: this.miner, kind: this.kind, slots, session: this.session }, 'registered with lotus-miner');
+	}
+
+	/** Fails the calls first. A partition that still waits in Lotus's queue when the worker is removed waits forever. */
+	#disconnect(reason: PosterError): never {
+		this.#service.abort(reason);
+		if (this.#calls === 0) this.session = CLOSED_SESSION;
+		throw reason;
+	}
+
+	#whyIdle(miner: ActorId): PosterError {
+		if (!this.enabled) {
+			return new PosterError('adapter-disabled', 'the worker was stopped through its API', {
+				advice: 'Restart this node to register it again.',
+			});
+		}
+		if (!this.#ports.service.miners().includes(miner)) {
+			return new PosterError('request-unknown-miner', `the roster does not assign f0${miner} to this node`, {
+				advice: 'Check `poster-node roster show`, and add the miner.',
+			});
+		}
+		const proof = this.kind === 'window' ? 'WindowPoSt' : 'WinningPoSt';
+		return new PosterError('request-no-prover', `no ${proof} prover is in service for f0${miner}`, {
+			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning]'}. Until then, lotus-miner uses its other workers or its built-in prover.`,
+		});
+	}
+}

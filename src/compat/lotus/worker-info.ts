@@ -1,0 +1,38 @@
+/** The `WorkerInfo` that makes Lotus's PoSt scheduler (storage/sealer/sched_post.go) fill the mesh's slots. */
+import { totalmem } from 'node:os';
+
+export type WorkerKind = 'window' | 'winning';
+
+export const TASK_TYPES = { window: 'post/v0/windowproof', winning: 'post/v0/winningproof' } as const;
+
+/** Lotus defines 20 seal proof types. For a type without an entry, it would demand up to 190 GiB per partition. */
+const SEAL_PROOFS = 40;
+const ONE_CORE = {
+	MinMemory: 0,
+	MaxMemory: 0,
+	GPUUtilization: 0,
+	MaxParallelism: 1,
+	MaxParallelismGPU: 0,
+	BaseMinMemory: 0,
+	MaxConcurrent: 0,
+};
+
+/** Each slot appears as one core. `MaxConcurrent` cannot set the limit, because Lotus counts all PoSt tasks as one. */
+export function workerInfo(name: string, kind: WorkerKind, slots: number): object {
+	const table = Object.fromEntries(Array.from({ length: SEAL_PROOFS }, (_, sealProof) => [sealProof, ONE_CORE]));
+	return {
+		Hostname: `poster-node-${name}-${kind}`,
+		// Lotus gives up a block instead of waiting for a busy worker.
+		IgnoreResources: kind === 'winning',
+		Resources: {
+			// `lotus-miner proving workers` divides by the memory and by the cores.
+			MemPhysical: totalmem(),
+			MemUsed: 0,
+			MemSwap: 0,
+			MemSwapUsed: 0,
+			CPUs: Math.max(slots, 1),
+			GPUs: [],
+			Resources: { [TASK_TYPES[kind]]: table },
+		},
+	};
+}

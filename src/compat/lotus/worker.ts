@@ -1,0 +1,122 @@
+/**
+ * Presents the mesh to lotus-miner as PoSt workers. Lotus gives only WindowPoSt to a worker that offers both proofs,
+ * so each kind registers separately, at `/<miner index>/<kind>/<session>/rpc/v0`.
+ */
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import { type Handler, type Listener, NOT_FOUND, serveHttp } from '../http.ts';
+import { parseRequest } from '../input.ts';
+import { hostPort } from '../listen.ts';
+import { type CompatPorts, errorText, poll } from '../ports.ts';
+import { RpcClient, type RpcTarget } from '../rpc-client.ts';
+import { type CheckVanilla, RemoteReader } from '../storage/remote-reader.ts';
+import { minerVerifier, permissionsOf } from './auth.ts';
+import { generateWindow, generateWinning } from './prove.ts';
+import { CLOSED_SESSION, Registration } from './registration.ts';
+import { answerRpc, type Methods } from './rpc-server.ts';
+import { TASK_TYPES, type WorkerKind, workerInfo } from './worker-info.ts';
+
+export interface LotusWorkerOptions {
+	readonly miners: readonly RpcTarget[];
+	readonly kinds: readonly WorkerKind[];
+	readonly listen: string;
+	/** The `host:port` at which the miners reach the listener. */
+	readonly announce?: string | undefined;
+	/** This node's name in the roster. */
+	readonly name: string;
+	readonly check: CheckVanilla;
+}
+
+interface Worker {
+	readonly path: string;
+	readonly registration: Registration;
+	readonly methods: Methods;
+}
+
+/** 1.7.0, `WorkerAPIVersion0` of Lotus. The miner requires the same major and minor version. */
+const API_VERSION = 0x01_07_00;
+const RPC_PATH = /^(?:(\/\d+\/\w+)\/([\da-f-]{36}))?\/rpc\/v0$/;
+
+/** Rejects `port-in-use`, `config-invalid`. A miner that is down only raises an alarm. */
+export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerOptions): Promise<Listener> {
+	const workers = options.miners.flatMap((target, index) => {
+		const rpc = new RpcClient(target);
+		const reader = new RemoteReader(rpc, options.check, ports.clock);
+		return options.kinds.map((kind): Worker => {
+			const registration = new Registration(ports, rpc, kind);
+			return { path: `/${index}/${kind}`, registration, methods: methodsOf(ports, registration, reader, options.name) };
+		});
+	});
+	const listener = await serveHttp('lotus_worker.listen', options.listen, handlerOf(workers));
+	const isWildcard = ['0.0.0.0', '::'].includes(listener.host);
+	const stopping = new AbortController();
+	const polls = workers.map(({ path, registration }) => {
+		const { rpc, kind } = registration;
+		const urlOf = (session: string): string => {
+			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
+			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
+		};
+		const signal = AbortSignal.any([stopping.signal]);
+		return poll(ports, `lotus-${kind}/${new URL(rpc.label).host}`, () => registration.update(urlOf, signal), signal);
+	});
+	const close = async (): Promise<void> => {
+		stopping.abort();
+		await Promise.all([listener.close(), ...polls]);
+	};
+	return { ...listener, close };
+}
+
+/** Plain `/rpc/v0` is the first worker, for the `lotus-worker` CLI. */
+function handlerOf(workers: readonly Worker[]): Handler {
+	return async (request, signal) => {
+		const match = RPC_PATH.exec(request.url ?? '');
+		if (match === null || request.method !== 'POST') return NOT_FOUND;
+		const [, path, session] = match;
+		const worker = workers.find((candidate) => path === undefined || candidate.path === path);
+		const verifiers = (worker === undefined ? workers : [worker]).map(({ registration }) =>
+			minerVerifier(registration.rpc),
+		);
+		const permissions = await permissionsOf(request, verifiers, signal);
+		if (permissions === undefined) return { status: 401, bytes: new Uint8Array() };
+		// The miner still checks a worker that an earlier config registered.
+		if (worker === undefined) return answerRpc(request, permissions, { Session: () => CLOSED_SESSION }, signal);
+		const { registration, methods } = worker;
+		const Session = (): string => (session === undefined ? registration.session : registration.heartbeat(session));
+		return answerRpc(request, permissions, { ...methods, Session }, signal);
+	};
+}
+
+function methodsOf(ports: CompatPorts, registration: Registration, reader: RemoteReader, name: string): Methods {
+	const { kind } = registration;
+	const processSession = randomUUID();
+	const proving =
+		(generate: typeof generateWindow): Methods[string] =>
+		async (params, signal) => {
+			const { miner } = registration;
+			try {
+				return await registration.run((running) => generate({ ...ports, miner, reader }, params, running), signal);
+			} catch (error) {
+				if (!signal.aborted) ports.log.warn({ miner, kind, reason: errorText(error) }, 'a lotus-miner request failed');
+				throw error;
+			}
+		};
+	return {
+		Version: () => API_VERSION,
+		ProcessSession: () => processSession,
+		Info: () => workerInfo(name, kind, registration.slots),
+		TaskTypes: () => ({ [TASK_TYPES[kind]]: {} }),
+		Paths: () => null,
+		// `lotus-worker stop` calls this before `Shutdown`.
+		StorageDetachAll: () => null,
+		Enabled: () => registration.enabled,
+		SetEnabled: (params) => {
+			[registration.enabled] = parseRequest(z.tuple([z.boolean()]), params);
+		},
+		// The node keeps running, because it may have other roles.
+		Shutdown: () => {
+			registration.enabled = false;
+		},
+		GenerateWindowPoSt: proving(generateWindow),
+		GenerateWinningPoSt: proving(generateWinning),
+	};
+}

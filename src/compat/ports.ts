@@ -1,0 +1,47 @@
+/** What the adapters need from a node. */
+import { isPosterError } from '../domain/errors.ts';
+import { limits } from '../domain/limits.ts';
+import { safeText } from '../domain/safe-text.ts';
+import type { Clock } from '../ports/clock.ts';
+import type { Log } from '../ports/log.ts';
+import type { ProofService } from '../ports/proof-service.ts';
+
+export interface CompatPorts {
+	readonly service: ProofService;
+	readonly clock: Clock;
+	readonly log: Log;
+	/** Raises an alarm for a connection, or clears it if there is no problem. */
+	readonly report: (subject: string, problem?: { readonly reason: string; readonly advice: string }) => void;
+}
+
+/** One line for the other system's log. */
+export function errorText(error: unknown): string {
+	if (!isPosterError(error)) return safeText(error instanceof Error ? error.message : String(error));
+	return safeText(`${error.code}: ${error.message}${error.advice === undefined ? '' : `. ${error.advice}`}`);
+}
+
+/** Repeats `step` until the signal aborts, and keeps the subject's alarm raised while it fails. Never rejects. */
+export async function poll(
+	{ clock, report }: CompatPorts,
+	subject: string,
+	step: () => Promise<void>,
+	signal: AbortSignal,
+): Promise<void> {
+	const startedMs = clock.now();
+	while (!signal.aborted) {
+		let pauseMs: number = limits.compatPollMs;
+		try {
+			await step();
+			report(subject);
+		} catch (error) {
+			if (signal.aborted) return;
+			const { message, advice = 'See docs/adapters.md.' } = isPosterError(error)
+				? error
+				: { message: errorText(error) };
+			const lacksProver = isPosterError(error, 'request-no-prover');
+			if (!lacksProver) pauseMs = limits.compatRetryMs;
+			if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs) report(subject, { reason: message, advice });
+		}
+		await clock.sleep(pauseMs, signal).catch(() => undefined);
+	}
+}

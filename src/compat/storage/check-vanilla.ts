@@ -1,0 +1,29 @@
+/** Checks single vanilla proofs with the check worker, which needs a spool file for each. */
+import { randomUUID } from 'node:crypto';
+import { mkdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { Semaphore } from '../../ports/semaphore.ts';
+import type { VanillaChecker } from '../../ports/vanilla.ts';
+import type { CheckVanilla } from './remote-reader.ts';
+
+/** Empties `folder` first. */
+export async function vanillaCheck(checker: VanillaChecker, folder: string): Promise<CheckVanilla> {
+	await rm(folder, { recursive: true, force: true });
+	await mkdir(folder, { recursive: true });
+	// Leaves most of the worker's jobs to the prover.
+	const permits = new Semaphore(limits.remoteReads);
+	return async ({ proofType, miner, randomness }, sector, proof) => {
+		await using stack = new AsyncDisposableStack();
+		stack.defer(await permits.acquire(new AbortController().signal));
+		const session = await checker.begin(
+			{ proofType, miner, randomness, sectors: [sector] },
+			join(folder, randomUUID()),
+		);
+		stack.defer(() => session.drop());
+		const verdict = await session.check(sector.number, proof);
+		if (verdict.ok || verdict.code !== 'spool') return verdict;
+		throw new PosterError('spool-io', verdict.detail, { advice: `Free some space in ${folder}.` });
+	};
+}

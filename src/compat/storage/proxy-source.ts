@@ -1,0 +1,87 @@
+/** Proxy storage: adds the sectors in a Lotus or Curio index to those of an inner source, which is read first. */
+import type { ActorId, SectorNumber } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { CommittedSector } from '../../domain/manifest.ts';
+import type { VanillaRequest } from '../../domain/vanilla.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
+import { errorText } from '../ports.ts';
+import { RpcClient, type RpcTarget } from '../rpc-client.ts';
+import { RemoteIndex } from './remote-index.ts';
+import { better, type CheckVanilla, RemoteReader } from './remote-reader.ts';
+
+/** Local storage paths are numbered below this. */
+const FIRST_REMOTE_PATH = 2 ** 16;
+
+export class ProxySource implements VanillaSource {
+	readonly #rpc: RpcClient;
+	readonly #reader: RemoteReader;
+	readonly #inner: VanillaSource | undefined;
+	readonly #clock: Clock;
+	readonly #index = new RemoteIndex();
+	readonly #closing = new AbortController();
+	#freshUntilMs = 0;
+	#problems: StorageProblem[] = [];
+
+	constructor(target: RpcTarget, check: CheckVanilla, clock: Clock, inner?: VanillaSource) {
+		this.#rpc = new RpcClient(target);
+		this.#reader = new RemoteReader(this.#rpc, check, clock);
+		this.#inner = inner;
+		this.#clock = clock;
+	}
+
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
+		for (const sector of request.sectors) {
+			const [inner] = await Array.fromAsync(this.#inner?.generate({ ...request, sectors: [sector] }, signal) ?? []);
+			const isOtherMiner = this.#index.isLoaded && this.#index.pages(request.miner).size === 0;
+			// Explicit challenges come from a Lotus or Curio machine. Passing them back could loop.
+			if (inner !== undefined && ('proof' in inner || isOtherMiner || request.challenges !== undefined)) yield inner;
+			else {
+				const remote = await this.#read(request, sector, signal);
+				yield inner === undefined ? remote : better(remote, inner);
+			}
+		}
+	}
+
+	async holdings(miner: ActorId): Promise<Holdings> {
+		const [inner] = await Promise.all([this.#inner?.holdings(miner), this.#refresh()]);
+		const pages = new Map(inner?.pages);
+		for (const [page, sectors] of this.#index.pages(miner)) pages.set(page, pages.get(page)?.union(sectors) ?? sectors);
+		return { ...inner, pages, problems: [...(inner?.problems ?? []), ...this.#problems, ...this.#reader.problems()] };
+	}
+
+	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {
+		const found = this.#index.find(miner, sector);
+		return this.#inner?.folderOf(miner, sector) ?? (found && FIRST_REMOTE_PATH + found.path);
+	}
+
+	async close(): Promise<void> {
+		this.#closing.abort();
+		await this.#inner?.close();
+	}
+
+	async #refresh(): Promise<void> {
+		if (this.#clock.now() < this.#freshUntilMs) return;
+		try {
+			await this.#index.refresh(this.#rpc, this.#closing.signal);
+			this.#freshUntilMs = this.#clock.now() + limits.proxyListMs;
+			this.#problems = [];
+		} catch (error) {
+			this.#freshUntilMs = this.#clock.now() + limits.compatRetryMs;
+			this.#problems = [{ path: this.#rpc.label, kind: 'unavailable', reason: errorText(error) }];
+		}
+	}
+
+	/** A sector has two replicas around a snap deal, and only comm_r tells which one is on chain. */
+	async #read(request: VanillaRequest, sector: CommittedSector, signal: AbortSignal): Promise<VanillaResult> {
+		const updated = this.#index.find(request.miner, sector.number)?.updated ?? false;
+		try {
+			const first = await this.#reader.read(request, { ...sector, updated }, signal);
+			if ('proof' in first) return first;
+			return better(await this.#reader.read(request, { ...sector, updated: !updated }, signal), first);
+		} catch (error) {
+			signal.throwIfAborted();
+			return { sector: sector.number, failure: 'unavailable', detail: errorText(error) };
+		}
+	}
+}

@@ -1,0 +1,89 @@
+/** A copy of the sector index of a lotus-miner or Curio cluster, from `StorageList`. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { z } from 'zod';
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, SectorNumber } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { RpcClient } from '../rpc-client.ts';
+import { SEALED_FILES, UPDATE_FILES } from './remote-reader.ts';
+
+/** The page size of local holdings, so that both can be merged page by page. */
+const PAGE_SECTORS = 2 ** 16;
+const FILE_BITS = 5;
+const PROVING_FILES = SEALED_FILES | UPDATE_FILES;
+const ENTRIES_PER_TURN = 4096;
+const ENTRY = z.object({ Miner: z.int().min(0), Number: z.int().min(0), SectorFileType: z.int() });
+/** The start of a storage path's list, or one entry. `JSON.parse` would block the event loop on a large index. */
+const TOKEN = /\[|\{\s*"(?:Miner|Number|SectorFileType)"[^{}]*\}/g;
+
+/** By page and sector number: the file types in the low bits, and the storage path above them. */
+type Pages = Map<number, Map<number, number>>;
+
+export class RemoteIndex {
+	#miners = new Map<number, Pages>();
+	#holdings = new Map<number, Map<number, Bitfield>>();
+
+	/** False until the index has listed a sector. */
+	get isLoaded(): boolean {
+		return this.#miners.size > 0;
+	}
+
+	/** The sectors that have both a replica and a cache. */
+	pages(miner: ActorId): ReadonlyMap<number, Bitfield> {
+		return this.#holdings.get(miner) ?? new Map<number, Bitfield>();
+	}
+
+	find(miner: ActorId, sector: SectorNumber): { readonly path: number; readonly updated: boolean } | undefined {
+		const entry = this.#miners
+			.get(miner)
+			?.get(Math.floor(sector / PAGE_SECTORS))
+			?.get(sector);
+		return entry === undefined ? undefined : { path: entry >> FILE_BITS, updated: has(entry, UPDATE_FILES) };
+	}
+
+	/** A failure keeps the previous copy. */
+	async refresh(rpc: RpcClient, signal: AbortSignal): Promise<void> {
+		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
+		const miners = await parseEntries(text);
+		// A response without entries may be an error.
+		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
+		const holdings = new Map<number, Map<number, Bitfield>>();
+		for (const [miner, pages] of miners) {
+			for (const [page, entries] of pages) {
+				const complete = entries.entries().filter(([, entry]) => has(entry, SEALED_FILES) || has(entry, UPDATE_FILES));
+				mapAt(holdings, miner).set(page, Bitfield.of(complete.map(([sector]) => sector)));
+				await nextTurn();
+			}
+		}
+		this.#miners = miners;
+		this.#holdings = holdings;
+	}
+}
+
+async function parseEntries(text: string): Promise<Map<number, Pages>> {
+	const miners = new Map<number, Pages>();
+	let path = 0;
+	let count = 0;
+	for (const [token] of text.matchAll(TOKEN)) {
+		if (++count % ENTRIES_PER_TURN === 0) await nextTurn();
+		if (token === '[') {
+			path++;
+			continue;
+		}
+		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
+		if ((files & PROVING_FILES) === 0) continue;
+		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
+		entries.set(sector, (entries.get(sector) ?? path << FILE_BITS) | (files & PROVING_FILES));
+	}
+	return miners;
+}
+
+function has(entry: number, files: number): boolean {
+	return (entry & files) === files;
+}
+
+function mapAt<T>(maps: Map<number, Map<number, T>>, key: number): Map<number, T> {
+	const map = maps.get(key) ?? new Map<number, T>();
+	maps.set(key, map);
+	return map;
+}

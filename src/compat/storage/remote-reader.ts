@@ -1,0 +1,118 @@
+/** Fetches vanilla proofs from Lotus or Curio machines, as `GenerateSingleVanillaProof` in Lotus's storage/paths does. */
+import { z } from 'zod';
+import { setBounded } from '../../domain/bounded-map.ts';
+import { isPosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import type { ManifestSector } from '../../domain/manifest.ts';
+import { proofShape } from '../../domain/proof.ts';
+import { safeText } from '../../domain/safe-text.ts';
+import { SECTOR_FAILURES, type SectorChallenge, type SectorFailure } from '../../domain/vanilla.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
+import { postJson } from '../http.ts';
+import { encodeSector } from '../lotus/wire.ts';
+import type { RpcClient } from '../rpc-client.ts';
+
+/** Lotus does not compare a sector's files with its comm_r, so every fetched proof needs a full check. */
+export type CheckVanilla = (
+	challenge: SectorChallenge,
+	sector: ManifestSector,
+	proof: Uint8Array,
+) => Promise<CheckVerdict>;
+
+/** `SectorFileType` bits of a replica and its cache. */
+export const SEALED_FILES = 2 | 4;
+export const UPDATE_FILES = 8 | 16;
+
+const FOUND = z.array(z.object({ BaseURLs: z.array(z.string()).nullish() })).nullish();
+
+/** Prefers a proof, then the failure that ranks highest. `unavailable` does, because that copy may be good. */
+export function better(a: VanillaResult, b: VanillaResult): VanillaResult {
+	if ('proof' in a || 'proof' in b) return 'proof' in a ? a : b;
+	return SECTOR_FAILURES.indexOf(a.failure) > SECTOR_FAILURES.indexOf(b.failure) ? a : b;
+}
+
+export class RemoteReader {
+	readonly #index: RpcClient;
+	readonly #check: CheckVanilla;
+	readonly #clock: Clock;
+	/** Machines whose last request got no usable response, by base URL. */
+	readonly #down = new Map<string, { readonly reason: string; readonly atMs: number; readonly failures: number }>();
+
+	constructor(index: RpcClient, check: CheckVanilla, clock: Clock) {
+		this.#index = index;
+		this.#check = check;
+		this.#clock = clock;
+	}
+
+	problems(): StorageProblem[] {
+		return [...this.#down]
+			.filter(([, { atMs }]) => this.#clock.now() - atMs < limits.proxyFailureMs)
+			.map(([url, { reason }]) => ({ path: new URL(url).origin, kind: 'unavailable', reason }));
+	}
+
+	/** Tries every machine that the index names. Rejects if the index or the check worker fails. */
+	async read(challenge: SectorChallenge, sector: ManifestSector, signal: AbortSignal): Promise<VanillaResult> {
+		const id = { Miner: challenge.miner, Number: sector.number };
+		const files = sector.updated ? UPDATE_FILES : SEALED_FILES;
+		const found = await this.#index.call('StorageFindSector', [id, files, 0, false], FOUND, signal);
+		const urls = [...new Set(found?.flatMap(({ BaseURLs }) => BaseURLs ?? []))]
+			.filter((url) => /^https?:/.test(url) && URL.canParse(url))
+			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
+		const detail = `not in the index of ${this.#index.label}`;
+		let result: VanillaResult = { sector: sector.number, failure: 'missing', detail };
+		for (const url of urls) {
+			result = better(result, await this.#readFrom(url, challenge, sector, signal));
+			if ('proof' in result) break;
+		}
+		return result;
+	}
+
+	async #readFrom(
+		url: string,
+		challenge: SectorChallenge,
+		sector: ManifestSector,
+		signal: AbortSignal,
+	): Promise<VanillaResult> {
+		const failed = (failure: SectorFailure, reason: string): VanillaResult => ({
+			sector: sector.number,
+			failure,
+			detail: safeText(`${new URL(url).origin}: ${reason.trim()}`).slice(0, limits.errorChars),
+		});
+		const markDown = (reason: string): VanillaResult => {
+			const failures = (this.#down.get(url)?.failures ?? 0) + 1;
+			setBounded(this.#down, url, { reason, atMs: this.#clock.now(), failures }, limits.proxyMachines);
+			return failed('unavailable', reason);
+		};
+		// Otherwise a machine that is switched off costs a timeout for each of its sectors.
+		const down = this.#down.get(url);
+		if (down && down.failures >= limits.remoteReads && this.#clock.now() - down.atMs < limits.compatCallMs) {
+			return failed('unavailable', down.reason);
+		}
+		try {
+			const { miner, proofType } = challenge;
+			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };
+			const maxBytes = proofShape(proofType).vanillaBytes;
+			const post = { url: `${url}/vanilla/single`, headers: this.#index.headers, json, maxBytes };
+			const { status, body } = await postJson(post, signal);
+			if (![200, 404, 500].includes(status))
+				return markDown(status === 401 ? 'the token was refused' : `HTTP ${status}`);
+			this.#down.delete(url);
+			if (status !== 200) return failed(failureOf(status, body.toString()), body.toString());
+			const verdict = await this.#check(challenge, sector, body);
+			if (verdict.ok) return { sector: sector.number, proof: new Uint8Array(body) };
+			return failed(verdict.code.startsWith('comm-r') ? 'mismatch' : 'failed', verdict.detail);
+		} catch (error) {
+			if (isPosterError(error, 'adapter-unreachable')) return markDown(error.message);
+			throw error;
+		}
+	}
+}
+
+/** Lotus and Curio report every failure as text with status 500. */
+function failureOf(status: number, text: string): SectorFailure {
+	if (status === 404 || text.includes('path not found')) return 'missing';
+	if (/context cancel|deadline exceeded|acquire sector|too many open files|^unavailable/i.test(text))
+		return 'unavailable';
+	return text.includes('is invalid') ? 'failed' : 'unreadable';
+}

@@ -1,0 +1,47 @@
+/** Serves `POST /remote/vanilla/single` from local storage, as Lotus and Curio machines do. */
+import { z } from 'zod';
+import { parseJson } from '../../codec/json-read.ts';
+import { type ActorId, hex32 } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { Semaphore } from '../../ports/semaphore.ts';
+import type { VanillaSource } from '../../ports/vanilla.ts';
+import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
+import { invalidRequest, minerField, parseRequest, readAll } from '../input.ts';
+import { permissionsOf, type VerifyToken } from '../lotus/auth.ts';
+import { challengedSector, challengeShape } from '../lotus/wire.ts';
+
+export interface VanillaRouteOptions {
+	readonly source: VanillaSource;
+	readonly verifiers: readonly VerifyToken[];
+	readonly miners: () => readonly ActorId[];
+}
+
+const PARAMS = z.object({ Miner: minerField, Sector: challengedSector, ProofType: z.int() });
+const UNUSED_RANDOMNESS = hex32('0'.repeat(64));
+/** Lotus's texts. It says "write" although it requires admin. */
+const UNAUTHORIZED: Reply = { status: 401, json: { Error: 'unauthorized: missing write permission' } };
+const MISSING = 'fsstat: path not found';
+
+/** Like Lotus, it answers every failure after authentication with status 500 and a line of text. */
+export function vanillaRoute({ source, verifiers, miners }: VanillaRouteOptions): Handler {
+	const permits = new Semaphore(limits.remoteReads);
+	return async (request, signal) => {
+		if (request.method !== 'POST' || request.url !== '/remote/vanilla/single') return NOT_FOUND;
+		if (!(await permissionsOf(request, verifiers, signal))?.includes('admin')) return UNAUTHORIZED;
+		const body = await readAll(request, limits.remoteRequestBytes);
+		if (body === undefined) throw invalidRequest(`the request exceeds ${limits.remoteRequestBytes} bytes`);
+		const { Miner: miner, Sector, ProofType: proofType } = parseRequest(PARAMS, parseJson(body.toString()));
+		const { sector, challenges } = Sector;
+		const { count, leaves } = challengeShape(proofType);
+		if (challenges.length !== count || challenges.some((leaf) => leaf >= leaves)) {
+			throw invalidRequest(`Sector.Challenge: expected ${count} leaves below ${leaves}`);
+		}
+		if (!miners().includes(miner)) return { status: 500, text: `${MISSING}: this node does not serve f0${miner}` };
+		const read = { proofType, miner, randomness: UNUSED_RANDOMNESS, challenges, sectors: [sector] };
+		const release = await permits.acquire(signal);
+		const [result] = await Array.fromAsync(source.generate(read, signal)).finally(release);
+		if (result !== undefined && 'proof' in result) return { status: 200, bytes: result.proof };
+		const isMissing = result === undefined || result.failure === 'missing';
+		return { status: 500, text: isMissing ? MISSING : `${result.failure}: ${result.detail}` };
+	};
+}

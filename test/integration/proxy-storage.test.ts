@@ -1,0 +1,153 @@
+/** Both sides of `/remote/vanilla/single`, with the real worker and the recordings of a real lotus-miner. */
+import assert from 'node:assert/strict';
+import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { NativeChecker } from '../../src/adapters/native/checker.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
+import { serveHttp } from '../../src/compat/http.ts';
+import { curioToken, minerVerifier, secretVerifier } from '../../src/compat/lotus/auth.ts';
+import { RpcClient } from '../../src/compat/rpc-client.ts';
+import { vanillaCheck } from '../../src/compat/storage/check-vanilla.ts';
+import { ProxySource } from '../../src/compat/storage/proxy-source.ts';
+import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
+import { limits } from '../../src/domain/limits.ts';
+import { jsonServer, post } from '../fakes/json-server.ts';
+import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../fakes/lotus-miner.ts';
+import { MINER, recordedCall, recording, STORAGE, sectorsOf, statementOf } from '../support/lotus-recordings.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+import { nativeChild } from '../support/native-fixtures.ts';
+import { systemClock } from '../support/system-clock.ts';
+
+const folder = await mkdtemp(join(tmpdir(), 'poster-proxy-'));
+const checker = new NativeChecker(await nativeChild('check'), systemClock);
+const local = new NativeVanillaSource(await nativeChild('vanilla', '--storage', STORAGE), systemClock);
+const check = await vanillaCheck(checker, folder);
+after(() => Promise.all([checker.close(), local.close(), rm(folder, { recursive: true })]));
+
+const WINDOW = statementOf(recordedCall('window-post', 'GenerateWindowPoSt'));
+const [SUCCESS] = recording('vanilla-success');
+const read = (source, request) => Array.fromAsync(source.generate(request, new AbortController().signal));
+const entry = (sector, files, miner = MINER) => ({ Miner: miner, Number: sector, SectorFileType: files });
+
+async function setUp(t, inner?) {
+	const miner = await fakeLotusMiner();
+	t.after(miner.close);
+	const clock = new ManualClock();
+	const proxy = new ProxySource(miner.target, check, clock, inner);
+	const outcome = async (sector = 2) =>
+		(await read(proxy, { ...WINDOW, sectors: sectorsOf(sector) }))[0].failure ?? 'proof';
+	const held = async () => [...(await proxy.holdings(MINER)).pages.values()].flatMap((page) => [...page]);
+	return { miner, clock, proxy, outcome, held };
+}
+
+test("the proxy sends the requests of Lotus's own worker and gets the proofs of local storage", async (t) => {
+	const { proxy, held } = await setUp(t);
+	assert.deepEqual(await held(), [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+	for (const request of [WINDOW, statementOf(recordedCall('winning-post', 'GenerateWinningPoSt'))]) {
+		assert.deepEqual(
+			await read(proxy, request),
+			(await read(local, request)).sort((a, b) => a.sector - b.sector),
+		);
+	}
+	assert.deepEqual(await readdir(folder), []);
+});
+
+test('holdings need a replica and a cache, and outlast an outage of the index', async (t) => {
+	const { miner, clock, proxy, outcome, held } = await setUp(t);
+	miner.index = {
+		a: [entry(1, 2), entry(2, 1), entry(3, 2), entry(4, 6, 77)],
+		b: null,
+		c: [entry(1, 4), entry(2 ** 40, 24)],
+	};
+	assert.deepEqual(await held(), [1, 2 ** 40]);
+	assert.notEqual(proxy.folderOf(MINER, 1), proxy.folderOf(MINER, 2 ** 40));
+	miner.methods.StorageList = () => assert.fail('the database is down');
+	clock.advance(limits.proxyListMs);
+	assert.deepEqual(await held(), [1, 2 ** 40]);
+	assert.match((await proxy.holdings(MINER)).problems[0].reason, /database is down/);
+	miner.close();
+	assert.equal(await outcome(1), 'unavailable');
+});
+
+test("only a machine's verdict or a failed check counts against a sector", async (t) => {
+	const { miner, outcome } = await setUp(t);
+	const otherReplica = Buffer.from(SUCCESS.response.base64, 'base64');
+	otherReplica[otherReplica.length - 64] ^= 1;
+	for (const [response, expected] of [
+		[recording('vanilla-missing-sector')[0].response, 'missing'],
+		[recording('vanilla-corrupt-sector')[0].response, 'failed'],
+		[recording('vanilla-bad-token')[0].response, 'unavailable'],
+		[{ status: 502, text: '' }, 'unavailable'],
+		[{ status: 200, base64: otherReplica.toString('base64') }, 'mismatch'],
+	]) {
+		miner.vanilla = () => response;
+		assert.equal(await outcome(), expected);
+	}
+	assert.equal(await outcome(999), 'missing');
+});
+
+test('the proxy finds whichever replica of a snap-deal sector matches', async (t) => {
+	const { miner, outcome, held } = await setUp(t);
+	miner.index = { a: [entry(2, 30)] };
+	await held();
+	for (const updated of [true, false]) {
+		miner.vanilla = ({ Sector }) =>
+			(Sector.Update === updated ? SUCCESS : recording('vanilla-corrupt-sector')[0]).response;
+		assert.equal(await outcome(), 'proof');
+	}
+});
+
+test('a failing machine is reported and tried last', async (t) => {
+	const { miner, proxy, outcome } = await setUp(t);
+	const fail = t.mock.fn(() => ({ status: 503, text: '' }));
+	const broken = await jsonServer(fail);
+	t.after(broken.close);
+	miner.machines.unshift(`${broken.url}/remote`);
+	assert.deepEqual([await outcome(2), await outcome(3), fail.mock.callCount()], ['proof', 'proof', 1]);
+	assert.equal((await proxy.holdings(MINER)).problems[0].path, broken.url);
+});
+
+test('local sectors stay readable while the index is down', async (t) => {
+	const { miner, outcome, held } = await setUp(t, local);
+	miner.close();
+	assert.deepEqual([(await held()).length, await outcome(2), await outcome(999)], [10, 'proof', 'unavailable']);
+});
+
+test('the route returns the recorded bytes and refuses bad callers and requests', async (t) => {
+	const { miner } = await setUp(t);
+	const secret = Buffer.alloc(32, 1);
+	const verifiers = [secretVerifier(secret), minerVerifier(new RpcClient(miner.target))];
+	const listener = await serveHttp(
+		'listen',
+		'127.0.0.1:0',
+		vanillaRoute({ source: local, verifiers, miners: () => [MINER] }),
+	);
+	t.after(() => listener.close());
+	const send = (token, body) => post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, body);
+	const good = SUCCESS.request.json;
+	const changed = (fields) => ({ ...good, Sector: { ...good.Sector, ...fields } });
+	for (const token of [undefined, READ_TOKEN, 'wrong', curioToken(Buffer.alloc(32, 2))]) {
+		const response = await send(token, good);
+		assert.deepEqual([response.status, await response.json()], [401, recording('vanilla-no-token')[0].response.json]);
+	}
+	for (const [body, text] of [
+		[changed({ SectorNumber: 999 }), /^fsstat: path not found\n$/],
+		[changed({ SectorNumber: 3 }), /^mismatch/],
+		[changed({ SectorNumber: '../2' }), /SectorNumber/],
+		[changed({ Challenge: [1] }), /10 leaves below 64/],
+		[changed({ Challenge: good.Sector.Challenge.with(0, 64) }), /10 leaves below 64/],
+		[{ ...good, Miner: 5 }, /does not serve f05/],
+		[{ ...good, ProofType: 99 }, /not supported/],
+		['{', /request-invalid/],
+		[' '.repeat(limits.remoteRequestBytes + 1), /exceeds/],
+	]) {
+		const response = await send(ADMIN_TOKEN, body);
+		assert.equal(response.status, 500);
+		assert.match(await response.text(), text);
+	}
+	for (const token of [ADMIN_TOKEN, curioToken(secret)]) {
+		assert.equal(Buffer.from(await (await send(token, good)).bytes()).toString('base64'), SUCCESS.response.base64);
+	}
+});

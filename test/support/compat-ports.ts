@@ -1,0 +1,38 @@
+/** A node as the adapters see it. The test settles each requested proof. */
+import { raceSignal } from 'race-signal';
+import { limits } from '../../src/domain/limits.ts';
+import { MINER } from './lotus-recordings.ts';
+import { ManualClock } from './manual-clock.ts';
+import { memoryLog } from './memory-log.ts';
+import { until } from './until.ts';
+
+export function compatPorts() {
+	const calls = [];
+	const slots = { window: 2, winning: 1 };
+	const alarms = new Map();
+	const clock = new ManualClock();
+	const prove = (request, signal) => {
+		const call = { request, signal, ...Promise.withResolvers() };
+		calls.push(call);
+		return raceSignal(call.promise, signal);
+	};
+	return {
+		service: { proveWindow: prove, proveWinning: prove, slots: (kind) => slots[kind], miners: () => [MINER] },
+		clock,
+		log: memoryLog(),
+		report: (subject, problem) => (problem === undefined ? alarms.delete(subject) : alarms.set(subject, problem)),
+		calls,
+		slots,
+		alarms,
+		nextCall: async () => {
+			await until('a proof is requested', () => calls.length > 0);
+			return calls.shift();
+		},
+		/** Advances the clock until the condition holds. */
+		runUntil: (what: string, holds: () => boolean) =>
+			until(what, () => {
+				clock.advance(limits.compatPollMs);
+				return holds();
+			}),
+	};
+}

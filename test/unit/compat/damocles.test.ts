@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { Readable } from 'node:stream';
+import { test } from 'node:test';
+import { serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
+import { DamoclesWorker } from '../../../src/compat/damocles/worker.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { extProverTask, fakeDamoclesManager } from '../../fakes/damocles-manager.ts';
+import { compatPorts } from '../../support/compat-ports.ts';
+import { MINER, sectorsOf } from '../../support/lotus-recordings.ts';
+
+const batch = (...numbers) => ({
+	miner: MINER,
+	proofType: 10,
+	randomness: '11'.repeat(32),
+	sectors: sectorsOf(...numbers),
+});
+
+async function setUp(t, slots = 2) {
+	const manager = await fakeDamoclesManager();
+	const ports = compatPorts();
+	ports.slots.window = slots;
+	const worker = new DamoclesWorker(ports, manager.target, 'a');
+	t.after(() => worker.close().then(manager.close));
+	const finished = (job) => ports.runUntil('the job is finished', () => job.state === 'finished');
+	const requested = (count) => ports.runUntil('the proofs are requested', () => ports.calls.length === count);
+	return { manager, ports, finished, requested };
+}
+
+test('a job is deduplicated, sorted, proven in parallel and returned as one proof', async (t) => {
+	const { manager, ports, finished, requested } = await setUp(t);
+	const job = manager.add(batch(7, 7, 10, 2, 3, 1));
+	const next = manager.add(batch(4));
+	await requested(3);
+	assert.deepEqual(
+		ports.calls.map(({ request }) => request.sectors),
+		[sectorsOf(1, 2), sectorsOf(3, 7), sectorsOf(10)],
+	);
+	await ports.runUntil('heartbeats arrive', () => job.heartbeats > 1);
+	assert.equal(next.state, 'ready', 'a full mesh leaves jobs to other workers');
+	for (const index of [2, 0, 1]) ports.calls[index].resolve({ proof: Uint8Array.of(index), skipped: [] });
+	await finished(job);
+	assert.deepEqual([job.output, job.error], [{ proofs: ['AAEC'], faults: [] }, '']);
+});
+
+test('faults are reported without an error, and survive an outage of the manager', async (t) => {
+	const { manager, ports, finished, requested } = await setUp(t);
+	const job = manager.add(batch(1, 2, 3));
+	await requested(2);
+	const finish = t.mock.method(manager.methods, 'WdPoStFinishJob');
+	finish.mock.mockImplementationOnce(() => assert.fail('the database is closed'));
+	ports.calls[0].resolve({ proof: Uint8Array.of(1), skipped: [] });
+	ports.calls[1].resolve({ proof: null, skipped: [3] });
+	await finished(job);
+	assert.deepEqual([job.output, job.error, finish.mock.callCount()], [{ proofs: [], faults: [3] }, '', 2]);
+});
+
+test('removing a job cancels its proof and no other', async (t) => {
+	const { manager, ports, requested } = await setUp(t);
+	const [removed, kept] = [manager.add(batch(1)), manager.add(batch(2))];
+	await requested(2);
+	manager.jobs.delete(removed.Id);
+	await ports.runUntil('the proof is cancelled', () => ports.calls[0].signal.aborted && kept.heartbeats > 2);
+	assert.equal(ports.calls[1].signal.aborted, false);
+});
+
+test('the worker takes no job without a prover or for another miner, and fails a malformed one', async (t) => {
+	const { manager, ports, finished } = await setUp(t, 0);
+	const [foreign, malformed] = [manager.add({ ...batch(1), miner: 5 }), manager.add({ ...batch(1), randomness: '11' })];
+	await ports.runUntil('the alarm is raised', () => ports.alarms.size === 1);
+	assert.equal(malformed.state, 'ready');
+	ports.slots.window = 1;
+	await finished(malformed);
+	assert.match(malformed.error, /Seed/);
+	assert.deepEqual([malformed.output, foreign.state], [null, 'ready']);
+});
+
+test('the ext-prover answers bad lines with errors and carries on', async () => {
+	const task = extProverTask(batch(1));
+	const requests = [
+		{ id: 1, task, padding: 'x'.repeat(limits.compatMessageBytes) },
+		{ id: 2, task: { ...task, proof_type: 'StackedDrgWindow2KiBV1' } },
+		{ id: 3, task },
+	];
+	const text = Buffer.from(`garbage\n\n${requests.map((request) => JSON.stringify(request)).join('\r\n')}`);
+	const lines = [];
+	await serveExtProver({
+		stage: 'window_post',
+		input: Readable.from([text.subarray(0, 20), text.subarray(20, -20), text.subarray(-20)]),
+		write: (line) => lines.push(line),
+		prove: async (asked) => {
+			assert.deepEqual(asked, batch(1));
+			return { proof: Buffer.of(1, 2), skipped: [] };
+		},
+	});
+	assert.equal(lines.shift(), 'window_post processor ready');
+	assert.equal(lines.pop(), '{"id":3,"err_msg":null,"output":{"proofs":[[1,2]],"faults":[]}}');
+	assert.deepEqual(
+		lines.map((line) => JSON.parse(line)).map(({ id, err_msg, output }) => [id, err_msg.split(':')[0], output]),
+		[0, 1, 2].map((id) => [id, 'request-invalid', null]),
+	);
+});

@@ -1,0 +1,207 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
+import { PosterError } from '../../../src/domain/errors.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { post } from '../../fakes/json-server.ts';
+import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../fakes/lotus-miner.ts';
+import { compatPorts } from '../../support/compat-ports.ts';
+import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
+import { until } from '../../support/until.ts';
+
+const WINDOW = recordedCall('window-post', 'GenerateWindowPoSt');
+const WINNING = recordedCall('winning-post', 'GenerateWinningPoSt');
+const PROVEN = { proof: Buffer.from(WINDOW.response.json.result.PoStProofs.ProofBytes, 'base64'), skipped: [] };
+const BLOCK_PROOF = Buffer.from(WINNING.response.json.result[0].ProofBytes, 'base64');
+
+async function setUp(t, changes = (_miner) => ({})) {
+	const miner = await fakeLotusMiner();
+	const ports = compatPorts();
+	const options = {
+		miners: [miner.target],
+		kinds: ['window', 'winning'],
+		listen: '127.0.0.1:0',
+		name: 'a',
+		check: async () => ({ ok: true }),
+		...changes(miner),
+	};
+	const listener = await startLotusWorker(ports, options);
+	t.after(() => listener.close().then(miner.close));
+	const tick = async (ms = limits.compatPollMs) => {
+		ports.clock.advance(ms);
+		await until('both registrations are idle', () => ports.clock.timers === 2);
+	};
+	await tick(0);
+	const prove = (signal?) =>
+		callWorker(miner.worker('window').url, 'GenerateWindowPoSt', WINDOW.request.json.params, signal);
+	const send = async ({ to, request }) => {
+		const response = await post(miner.worker(to.split('-')[0]).url, CALLBACK_TOKEN, request.json);
+		return { status: response.status, json: await response.json() };
+	};
+	const replay = async (exchange) =>
+		assert.deepEqual(await send(exchange), { status: exchange.response.status, json: exchange.response.json });
+	return { miner, ports, options, listener, tick, prove, send, replay };
+}
+
+test("recorded calls get the responses of Lotus's own worker", async (t) => {
+	const { send, replay } = await setUp(t);
+	const types = (object) => Object.entries(object).map(([key, value]) => [key, typeof value]);
+	const calls = ['connect-window-worker', 'connect-winning-worker', 'idle', 'worker-calls']
+		.flatMap(recording)
+		.filter(({ to }) => to !== 'miner');
+	assert.equal(calls.length, 17);
+	for (const call of calls) {
+		const { result } = (await send(call)).json;
+		const recorded = call.response.json.result;
+		if (call.request.json.method.endsWith('Session')) assert.match(result, /^\w{8}-\w{4}-4\w{3}-\w{4}-\w{12}$/);
+		else if (call.request.json.method.endsWith('Info')) {
+			assert.deepEqual([result, result.Resources].map(types), [recorded, recorded.Resources].map(types));
+			const task = `post/v0/${call.to.split('-')[0]}proof`;
+			for (const [sealProof, needs] of Object.entries(recorded.Resources.Resources[task])) {
+				assert.deepEqual(types(result.Resources.Resources[task][sealProof]), types(needs));
+			}
+		} else await replay(call);
+	}
+});
+
+test('recorded proofs and skips are encoded as Lotus encodes them', async (t) => {
+	const { ports, replay } = await setUp(t);
+	const missing = recordedCall('window-post-missing-sector', 'GenerateWindowPoSt');
+	for (const [exchange, result] of [
+		[WINDOW, PROVEN],
+		[WINNING, BLOCK_PROOF],
+		[missing, { proof: null, skipped: [999] }],
+	]) {
+		const replayed = replay(exchange);
+		const call = await ports.nextCall();
+		if (exchange !== missing) assert.deepEqual(call.request, { source: 'lotus', ...statementOf(exchange) });
+		call.resolve(result);
+		await replayed;
+	}
+});
+
+test('a sector that only lotus-miner can read is proven, not skipped', async (t) => {
+	const { ports, replay } = await setUp(t);
+	for (const [exchange, fail, result, count] of [
+		[WINDOW, (call) => call.resolve({ proof: null, skipped: [3] }), PROVEN, 2],
+		[WINDOW, (call) => call.reject(new PosterError('request-no-storage', '')), PROVEN, 2],
+		[WINNING, (call) => call.reject(new PosterError('winning-no-holder', '')), BLOCK_PROOF, 1],
+	]) {
+		const replayed = replay(exchange);
+		fail(await ports.nextCall());
+		const call = await ports.nextCall();
+		assert.equal(call.request.vanilla.length, count);
+		call.resolve(result);
+		await replayed;
+	}
+});
+
+test('Lotus sees one core per slot, and a replaced session finishes its proofs', async (t) => {
+	const { miner, ports, tick, prove } = await setUp(t);
+	const capacity = () => {
+		const { CPUs, Resources } = miner.worker('window').info.Resources;
+		return CPUs / Resources['post/v0/windowproof'][8].MaxParallelism;
+	};
+	const old = miner.worker('window');
+	assert.equal(capacity(), 2);
+	const proving = prove();
+	const call = await ports.nextCall();
+	ports.slots.window = 5;
+	await tick();
+	await miner.heartbeat();
+	assert.deepEqual([capacity(), old.enabled, miner.workers.size], [5, false, 3]);
+	call.resolve(PROVEN);
+	await proving;
+	await miner.heartbeat();
+	assert.equal(miner.workers.size, 2);
+	ports.slots.window = 4;
+	await tick();
+	assert.equal(capacity(), 5);
+	await tick(limits.lotusShrinkMs);
+	assert.equal(capacity(), 4);
+});
+
+test('without a prover the worker fails its calls, then disconnects, and returns with the prover', async (t) => {
+	const { miner, ports, tick, prove } = await setUp(t);
+	await tick(limits.compatStartMs);
+	await miner.heartbeat();
+	const failed = assert.rejects(prove(), /no WindowPoSt prover/);
+	const { signal } = await ports.nextCall();
+	ports.slots.window = 0;
+	await tick();
+	assert.equal(signal.aborted, false);
+	await tick(limits.lotusNoProverMs);
+	await failed;
+	await miner.heartbeat();
+	await assert.rejects(prove(), /no WindowPoSt prover/, "Lotus's queue drains before the worker leaves");
+	await tick();
+	await miner.heartbeat();
+	assert.deepEqual([miner.worker('window'), miner.workers.size, ports.alarms.size], [undefined, 1, 1]);
+	ports.slots.window = 1;
+	await tick();
+	assert.deepEqual([miner.workers.size, ports.alarms.size], [2, 0]);
+});
+
+test('the worker registers again after either side restarts, or when the miner stops checking it', async (t) => {
+	const { miner, ports, options, listener, tick } = await setUp(t);
+	miner.restart();
+	await tick();
+	assert.equal(miner.workers.size, 2);
+	miner.workers.clear();
+	await tick(limits.lotusSilenceMs);
+	assert.equal(miner.workers.size, 2);
+	await listener.close();
+	await miner.heartbeat();
+	const again = await startLotusWorker(ports, { ...options, kinds: ['window'], listen: `127.0.0.1:${listener.port}` });
+	t.after(() => again.close());
+	await until('it has registered', () => miner.workers.size === 3);
+	await miner.heartbeat();
+	assert.equal(miner.workers.size, 1);
+});
+
+test('a caller that disconnects cancels its proof', async (t) => {
+	const { ports, prove } = await setUp(t);
+	const leaving = new AbortController();
+	const left = assert.rejects(prove(leaving.signal));
+	const { signal } = await ports.nextCall();
+	leaving.abort();
+	await Promise.all([left, until('the proof is cancelled', () => signal.aborted)]);
+});
+
+test('bad callers and bad requests get JSON-RPC errors and start no proof', async (t) => {
+	const { miner, ports } = await setUp(t);
+	const { url } = miner.worker('window');
+	const { json } = WINDOW.request;
+	const changed = (index, value) => ({ ...json, params: json.params.with(index, value) });
+	for (const token of [undefined, 'wrong']) assert.equal((await post(url, token, json)).status, 401);
+	for (const [body, message, token = CALLBACK_TOKEN] of [
+		[json, /missing permission to invoke 'GenerateWindowPoSt'/, READ_TOKEN],
+		['{', /Parse error/],
+		['[]', /Invalid request/],
+		[' '.repeat(limits.compatMessageBytes + 1), /bigger than maximum/],
+		[{ ...json, method: 'Filecoin.constructor' }, /not found/],
+		[{ ...json, params: [] }, /request-invalid/],
+		[changed(1, 9), /not registered for f09/],
+		[changed(2, []), /request-invalid/],
+		[changed(2, [{ SectorNumber: 1, SealedCID: { '/': 'x' } }]), /not a CID/],
+		[changed(4, 'AAAA'), /32 bytes/],
+	]) {
+		assert.match((await (await post(url, token, body)).json()).error.message, message);
+	}
+	assert.deepEqual(ports.calls, []);
+	assert.doesNotMatch(JSON.stringify(ports.log.entries), /eyJ/);
+});
+
+test('each setup mistake raises an alarm that names its fix', async (t) => {
+	for (const [mistake, advice] of [
+		[(miner) => ({ miners: [{ ...miner.target, token: 'wrong' }] }), /--perm admin/],
+		[(miner) => void Object.assign(miner.methods, { ActorAddress: undefined }), /not the full node's/],
+		[(miner) => void Object.assign(miner.methods, { ActorAddress: () => 't07' }), /roster/],
+		[(miner) => ({ announce: new URL(miner.target.href).host }), /lotus_worker.announce/],
+		[(miner) => miner.close(), /is running/],
+	]) {
+		const { miner, ports } = await setUp(t, mistake);
+		assert.equal(miner.workers.size, 0);
+		assert.match([...ports.alarms.values()][0].advice, advice);
+	}
+});
