@@ -6,7 +6,7 @@
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
-import { clearAlarm, emit, isEpochReached, logDecision } from '../runtime/index.ts';
+import { clearAlarm, emit, isEpochReached, logDecision, type Runtime } from '../runtime/index.ts';
 import { applyGasReserve, projectedBaseFee } from './fees.ts';
 import { currentMessages, markDead, messagesFrom } from './messages.ts';
 import { noteRejection } from './mpool.ts';
@@ -53,7 +53,9 @@ function whyNotDeclare(state: SubmissionContext, recovery: Recovery, view: Chain
 	const onTurn = submittersOnTurn(state, recovery, stepsSince(progress.readyEpoch, epoch, close));
 	if (!onTurn.includes(state.config.self)) return 'better-ranked';
 	const sender = senderAt(state, view.sender.address);
-	return sender.busy !== null || isProofDue(state, sender) || isProofUrgent(state, sender) ? 'proofs-first' : null;
+	return sender.busy !== null || isMessageDue(state, view, sender) || isProofUrgent(state, view)
+		? 'proofs-first'
+		: null;
 }
 
 /** An executed message counts until its receipt is known, but a failing search must not block the next one. */
@@ -67,23 +69,13 @@ function isRecoveryPending(state: Uses<'messages'>, { sender, epoch }: ChainView
 	);
 }
 
-function viewsOf(state: Uses<'chain'>, { address }: Sender): readonly ChainView[] {
-	return state.chain.views.values().filter(({ sender }) => sender.address === address);
-}
-
-function isProofDue(state: SubmissionContext, sender: Sender): boolean {
-	return viewsOf(state, sender).some((view) => isMessageDue(state, view, sender));
-}
-
 /** Near its close, a proof has no time to lose a race for a nonce. Its signer may not see recoveries (release 0.1). */
-function isProofUrgent(state: Uses<'chain'>, sender: Sender): boolean {
-	return viewsOf(state, sender).some(({ challenges }) =>
-		challenges.some(
-			({ challenge, due, posted }) =>
-				posted !== null &&
-				isEpochReached(state, challenge.close - limits.doubtfulEpochs) &&
-				due.some(({ partition }) => !posted.has(partition)),
-		),
+function isProofUrgent(state: Runtime, { challenges }: ChainView): boolean {
+	return challenges.some(
+		({ challenge, due, posted }) =>
+			posted !== null &&
+			isEpochReached(state, challenge.close - limits.doubtfulEpochs) &&
+			due.some(({ partition }) => !posted.has(partition)),
 	);
 }
 
@@ -135,7 +127,7 @@ export function yieldToProofs(state: SubmissionContext, view: ChainView, sender:
 		const isStuck = isUnderpriced || (nonce === view.sender.nonce && view.epoch >= seenEpoch + limits.fallbackEpochs);
 		// For a proof that is already signed, raising the recovery's fee is cheaper than signing the proof again.
 		const blocks = cappedEpoch !== null && pending.some((other) => other.nonce > nonce);
-		if (!isStuck || !(blocks || isProofDue(state, sender))) continue;
+		if (!isStuck || !(blocks || isMessageDue(state, view, sender))) continue;
 		markDead(state, message, 'yielded');
 		logDecision(state, 'displaced', 'yielded', { work: submission.work, facts: { nonce } });
 	}

@@ -7,7 +7,6 @@ import { attoFil } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
-import { senderOf } from '../membership/index.ts';
 import { projectedBaseFee } from './fees.ts';
 import { currentMessages, liveMessageOf } from './messages.ts';
 import type { Message, Target, Uses } from './state.ts';
@@ -53,12 +52,12 @@ export function fitToBalance(
 	return { limit: gas.limit, feeCap: attoFil(feeCap), premium: attoFil(min(gas.premium, feeCap)) };
 }
 
-/** The sender's other due partitions that have no message in an mpool yet. */
+/** The miner's other due partitions that have no message in an mpool yet. */
 function countUnfunded(state: Uses<'roster' | 'partitions' | 'messages'>, view: ChainView, target: Target): number {
 	return state.partitions.values().filter((partition) => {
 		const { item, posted, localView } = partition;
 		if (item.kind !== 'post' || item.close <= view.epoch || posted || localView !== 'agrees') return false;
-		if (partition === target || senderOf(state, item.miner) !== view.sender.address) return false;
+		if (partition === target || item.miner !== view.miner) return false;
 		return liveMessageOf(state, partition)?.seenInMpool !== true;
 	}).length;
 }

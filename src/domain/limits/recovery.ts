@@ -17,6 +17,8 @@ export const recoveryLimits = {
 	/** `recover` commands that a submitter remembers, and how long it works on one that is no longer polled. */
 	recoverCommands: 16,
 	recoverIdleMs: 60_000,
+	/** Sectors that one `recover` may name, so that the request fits `controlBodyBytes`. */
+	recoverSectors: 1_500,
 	/** Failed sector copies that `recover` lists. */
 	recoverProblems: 100,
 	/** Assumed gas limit and premium (attoFIL) of a proof that has no estimate yet: 19 M measured on Lotus, plus 25%. */
