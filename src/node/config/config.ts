@@ -99,10 +99,7 @@ function adapterProblems({ storage, remoteVanilla, lotusWorker, winning }: Confi
 	if (storage !== undefined && !isLocal && !storage.proxy?.length) {
 		problems.push('storage.paths: is required unless lotus_storage, damocles_config or proxy is set');
 	}
-	// A custom worker may ignore explicit challenges, and would then prove the wrong leaves.
-	if (remoteVanilla !== undefined && (!isLocal || storage?.worker !== undefined)) {
-		problems.push('[remote_vanilla] needs local storage paths, and does not work with storage.worker');
-	}
+	if (remoteVanilla !== undefined && !isLocal) problems.push('[remote_vanilla] needs local storage paths');
 	if (lotusWorker?.winning === true && winning === undefined) problems.push('lotus_worker.winning needs [winning]');
 	if (lotusWorker?.window === false && !(lotusWorker.winning ?? winning)) {
 		problems.push('lotus_worker: window and winning are both off');

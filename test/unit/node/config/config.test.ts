@@ -45,7 +45,7 @@ const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
 	],
 	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
 	['[chain]\nurl = "lotus"', 'config-invalid', /chain\.url: expected a URL/],
-	['[storage]\npaths = []', 'config-invalid', /storage\.paths: length must be at least 1/],
+	['[storage]\npaths = []', 'config-invalid', /storage\.paths: is required/],
 	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
 	[
 		'[submitter]\nminers = [{ miner = "f1abc", wallet = "node" }]',
