@@ -14,6 +14,7 @@ import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
 import { recoveryLimits } from './limits/recovery.ts';
 import { requestLimits } from './limits/requests.ts';
+import { setupLimits } from './limits/setup.ts';
 
 export const limits = {
 	...protocolLimits,
@@ -22,6 +23,7 @@ export const limits = {
 	...networkLimits,
 	...provingLimits,
 	...requestLimits,
+	...setupLimits,
 	...fullNodeLimits,
 	...nodeLimits,
 	...operationLimits,

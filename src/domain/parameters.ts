@@ -73,7 +73,11 @@ export const WINNING_TYPES: Readonly<Record<string, PoStProofType>> = Object.fro
 
 /** The display name of a circuit, such as `window 32GiB`. */
 export function circuitName(type: PoStProofType): string {
-	return `${proofShape(type).kind} ${SECTOR_SIZES[type % 5]}`;
+	return `${proofShape(type).kind} ${sectorSizeOf(type)}`;
+}
+
+export function sectorSizeOf(type: PoStProofType): SectorSizeName {
+	return SECTOR_SIZES[type % SECTOR_SIZES.length] as SectorSizeName;
 }
 
 function filesOf([type, shape, circuit, keyBytes, keyDigest, keyCid, bytes, digest, cid]: Row): ParameterFile[] {

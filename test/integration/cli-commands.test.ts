@@ -85,7 +85,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[() => ['compute'], 2, /--deadline/],
 	[(home) => ['compute', '--home', home, '--deadline', '-1'], 2, /integer from 0/],
 	[(home) => ['compute', '--home', home, '--deadline', '1', '--miner', 'f1abc'], 2, /Expected a miner address/],
-	[() => ['init', '--home', newHome()], 2, /one --sender per miner/],
+	[() => ['init', '--home', newHome()], 2, /init found no miner/],
 	[() => ['init', '--home', newHome(), '--miner', 'f01000', '--sender', 'f01000'], 2, /Expected an f1 or f3 address/],
 	[() => ['init', '--home', newHome(), '--join', join(root, 'none')], 3, /does not exist/],
 	[(home) => ['init', '--home', home, '--miner', 'f01000', '--sender', SENDER], 3, /already contains identity\.key/],
@@ -133,7 +133,11 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 		3,
 		/not an Ed25519 peer id/,
 	],
-	[(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'provr'], 2, /Expected one of chain,/],
+	[
+		(home) => ['roster', 'add', '--home', home, '--id', 'x', '--name', 'n', '--roles', 'provr'],
+		2,
+		/Expected one of chain,/,
+	],
 	[(home) => ['roster', 'set', 'op', '--home', home], 2, /no option to change was given\n.*roster set op --slots/],
 	[(home) => ['roster', 'set', 'nobody', '--home', home, '--slots', '2'], 3, /no peer nobody\n.*op/],
 	[(home) => ['roster', 'set', 'op', '--home', home, '--slots', '65'], 2, /integer from 0 to 64/],
@@ -187,7 +191,7 @@ test('with --json a wrong command line is one JSON object too, and nothing else'
 		[['compute', '--deadline', 'x', '--json'], /'x' is invalid.*integer/, /--help/],
 		[['frobnicate', '--json'], /unknown command 'frobnicate'/, /--help/],
 		[['roster', 'add', '--json'], /'--id <peer id>' not specified/, /--help/],
-		[['init', '--home', newHome(), '--json'], /one --sender per miner/, /Example/],
+		[['init', '--home', newHome(), '--json'], /init found no miner/, /Example/],
 	];
 	for (const [args, message, advice] of wrong) {
 		const { code, stdout, stderr } = await cli(...args);

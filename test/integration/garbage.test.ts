@@ -49,6 +49,8 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/vanilla/1': 'cbor',
 	'/poster/params/1': 'cbor',
 	'/poster/winning/1': 'cbor',
+	// It resets a member's stream unread.
+	'/poster/join/1': 'told',
 	'/poster/peers/1': 'plain',
 	'/poster/instance/1': 'plain',
 	'/poster/kad/1.0.0': 'prefixed',

@@ -10,6 +10,7 @@ import { AddressBook, type AddressFile } from './connections/address-book.ts';
 import { parseAddress } from './connections/addresses.ts';
 import { CloneWatch } from './connections/clone-watch.ts';
 import { Dialer } from './connections/dialer.ts';
+import { type GuestHandler, Guests } from './connections/guests.ts';
 import { Membership } from './connections/membership.ts';
 import { PeerExchange } from './connections/peer-exchange.ts';
 import { DhtDirectory } from './dht/directory.ts';
@@ -45,6 +46,8 @@ export interface Libp2pMeshParts {
 	readonly mesh: Mesh;
 	readonly streams: Streams;
 	readonly directory: Directory;
+	/** Without a handler, only members can connect. */
+	serveGuests(handler: GuestHandler): Promise<void>;
 	/** Same as `mesh.stop()`. */
 	stop(): Promise<void>;
 }
@@ -63,6 +66,7 @@ export async function createLibp2pMesh(
 	const { clock, metrics } = components;
 	const log = components.log.child({ part: 'libp2p' });
 	const membership = new Membership(clock, metrics);
+	const guests = new Guests(membership, clock, metrics);
 	const key = readPrivateKey(options.privateKey);
 	const clones = new CloneWatch(key, clock, options.onCloned);
 	const quotas = new PeerQuotas(clock, membership);
@@ -72,7 +76,7 @@ export async function createLibp2pMesh(
 	const topics = topicNames(options.network);
 	const records = new ProviderRecords(clock, metrics);
 	const node = await createNode(
-		{ key, log, metrics, clock, membership, violations, clones, hosts, yamux },
+		{ key, log, metrics, clock, membership, guests, violations, clones, hosts, yamux },
 		options,
 		topics,
 		records,
@@ -103,6 +107,7 @@ export async function createLibp2pMesh(
 			pubsub,
 			identify,
 			membership,
+			guests,
 			violations,
 			yamux,
 			dialer,
@@ -116,5 +121,5 @@ export async function createLibp2pMesh(
 		topics,
 	);
 	const streams = new Libp2pStreams({ node, membership, server, clock, metrics });
-	return { mesh, streams, directory, stop: () => mesh.stop() };
+	return { mesh, streams, directory, serveGuests: (handler) => guests.serve(node, handler), stop: () => mesh.stop() };
 }

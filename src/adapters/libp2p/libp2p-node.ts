@@ -20,6 +20,7 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { CloneWatch } from './connections/clone-watch.ts';
 import { watchUpgrades } from './connections/connection-guard.ts';
+import type { Guests } from './connections/guests.ts';
 import type { Membership } from './connections/membership.ts';
 import { boundPeerStore } from './connections/peer-store-guard.ts';
 import type { ProviderRecords } from './dht/provider-records.ts';
@@ -59,6 +60,7 @@ export interface NodeComponents {
 	readonly log: Log;
 	readonly metrics: Metrics;
 	readonly membership: Membership;
+	readonly guests: Guests;
 	readonly violations: Violations;
 	readonly clones: CloneWatch;
 	readonly hosts: HandshakeLimiter;
@@ -79,7 +81,7 @@ export async function createNode(
 	topics: TopicNames,
 	records: ProviderRecords,
 ): Promise<Libp2p<PosterServices>> {
-	const { key, log, metrics, clock, membership, violations, clones, hosts, yamux } = components;
+	const { key, log, metrics, clock, membership, guests, violations, clones, hosts, yamux } = components;
 	const garbage: StreamWatch['garbage'] = ({ remotePeer }, protocol, reason) =>
 		violations.garbage(nodeId(remotePeer.toString()), protocol, reason);
 	const spending =
@@ -105,7 +107,7 @@ export async function createNode(
 		// The mesh key is the Noise prologue. pnet 3.0.27 leaks shared memory per connection and costs 60 % of throughput.
 		connectionEncrypters: [noise({ prologueBytes: readMeshKey(options.meshKey) })],
 		streamMuxers: [yamux.muxer],
-		connectionGater: membership.gater(),
+		connectionGater: guests.gater(),
 		// By default an address expires an hour after it was first seen, even on a live connection. The DHT and peer
 		// exchange then omit the peer. `boundPeerStore` limits the store's size instead.
 		peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
@@ -126,7 +128,8 @@ export async function createNode(
 			pingTimeout: { minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
 		},
 		services: {
-			watch: ({ upgrader, peerStore, peerId }) => {
+			watch: ({ upgrader, peerStore, peerId, registrar }) => {
+				guests.confine(registrar);
 				watchUpgrades(upgrader, { metrics, clones, hosts });
 				boundPeerStore(peerStore, peerId, membership);
 				return {};

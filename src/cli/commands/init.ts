@@ -1,95 +1,106 @@
 /** `init` creates the home of a mesh's first node, or of an invited node. */
 import { randomBytes } from 'node:crypto';
-import { hostname } from 'node:os';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { minerAddress } from '../../codec/address.ts';
-import type { ActorId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
-import { ROLES, type Roster } from '../../domain/roster.ts';
-import { commentedConfig } from '../../node/config/template.ts';
-import { readSmallFile, writeFileAtomic } from '../../node/home/files.ts';
-import { createHome, defaultHome, type Home } from '../../node/home/home.ts';
-import { readInvite } from '../../node/membership/invite.ts';
+import { hasSender, ROLES, type Role, type Roster, type RosterMiner, withoutSender } from '../../domain/roster.ts';
+import { type Config, checkNetwork, configuredRoles } from '../../node/config/config.ts';
+import { draftConfig } from '../../node/discovery/draft.ts';
+import { type Survey, surveyChain, surveyMachine, surveyMiner } from '../../node/discovery/survey.ts';
+import { createHome, homePaths, requireNewHome } from '../../node/home/home.ts';
+import { MAX_SLOTS } from '../../node/join/messages.ts';
 import { saveRoster, signRoster } from '../../node/membership/roster-file.ts';
+import { missingParameters } from '../../node/params/required.ts';
 import { usageError } from '../exit.ts';
+import { homeFlag } from '../home-flag.ts';
+import { hasOwnConfig, hostName, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { printJson, printText } from '../output.ts';
+import { renderChoices } from '../render/choices.ts';
 
-export interface InitOptions {
-	readonly home: string;
-	readonly name?: string;
+export interface InitOptions extends NewHomeOptions {
 	readonly site: string;
-	readonly network: string;
-	readonly miner?: readonly ActorId[];
-	readonly sender?: readonly string[];
 	readonly join?: string;
 	readonly json?: boolean;
 }
 
 const MESH_KEY_BYTES = 32;
-const FIRST_SLOTS = 64;
 
 export async function init(options: InitOptions): Promise<void> {
-	return options.join === undefined ? createMesh(options) : join(options, options.join);
+	await requireNewHome(options.home);
+	if (options.join === undefined) return createMesh(options);
+	const { joinMesh } = await import('./join.ts');
+	const { text, ...report } = await joinMesh(options, options.join, new AbortController().signal);
+	if (options.json) printJson(report);
+	else printText(`${text}\nNext, on this machine: poster-node start${homeFlag(report.home)}`);
 }
 
 async function createMesh(options: InitOptions): Promise<void> {
-	const miners = minersOf(options);
-	const identity = Ed25519Identity.generate();
-	const operator = Ed25519Identity.generate();
-	const name = options.name ?? hostName();
-	const self = { id: identity.id, name, site: options.site, weight: 1, slots: FIRST_SLOTS, roles: ROLES, miners: [] };
-	const roster: Roster = { network: options.network, version: 1, miners, peers: [self] };
+	const { root, config: file, operatorKey } = homePaths(options.home);
+	const survey = await surveyMachine(options, process.env, file);
+	await surveyMiner(survey);
+	await surveyChain(survey);
+	const miners = minersOf(survey);
+	const network = survey.findings.get('network') ?? 'mainnet';
+	const draft = await draftConfig(survey, { file, roles: options.roles, miners });
+	checkNetwork(draft.config, network);
+	const config = hasOwnConfig(file) ? undefined : draft.config;
+	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+	const { name = hostName(), site } = options;
+	const roles = grantedRoles(options, config);
+	const self = { id: identity.id, name, site, weight: 1, slots: MAX_SLOTS, roles, miners: [] };
+	const roster: Roster = { network, version: 1, miners: miners.toSorted((a, b) => a.miner - b.miner), peers: [self] };
 	// Sign before writing, so that an invalid roster leaves no partial home behind.
 	const signed = signRoster(roster, operator);
-	const home = await createHome(options.home, {
-		identity,
-		meshKey: randomBytes(MESH_KEY_BYTES),
-		operator: { key: operator },
-	});
-	await saveRoster(home, signed);
-	await writeConfig(home);
-	const { root, config } = home.paths;
-	if (options.json) return printJson({ home: root, id: identity.id, operator: operator.id, name, rosterVersion: 1 });
-	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${options.network}.`);
-	printText(`Next: configure this machine's roles in ${config}, then run: poster-node start${homeFlag(root)}`);
-	printText(`Back up ${home.paths.operatorKey} and keep it secret. It controls who belongs to the mesh.`);
-}
-
-async function join(options: InitOptions, file: string): Promise<void> {
-	const invite = await readInvite(file);
-	const identity = Ed25519Identity.generate();
-	const keys = { identity, meshKey: invite.meshKey, operator: { id: invite.operator } };
-	const home = await createHome(options.home, keys);
-	await saveRoster(home, invite.roster);
-	await writeFileAtomic(home.paths.addresses, `${invite.addresses.join('\n')}\n`, 0o644);
-	await writeConfig(home);
-	const name = options.name ?? hostName();
-	const command = `poster-node roster add --id ${identity.id} --name ${name} --site ${options.site} --roles prover --slots 1`;
-	const { root } = home.paths;
-	if (options.json) return printJson({ home: root, id: identity.id, operator: invite.operator, rosterAdd: command });
-	printText(`Initialized ${root} for a node that joins the mesh on ${invite.roster.roster.network}.`);
-	printText(`Its peer id is ${identity.id}.`);
-	printText(`\nRun this on the operator's machine, with the roles that you configure here:\n\n  ${command}\n`);
-	printText(`Then run here: poster-node start${homeFlag(root)}\nThe node starts working once the roster lists it.`);
-}
-
-/** The --home flag, or nothing for the default home. */
-function homeFlag(root: string): string {
-	return root === defaultHome() ? '' : ` --home ${root}`;
-}
-
-/** Keeps an existing config. */
-async function writeConfig(home: Home): Promise<void> {
-	const { config } = home.paths;
-	if ((await readSmallFile(config, limits.configFileBytes)) === undefined) {
-		await writeFileAtomic(config, commentedConfig({}), 0o644);
+	const { chosen, notes } = await writeConfig(file, draft, roster, survey);
+	await saveRoster(
+		await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } }),
+		signed,
+	);
+	if (!miners.every(hasSender)) {
+		notes.push('The mesh sends no proofs for a miner without a sender. To add one later, see docs/setup.md.');
 	}
+	if (options.json) {
+		return printJson({
+			home: root,
+			id: identity.id,
+			operator: operator.id,
+			name,
+			rosterVersion: 1,
+			network,
+			roles,
+			chosen,
+			notes,
+		});
+	}
+	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
+	printText(renderChoices(chosen, notes));
+	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
+	printText(`Next: ${nextStep(config, root, file)}poster-node start${homeFlag(root)}`);
 }
 
-function minersOf({ miner = [], sender = [] }: InitOptions): Roster['miners'] {
-	if (miner.length === 0 || miner.length !== sender.length) {
+/** Peers count on what the roster grants. All roles are granted only if the operator still has to write the config. */
+function grantedRoles({ roles }: InitOptions, config: Config | undefined): readonly Role[] {
+	const own = roles ?? (config === undefined ? [] : configuredRoles(config));
+	return ROLES.filter((role) => own.length === 0 || own.includes(role));
+}
+
+function nextStep(config: Config | undefined, root: string, file: string): string {
+	if (config === undefined) return '';
+	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
+	const mustFetch = config.proofs.testParameters === undefined && missingParameters(config).length > 0;
+	return mustFetch ? `poster-node params fetch${homeFlag(root)} && ` : '';
+}
+
+function minersOf({ findings, flags: { sender = [], wallet } }: Survey): RosterMiner[] {
+	const miner = findings.get('miners') ?? [];
+	if (miner.length === 0) {
 		throw usageError(
-			`init needs at least one --miner and one --sender per miner (got ${miner.length} and ${sender.length})`,
+			['init found no miner', ...findings.notes].join('\n  '),
+			'Pass --miner, set MINER_API_INFO, or pass --from with a Lotus or Damocles config. Example: poster-node init --miner f01000',
+		);
+	}
+	if (miner.length !== sender.length && (sender.length > 0 || wallet !== undefined)) {
+		throw usageError(
+			`init needs one --sender per miner, but got ${sender.length} for ${miner.map(minerAddress).join(', ')}`,
 			'Example: poster-node init --miner f01000 --sender f3… (a control address that only this mesh uses)',
 		);
 	}
@@ -102,12 +113,5 @@ function minersOf({ miner = [], sender = [] }: InitOptions): Roster['miners'] {
 			'Each miner needs its own sender. Create another address and make it a control address of the other miner.',
 		);
 	}
-	const miners = miner.map((id, i) => ({ miner: id, sender: sender[i] as string }));
-	return miners.sort((a, b) => a.miner - b.miner);
-}
-
-/** The host name, reduced to a valid member name. */
-function hostName(): string {
-	const text = hostname().replace(/[^A-Za-z0-9._-]/g, '-');
-	return /^[A-Za-z0-9]/.test(text) ? text.slice(0, 63) : 'node';
+	return miner.map((id, i) => ({ miner: id, sender: sender[i] ?? withoutSender(id).sender }));
 }

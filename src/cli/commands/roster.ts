@@ -5,10 +5,10 @@
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, nodeId } from '../../domain/ids.ts';
-import type { Role, Roster } from '../../domain/roster.ts';
+import { type Role, type Roster, withoutSender } from '../../domain/roster.ts';
 import type { StatusReport } from '../../node/control/api.ts';
 import { type Home, openHome, readOperatorKey } from '../../node/home/home.ts';
-import { writeInvite } from '../../node/membership/invite.ts';
+import { openInvitations } from '../../node/join/invitations.ts';
 import {
 	type PeerChange,
 	requireSignerIsMember,
@@ -30,7 +30,7 @@ import {
 } from '../../node/membership/roster-file.ts';
 import { type ControlClient, findControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
-import { renderRoster } from '../render/roster.ts';
+import { renderRoster, senderText } from '../render/roster.ts';
 
 interface Common {
 	readonly home: string;
@@ -47,7 +47,7 @@ export interface RosterAddOptions extends Common {
 	readonly miners: readonly ActorId[];
 }
 
-interface Known {
+export interface Known {
 	readonly home: Home;
 	readonly newest: SignedRoster;
 	/** The running node, if there is one. */
@@ -55,9 +55,17 @@ interface Known {
 }
 
 export async function rosterShow(options: Common): Promise<void> {
-	const { newest } = await known(options.home);
-	if (options.json) printJson({ ...newest.roster, hash: newest.hash });
-	else printText(renderRoster(newest.roster));
+	const { home, newest } = await known(options.home);
+	const invitations = (await openInvitations(home, Date.now())).map(({ member: { name, roles }, expiresWallMs }) => ({
+		name,
+		roles,
+		expiresAt: new Date(expiresWallMs).toISOString(),
+	}));
+	const invited = invitations.map(
+		({ name, roles, expiresAt }) => `Invited: ${name} (${roles.join(', ')}) until ${expiresAt}`,
+	);
+	if (options.json) printJson({ ...newest.roster, hash: newest.hash, invitations });
+	else printText([renderRoster(newest.roster), ...invited].join('\n'));
 }
 
 export async function rosterAdd(options: RosterAddOptions): Promise<void> {
@@ -85,9 +93,9 @@ export async function rosterRemove(options: Common, idOrName: string): Promise<v
 	await change(options, (roster) => withoutPeer(roster, idOrName), `removed ${idOrName}`);
 }
 
-export async function rosterMinerAdd(options: Common & { readonly sender: string }, miner: ActorId): Promise<void> {
-	const { sender } = options;
-	const what = `added ${minerAddress(miner)}, which sends from ${sender}`;
+export async function rosterMinerAdd(options: Common & { readonly sender?: string }, miner: ActorId): Promise<void> {
+	const { sender = withoutSender(miner).sender } = options;
+	const what = `added ${minerAddress(miner)}, which ${senderText({ miner, sender })}`;
 	await change(options, (roster) => withMiner(roster, { miner, sender }), what);
 }
 
@@ -106,23 +114,6 @@ export async function rosterNetwork(options: Common, network: string): Promise<v
 		(roster) => withNetwork(roster, network),
 		`the network is now ${network}; every node exits and must be restarted`,
 	);
-}
-
-export async function rosterInvite(
-	options: Common & { readonly out: string; readonly address?: readonly string[] },
-): Promise<void> {
-	const { home, newest, node } = await known(options.home);
-	const own = node === undefined ? [] : (await node.get<StatusReport>('/status')).addresses;
-	const addresses = [...(options.address ?? []), ...own];
-	if (addresses.length === 0) {
-		throw new PosterError('usage', 'the invitation needs a bootstrap address', {
-			advice: 'Start the node first, or give --address /ip4/…/tcp/…/p2p/<peer id>.',
-		});
-	}
-	await writeInvite(options.out, home, newest, addresses);
-	if (options.json) return printJson({ file: options.out, rosterVersion: newest.roster.version, addresses });
-	printText(`Wrote ${options.out}. It contains the mesh key, so transfer it securely and delete it after use.`);
-	printText(`On the new machine: poster-node init --join ${options.out}`);
 }
 
 async function change(options: Common, evolve: (roster: Roster) => Roster, what: string): Promise<void> {
@@ -154,7 +145,7 @@ export async function propagationText(node: Pick<ControlClient, 'get'> | undefin
 	return 'Roster saved. No peer is connected; peers receive it when they connect, unless they have removed this node.';
 }
 
-async function known(root: string): Promise<Known> {
+export async function known(root: string): Promise<Known> {
 	const home = await openHome(root);
 	const file = await loadRoster(home);
 	const node = await findControl(root);

@@ -1,18 +1,31 @@
 /** `start` runs the node until shutdown. */
 import '../../node/runtime/young-generation.ts';
-import { isPosterError } from '../../domain/errors.ts';
+import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { checkNetwork, loadConfig } from '../../node/config/config.ts';
+import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
+import { safeText } from '../../domain/safe-text.ts';
+import { type Config, checkNetwork, configuredRoles, loadConfig } from '../../node/config/config.ts';
 import { parsePeerAddress } from '../../node/config/peer-address.ts';
+import { servedMiners } from '../../node/config/served-miners.ts';
 import type { StartOptions } from '../../node/config/start-options.ts';
+import { flagLayer, type MachineFlags } from '../../node/discovery/machine-flags.ts';
 import { readAddresses } from '../../node/home/address-file.ts';
-import { openHome } from '../../node/home/home.ts';
+import { type Home, homePaths, isHome, openHome } from '../../node/home/home.ts';
 import { loadRoster, ownEntry } from '../../node/membership/roster-file.ts';
+import { missingParameters } from '../../node/params/required.ts';
 import { programVersion } from '../../node/runtime/version.ts';
+import { verifies } from '../../node/workers/native-command.ts';
 import { untilShutdown } from '../end-signals.ts';
+import { homeFlag } from '../home-flag.ts';
+import { hostName } from '../new-home.ts';
 import { ignoreClosedStdout, printJson, printRemark, printText } from '../output.ts';
+import { openLine } from '../progress-line.ts';
+import { fileTitle } from '../render/transfer.ts';
+import { watchTransfer } from '../transfer-watch.ts';
 
-export interface StartCommandOptions {
+export interface StartCommandOptions extends MachineFlags {
+	readonly invite?: string;
 	readonly home: string;
 	readonly config?: string;
 	readonly bootstrap?: readonly string[];
@@ -25,7 +38,9 @@ export async function start(options: StartCommandOptions): Promise<void> {
 
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
 	ignoreClosedStdout();
+	await ensureHome(options, signal);
 	const prepared = await prepare(options, signal);
+	await fetchMissing(prepared);
 	const { startNode } = await import('../../node/compose/start-node.ts');
 	const node = await startNode(prepared);
 	const { id } = prepared.home.identity;
@@ -34,13 +49,81 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	await node.ended;
 }
 
+async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
+	const { invite, bootstrap: [address] = [] } = options;
+	const { root } = homePaths(options.home);
+	const exists = await isHome(root);
+	if (invite !== undefined) {
+		const { joinMesh, rejoinMesh } = await import('./join.ts');
+		return exists ? rejoinMesh(options, invite, signal) : printRemark((await joinMesh(options, invite, signal)).text);
+	}
+	if (exists || address === undefined) return;
+	throw new PosterError('home-missing', `${root} is not initialized, and a new machine needs an invitation to join`, {
+		advice: [
+			'1. On the machine where `poster-node init` created the mesh, run this with the roles that you want:',
+			`     poster-node roster invite --name ${hostName()} --roles ${options.storage === undefined ? 'prover' : 'storage'}`,
+			'2. Repeat your command here with the invitation that it prints:',
+			`     poster-node start${homeFlag(root)} --bootstrap ${address} --invite INVITATION`,
+		].join('\n  '),
+		meta: { home: root },
+	});
+}
+
+async function configOf(options: StartCommandOptions, { paths, identity }: Home, roster: Roster): Promise<Config> {
+	const overrides = { ...(await flagLayer(options, servedMiners(roster, identity.id), process.env)) };
+	// An invitation decides the roles, so that one command line suits a whole fleet.
+	const granted = (options.invite && roster.peers.find(({ id }) => id === identity.id)?.roles) || ROLES;
+	for (const role of ROLES) if (!granted.includes(role)) delete overrides[role];
+	const config = await loadConfig(options.config ?? paths.config, overrides);
+	const { chain } = config;
+	// A token in --full-node overrides the config's token file.
+	const hasToken = chain && options.fullNode && options.tokenFile === undefined && parseApiInfo(chain.url).token;
+	return hasToken ? { ...config, chain: { ...chain, tokenFile: undefined } } : config;
+}
+
+function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void {
+	const configured = configuredRoles(config);
+	const ungranted = configured.filter((role) => !roles.includes(role));
+	const ownSlots = config.prover?.slots.length ?? 0;
+	const fixes = [
+		...(ungranted.length > 0 ? [`--roles ${[...roles, ...ungranted].join()}`] : []),
+		...(ownSlots > slots ? [`--slots ${ownSlots}`] : []),
+	];
+	if (fixes.length > 0) {
+		printRemark(
+			`This node has roles or slots that its roster does not grant. On the operator's machine, run:\n  poster-node roster set ${name} ${fixes.join(' ')}`,
+		);
+	}
+	if (!verifies(config) && roles.some((role) => role !== 'bootstrap')) {
+		printRemark(
+			'This node has no role configured, so it only relays. Edit its config, or see the machine flags in `poster-node start --help`.',
+		);
+	}
+}
+
+async function fetchMissing(options: StartOptions): Promise<void> {
+	const { config } = options;
+	const missing = config.proofs.fetchOnStart && verifies(config) ? missingParameters(config) : [];
+	if (missing.length === 0) return;
+	const { fetchOnStart } = await import('../../node/compose/fetch-on-start.ts');
+	const line = openLine(process.stderr);
+	line.note(`Looking for ${missing.map(fileTitle).join(', ')}.`);
+	try {
+		for (const { file, source } of await fetchOnStart(options, missing, watchTransfer(line))) {
+			if (source !== null) line.note(`Fetched ${fileTitle(file)} from ${safeText(source)}.`);
+		}
+	} finally {
+		line.done();
+	}
+}
+
 async function prepare(options: StartCommandOptions, signal: AbortSignal): Promise<StartOptions> {
 	const home = await openHome(options.home);
-	const config = await loadConfig(options.config ?? home.paths.config);
 	const roster = await loadRoster(home);
+	const config = await configOf(options, home, roster.roster);
 	checkNetwork(config, roster.roster.network);
 	try {
-		ownEntry(roster.roster, home.identity.id);
+		remarkOnRoles(ownEntry(roster.roster, home.identity.id), config);
 	} catch (error) {
 		if (!isPosterError(error, 'not-in-roster')) throw error;
 		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.

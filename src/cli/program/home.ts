@@ -1,39 +1,118 @@
 /** Commands that initialize and start a node. */
 import { type Command, Option } from 'commander';
+import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.ts';
+import { badValue, parseList, unquote } from '../../domain/values.ts';
+import { parseWallet } from '../../node/config/fields.ts';
 import {
+	count,
+	durationMs,
+	flag,
 	homeOption,
 	jsonOption,
+	listenAddresses,
+	listFlag,
 	minerIds,
 	nameText,
 	networkText,
+	pathList,
 	pathText,
 	peerAddresses,
+	roleList,
+	sectorSizes,
 	senders,
 } from '../options.ts';
 
+const INIT_HELP = `
+Values without a flag come from --from, FULLNODE_API_INFO, MINER_API_INFO and the Lotus and Damocles repos.
+
+Examples:
+  poster-node init --sender f3…
+  poster-node init --from ~/.damocles-manager
+  poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
+
+const START_HELP = `
+When --invite creates the home, the machine flags are saved in its config. Otherwise they apply to this run.
+
+Examples:
+  poster-node start
+  poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101 --invite gpu-1.invite --gpus all`;
+
 export function addHomeCommands(root: Command): void {
-	root
+	const init = root
 		.command('init')
-		.description('create a new mesh, or join one with an invitation')
+		.description("create a new mesh from this machine's Lotus or Damocles setup, or join one")
 		.addOption(homeOption())
 		.option('--name <name>', 'name of this machine in the roster (default: its host name)', nameText)
 		.option('--site <name>', 'site or data center of this machine', nameText, 'main')
-		.option('--network <name>', 'network name, as StateNetworkName returns it', networkText, 'mainnet')
+		.option('--from <path>', 'Lotus or Damocles repo or config file to read (repeatable)', pathList)
+		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
 		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)
-		.option('--sender <address>', "f1 or f3 address that submits the miner's proofs (one per --miner)", senders)
-		.addOption(
-			new Option('--join <file>', 'invitation file from `roster invite`')
-				.argParser(pathText)
-				.conflicts(['miner', 'sender']),
+		.option(
+			'--sender <address>',
+			'f1 or f3 address that submits the proofs (one per miner; default: send nothing)',
+			senders,
 		)
+		.option('--roles <list>', 'roles of this machine (default: all that it has the means for)', roleList)
+		.addOption(new Option('--join <file>', 'invitation from `roster invite`').conflicts(['miner', 'sender']))
 		.addOption(jsonOption())
+		.addHelpText('after', INIT_HELP)
 		.action(async (options) => (await import('../commands/init.ts')).init(options));
-	root
+	const start = root
 		.command('start')
-		.description('run the node')
+		.description('run the node; with an invitation, join a mesh first')
 		.addOption(homeOption())
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-		.option('--bootstrap <multiaddr>', 'peer to dial first (repeatable)', peerAddresses)
+		.option('--bootstrap <multiaddr>', 'peer to dial first, or its host:port (repeatable)', peerAddresses)
+		.option('--invite <file or string>', 'invitation from `roster invite`')
 		.addOption(jsonOption())
+		.addHelpText('after', START_HELP)
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
+	[init, start].forEach(addMachineFlags);
+}
+
+function addMachineFlags(command: Command): void {
+	command
+		.optionsGroup('Machine flags:')
+		.option('--conf-dir <dir>', "directory with a shared config.toml, which this node's config overrides", pathText)
+		.option('--storage <dir>', 'directory that contains sealed/ and cache/ (repeatable)', pathList)
+		.option('--gpus <devices>', 'GPUs to prove on: all, none, 0,1 or device=2', flag(parseGpus))
+		.option('--slots <count>', 'CPU proving slots (default: 1 without a GPU)', count(1, 64))
+		.option(
+			'--full-node <api info>',
+			'URL of a full node, or the output of `lotus auth api-info` (repeatable)',
+			listFlag(checkedApiInfo, splitApiInfos),
+		)
+		.option('--token-file <file>', "file with the full node's token", pathText)
+		.option(
+			'--wallet <file>',
+			'key file of the sender, or "node" to sign in the full node (one per miner; default: node)',
+			listFlag(parseWallet, (text) => parseList(text, ',')),
+		)
+		.option('--sector-size <size>', 'sector size to fetch parameters for (repeatable)', sectorSizes)
+		.option('--params <dir>', 'directory of the proof parameters', pathText)
+		.option('--test-parameters <dir>', 'directory with test parameters, for a private network', pathText)
+		.option(
+			'--listen <address>',
+			'multiaddr, host:port or port to listen on (repeatable; default: port 4101)',
+			listenAddresses,
+		)
+		.option('--announce <address>', 'address that peers should dial, for a node behind NAT (repeatable)', peerAddresses)
+		.option('--epoch <duration>', 'epoch duration of a private network (default: measured)', durationMs);
+}
+
+function checkedApiInfo(text: string): string {
+	parseApiInfo(text);
+	return text;
+}
+
+/** Docker reads `--gpus 2` as a count, and CUDA reads it as a device. */
+function parseGpus(typed: string): 'all' | number[] {
+	const text = unquote(typed).toLowerCase();
+	if (text === 'all') return 'all';
+	if (text === 'none') return [];
+	const expected = 'expected all, none, a list such as 0,1 or one device such as device=2';
+	if (/^[1-9]\d*$/.test(text)) throw badValue(`a single number could be a count or a device; ${expected}`);
+	const devices = parseList(text.replace(/^device=/, ''));
+	if (devices.length === 0 || !devices.every((device) => /^\d\d?$/.test(device))) throw badValue(expected);
+	return [...new Set(devices.map(Number))];
 }

@@ -3,6 +3,7 @@ import { Argument, type Command, Option } from 'commander';
 import { ROLES } from '../../domain/roster.ts';
 import {
 	count,
+	durationMs,
 	homeOption,
 	jsonOption,
 	minerId,
@@ -73,18 +74,40 @@ export function addRosterCommands(root: Command): void {
 		.addOption(homeOption())
 		.addOption(jsonOption())
 		.action(async (name, options) => (await import('../commands/roster.ts')).rosterNetwork(options, name));
+	addInviteCommands(roster);
+}
+
+const INVITE_HELP = `
+With only --out, it writes a file that admits nobody until you run \`roster add\`. Release 0.1 needs that form.
+
+Examples:
+  poster-node roster invite --name gpu-1 --roles prover
+  poster-node roster invite --name disks-1 --roles storage --expires 1h --out disks-1.invite`;
+
+function addInviteCommands(roster: Command): void {
 	roster
 		.command('invite')
-		.description('write an invitation file for a new machine')
+		.description('create a single-use invitation for a new machine')
 		.addOption(homeOption())
-		.requiredOption('--out <file>', 'output file (created with mode 0600, because it contains the mesh key)', pathText)
-		.option(
-			'--address <multiaddr>',
-			"bootstrap address to include besides the running node's own (repeatable)",
-			peerAddresses,
-		)
+		.addOption(peer.name())
+		.addOption(peer.roles())
+		.addOption(peer.site())
+		.addOption(peer.weight())
+		.addOption(peer.slots())
+		.addOption(peer.miners())
+		.option('--expires <duration>', 'lifetime of the invitation (default: 24h)', durationMs)
+		.option('--out <file>', 'write it to a file with mode 0600 instead of printing it', pathText)
+		.option('--address <multiaddr>', "address to include besides the running node's own (repeatable)", peerAddresses)
 		.addOption(jsonOption())
-		.action(async (options) => (await import('../commands/roster.ts')).rosterInvite(options));
+		.addHelpText('after', INVITE_HELP)
+		.action(async (options) => (await import('../commands/invite.ts')).rosterInvite(options));
+	roster
+		.command('revoke <name>')
+		.description('revoke an unused invitation')
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.addHelpText('after', '\nExample:\n  poster-node roster revoke gpu-1')
+		.action(async (name, options) => (await import('../commands/invite.ts')).rosterRevoke(options, name));
 }
 
 function addRosterMinerCommands(miner: Command): void {
@@ -95,7 +118,7 @@ function addRosterMinerCommands(miner: Command): void {
 		.description('add a miner')
 		.addArgument(idArgument())
 		.addOption(homeOption())
-		.requiredOption('--sender <address>', senderOf, senderAddress)
+		.option('--sender <address>', `${senderOf} (default: send nothing)`, senderAddress)
 		.addOption(jsonOption())
 		.action(async (id, options) => (await import('../commands/roster.ts')).rosterMinerAdd(options, id));
 	miner

@@ -1,6 +1,6 @@
 /** The output of `poster-node roster show`. */
 import { minerAddress } from '../../codec/address.ts';
-import type { Roster, RosterPeer } from '../../domain/roster.ts';
+import { hasSender, type Roster, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
 import { type Column, renderTable } from './table.ts';
 
 const columns: readonly Column<RosterPeer>[] = [
@@ -18,11 +18,15 @@ const columns: readonly Column<RosterPeer>[] = [
 ];
 
 export function renderRoster(roster: Roster): string {
-	const miners = roster.miners.map(({ miner, sender }) => `  ${minerAddress(miner)} sends from ${sender}`);
+	const miners = roster.miners.map(({ miner, sender }) => `  ${minerAddress(miner)} ${senderText({ miner, sender })}`);
 	return [
 		`Roster version ${roster.version} of the mesh on ${roster.network}`,
 		...miners,
 		'',
 		renderTable(columns, roster.peers),
 	].join('\n');
+}
+
+export function senderText(entry: RosterMiner): string {
+	return hasSender(entry) ? `sends from ${entry.sender}` : 'has no sender';
 }

@@ -10,6 +10,7 @@ import { startHoldings } from './build-storage.ts';
 import type { Context } from './context.ts';
 import { openContext } from './open-context.ts';
 import { openControl } from './open-control.ts';
+import { serveJoins } from './serve-joins.ts';
 import { openServices, type Services } from './services.ts';
 
 /** Closes everything that it opened if startup fails. */
@@ -46,6 +47,7 @@ export async function runNode(
 	const chain = buildChain(context);
 	const parts = await buildParts(context, chain);
 
+	await serveJoins(context);
 	startLoop(context, aside);
 	reportManifests(context, parts.manifests);
 	parts.serve();

@@ -24,6 +24,14 @@ export interface HomePaths {
 	readonly addresses: string;
 	/** The members' last known multiaddrs, one per line. */
 	readonly knownAddresses: string;
+	/** Records of the one-step invitations that this node created. */
+	readonly invitations: string;
+	/** The identity of a join that has not finished. */
+	readonly pendingKey: string;
+	/** Digest of the invitation that this node used. */
+	readonly joined: string;
+	/** Test parameters from the mesh. */
+	readonly testParameters: string;
 	readonly config: string;
 	readonly store: string;
 	readonly spool: string;
@@ -67,6 +75,10 @@ export function homePaths(folder: string): HomePaths {
 		roster: join(root, 'roster.cbor'),
 		addresses: join(root, 'addresses.txt'),
 		knownAddresses: join(root, 'known-addresses.txt'),
+		invitations: join(root, 'invitations'),
+		pendingKey: join(root, 'pending.key'),
+		joined: join(root, 'joined'),
+		testParameters: join(root, 'test-params'),
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),
 		spool: join(root, 'spool'),
@@ -82,8 +94,8 @@ export async function isHome(root: string): Promise<boolean> {
 	return (await readSmallFile(homePaths(root).identityKey, limits.keyFileBytes)) !== undefined;
 }
 
-/** Writes the keys of a new home. Rejects `home-exists` rather than overwrite any key. */
-export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
+/** Rejects `home-exists` if the directory contains any key. */
+export async function requireNewHome(root: string): Promise<void> {
 	const paths = homePaths(root);
 	for (const path of [paths.identityKey, paths.operatorKey, paths.meshKey, paths.roster]) {
 		if ((await readSmallFile(path, limits.rosterBytes)) === undefined) continue;
@@ -93,6 +105,20 @@ export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 			meta: { home: paths.root },
 		});
 	}
+}
+
+/** Saved before an invitation is redeemed, so that an interrupted join resumes as the same member. */
+export async function pendingIdentity({ pendingKey }: HomePaths): Promise<Ed25519Identity> {
+	if ((await readSmallFile(pendingKey, limits.keyFileBytes)) === undefined) {
+		await writeFileAtomic(pendingKey, keyText(Ed25519Identity.generate()), SECRET);
+	}
+	return readKey(pendingKey);
+}
+
+/** Writes the keys of a new home. Rejects `home-exists` rather than overwrite any key. */
+export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
+	await requireNewHome(root);
+	const paths = homePaths(root);
 	const operatorId = 'key' in keys.operator ? keys.operator.key.id : keys.operator.id;
 	if ('key' in keys.operator) await writeFileAtomic(paths.operatorKey, keyText(keys.operator.key), SECRET);
 	await writeFileAtomic(paths.operatorId, `${operatorId}\n`, PUBLIC);
@@ -107,7 +133,7 @@ export async function openHome(root: string): Promise<Home> {
 	const paths = homePaths(root);
 	if (!(await isHome(root))) {
 		throw new PosterError('home-missing', `${paths.root} is not initialized: identity.key is missing`, {
-			advice: 'Run `poster-node init`, or join a mesh with `poster-node init --join FILE`.',
+			advice: 'Run `poster-node init`, or join a mesh with `poster-node start --invite INVITATION`.',
 			meta: { home: paths.root },
 		});
 	}

@@ -1,9 +1,10 @@
-/** An invitation tells a new machine how to join the mesh. It is secret, because it contains the mesh key. */
+/** A manual invitation tells a new machine how to reach the mesh. It is secret, because it contains the mesh key. */
 import { z } from 'zod';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { decodeText } from '../../domain/values.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from '../home/files.ts';
 import type { Home } from '../home/home.ts';
 import { decodeMeshKey, encodeMeshKey } from '../home/mesh-key.ts';
@@ -29,20 +30,25 @@ export interface Invite {
 	readonly addresses: readonly string[];
 }
 
-/** Overwrites only another invitation, and otherwise rejects with `file-exists`. Drops addresses over the limit. */
+/** Only an invitation of either kind may be overwritten. Rejects `file-exists`. */
+export async function requireInviteTarget(file: string): Promise<void> {
+	const there = await readSmallFile(file, limits.inviteBytes);
+	if (there !== undefined && !/^poster-invite\.|poster-node\/invite\//.test(decodeText(there))) {
+		throw new PosterError('file-exists', `${file} already exists and is not an invitation`, {
+			advice: 'Choose another file with --out.',
+			meta: { file },
+		});
+	}
+}
+
+/** Drops addresses over the limit. */
 export async function writeInvite(
 	file: string,
 	home: Home,
 	roster: SignedRoster,
 	addresses: readonly string[],
 ): Promise<void> {
-	const there = await readSmallFile(file, limits.inviteBytes);
-	if (there !== undefined && !there.toString('utf8').includes(FORMAT)) {
-		throw new PosterError('file-exists', `${file} already exists and is not an invitation`, {
-			advice: 'Choose another file with --out.',
-			meta: { file },
-		});
-	}
+	await requireInviteTarget(file);
 	const content: z.infer<typeof InviteShape> = {
 		format: FORMAT,
 		meshKey: encodeMeshKey(home.meshKey),
@@ -59,11 +65,11 @@ export async function readInvite(file: string): Promise<Invite> {
 	if (bytes === undefined) {
 		throw new PosterError('invite-missing', `${file} does not exist`, {
 			advice:
-				'Create an invitation with `poster-node roster invite --out FILE` on a mesh node and copy it to this machine.',
+				'Create an invitation with `poster-node roster invite --name NAME --roles ROLES --out FILE` and copy it to this machine.',
 			meta: { file },
 		});
 	}
-	const content = parse(bytes.toString('utf8'), file);
+	const content = parse(decodeText(bytes), file);
 	const operator = nodeId(content.operator);
 	// Verifying needs only the operator's public key, so a throwaway identity does it.
 	const roster = verifyRoster(Buffer.from(content.roster, 'base64'), operator, Ed25519Identity.generate(), file);
@@ -75,9 +81,9 @@ function parse(text: string, file: string): z.infer<typeof InviteShape> {
 		return InviteShape.parse(JSON.parse(text));
 	} catch (error) {
 		if (!(error instanceof SyntaxError) && !(error instanceof z.ZodError)) throw error;
+		// The parser's error quotes the file, so it is not kept as the cause.
 		throw new PosterError('invite-bad', `${file} is not a poster-node invitation`, {
-			cause: error,
-			advice: 'Create one on a mesh node: poster-node roster invite --out FILE',
+			advice: 'Create one with: poster-node roster invite --name NAME --roles ROLES --out FILE',
 		});
 	}
 }

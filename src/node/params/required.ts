@@ -1,4 +1,7 @@
 /** Selects the published files that a node needs: parameters to prove, and verifying keys to verify. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import {
 	FIRST_WINDOW_TYPE,
 	type ParameterFile,
@@ -40,6 +43,12 @@ export function wantedParameters(
 	]
 		.filter(({ type }, index, all) => all.findIndex((other) => other.type === type) === index)
 		.flatMap(({ type, isProven: isNeeded }) => parameterFiles([type], proves ?? isNeeded));
+}
+
+/** It does not hash the existing files, which would delay every start by minutes. */
+export function missingParameters(config: Config): readonly ParameterFile[] {
+	const { params, testParameters: folder = params } = config.proofs;
+	return wantedParameters(config, {}).filter(({ name }) => !existsSync(join(folder, name)));
 }
 
 function typesOf(kind: 'window' | 'winning', sizes: readonly SectorSizeName[]): readonly PoStProofType[] {

@@ -12,6 +12,7 @@ import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { AddressBook } from '../connections/address-book.ts';
 import type { Dialer } from '../connections/dialer.ts';
+import type { Guests } from '../connections/guests.ts';
 import type { Membership } from '../connections/membership.ts';
 import type { PeerExchange } from '../connections/peer-exchange.ts';
 import { ping } from '../connections/peer-exchange.ts';
@@ -25,6 +26,7 @@ export interface MeshComponents {
 	readonly pubsub: GossipSub;
 	readonly identify: Identify;
 	readonly membership: Membership;
+	readonly guests: Guests;
 	readonly violations: Violations;
 	readonly yamux: YamuxGuard;
 	readonly dialer: Dialer;
@@ -171,6 +173,7 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	#opened(connection: Connection): void {
+		if (this.#components.guests.adopt(connection)) return;
 		const peer = nodeId(connection.remotePeer.toString());
 		const { membership, violations, yamux, metrics } = this.#components;
 		const open = this.#connections.get(peer);

@@ -1,0 +1,166 @@
+/**
+ * `/poster/join/1`. An invited machine is not a member yet. It connects as a guest, with the key in its invitation, and
+ * can use only this protocol. Noise authenticates both sides, so the request carries no secret.
+ */
+import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
+import type { Connection, ConnectionGater, Libp2p, Stream, StreamMiddleware } from '@libp2p/interface';
+import { noise } from '@libp2p/noise';
+import { tcp } from '@libp2p/tcp';
+import { yamux } from '@libp2p/yamux';
+import { createLibp2p } from 'libp2p';
+import { PosterError } from '../../../domain/errors.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import { FrameReader, writeFrame } from '../streams/frames.ts';
+import { parseAddress, peerOf, withoutPeer } from './addresses.ts';
+import type { Membership } from './membership.ts';
+
+export const JOIN_PROTOCOL = '/poster/join/1';
+
+export interface GuestHandler {
+	isInvited(guest: NodeId): Promise<boolean>;
+	answer(guest: NodeId, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+}
+
+export class Guests {
+	readonly #membership: Membership;
+	readonly #clock: Clock;
+	readonly #metrics: Metrics;
+	/** Guests that have passed the gater. Bounded by the invitations that the operator has created. */
+	readonly #known = new Set<NodeId>();
+	#connections = 0;
+	#handler: GuestHandler | undefined;
+
+	constructor(membership: Membership, clock: Clock, metrics: Metrics) {
+		this.#membership = membership;
+		this.#clock = clock;
+		this.#metrics = metrics;
+	}
+
+	async serve(node: Libp2p, handler: GuestHandler): Promise<void> {
+		this.#handler = handler;
+		// libp2p resets the stream if this handler rejects.
+		const answer = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
+			const guest = nodeId(remotePeer.toString());
+			if (!this.#isGuest(guest)) throw new PosterError('mesh-refused', 'only a guest can join');
+			const signal = AbortSignal.timeout(limits.guestMs);
+			const request = await new FrameReader(stream).readOnly(limits.joinRequestBytes, signal);
+			if (request !== undefined) await writeFrame(stream, await handler.answer(guest, request, signal), signal);
+			await stream.close({ signal });
+		};
+		await node.handle(JOIN_PROTOCOL, answer, { maxInboundStreams: 1 });
+	}
+
+	/** The members' gater, with an exception for inbound connections of guests. */
+	gater(): ConnectionGater {
+		const members = this.#membership.gater();
+		return {
+			...members,
+			denyInboundEncryptedConnection: async (peer, connection) => {
+				const id = nodeId(peer.toString());
+				if (this.#membership.has(id) || (await this.#handler?.isInvited(id)) !== true) {
+					return (await members.denyInboundEncryptedConnection?.(peer, connection)) ?? true;
+				}
+				this.#known.add(id);
+				return false;
+			},
+		};
+	}
+
+	/** Refuses every other stream to or from a guest. libp2p has no middleware that applies to all protocols. */
+	confine(registrar: { getMiddleware(protocol: string): StreamMiddleware[] }): void {
+		const registered = registrar.getMiddleware.bind(registrar);
+		const refuseGuests: StreamMiddleware = (stream, connection, next) => {
+			if (this.#isGuest(nodeId(connection.remotePeer.toString()))) {
+				throw new PosterError('mesh-refused', 'a guest can only join');
+			}
+			next(stream, connection);
+		};
+		registrar.getMiddleware = (protocol) => [
+			...(protocol === JOIN_PROTOCOL ? [] : [refuseGuests]),
+			...registered(protocol),
+		];
+	}
+
+	/** Bounds the number and lifetime of guests' connections. Returns false for any other connection. */
+	adopt(connection: Connection): boolean {
+		if (!this.#isGuest(nodeId(connection.remotePeer.toString()))) return false;
+		const close = (): void => connection.abort(new PosterError('mesh-refused', 'a limit for guests was exceeded'));
+		if (this.#connections >= limits.guestConnections) {
+			this.#metrics.count('poster_mesh_refused_total', { reason: 'connections' });
+			close();
+		} else if (connection.status === 'open') {
+			this.#connections += 1;
+			const cancel = this.#clock.after(limits.guestMs, close);
+			const closed = (): void => {
+				this.#connections -= 1;
+				cancel();
+			};
+			connection.addEventListener('close', closed, { once: true });
+		}
+		return true;
+	}
+
+	#isGuest(id: NodeId): boolean {
+		return this.#known.has(id) && !this.#membership.has(id);
+	}
+}
+
+export interface GuestCall {
+	/** An Ed25519 key in libp2p's protobuf encoding. */
+	readonly guestKey: Uint8Array;
+	readonly meshKey: Uint8Array;
+	readonly host: NodeId;
+	/** Addresses of other nodes are skipped. */
+	readonly addresses: readonly string[];
+}
+
+/** Sends one request to the node that created an invitation. Rejects with `mesh-unreachable` or the signal's reason. */
+export async function callAsGuest(
+	{ guestKey, meshKey, host, addresses }: GuestCall,
+	request: Uint8Array,
+	stop: AbortSignal,
+): Promise<Uint8Array> {
+	const node = await createLibp2p({
+		privateKey: privateKeyFromProtobuf(guestKey),
+		transports: [tcp()],
+		connectionEncrypters: [noise({ prologueBytes: meshKey })],
+		streamMuxers: [yamux()],
+		connectionMonitor: { enabled: false },
+		connectionManager: { addressDialTimeout: limits.dialAddressMs },
+	});
+	const candidates = addresses.map(parseAddress).filter((address) => (peerOf(address) ?? host) === host);
+	const failures: string[] = [];
+	try {
+		for (const address of new Set(candidates.map((candidate) => withoutPeer(candidate).toString()))) {
+			const signal = AbortSignal.any([stop, AbortSignal.timeout(limits.guestMs)]);
+			try {
+				const connection = await node.dial(parseAddress(`${address}/p2p/${host}`), { signal });
+				if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
+				return await exchange(await connection.newStream(JOIN_PROTOCOL, { signal }), request, signal);
+			} catch (error) {
+				stop.throwIfAborted();
+				failures.push(`${address}: ${failureText(error)}`);
+			}
+		}
+	} finally {
+		await node.stop();
+	}
+	throw new PosterError('mesh-unreachable', failures.join('\n  ') || 'none of its addresses is known');
+}
+
+async function exchange(stream: Stream, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+	const reader = new FrameReader(stream);
+	await writeFrame(stream, request, signal);
+	await stream.close({ signal });
+	const response = await reader.read(limits.inviteBytes, signal);
+	if (response === undefined) throw new PosterError('stream-truncated', 'the node closed the stream');
+	return response;
+}
+
+function failureText(error: unknown): string {
+	if (!(error instanceof Error)) return String(error);
+	return error.name === 'EncryptionFailedError' ? 'another node or program answered' : error.message;
+}

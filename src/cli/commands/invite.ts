@@ -1,0 +1,100 @@
+/** `roster invite` and `roster revoke`. */
+import { basename } from 'node:path';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import type { StatusReport } from '../../node/control/api.ts';
+import { writeFileAtomic } from '../../node/home/files.ts';
+import { openHome, readOperatorKey } from '../../node/home/home.ts';
+import { createInvitation, type Invitation, revokeInvitation } from '../../node/join/invitations.ts';
+import { encodeTicket } from '../../node/join/ticket.ts';
+import { requireInviteTarget, writeInvite } from '../../node/membership/invite.ts';
+import { requireSignerIsMember } from '../../node/membership/roster-changes.ts';
+import { usageError } from '../exit.ts';
+import { shellWord } from '../home-flag.ts';
+import { printJson, printRemark, printText } from '../output.ts';
+import { type Known, known } from './roster.ts';
+
+export interface InviteOptions extends Partial<Invitation['member']> {
+	readonly home: string;
+	readonly out?: string;
+	readonly address?: readonly string[];
+	readonly expires?: number;
+	readonly json?: boolean;
+}
+
+const EXAMPLE = 'Example: poster-node roster invite --name gpu-1 --roles prover';
+const ROLE_FLAGS: Readonly<Record<string, string>> = { chain: ' --full-node API_INFO', storage: ' --storage DIR' };
+
+export async function rosterInvite(options: InviteOptions): Promise<void> {
+	const { home, out, address = [], json, ...terms } = options;
+	const mesh = await known(home);
+	const own = (await mesh.node?.get<StatusReport>('/status'))?.addresses ?? [];
+	// A loopback address helps only on this machine, so it comes last.
+	const isLoopback = (text: string): number => Number(/^\/ip(4\/127\.|6\/::1\/)/.test(text));
+	const addresses = [...address, ...own.toSorted((a, b) => isLoopback(a) - isLoopback(b))];
+	if (out === undefined || Object.keys(terms).length > 0) return inviteMember(options, mesh, addresses);
+	if (addresses.length === 0) {
+		throw usageError(
+			'the invitation needs a bootstrap address',
+			'Start the node first, or give --address /ip4/…/tcp/…/p2p/<peer id>.',
+		);
+	}
+	await writeInvite(out, mesh.home, mesh.newest, addresses);
+	if (json) return printJson({ file: out, rosterVersion: mesh.newest.roster.version, addresses });
+	printText(`Wrote ${out}. It contains the mesh key, so transfer it securely and delete it after use.`);
+	printText(`On the new machine: poster-node init --join ${shellWord(out)} --roles prover`);
+	printText(
+		'Adjust the roles, and add --storage DIR or --gpus all as needed. It writes the config and prints a `roster add` command to run here.',
+	);
+}
+
+async function inviteMember(
+	options: InviteOptions,
+	{ home, newest: { roster }, node }: Known,
+	all: readonly string[],
+): Promise<void> {
+	const { name, roles, site = 'main', weight = 1, slots, miners = [], expires = limits.invitationMs, out } = options;
+	if (name === undefined || roles === undefined) throw usageError('an invitation needs --name and --roles', EXAMPLE);
+	if (roles.includes('submitter') && !roles.includes('chain')) {
+		throw usageError('a submitter needs the chain role', 'Use --roles chain,submitter.');
+	}
+	if (expires === 0 || expires > limits.invitationMostMs)
+		throw usageError('--expires is out of range', 'Use at most 30d.');
+	await readOperatorKey(home);
+	requireSignerIsMember(roster, roster, home.identity.id);
+	if (out !== undefined) await requireInviteTarget(out);
+	const addresses = all.map((address) => address.replace(`/p2p/${home.identity.id}`, ''));
+	const terms = {
+		member: { name, site, weight, slots, roles, miners },
+		expiresWallMs: Date.now() + expires,
+		addresses,
+	};
+	const ticket = encodeTicket(await createInvitation(home, roster, terms, Date.now()));
+	if (out !== undefined) await writeFileAtomic(out, `${ticket}\n`, 0o600);
+	const expiresAt = new Date(terms.expiresWallMs).toISOString().replace(/\.\d+/, '');
+	if (options.json) {
+		const where = { file: out ?? null, invite: out === undefined ? ticket : null };
+		return printJson({ ...where, name, roles, expiresAt, rosterVersion: roster.version, addresses: all });
+	}
+	// Only the ticket goes to stdout, so that a script can capture it.
+	if (out === undefined) printText(ticket);
+	const flags = roles.map((role) => ROLE_FLAGS[role] ?? '').join('');
+	const invite = out === undefined ? 'INVITATION' : shellWord(basename(out));
+	(out === undefined ? printRemark : printText)(
+		[
+			`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,
+			`${node === undefined ? 'Start this node' : 'Keep this node running'}, and run this on the new machine:`,
+			`  poster-node start --bootstrap ${addresses[0] ?? 'HOST:PORT'} --invite ${invite}${flags}`,
+		].join('\n'),
+	);
+}
+
+export async function rosterRevoke({ home, json }: InviteOptions, name: string): Promise<void> {
+	if (!(await revokeInvitation(await openHome(home), name, Date.now()))) {
+		throw new PosterError('invite-missing', `this node has no open invitation for ${name}`, {
+			advice: '`poster-node roster show` lists them. To remove a member, use `poster-node roster remove`.',
+		});
+	}
+	if (json) printJson({ revoked: name });
+	else printText(`Revoked the invitation for ${name}.`);
+}

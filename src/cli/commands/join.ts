@@ -1,0 +1,212 @@
+/** Creates a home from an invitation, for `start --invite` and `init --join`. */
+import { existsSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { equalBytes } from '../../codec/cbor.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
+import { type Config, configuredRoles, loadConfig } from '../../node/config/config.ts';
+import { MESH_SOURCE } from '../../node/config/fields.ts';
+import { servedMiners } from '../../node/config/served-miners.ts';
+import { type Draft, draftConfig } from '../../node/discovery/draft.ts';
+import { type Survey, surveyMachine, surveyMiner } from '../../node/discovery/survey.ts';
+import { addressFile } from '../../node/home/address-file.ts';
+import { makeFolder, readSmallFile, writeFileAtomic } from '../../node/home/files.ts';
+import {
+	createHome,
+	type HomePaths,
+	homePaths,
+	openHome,
+	pendingIdentity,
+	requireNewHome,
+} from '../../node/home/home.ts';
+import { readInviteArgument } from '../../node/join/invite-argument.ts';
+import { MAX_SLOTS } from '../../node/join/messages.ts';
+import { redeem, type Welcome } from '../../node/join/redeem.ts';
+import { type Ticket, ticketDigest } from '../../node/join/ticket.ts';
+import type { Invite } from '../../node/membership/invite.ts';
+import { ownEntry, saveRoster } from '../../node/membership/roster-file.ts';
+import { usageError } from '../exit.ts';
+import { hasOwnConfig, hostName, type NewHomeOptions, writeConfig } from '../new-home.ts';
+import { type Choice, renderChoices } from '../render/choices.ts';
+
+export interface JoinOptions extends NewHomeOptions {
+	readonly bootstrap?: readonly string[];
+	/** A config outside the home. */
+	readonly config?: string;
+}
+
+export interface JoinReport {
+	readonly home: string;
+	readonly id: string;
+	readonly operator: string;
+	readonly name: string;
+	readonly roles: readonly Role[];
+	/** The command that the operator still has to run. Null after a one-step invitation. */
+	readonly rosterAdd: string | null;
+	readonly chosen: readonly Choice[];
+	readonly notes: readonly string[];
+	/** The report for a terminal. */
+	readonly text: string;
+}
+
+export async function joinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<JoinReport> {
+	await requireNewHome(options.home);
+	const invitation = await readInviteArgument(fileOrText);
+	const survey = await surveyMachine(options, process.env, homePaths(options.home).config);
+	if (!('guestKey' in invitation)) return joinManually(options, invitation, survey);
+	if (options.name !== undefined || options.roles !== undefined) {
+		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
+	}
+	if (invitation.roles.includes('storage')) await surveyMiner(survey);
+	return joinAtOnce(options, invitation, survey, signal);
+}
+
+/**
+ * Handles --invite for a home that exists. A service repeats its command line at every start, so the invitation that
+ * created the home is ignored, as is a deleted file. A new invitation readmits a removed node.
+ */
+export async function rejoinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<void> {
+	const home = await openHome(options.home);
+	const { paths, identity } = home;
+	const ticket = await readInviteArgument(fileOrText).catch((error: unknown) => {
+		if (!isPosterError(error, 'invite-missing')) throw error;
+	});
+	if (ticket === undefined) return;
+	const taken = (what: string): PosterError =>
+		new PosterError('home-exists', `${paths.root} already belongs to ${what}`, {
+			advice: 'Choose another --home for the new node, or omit --invite to start the existing one.',
+		});
+	if (!equalBytes(ticket.meshKey, home.meshKey)) throw taken('another mesh');
+	if (!('guestKey' in ticket)) return;
+	if ((await readSmallFile(paths.joined, limits.keyFileBytes))?.toString() === ticketDigest(ticket)) return;
+	if (ticket.host === identity.id) throw taken('the node that created the invitation');
+	const slots = rosterSlots(await loadConfig(options.config ?? paths.config), ticket.roles);
+	const { bootstrap = [] } = options;
+	const { roster } = await redeem(ticket, { identity, slots, bootstrap, clock: createClock(), signal }).catch(
+		(error: unknown) => {
+			throw isPosterError(error, 'roster-duplicate') && error.message.includes(identity.id)
+				? taken('another member')
+				: error;
+		},
+	);
+	await saveRoster(home, roster);
+	await remember(paths, ticket, bootstrap);
+}
+
+async function joinAtOnce(
+	options: JoinOptions,
+	ticket: Ticket,
+	survey: Survey,
+	signal: AbortSignal,
+): Promise<JoinReport> {
+	const paths = homePaths(options.home);
+	const { bootstrap = [] } = options;
+	// Check this machine first, so that a wrong flag does not use up the invitation. The miners are not known yet.
+	const own = options.config ?? (hasOwnConfig(paths.config) ? paths.config : undefined);
+	const drafted = own === undefined ? ticket.roles : [];
+	const trial = await draftConfig(survey, {
+		file: paths.config,
+		roles: drafted.filter((role) => role !== 'submitter'),
+		miners: [],
+	});
+	const absent = options.wallet?.find((wallet) => wallet !== 'node' && !existsSync(wallet));
+	if (absent !== undefined)
+		throw usageError(`--wallet ${absent} does not exist`, 'Give a file from `lotus wallet export`, or "node".');
+	const slots = rosterSlots(own === undefined ? trial.config : await loadConfig(own), ticket.roles);
+
+	const identity = await pendingIdentity(paths);
+	const welcome = await redeem(ticket, { identity, slots, bootstrap, clock: createClock(), signal });
+	const { roster } = welcome.roster;
+	const { id, name, roles } = ownEntry(roster, identity.id);
+	const draft = await draftMember(survey, paths, welcome, { id, roles: drafted, sources: trial.config.proofs.sources });
+	const { chosen, notes } =
+		options.config === undefined ? await writeConfig(paths.config, draft, roster, survey) : { chosen: [], notes: [] };
+	const home = await createHome(paths.root, { identity, meshKey: ticket.meshKey, operator: { id: welcome.operator } });
+	await saveRoster(home, welcome.roster);
+	await remember(paths, ticket, bootstrap);
+	await rm(paths.pendingKey);
+	const text = `Joined the mesh as ${name} (${id}). The home is ${paths.root}.\n${renderChoices(chosen, notes)}`;
+	return { home: paths.root, id, operator: welcome.operator, name, roles, rosterAdd: null, chosen, notes, text };
+}
+
+async function draftMember(
+	survey: Survey,
+	paths: HomePaths,
+	{ roster: { roster }, settings }: Welcome,
+	{ id, roles, sources }: { readonly id: string; readonly roles: readonly Role[]; readonly sources: readonly string[] },
+): Promise<Draft> {
+	const { sectorSizes, testParameters, winning, epochMs } = settings;
+	addRoster(survey, roster);
+	survey.findings.add({ origin: 'the mesh', sectorSizes });
+	if (testParameters) await makeFolder(paths.testParameters);
+	const defaults = {
+		...(epochMs !== null && { epoch_ms: epochMs }),
+		...(winning && (roles.includes('storage') || roles.includes('prover')) && { winning: {} }),
+		proofs: {
+			fetch_on_start: true,
+			...(testParameters ? { test_parameters: paths.testParameters } : { sources: [MESH_SOURCE, ...sources] }),
+		},
+	};
+	const miners = servedMiners(roster, id);
+	const usable = roles.filter((role) => role !== 'submitter' || miners.some(hasSender));
+	return draftConfig(survey, { file: paths.config, roles: usable, miners, defaults });
+}
+
+async function joinManually(options: JoinOptions, invite: Invite, survey: Survey): Promise<JoinReport> {
+	const paths = homePaths(options.home);
+	const { roster } = invite.roster;
+	addRoster(survey, roster);
+	const wanted = options.roles ?? (options.confDir === undefined ? flagRoles(options) : undefined);
+	const draft = await draftConfig(survey, { file: paths.config, roles: wanted, miners: roster.miners });
+	const configured = wanted ?? configuredRoles(draft.config);
+	const roles: readonly Role[] = configured.length === 0 ? ['prover'] : configured;
+	const { chosen, notes } = await writeConfig(paths.config, draft, roster, survey);
+	if (configured.length === 0) {
+		notes.push(
+			`Give this node a role before it starts: enable [prover], [storage] or [chain] in ${paths.config}, or pass --slots 1, --gpus all or --storage DIR to \`poster-node start\`.`,
+		);
+	}
+	const identity = Ed25519Identity.generate();
+	const { operator, meshKey } = invite;
+	await saveRoster(await createHome(paths.root, { identity, meshKey, operator: { id: operator } }), invite.roster);
+	await addressFile(paths.addresses).write(invite.addresses);
+	const { name = hostName(), site = 'main' } = options;
+	const rosterAdd = `poster-node roster add --id ${identity.id} --name ${name} --site ${site} --roles ${roles.join()} --slots ${rosterSlots(draft.config, roles)}`;
+	const text = [
+		`Initialized ${paths.root} for a node that joins the mesh on ${roster.network}.`,
+		renderChoices(chosen, notes),
+		`\nRun this on the operator's machine:\n\n  ${rosterAdd}\n`,
+		'If this machine lacks the proof parameters, run `poster-node params fetch`. The node works once the roster lists it.',
+	].join('\n');
+	return { home: paths.root, id: identity.id, operator, name, roles, rosterAdd, chosen, notes, text };
+}
+
+function flagRoles({ fullNode, storage, gpus, slots, wallet }: JoinOptions): Role[] {
+	const flags = { chain: fullNode ?? wallet, storage, prover: gpus ?? slots, submitter: wallet };
+	return Object.entries(flags).flatMap(([role, flag]) => (flag === undefined ? [] : [role as Role]));
+}
+
+function addRoster({ findings }: Survey, { network, miners }: Roster): void {
+	findings.override({ origin: 'the mesh', network, miners: miners.map(({ miner }) => miner) });
+}
+
+/** A GPU can hold a second lease for the proof that it prepares. */
+function rosterSlots({ prover }: Config, roles: readonly Role[]): number {
+	if (!roles.includes('prover')) return 0;
+	const counts = [
+		...(prover?.slots ?? []).map(({ kind }) => (kind === 'gpu' ? 2 : 1)),
+		...(prover?.external ?? []).map(({ concurrency }) => concurrency),
+	];
+	return Math.min(MAX_SLOTS, counts.reduce((sum, count) => sum + count, 0) || 1);
+}
+
+async function remember(paths: HomePaths, ticket: Ticket, bootstrap: readonly string[]): Promise<void> {
+	const hosts = ticket.addresses.map((address) =>
+		address.includes('/p2p/') ? address : `${address}/p2p/${ticket.host}`,
+	);
+	await addressFile(paths.addresses).write([...bootstrap, ...hosts]);
+	await writeFileAtomic(paths.joined, ticketDigest(ticket), 0o600);
+}

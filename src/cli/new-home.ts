@@ -1,0 +1,43 @@
+/** The steps that `init` and a join share. */
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import type { Role, Roster } from '../domain/roster.ts';
+import type { Draft } from '../node/discovery/draft.ts';
+import { saveConfig } from '../node/discovery/save-config.ts';
+import type { Survey, SurveyFlags } from '../node/discovery/survey.ts';
+import { type Choice, choicesOf } from './render/choices.ts';
+
+export interface NewHomeOptions extends SurveyFlags {
+	readonly home: string;
+	readonly name?: string;
+	readonly site?: string;
+	readonly roles?: readonly Role[];
+}
+
+/** A config that the operator has put into the home is never overwritten. */
+export function hasOwnConfig(file: string): boolean {
+	return existsSync(file);
+}
+
+export async function writeConfig(
+	file: string,
+	draft: Draft,
+	roster: Roster,
+	{ findings }: Survey,
+): Promise<{ chosen: Choice[]; notes: string[] }> {
+	const chosen = choicesOf(roster, draft.config, findings);
+	if (hasOwnConfig(file)) {
+		return {
+			chosen: chosen.filter(({ setting }) => ['network', 'miners', 'senders'].includes(setting)),
+			notes: [`${file} already exists. It is unchanged, so no flag or discovered value is saved in it.`],
+		};
+	}
+	await saveConfig(file, draft.layer);
+	return { chosen, notes: [...draft.notes] };
+}
+
+/** The host name, reduced to a valid member name. */
+export function hostName(): string {
+	const text = hostname().replace(/[^A-Za-z0-9._-]/g, '-');
+	return /^[A-Za-z0-9]/.test(text) ? text.slice(0, 63) : 'node';
+}

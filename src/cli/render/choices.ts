@@ -1,0 +1,55 @@
+/** What `init` or a join chose, and where each value comes from. */
+import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
+import { minerAddress } from '../../codec/address.ts';
+import { hasSender, type Roster } from '../../domain/roster.ts';
+import { safeText } from '../../domain/safe-text.ts';
+import { type Config, configuredRoles } from '../../node/config/config.ts';
+import type { Facts, Findings } from '../../node/discovery/findings.ts';
+
+export interface Choice {
+	readonly setting: string;
+	readonly value: string;
+	readonly source: string | null;
+}
+
+export function choicesOf(roster: Roster, config: Config, findings: Findings): Choice[] {
+	const { chain, storage, prover, submitter, proofs, network } = config;
+	const gpuOrCpu = prover?.slots.map(({ kind, device = 0 }) => (kind === 'gpu' ? `GPU ${device}` : 'CPU')) ?? [];
+	const rows: [setting: string, value: string | readonly string[] | undefined, fact?: keyof Facts][] = [
+		['network', roster.network, 'network'],
+		['miners', roster.miners.map(({ miner }) => minerAddress(miner)), 'miners'],
+		['senders', roster.miners.map((entry) => (hasSender(entry) ? entry.sender : 'none'))],
+		['sector size', proofs.sectorSizes ?? '32GiB', 'sectorSizes'],
+		['roles', configuredRoles(config).join(', ') || 'none'],
+		['full node', chain && [chain, ...chain.fallback].map(({ url }) => parseApiInfo(url).label), 'fullNodes'],
+		['token file', chain?.tokenFile],
+		['wallet', submitter?.miners.map(({ wallet }) => (wallet === 'node' ? "the full node's" : wallet))],
+		['storage', storage && findings.get('storage')?.paths, 'storage'],
+		['slots', prover && [...gpuOrCpu, ...prover.external.map(({ bin }) => bin)], 'prover'],
+		proofs.testParameters === undefined
+			? ['parameters', proofs.params, 'params']
+			: ['test parameters', proofs.testParameters],
+		['listen', network.listen],
+		['shared config', config.extends],
+	];
+	return rows.flatMap(([setting, value, fact]) =>
+		value === undefined
+			? []
+			: [
+					{
+						setting,
+						value: safeText([value].flat().join(', ')),
+						source: fact === undefined ? null : findings.origin(fact),
+					},
+				],
+	);
+}
+
+export function renderChoices(choices: readonly Choice[], notes: readonly string[]): string {
+	const width = Math.max(...choices.map(({ setting }) => setting.length));
+	const lines = choices.map(({ setting, value, source }) => {
+		const origin = source === 'default' ? source : `from ${source}`;
+		return `  ${setting.padEnd(width)}  ${value}${source === null ? '' : `  (${origin})`}`;
+	});
+	return [...lines, ...notes.map((note) => `Note: ${safeText(note)}`)].join('\n');
+}

@@ -1,0 +1,99 @@
+/** Fetches missing parameters before the node starts. Its workers need them, so the download has its own connections. */
+import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { createLog } from '../../adapters/observe/log.ts';
+import { createMetrics } from '../../adapters/observe/metrics.ts';
+import { folderSource, gatewaySource } from '../../adapters/params/source.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { circuitName, type ParameterFile } from '../../domain/parameters.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { isUrl, MESH_SOURCE } from '../config/config.ts';
+import type { StartOptions } from '../config/start-options.ts';
+import { addressFile } from '../home/address-file.ts';
+import { lockHome } from '../home/lock.ts';
+import { loadRoster } from '../membership/roster-file.ts';
+import type { ListedFile } from '../params/listing.ts';
+import { findMemberSources, type MemberSources } from '../params/member-sources.ts';
+import { type FetchedFile, fetchParameters, type ParamsStep } from '../params/params.ts';
+
+const STDERR = 2;
+
+/** Rejects with `params-…` or `home-in-use`. */
+export async function fetchOnStart(
+	options: StartOptions,
+	missing: readonly ParameterFile[],
+	onStep: (step: ParamsStep) => void,
+): Promise<readonly FetchedFile[]> {
+	const { params, testParameters, sources } = options.config.proofs;
+	const clock = createClock();
+	const stack = new AsyncDisposableStack();
+	try {
+		// Only members have a mesh's test parameters.
+		const named = testParameters === undefined ? sources : [MESH_SOURCE];
+		const members = named.includes(MESH_SOURCE)
+			? await askMembers(options, missing, clock, stack)
+			: { sources: [], listed: [] };
+		const all = named.flatMap((source) => {
+			if (source === MESH_SOURCE) return members.sources;
+			return [isUrl(source) ? gatewaySource(clock, source) : folderSource(source)];
+		});
+		const files = testParameters === undefined ? missing : missing.map((file) => testFile(file, members.listed));
+		return await fetchParameters(clock, all, {
+			folder: testParameters ?? params,
+			files,
+			onStep,
+			signal: options.signal,
+		});
+	} catch (error) {
+		if (!isPosterError(error, 'params-unavailable')) throw error;
+		throw new PosterError(error.code, error.message.trimEnd(), {
+			advice:
+				'Start a member that has the file, or run `poster-node params fetch --source URL_OR_DIR`. Then start this node again.',
+		});
+	} finally {
+		await stack.disposeAsync();
+	}
+}
+
+async function askMembers(
+	{ home, bootstrap, signal }: StartOptions,
+	files: readonly ParameterFile[],
+	clock: Clock,
+	stack: AsyncDisposableStack,
+): Promise<MemberSources> {
+	const lock = await lockHome(home.paths.lock);
+	stack.defer(() => lock.release());
+	const { roster } = await loadRoster(home);
+	const members = roster.peers.filter(({ id }) => id !== home.identity.id);
+	const log = createLog({ level: 'error', base: {}, destination: STDERR });
+	const ignore = (): 'ignore' => 'ignore';
+	const { mesh, streams } = await createLibp2pMesh(
+		{ clock, log, metrics: createMetrics() },
+		{
+			privateKey: home.identity.toProtobuf(),
+			meshKey: home.meshKey,
+			network: roster.network,
+			listen: [],
+			bootstrap,
+			addressFile: addressFile(home.paths.knownAddresses),
+			dht: false,
+			onCloned: ignore,
+		},
+	);
+	stack.defer(() => mesh.stop());
+	mesh.setMembers(members.map(({ id }) => ({ id, addresses: [] })));
+	await mesh.start({ gossip: ignore, connected: ignore, disconnected: ignore });
+	return findMemberSources({ mesh, streams, clock }, members, files, signal);
+}
+
+function testFile({ head: _, ...file }: ParameterFile, listed: readonly ListedFile[]): ParameterFile {
+	const digest = listed.find(({ name }) => name === file.name)?.digest;
+	if (digest !== undefined) return { ...file, digest };
+	throw new PosterError(
+		'params-missing',
+		`no reachable member has the test ${file.part} for ${circuitName(file.proofType)}`,
+		{
+			advice: 'Start a member that has them, or pass their directory with --test-parameters. Check --sector-size too.',
+		},
+	);
+}
