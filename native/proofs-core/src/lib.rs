@@ -16,6 +16,7 @@ mod sample;
 mod seal;
 mod settings;
 mod tree;
+mod tree_reader;
 mod vanilla;
 mod verify;
 
@@ -32,5 +33,5 @@ pub use published::{published_digest, published_name, Digest, Digester};
 pub use sample::sample_vanilla;
 pub use seal::{seal_sector, update_sector, SealRequest, UpdateRequest};
 pub use settings::{apply_settings, start_prover_threads, start_threads, Settings};
-pub use vanilla::{generate_vanilla, tree_files, VanillaRequest};
+pub use vanilla::{discarded_rows, generate_vanilla, tree_files, VanillaRequest};
 pub use verify::{verify_proof, VerifyingKey};

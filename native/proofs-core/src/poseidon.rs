@@ -77,7 +77,7 @@ pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), Merkle
     Ok(())
 }
 
-fn hash_row(row: &[Scalar]) -> Scalar {
+pub(crate) fn hash_row(row: &[Scalar]) -> Scalar {
     match row.len() {
         2 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_2).hash(),
         8 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_8).hash(),
@@ -85,7 +85,7 @@ fn hash_row(row: &[Scalar]) -> Scalar {
     }
 }
 
-fn scalar(word: &Word) -> Option<Scalar> {
+pub(crate) fn scalar(word: &Word) -> Option<Scalar> {
     Scalar::from_repr(*word).into()
 }
 

@@ -23,24 +23,44 @@ pub fn sample_vanilla(
     randomness: &Randomness,
     number: u64,
 ) -> (Sector, Vec<u8>) {
-    let layout = proof_type.layout();
-    let shape = layout.shape;
     let leaves = challenges(proof_type, randomness, number);
-    let mut arities = vec![8; shape.base_levels + usize::from(shape.sub)];
-    arities.extend(shape.top.then_some(2));
+    let arities = arities(proof_type);
     let rows = partial_tree(&leaves, &arities, number);
     let root = rows[arities.len()][&0].to_repr();
     let sector = Sector {
         number,
         comm_r: comm_r(&COMM_C, &root).expect("both are field elements"),
     };
+    (
+        sector,
+        encode_vanilla(proof_type, &sector, COMM_C, &leaves, &rows),
+    )
+}
 
+fn arities(proof_type: ProofType) -> Vec<u64> {
+    let shape = proof_type.size.shape();
+    let mut arities = vec![8; shape.base_levels + usize::from(shape.sub)];
+    arities.extend(shape.top.then_some(2));
+    arities
+}
+
+/// `rows` has the nodes on the paths of `leaves` and their siblings, by level and index.
+pub(crate) fn encode_vanilla(
+    proof_type: ProofType,
+    sector: &Sector,
+    comm_c: Word,
+    leaves: &[u64],
+    rows: &[BTreeMap<u64, Scalar>],
+) -> Vec<u8> {
+    let layout = proof_type.layout();
+    let (shape, arities) = (layout.shape, arities(proof_type));
+    let root = rows[arities.len()][&0].to_repr();
     let mut bytes = Vec::with_capacity(layout.vanilla_len());
-    put(&mut bytes, number);
+    put(&mut bytes, sector.number);
     bytes.extend(sector.comm_r);
     put(&mut bytes, 1);
-    put(&mut bytes, layout.challenges as u64);
-    for mut node in leaves {
+    put(&mut bytes, leaves.len() as u64);
+    for mut node in leaves.iter().copied() {
         let root_and_leaf = [root, rows[0][&node].to_repr()].concat();
         bytes.extend((u32::from(shape.sub) + u32::from(shape.top)).to_le_bytes());
         if !shape.sub {
@@ -64,8 +84,8 @@ pub fn sample_vanilla(
             bytes.extend(&root_and_leaf);
         }
     }
-    bytes.extend([COMM_C, root].concat());
-    (sector, bytes)
+    bytes.extend([comm_c, root].concat());
+    bytes
 }
 
 /// The nodes on the paths of `leaves` and their siblings, by level and index.

@@ -1,5 +1,6 @@
 //! Generates a sector's vanilla proof from its replica and cache.
 
+use std::fs;
 use std::path::Path;
 
 use filecoin_proofs::types::PrivateReplicaInfo;
@@ -8,7 +9,13 @@ use frames::{ProofType, Sector, SectorSize};
 use storage_proofs_core::util::default_rows_to_discard;
 
 use crate::tree::{post_config, with_tree};
+use crate::tree_reader::read_vanilla;
 use crate::{guarded, CoreError};
+
+/// The most discarded rows that rust-fil-proofs can prove with.
+const LIBRARY_ROWS_MAX: usize = 2;
+/// With more discarded rows, each challenge would hash at least 64 MiB.
+const ROWS_MAX: usize = 5;
 
 /// The inputs for one vanilla proof.
 #[derive(Clone, Copy, Debug)]
@@ -27,10 +34,27 @@ pub struct VanillaRequest<'a> {
 
 /// Generates one sector's vanilla proof.
 ///
-/// rust-fil-proofs checks each path against the root in p_aux, so a damaged replica or tree is an error. It checks
-/// neither comm_c nor comm_r: run the strict parser and [`crate::check_merkle`] on the result.
+/// A damaged sector may yield an invalid proof, so run the strict parser and [`crate::check_merkle`] on the result.
 pub fn generate_vanilla(request: &VanillaRequest<'_>) -> Result<Vec<u8>, CoreError> {
-    guarded(|| with_tree!(request.proof_type.size, open(request)))
+    let size = request.proof_type.size;
+    let rows = discarded_rows(request.cache, size);
+    if rows != library_rows(size) || rows > LIBRARY_ROWS_MAX {
+        return guarded(|| read_vanilla(request, rows));
+    }
+    guarded(|| with_tree!(size, open(request)))
+}
+
+fn library_rows(size: SectorSize) -> usize {
+    default_rows_to_discard(8usize.pow(size.shape().base_levels as u32), 8)
+}
+
+/// The `FIL_PROOFS_ROWS_TO_DISCARD` that sealed the sector, judged by the length of its first tree file.
+/// Returns this process's setting if the file is missing or truncated.
+pub fn discarded_rows(cache: &Path, size: SectorSize) -> usize {
+    let length = fs::metadata(cache.join(&tree_files(size, 0)[0].0)).map_or(0, |file| file.len());
+    (0..size.shape().base_levels.min(ROWS_MAX + 1))
+        .find(|&rows| tree_files(size, rows)[0].1 == length)
+        .unwrap_or_else(|| library_rows(size))
 }
 
 fn open<Tree: 'static + MerkleTreeTrait>(request: &VanillaRequest<'_>) -> anyhow::Result<Vec<u8>> {
@@ -49,11 +73,9 @@ fn open<Tree: 'static + MerkleTreeTrait>(request: &VanillaRequest<'_>) -> anyhow
 }
 
 /// The names and sizes of the tree-r-last files. The files omit the lowest rows, which are rebuilt from the replica.
-/// `FIL_PROOFS_ROWS_TO_DISCARD` (default 2) must match the value used for sealing.
-pub fn tree_files(size: SectorSize) -> Vec<(String, u64)> {
+pub fn tree_files(size: SectorSize, discarded_rows: usize) -> Vec<(String, u64)> {
     let shape = size.shape();
-    let leaves = 8usize.pow(shape.base_levels as u32);
-    let stored_rows = shape.base_levels - default_rows_to_discard(leaves, 8);
+    let stored_rows = shape.base_levels - discarded_rows;
     let nodes: u64 = (0..stored_rows as u32).map(|row| 8u64.pow(row)).sum();
     let names = match shape.base_trees() {
         1 => vec!["sc-02-data-tree-r-last.dat".to_string()],
@@ -71,7 +93,7 @@ mod tests {
     #[test]
     fn tree_file_lengths() {
         let lengths = SectorSize::ALL.map(|size| {
-            let files = tree_files(size);
+            let files = tree_files(size, library_rows(size));
             (files.len(), files[0].1)
         });
         assert_eq!(
@@ -85,7 +107,7 @@ mod tests {
             ]
         );
         assert_eq!(
-            tree_files(SectorSize::GiB32)[7].0,
+            tree_files(SectorSize::GiB32, 2)[7].0,
             "sc-02-data-tree-r-last-7.dat"
         );
     }

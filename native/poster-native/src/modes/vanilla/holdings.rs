@@ -12,6 +12,9 @@ const PAGE_SECTORS: u64 = 1 << 16;
 /// The first offset, the last offset and the storage path of consecutive sectors.
 type Run = [u16; 3];
 
+/// Set in the path of a run that lists further copies. Such runs come last in their page.
+const FURTHER_COPY: usize = 0x8000;
+
 /// The sectors that have a replica and a cache of the same kind, ascending. Each comes with the
 /// position of the first storage path that has its replica.
 pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + '_ {
@@ -34,6 +37,24 @@ pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + 
     })
 }
 
+/// The sectors that are complete in one path although an earlier path has their replica, by path.
+fn further_copies(paths: &[Arc<Contents>]) -> Vec<(u64, usize)> {
+    let mut earlier = BTreeMap::<u64, u64>::new();
+    let mut copies = Vec::new();
+    for (position, path) in paths.iter().enumerate() {
+        let [sealed, cache, update, update_cache] = &path.0;
+        for (i, replicas) in SectorSet::from_words(sealed.words().chain(update.words())).words() {
+            let complete =
+                (sealed.word(i) & cache.word(i)) | (update.word(i) & update_cache.word(i));
+            let seen = earlier.entry(i).or_default();
+            copies
+                .extend(bits(complete & *seen).map(|bit| (i * 64 + bit, position | FURTHER_COPY)));
+            *seen |= replicas;
+        }
+    }
+    copies
+}
+
 /// The list format: two u64 per sector.
 pub fn list(paths: &[Arc<Contents>]) -> Vec<u8> {
     let words = sectors(paths).flat_map(|(sector, position)| [sector, position as u64]);
@@ -49,7 +70,7 @@ pub struct Pages {
 
 impl Pages {
     /// Encodes the pages that changed since the last call: u64 page number, u32 run count, runs.
-    pub fn changes(&mut self, paths: Vec<Arc<Contents>>) -> Vec<u8> {
+    pub fn changes(&mut self, paths: Vec<Arc<Contents>>, copies: bool) -> Vec<u8> {
         let mut body = Vec::new();
         if paths
             .iter()
@@ -60,11 +81,12 @@ impl Pages {
         }
         let mut pages: BTreeMap<u64, Vec<Run>> =
             self.sent.keys().map(|page| (*page, Vec::new())).collect();
-        for (sector, position) in sectors(&paths) {
+        let further = further_copies(if copies { &paths } else { &[] });
+        for (sector, position) in sectors(&paths).chain(further) {
             let (offset, position) = ((sector % PAGE_SECTORS) as u16, position as u16);
             let runs = pages.entry(sector / PAGE_SECTORS).or_default();
             match runs.last_mut() {
-                Some([_, last, path]) if *last + 1 == offset && *path == position => *last = offset,
+                Some([_, last, path]) if *path == position && *last + 1 == offset => *last = offset,
                 _ => runs.push([offset, offset, position]),
             }
         }
@@ -101,7 +123,7 @@ mod tests {
     fn only_changed_pages_are_sent() {
         let mut pages = Pages::default();
         let mut changes = |held: &[u64]| -> Vec<u16> {
-            let body = pages.changes(vec![path([held, held, &[], &[]])]);
+            let body = pages.changes(vec![path([held, held, &[], &[]])], true);
             body.chunks(2)
                 .map(|b| u16::from_le_bytes([b[0], b[1]]))
                 .collect()

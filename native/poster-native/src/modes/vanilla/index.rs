@@ -11,6 +11,9 @@ use super::locate::{looks_unmounted, DIRECTORIES, UNMOUNTED};
 use super::reader::Reader;
 use super::storage::Contents;
 
+/// Lotus and Curio use a UUID.
+const ID_BYTES_MAX: usize = 64;
+
 pub struct PathIndex {
     root: PathBuf,
     miner: u64,
@@ -19,6 +22,8 @@ pub struct PathIndex {
     directories: [Directory; 4],
     /// Whether a previous run left a readable index.
     pub restored: bool,
+    /// From sectorstore.json. It is kept while the path is unavailable.
+    pub id: Option<String>,
 }
 
 impl PathIndex {
@@ -41,6 +46,7 @@ impl PathIndex {
             root: root.to_path_buf(),
             miner,
             file,
+            id: None,
             restored: saved.is_some(),
             directories: saved.unwrap_or_default(),
         }
@@ -55,13 +61,15 @@ impl PathIndex {
         let failed = |path: &Path, error| format!("cannot list {}: {error}", path.display());
         let root = self.root.clone();
         let probe = scan_call(reader, &root.join("*"), move |_, _| {
-            Ok((looks_unmounted(&root), root.is_dir()))
+            Ok((looks_unmounted(&root), storage_id(&root)))
         });
-        let (is_unmounted, exists) = probe.map_err(|error| failed(&self.root, error))?;
-        let is_new_path = exists && self.directories.iter().all(Directory::is_empty);
+        let (is_unmounted, id) = probe.map_err(|error| failed(&self.root, error))?;
+        // Only sectorstore.json tells a new path from an empty mount point.
+        let is_new_path = id.is_some() && self.directories.iter().all(Directory::is_empty);
         if is_unmounted && !is_new_path {
             return Err(format!("{} {UNMOUNTED}", self.root.display()));
         }
+        self.id = id;
         let mut result = Ok(());
         for (directory, name) in self.directories.iter_mut().zip(DIRECTORIES) {
             let path = self.root.join(name);
@@ -99,4 +107,13 @@ impl PathIndex {
         fs::write(&temporary, serde_json::to_vec(&self.directories)?)?;
         fs::rename(temporary, file)
     }
+}
+
+fn storage_id(root: &Path) -> Option<String> {
+    let bytes = fs::read(root.join("sectorstore.json")).ok()?;
+    let file: serde_json::Value = serde_json::from_slice(&bytes).ok()?;
+    let id = file["ID"].as_str()?;
+    (1..=ID_BYTES_MAX)
+        .contains(&id.len())
+        .then(|| id.to_string())
 }

@@ -11,7 +11,9 @@ use frames::limits::{CANDIDATES_MAX, LOOK_PATIENCE, READ_PATIENCE};
 use frames::{
     challenges, parse_vanilla, Expected, ProofType, Randomness, Sector, SectorSize, Word,
 };
-use proofs_core::{check_merkle, comm_r, generate_vanilla, tree_files, VanillaRequest};
+use proofs_core::{
+    check_merkle, comm_r, discarded_rows, generate_vanilla, tree_files, VanillaRequest,
+};
 
 use super::failure::{OpenCode, OpenFailure};
 use super::locate::{entries, looks_unmounted, Entry, KINDS, UNMOUNTED};
@@ -161,7 +163,7 @@ fn validate_cache(cache: &Path, sector: &Sector, size: SectorSize) -> Result<(),
         let detail = format!("{} belongs to another comm_r", path.display());
         return Err(OpenFailure::new(OpenCode::Mismatch, detail));
     }
-    for (name, length) in tree_files(size) {
+    for (name, length) in tree_files(size, discarded_rows(cache, size)) {
         check_length(&cache.join(name), length)?;
     }
     Ok(())

@@ -24,6 +24,8 @@ const REFRESH_WAIT: Duration = Duration::from_secs(2);
 const SLOW_REFRESH: Duration = Duration::from_secs(30);
 /// Problems per reply, which keeps the header within its limit.
 const PROBLEMS_MAX: usize = 32;
+/// A longer list of paths is omitted, for the same reason.
+const PATHS_BYTES_MAX: usize = 40 * 1024;
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -33,6 +35,9 @@ pub struct ScanRequest {
     since: Option<u64>,
     /// The directory for index files.
     index: Option<PathBuf>,
+    /// Also report the storage paths and the further copies of each sector.
+    #[serde(default)]
+    copies: bool,
 }
 
 pub struct Scanner {
@@ -52,6 +57,7 @@ struct PathScan {
     running_since: Mutex<Option<Instant>>,
     /// From the last finished refresh.
     problem: Mutex<Option<Problem>>,
+    id: Mutex<Option<String>>,
 }
 
 impl Scanner {
@@ -112,7 +118,14 @@ impl Scanner {
         header["version"] = json!(scan.version);
         header["delta"] = json!(is_delta);
         header["problems"] = json!(problems);
-        (header, scan.pages.changes(contents))
+        let paths = scan.paths.iter().zip(&storage.roots);
+        let paths: Value = paths
+            .map(|(path, root)| json!({"path": root.display().to_string(), "id": *lock(&path.id)}))
+            .collect();
+        if request.copies && paths.to_string().len() <= PATHS_BYTES_MAX {
+            header["paths"] = paths;
+        }
+        (header, scan.pages.changes(contents, request.copies))
     }
 
     /// Starts a refresh of each path that has none running, and waits for those.
@@ -133,6 +146,7 @@ impl Scanner {
                 index: Mutex::new(index),
                 running_since: Mutex::default(),
                 problem: Mutex::default(),
+                id: Mutex::default(),
             })
         };
         let scan = self.miners.entry(miner).or_insert_with(|| MinerScan {
@@ -163,6 +177,7 @@ impl PathScan {
         let root = &storage.roots[position];
         let mut index = lock(&self.index);
         let error = index.refresh(&mut Reader::new(storage)).err();
+        lock(&self.id).clone_from(&index.id);
         if index.save_changes() {
             storage.set_contents(miner, position, index.contents());
         }
@@ -279,6 +294,7 @@ mod tests {
         let request = ScanRequest {
             miner_id: 1000,
             since: Some(0),
+            copies: false,
             index: Some(index.path().into()),
         };
         let [before, after] = [(); 2].map(|()| Storage::new(vec![root.path().into()]));
