@@ -1,4 +1,5 @@
 /** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
+
 import { Command } from 'commander';
 import { safeLines } from '../domain/safe-text.ts';
 import { programVersion } from '../node/runtime/version.ts';
@@ -6,6 +7,7 @@ import { homeOption, jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
+import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
 import { addNodeCommands } from './program/node.ts';
 import { addParamsCommands } from './program/params.ts';
@@ -25,6 +27,7 @@ export function program(): Command {
 	addHomeCommands(root);
 	addRosterCommands(root);
 	addNodeCommands(root);
+	addHealthCommands(root);
 	addParamsCommands(root);
 	addBenchCommands(root);
 	addDevnetCommands(root);

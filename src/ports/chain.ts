@@ -22,6 +22,7 @@ import type { Message, SignedMessage } from '../domain/message.ts';
 export interface Chain {
 	version(): Promise<{ readonly version: string; readonly apiVersion: number; readonly blockDelaySeconds: number }>;
 	networkName(): Promise<string>;
+	networkVersion(at: TipSetKey): Promise<number>;
 	/** The token permissions that all reachable full nodes grant. */
 	permissions(): Promise<readonly string[]>;
 	head(): Promise<TipSet>;

@@ -68,6 +68,30 @@ export const METRICS = {
 		labels: {},
 		help: 'Version of the current roster.',
 	},
+	poster_miner_sectors: {
+		kind: 'gauge',
+		unit: 'sectors',
+		labels: { miner: 'the miner address', state: 'live, active, faulty, recovering, no_holder, one_holder or at_risk' },
+		help: 'Sectors of a miner. The states overlap.',
+	},
+	poster_miner_power_at_risk_bytes: {
+		kind: 'gauge',
+		unit: 'bytes',
+		labels: { miner: 'the miner address' },
+		help: 'Raw power of the sectors that are due to be proven and have no usable copy.',
+	},
+	poster_miner_power_faulty_bytes: {
+		kind: 'gauge',
+		unit: 'bytes',
+		labels: { miner: 'the miner address' },
+		help: 'Raw power of the sectors that are faulty on chain.',
+	},
+	poster_miner_state_epoch: {
+		kind: 'gauge',
+		unit: 'epoch',
+		labels: { miner: 'the miner address' },
+		help: 'The head at which the sectors of a miner were last read.',
+	},
 	poster_sectors_held: {
 		kind: 'gauge',
 		unit: 'sectors',

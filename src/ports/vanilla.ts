@@ -18,6 +18,10 @@ export interface Holdings {
 	readonly pages: ReadonlyMap<number, Bitfield>;
 	/** A storage path with a problem keeps its last known sectors. */
 	readonly problems: readonly StorageProblem[];
+	/** The storage paths with their sectorstore.json ids, if the source reports them. */
+	readonly paths?: readonly { readonly path: string; readonly id: string | null }[];
+	/** By page, three values per run: first offset, last offset, position in `paths`. The runs of copies overlap. */
+	readonly copies?: ReadonlyMap<number, Uint16Array>;
 }
 
 /** The sealed sectors of this machine. */

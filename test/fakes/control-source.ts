@@ -29,6 +29,7 @@ export class FakeControlSource implements ControlSource {
 	/** The WinningPoSt requests received. */
 	readonly blocks: WinningChallenge[] = [];
 	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
+	readonly health = { summaries: () => [] } as unknown as ControlSource['health'];
 	stops = 0;
 	banned: readonly Ban[] = [];
 	/** The parameter files that every member serves, and the offset at which a transfer fails. */

@@ -70,13 +70,28 @@ test('an unmounted path keeps its sectors across a restart and is reported until
 	await expect([1, 2, 70_000]);
 });
 
-test('a path that was never indexed is reported if it does not exist, but not if it is empty', async (t) => {
+test('a path that was never indexed is reported until it has a sectorstore.json', async (t) => {
 	const { b, index, expect, restart } = await storage(t);
 	for (const path of [b, index]) rmSync(path, { recursive: true });
 	await restart();
 	await expect([1], [b]);
 	mkdirSync(b);
+	await expect([1], [b]);
+	writeFileSync(join(b, 'sectorstore.json'), '{"ID":"new"}');
 	await expect([1]);
+});
+
+test('the index reports storage ids and every copy of a sector', async (t) => {
+	const { a, b, source, expect } = await storage(t);
+	writeFileSync(join(b, 'sectorstore.json'), '{"ID":"nfs"}');
+	for (const sector of [1, 9]) addIndexedSector(b, MINER, sector);
+	await expect([1, 2, 9, 70_000]);
+	const { paths, copies } = await source.holdings(MINER);
+	assert.deepEqual(paths, [
+		{ path: a, id: null },
+		{ path: b, id: 'nfs' },
+	]);
+	assert.deepEqual([...(copies?.get(0) ?? [])], [1, 1, 0, 2, 2, 1, 9, 9, 1, 1, 1, 1]);
 });
 
 test('a damaged index is rebuilt, without the sectors that were deleted meanwhile', async (t) => {

@@ -144,6 +144,10 @@ export class LotusChain implements Chain {
 		return this.#request(NETWORK_NAME);
 	}
 
+	networkVersion(at: TipSetKey): Promise<number> {
+		return this.#call('StateNetworkVersion', [key(at)], (result) => readInteger(result, 'network version'));
+	}
+
 	async permissions(): Promise<readonly string[]> {
 		const each = await this.#failover.each((endpoint) => this.#permissionsOf(endpoint));
 		const [first = [], ...others] = each;

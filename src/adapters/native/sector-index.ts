@@ -10,11 +10,14 @@ const PAGE_SECTORS = 2 ** 16;
 const PAGE_HEAD_BYTES = 12;
 /** u64 sector number and u64 storage path. */
 const LIST_ENTRY_BYTES = 16;
+/** Set in the storage path of a run that lists further copies. Such runs come last in their page. */
+const FURTHER_COPY = 0x8000;
 
 /** A worker that knows only the list format sends `folders` alone. */
 const HEADER = z.object({
 	folders: z.number(),
 	version: z.int().positive().optional(),
+	paths: z.array(z.object({ path: z.string(), id: z.string().nullable() })).optional(),
 	delta: z.boolean().default(false),
 	problems: z.array(z.object({ path: z.string(), kind: z.string(), reason: z.string() })).default([]),
 });
@@ -32,17 +35,20 @@ export class SectorIndex {
 	async apply({ header, body }: NativeFrame): Promise<void> {
 		const parsed = HEADER.safeParse(header);
 		if (!parsed.success) throw frameError('an invalid holdings header', parsed.error);
-		const { folders, version, delta, problems } = parsed.data;
+		const { folders, version, delta, problems, paths } = parsed.data;
 		const runs = new Map(delta ? this.#runs : []);
 		const pages = new Map(delta ? this.holdings.pages : []);
+		const copies = new Map(delta ? this.holdings.copies : []);
 		const view = new DataView(body.buffer, body.byteOffset, body.length);
 		for (const [page, pageRuns] of version === undefined ? readList(view, folders) : readPages(view)) {
-			runs.set(page, pageRuns);
-			pages.set(page, sectorsOf(page, pageRuns));
+			const first = firstCopies(pageRuns);
+			copies.set(page, pageRuns);
+			runs.set(page, first);
+			pages.set(page, sectorsOf(page, first));
 			await nextTurn();
 		}
 		this.#runs = runs;
-		this.holdings = { pages, problems };
+		this.holdings = { pages, problems, ...(paths && { paths, copies }) };
 		this.version = version ?? 0;
 	}
 
@@ -57,6 +63,13 @@ export class SectorIndex {
 		}
 		return undefined;
 	}
+}
+
+/** Also clears the flag of the further copies. */
+function firstCopies(runs: Runs): Runs {
+	let end = runs.length;
+	for (; (runs[end - 1] ?? 0) >= FURTHER_COPY; end -= 3) runs[end - 1] = (runs[end - 1] as number) - FURTHER_COPY;
+	return runs.subarray(0, end);
 }
 
 function* readPages(view: DataView): Generator<[number, Runs]> {

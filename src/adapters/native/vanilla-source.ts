@@ -43,7 +43,7 @@ export class NativeVanillaSource implements VanillaSource {
 		const { index, freshUntil } = this.#indexes.get(miner) ?? { index: new SectorIndex(), freshUntil: 0 };
 		if (this.#clock.now() < freshUntil) return index.holdings;
 		try {
-			const header = { type: 'scan', minerId: miner, since: index.version, index: this.#indexDir };
+			const header = { type: 'scan', minerId: miner, since: index.version, index: this.#indexDir, copies: true };
 			// If this scan fails, the next one must ask for all pages.
 			index.version = 0;
 			await index.apply(await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs));

@@ -17,6 +17,8 @@ export interface ComputeOptions {
 	readonly partition?: number;
 	readonly miner?: ActorId;
 	readonly submit?: boolean;
+	readonly includeFaulty?: boolean;
+	readonly strict?: boolean;
 	readonly out?: string;
 	readonly json?: boolean;
 }
@@ -31,19 +33,20 @@ export async function compute(options: ComputeOptions): Promise<void> {
 	const files = options.out === undefined ? [] : await saveProofs(state, options.out);
 	if (options.json) printJson({ ...state, files });
 	else printText([renderCompute(state), ...files.map((file) => `Saved ${file}`)].join('\n'));
+	if (options.strict && state.partitions.some(({ skipped }) => skipped.length > 0)) process.exitCode = EXIT.failed;
 	if (state.state !== 'done' && state.state !== 'empty') process.exitCode = EXIT.failed;
 }
 
 /** Installs the signal handlers before starting the run, so that no signal can orphan it. */
 async function run(node: ControlClient, options: ComputeOptions): Promise<ComputeState> {
-	const { deadline, partition, miner, submit = false } = options;
+	const { deadline, partition, miner, includeFaulty, submit = false } = options;
 	let cancelled = false;
 	const cancel = (): void => {
 		cancelled = true;
 	};
 	for (const signal of CANCELLING) process.once(signal, cancel);
 	try {
-		const asked = { deadline, partition, miner, submit };
+		const asked = { deadline, partition, miner, submit, includeFaulty };
 		const { id } = await node.post<{ id: string }>('/compute', asked, limits.computeStartMs);
 		const show = options.json ? () => undefined : progressTable();
 		for (;;) {

@@ -1,5 +1,5 @@
 /** Commands that inspect or control a node. */
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { count, homeOption, jsonOption, MAX_INDEX, minerId, pathText } from '../options.ts';
 
 export function addNodeCommands(root: Command): void {
@@ -18,6 +18,8 @@ export function addNodeCommands(root: Command): void {
 		.option('--partition <index>', 'partition index (default: all)', count(0, MAX_INDEX))
 		.option('--miner <id>', 'miner address (required if the roster has several)', minerId)
 		.option('--submit', 'follow the real proofs until they are on chain (the deadline must be due)')
+		.addOption(new Option('--include-faulty', 'also prove the sectors that are faulty on chain').conflicts('submit'))
+		.option('--strict', 'exit with 1 if a sector is skipped')
 		.option('--out <dir>', 'directory to save the proofs in', pathText)
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/compute.ts')).compute(options));

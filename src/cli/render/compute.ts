@@ -1,6 +1,9 @@
 /** The table of `poster-node compute`: one line per partition with the time of each step. */
+
 import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/control/api.ts';
+import { sectorsText } from '../../node/health/text.ts';
 import { duration } from './duration.ts';
+import { renderCheckedSectors } from './sectors.ts';
 import { type Column, renderTable } from './table.ts';
 
 const columns: readonly Column<ComputePartition>[] = [
@@ -19,13 +22,21 @@ const columns: readonly Column<ComputePartition>[] = [
 ];
 
 export function renderCompute(state: ComputeState, width?: number): string {
-	const { miner, deadline, wallMs, partitions } = state;
+	const { miner, deadline, wallMs, partitions, check, badSectors = [], faultyOmitted = 0 } = state;
+	if (state.state === 'running' && check?.total && check.ms === 0)
+		return `Deadline ${deadline} of ${miner}: ${check.checked} of ${check.total} sectors checked`;
 	if (state.state === 'empty') return `Deadline ${deadline} of ${miner} has nothing to prove.`;
 	const proven = partitions.filter(({ proof }) => proof !== null).length;
 	const head = `Deadline ${deadline} of ${miner}: ${proven} of ${partitions.length} partitions proven, ${duration(wallMs)} (${state.state})`;
 	const foot = state.submit ? 'The submitters send these proofs to the chain.' : 'Dry run: nothing was sent.';
 	const why = state.error === null ? [] : [state.error, ''];
-	return [head, '', ...why, renderTable(columns, partitions, width), '', foot].join('\n');
+	const notes = [
+		// While the run lasts, the text is redrawn and must fit the screen.
+		...(badSectors.length > 0 && state.state !== 'running' ? [renderCheckedSectors(badSectors), ''] : []),
+		...(check?.ms ? [`Reading ${sectorsText(check.total)} from disk before the run took ${duration(check.ms)}.`] : []),
+		...(faultyOmitted > 0 ? [`Not tested: ${sectorsText(faultyOmitted)} faulty on chain. Add --include-faulty.`] : []),
+	];
+	return [head, '', ...why, renderTable(columns, partitions, width), '', ...notes, foot].join('\n');
 }
 
 function phase({ phase: name, permille }: ComputePartition): string {

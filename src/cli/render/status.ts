@@ -1,6 +1,8 @@
 /** The text of `poster-node status`. */
+
 import type { StatusReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
+import { minerText } from './deadlines.ts';
 import { duration, epochText } from './duration.ts';
 import { notReadyReason } from './readiness.ts';
 
@@ -20,8 +22,12 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 		],
 		['Roles', rolesText(report)],
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
-		['Chain', `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${CHAIN[report.chain]}`],
-		['State', notReadyReason(report) ?? 'in sync'],
+		[
+			'Chain',
+			`${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
+		],
+		['State', notReadyReason(report) ?? (report.chainStalled ? 'the chain head is stalled' : 'in sync')],
+		...(report.miners ?? []).map((miner) => ['Miner', `${minerText(miner)}, at epoch ${miner.epoch}`] as const),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
 		...report.proofTimes.map((times) => ['Proofs', timesText(times)] as const),

@@ -6,7 +6,7 @@ import { type ActorId, type DeadlineIndex, type Epoch, epoch, type PartitionInde
 import { limits } from '../../domain/limits.ts';
 import type { Challenge, DuePartition } from '../../domain/work.ts';
 import type { Chain } from '../../ports/chain.ts';
-import type { DuePartitions } from './due-partitions.ts';
+import { type DuePartitions, sectorsToProve } from './due-partitions.ts';
 
 export interface DryRunRequest {
 	/** Identifies the run. */
@@ -14,6 +14,8 @@ export interface DryRunRequest {
 	readonly miner: ActorId;
 	readonly deadline: DeadlineIndex;
 	readonly partition: PartitionIndex | null;
+	readonly includeFaulty?: boolean;
+	readonly excluded?: Bitfield;
 }
 
 export interface DryRun {
@@ -29,7 +31,7 @@ export async function makeDryRun(
 	chain: Chain,
 	partitions: DuePartitions,
 	miners: readonly ActorId[],
-	{ nonce, miner, deadline, partition }: DryRunRequest,
+	{ nonce, miner, deadline, partition, includeFaulty, excluded = Bitfield.empty }: DryRunRequest,
 ): Promise<DryRun> {
 	if (!miners.includes(miner)) {
 		throw new PosterError('compute-unknown-miner', `the roster does not assign miner f0${miner} to this chain node`, {
@@ -50,10 +52,11 @@ export async function makeDryRun(
 		openEpoch: NO_OPEN_EPOCH,
 		posted: Bitfield.empty,
 		at: head.key,
+		select: (sets) => (includeFaulty ? sets.live : sectorsToProve(sets)).subtract(excluded),
 	});
 	const due = partition === null ? all : all.filter((item) => item.partition === partition);
-	if (all.length === 0) await refuseFaulty(chain, miner, deadline, head.key);
-	if (partition !== null && due.length === 0 && all.length > 0) {
+	if (all.length === 0 && excluded.size === 0) await refuseFaulty(chain, miner, deadline, head.key);
+	if (partition !== null && due.length === 0 && all.length > 0 && excluded.size === 0) {
 		throw new PosterError(
 			'compute-no-partition',
 			`deadline ${deadline} has nothing to prove in partition ${partition}`,
@@ -84,7 +87,7 @@ async function refuseFaulty(chain: Chain, miner: ActorId, deadline: DeadlineInde
 	const faulty = states.reduce((sum, state) => sum + state.faulty.size, 0);
 	if (faulty === 0) return;
 	throw new PosterError('compute-faulty', `all ${faulty} sectors of deadline ${deadline} are faulty`, {
-		advice: 'Declare them recovered first: `lotus-miner proving recover-faults SECTOR…`.',
+		advice: 'Declare them recovered with `poster-node recover`, or add --include-faulty to test them.',
 		meta: { faulty },
 	});
 }

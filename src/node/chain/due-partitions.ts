@@ -27,6 +27,8 @@ export interface DueQuery {
 	/** Posted partitions keep their earlier sector set. A skip marks sectors faulty, and that must not change the job. */
 	readonly posted: Bitfield;
 	readonly at: TipSetKey;
+	/** Defaults to `sectorsToProve`. */
+	readonly select?: (state: PartitionState) => Bitfield;
 }
 
 interface Known {
@@ -107,13 +109,16 @@ export class DuePartitions {
 		for (const [key, { due }] of this.#known) if (due.sectorRoot === root) this.#known.delete(key);
 	}
 
-	async #wanted({ miner, deadline, openEpoch }: DueQuery, at: TipSetKey): Promise<readonly Wanted[]> {
+	async #wanted(
+		{ miner, deadline, openEpoch, select = sectorsToProve }: DueQuery,
+		at: TipSetKey,
+	): Promise<readonly Wanted[]> {
 		const partitions = await this.#chain.partitions(miner, deadline, at);
 		return partitions.map((state, index) => ({
 			key: `${miner}/${openEpoch}/${deadline}/${index}`,
 			index: partitionIndex(index),
 			isRecovering: state.recovering.size > 0,
-			toProve: sectorsToProve(state),
+			toProve: select(state),
 		}));
 	}
 

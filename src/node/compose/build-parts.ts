@@ -9,6 +9,7 @@ import type { RequestService } from '../requests/request-service.ts';
 import { LookupTimer } from '../runtime/lookup-timer.ts';
 import { serveVanilla } from '../storage/vanilla-server.ts';
 import { buildGathering } from './build-gathering.ts';
+import { startHealth } from './build-health.ts';
 import { buildProving } from './build-proving.ts';
 import { buildRequests } from './build-requests.ts';
 import { buildStorage } from './build-storage.ts';
@@ -73,6 +74,7 @@ export async function buildParts(context: Context, chain: ChainParts | undefined
 		sync.serve();
 		manifests.serve();
 		prober.serve();
+		startHealth(context, chain);
 		times.serve(streams);
 		const { params, testParameters } = options.config.proofs;
 		if (testParameters === undefined) serveParams(streams, params);

@@ -1,8 +1,10 @@
 /** Builds the storage role: the vanilla proof server, the prefetcher and the holdings scan. */
-import { currentEpoch, longEpochMs } from '../../core/runtime/index.ts';
+
+import { currentEpoch, longEpochMs, shortEpochMs } from '../../core/runtime/index.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { servedMiners } from '../config/served-miners.ts';
+import { LocalSectors } from '../health/local-sectors.ts';
 import { HoldingsWatch } from '../storage/holdings-watch.ts';
 import { PrefetchLoader } from '../storage/prefetch-loader.ts';
 import { VanillaServer } from '../storage/vanilla-server.ts';
@@ -14,7 +16,15 @@ export interface Storage {
 }
 
 /** Undefined without the storage role. */
-export function buildStorage({ options, services, stack, state, enqueue }: Context): Storage | undefined {
+export function buildStorage({
+	options,
+	services,
+	stack,
+	state,
+	queries,
+	health,
+	enqueue,
+}: Context): Storage | undefined {
 	const { workers, clock, log, metrics, book } = services;
 	const { storage } = options.config;
 	if (workers.source === undefined) return undefined;
@@ -31,6 +41,7 @@ export function buildStorage({ options, services, stack, state, enqueue }: Conte
 		return known >= 0 ? known : Math.floor(clock.now() / longEpochMs(state.clock));
 	};
 	stack.defer(onEachEpoch(clock, epoch, () => vanilla.epochPassed()));
+	health.storage = new LocalSectors({ reader: vanilla, source: workers.source, clock }, queries);
 	return { vanilla, prefetcher };
 }
 
@@ -42,6 +53,8 @@ export function startHoldings({
 	rosterListeners,
 	alarms,
 	enqueue,
+	state,
+	health,
 	fatal,
 }: Context): void {
 	const { workers, clock, log, net } = services;
@@ -49,7 +62,12 @@ export function startHoldings({
 	const miners = () => servedMiners(keeper.current.roster, options.home.identity.id).map(({ miner }) => miner);
 	const watch = new HoldingsWatch(
 		{ source: workers.source, directory: net.directory, alarms, clock, log },
-		{ miners, enqueue },
+		{
+			miners,
+			enqueue,
+			scanned: (miner, holdings) => health.storage?.scanned(miner, holdings),
+			epochMs: () => shortEpochMs(state.clock),
+		},
 	);
 	watch.start(fatal);
 	rosterListeners.add(() => watch.rescan());

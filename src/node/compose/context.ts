@@ -8,6 +8,7 @@ import type { DuePartitions } from '../chain/due-partitions.ts';
 import type { ChainFollower } from '../chain/follower.ts';
 import type { Submitter } from '../chain/submitter.ts';
 import type { StartOptions } from '../config/start-options.ts';
+import type { HealthMonitor } from '../health/monitor.ts';
 import type { Inbound } from '../membership/inbound.ts';
 import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { Queries } from '../membership/queries.ts';
@@ -30,6 +31,7 @@ export interface Context {
 	readonly values: SharedValues;
 	readonly queries: Queries;
 	readonly operator: OperatorCommands;
+	readonly health: HealthMonitor;
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;

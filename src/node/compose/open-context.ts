@@ -8,6 +8,7 @@ import type { Roster } from '../../domain/roster.ts';
 import { configuredEpochMs, configuredRoles } from '../config/config.ts';
 import { missingRoles } from '../config/roles.ts';
 import type { StartOptions } from '../config/start-options.ts';
+import { HealthMonitor } from '../health/monitor.ts';
 import { Inbound } from '../membership/inbound.ts';
 import { OperatorCommands } from '../membership/operator-commands.ts';
 import { Queries } from '../membership/queries.ts';
@@ -20,6 +21,7 @@ import { EventHub } from '../runtime/event-hub.ts';
 import { guardedLoop } from '../runtime/guarded-loop.ts';
 import { StepTimes } from '../runtime/step-times.ts';
 import { startCore } from '../runtime/stored-entries.ts';
+import { membersOf } from './build-health.ts';
 import type { Context } from './context.ts';
 import type { Services } from './services.ts';
 
@@ -94,6 +96,13 @@ export async function openContext(
 		values,
 		queries,
 		operator: stack.use(operator),
+		health: new HealthMonitor({
+			queries,
+			streams: net.streams,
+			members: membersOf(state, keeper, () => clock.now()),
+			alarms,
+			metrics,
+		}),
 		times,
 		inbound,
 		keeper,

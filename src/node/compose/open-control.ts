@@ -1,4 +1,5 @@
 /** Connects the control API to the parts of a running node. */
+
 import { randomInt } from 'node:crypto';
 import { type LoopMonitor, monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { minerAddress } from '../../codec/address.ts';
@@ -11,6 +12,7 @@ import type { ControlSource, NodeFacts, NodeView } from '../control/api.ts';
 import { ComputeRuns } from '../control/compute.ts';
 import { startControl } from '../control/server.ts';
 import { openPosts, ViewMetrics } from '../control/view-metrics.ts';
+import { diagnosticsOf } from '../health/diagnostics.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
@@ -45,6 +47,7 @@ export async function openControl(
 			results: () => storedResults(state),
 			roster: () => keeper.current.roster,
 			times,
+			diagnostics: diagnosticsOf(context.health),
 			announce: chain?.announce,
 			nonce: () => randomInt(1, 2 ** 32),
 			enqueue,
@@ -59,6 +62,7 @@ export async function openControl(
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),
 		roster: () => keeper.current,
+		health: context.health,
 		setRoster: (bytes) => setRoster(keeper, bytes),
 		metrics: () => {
 			gauges.update(
@@ -93,7 +97,7 @@ export async function openControl(
 }
 
 function facts(
-	{ options, services, state, keeper, loop }: Context,
+	{ options, services, state, keeper, loop, health, alarms }: Context,
 	chain: ChainParts | undefined,
 	monitor: LoopMonitor,
 	startedWallMs: number,
@@ -112,6 +116,8 @@ function facts(
 		loopDelayP99Ms: monitor.current().p99Ms,
 		proofTimes: services.proofTimes.all(),
 		sectors: own.size === 0 ? null : own.values().reduce((sum, { size }) => sum + size, 0),
+		chainStalled: alarms.list().some(({ code }) => code === 'chain-stalled'),
+		miners: health.summaries().map(({ deadlines: _deadlines, paths: _paths, ...totals }) => totals),
 		storeStalledMs: loop.stalledMs(),
 	};
 }

@@ -2,6 +2,7 @@
  * Every option of config.toml. The parser, the commented file that `init` writes and the table in docs/config.md are
  * all generated from this schema.
  */
+
 import { z } from 'zod';
 import { compatSections, foreignStorage } from './compat-schema.ts';
 import {
@@ -20,6 +21,7 @@ import {
 	sectionDocs,
 	wallet,
 } from './fields.ts';
+import { precheck } from './health-schema.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
 
 const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$/;
@@ -190,6 +192,7 @@ export const configSchema = z.strictObject({
 	}),
 	network: network.prefault({}),
 	chain: chain.optional(),
+	precheck: precheck.prefault({}),
 	storage: storage.optional(),
 	prover: prover.optional(),
 	winning: winning.optional(),

@@ -5,6 +5,9 @@ import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domai
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
 import type { OwnRoles } from '../config/roles.ts';
+import type { MinerSummary } from '../health/api.ts';
+import type { HealthMonitor } from '../health/monitor.ts';
+import type { CheckedSector, CheckProgress } from '../health/reports.ts';
 import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { PeerFile } from '../params/exchange.ts';
@@ -25,6 +28,7 @@ export interface ControlSource {
 	/** The current view, limited to the jobs that match `shows`. */
 	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;
+	readonly health: HealthMonitor;
 	roster(): SignedRoster;
 	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
 	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
@@ -72,6 +76,9 @@ export interface NodeFacts extends OwnRoles {
 	readonly sectors: number | null;
 	/** How long store writes have been failing, or 0. Meanwhile the node claims and submits nothing. */
 	readonly storeStalledMs: number;
+	/** The full node that this node relies on answers, but is stalled or syncing. Release 0.1 omits this and `miners`. */
+	readonly chainStalled?: boolean;
+	readonly miners?: readonly Omit<MinerSummary, 'deadlines' | 'paths'>[];
 }
 
 export interface StatusReport extends NodeFacts {
@@ -158,6 +165,8 @@ export interface ComputeRequest {
 	readonly partition?: PartitionIndex;
 	/** Follow the real challenge until its proofs are on chain. The deadline must be due. */
 	readonly submit: boolean;
+	/** Also prove the sectors that are faulty on chain. */
+	readonly includeFaulty?: boolean;
 }
 
 export { COMPUTE_STEPS, type ComputeStep } from '../runtime/step-times.ts';
@@ -192,6 +201,11 @@ export interface ComputeState {
 	readonly startedWallMs: number;
 	readonly wallMs: number;
 	readonly partitions: readonly ComputePartition[];
+	/** The sector check that precedes a dry run. A release 0.1 node omits this and the following keys. */
+	readonly check?: CheckProgress & { readonly ms: number };
+	/** Sectors with a bad or missing copy. */
+	readonly badSectors?: readonly CheckedSector[];
+	readonly faultyOmitted?: number;
 }
 
 export interface BanRow {

@@ -2,6 +2,7 @@
  * Tracks runs of `poster-node compute`. A plain run announces a dry run and follows it. A run with `submit` creates no
  * jobs: it follows the due jobs, which the mesh proves anyway, until they are on chain.
  */
+
 import { minerAddress } from '../../codec/address.ts';
 import { challengeKey } from '../../codec/work-id.ts';
 import type { Event, ItemFilter, StoredResult, View } from '../../core/api.ts';
@@ -15,8 +16,12 @@ import type { Log } from '../../ports/log.ts';
 import type { Streams } from '../../ports/streams.ts';
 import type { DryRun, DryRunRequest } from '../chain/dry-run.ts';
 import { cancelDryRun, requestDryRun } from '../chain/dry-run-exchange.ts';
+import type { Diagnostics } from '../health/diagnostics.ts';
+import { expected } from '../health/members.ts';
+import { chooseMiner } from '../health/reports.ts';
 import { fetchStepTimes, type StepTimes } from '../runtime/step-times.ts';
 import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from './api.ts';
+import { Diagnosis } from './compute-diagnosis.ts';
 import { claimRow, namesIn, noItems } from './views.ts';
 
 export interface ComputePorts {
@@ -32,6 +37,8 @@ export interface ComputeOptions {
 	readonly times: StepTimes;
 	/** Announces a dry run from this node. Undefined without a full node. */
 	readonly announce: ((request: DryRunRequest) => Promise<DryRun>) | undefined;
+	/** Without it, and with only release 0.1 chain nodes, a run is announced unchecked. */
+	readonly diagnostics?: Diagnostics;
 	/** Returns a unique run number. */
 	readonly nonce: () => number;
 	readonly enqueue: (event: Event) => void;
@@ -39,12 +46,10 @@ export interface ComputeOptions {
 	readonly fatal: (error: unknown) => void;
 }
 
-/** A dry run and its announcer, the only node that can cancel it. */
+/** Only the announcer can cancel a dry run. Provers then abandon unfinished jobs, and finished proofs stay. */
 interface Announced {
-	readonly nonce: number;
-	/** Null if this node announced it. */
-	readonly by: NodeId | null;
 	readonly made: DryRun | null;
+	readonly retract: (key: ChallengeKey) => unknown;
 }
 
 interface Run {
@@ -53,9 +58,7 @@ interface Run {
 	readonly miner: ActorId;
 	/** Null for an empty deadline, and for a due deadline until its first result. */
 	challenge: Challenge | null;
-	readonly key: ChallengeKey | null;
-	/** Null with `submit`, because due jobs cannot be cancelled. */
-	readonly announced: Announced | null;
+	readonly diagnosis: Diagnosis;
 	readonly startedWallMs: number;
 	readonly startedMs: number;
 	/** Step timings reported by other provers. */
@@ -76,7 +79,6 @@ export class ComputeRuns {
 	readonly #options: ComputeOptions;
 	/** Oldest first. */
 	readonly #runs = new Map<string, Run>();
-	#stopped = false;
 
 	constructor(ports: ComputePorts, options: ComputeOptions) {
 		this.#ports = ports;
@@ -84,7 +86,7 @@ export class ComputeRuns {
 	}
 
 	stop(): void {
-		this.#stopped = true;
+		for (const id of this.#runs.keys()) this.cancel(id);
 	}
 
 	/** Returns false for an unknown id. Finished proofs stay available. */
@@ -92,13 +94,14 @@ export class ComputeRuns {
 		const run = this.#runs.get(id);
 		if (run === undefined) return false;
 		if (run.state === 'running') run.state = 'cancelled';
+		run.diagnosis.abort.abort(new PosterError('compute-cancelled', 'the run was cancelled'));
 		return true;
 	}
 
 	state(id: string): ComputeState | undefined {
 		const run = this.#runs.get(id);
 		if (run === undefined) return undefined;
-		const { request, miner, challenge, startedWallMs, state, error, partitions, wallMs } = run;
+		const { request, miner, challenge, startedWallMs, state, error, partitions, wallMs, diagnosis } = run;
 		return {
 			id,
 			state,
@@ -110,28 +113,57 @@ export class ComputeRuns {
 			submit: request.submit,
 			startedWallMs,
 			wallMs,
-			partitions,
+			partitions: diagnosis.merge(partitions),
+			check: diagnosis.check,
+			badSectors: diagnosis.badSectors,
+			faultyOmitted: diagnosis.faultyOmitted,
 		};
 	}
 
 	/** Rejects `compute-…` and the errors of chain and streams. */
 	async start(request: ComputeRequest): Promise<string> {
 		this.#makeRoom();
-		const miner = this.#miner(request);
+		const miner = chooseMiner(
+			this.#options.roster().miners.map((entry) => entry.miner),
+			request.miner,
+			'compute-',
+		);
 		return request.submit ? this.#followDue(miner, request) : this.#dryRun(miner, request);
 	}
 
 	async #dryRun(miner: ActorId, request: ComputeRequest): Promise<string> {
-		const announced = await this.#announce({
-			nonce: this.#options.nonce(),
-			miner,
-			deadline: request.deadline,
-			partition: request.partition ?? null,
+		const { diagnostics, nonce } = this.#options;
+		const { deadline, partition = null, includeFaulty = false } = request;
+		const wanted = { nonce: nonce(), miner, deadline, partition, includeFaulty };
+		const planned = await diagnostics?.plan(wanted);
+		if (diagnostics === undefined || planned === undefined) {
+			const announced = await this.#announce(wanted);
+			return this.#add(request, miner, (run) => this.#followAnnounced(run, announced));
+		}
+		return this.#add(request, miner, async (run) => {
+			if (planned.due.length === 0) return finish(run, 'empty');
+			run.challenge = planned.challenge;
+			const excluded = await run.diagnosis.before(diagnostics, planned.challenge, request);
+			run.wallMs = this.#ports.clock.now() - run.startedMs;
+			run.diagnosis.check.ms = run.wallMs;
+			if (run.state === 'running')
+				await this.#followAnnounced(run, await diagnostics.announce({ ...wanted, excluded }));
 		});
-		const { made } = announced;
-		if (made === null || made.due.length === 0) return this.#add(request, miner, null, null);
+	}
+
+	async #followAnnounced(run: Run, { made, retract }: Announced): Promise<void> {
+		if (made === null || made.due.length === 0) return finish(run, 'empty');
+		run.challenge = made.challenge;
 		const key = challengeKey(this.#options.roster().network, made.challenge);
-		return this.#add(request, miner, key, announced);
+		await this.#follow(run, key);
+		try {
+			await retract(key);
+		} catch (error) {
+			this.#ports.log.warn(
+				{ error, code: expected(error).code },
+				'failed to cancel a dry run; it continues until it expires',
+			);
+		}
 	}
 
 	#followDue(miner: ActorId, request: ComputeRequest): string {
@@ -154,21 +186,25 @@ export class ComputeRuns {
 				advice: "--submit works only between a deadline's challenge and its close. Omit it for a dry run.",
 			});
 		}
-		return this.#add(request, miner, first.key, null);
+		return this.#add(request, miner, (run) => this.#follow(run, first.key));
 	}
 
 	/** Announces through this node's full node, or else through the first connected chain node that responds. */
 	async #announce(request: DryRunRequest): Promise<Announced> {
-		const { announce } = this.#options;
-		const { nonce } = request;
-		if (announce !== undefined) return { nonce, by: null, made: await announce(request) };
+		const { announce, enqueue } = this.#options;
+		const { streams } = this.#ports;
+		if (announce !== undefined)
+			return { made: await announce(request), retract: (key) => enqueue({ type: 'dry-run-cancel', key }) };
 		const chainNodes = this.#options
 			.view(noItems)
 			.peers.filter(({ roles, connected }) => roles.includes('chain') && connected);
 		let failed: unknown;
 		for (const { node } of chainNodes) {
 			try {
-				return { nonce, by: node, made: await requestDryRun(this.#ports.streams, node, request) };
+				return {
+					made: await requestDryRun(streams, node, request),
+					retract: () => cancelDryRun(streams, node, request.nonce),
+				};
 			} catch (error) {
 				if (!isPosterError(error) || error.code.startsWith('compute-')) throw error;
 				failed = error;
@@ -180,33 +216,38 @@ export class ComputeRuns {
 		});
 	}
 
-	/** A null key means that the deadline is empty. */
-	#add(request: ComputeRequest, miner: ActorId, key: ChallengeKey | null, announced: Announced | null): string {
+	#add(request: ComputeRequest, miner: ActorId, drive: (run: Run) => Promise<void>): string {
 		const { clock } = this.#ports;
 		const run: Run = {
 			id: `${request.deadline}-${this.#options.nonce().toString(16)}`,
 			request,
 			miner,
-			challenge: announced?.made?.challenge ?? null,
-			key,
-			announced,
+			challenge: null,
+			diagnosis: new Diagnosis(),
 			startedWallMs: clock.wallMs(),
 			startedMs: clock.now(),
 			remoteTimes: new Map(),
-			state: key === null ? 'empty' : 'running',
+			state: 'running',
 			error: null,
 			partitions: [],
 			wallMs: 0,
 			offeredMs: 0,
 		};
 		this.#runs.set(run.id, run);
-		if (key !== null) this.#follow(run, key).catch(this.#options.fatal);
+		drive(run).catch((error: unknown) =>
+			isPosterError(error)
+				? fail(run, [error.message, error.advice ?? []].flat().join('. '))
+				: this.#options.fatal(error),
+		);
 		return run.id;
 	}
 
 	async #follow(run: Run, key: ChallengeKey): Promise<void> {
+		const { diagnostics } = this.#options;
+		const announcedMs = run.wallMs;
+		run.offeredMs = announcedMs;
 		let seen = false;
-		while (!this.#stopped && run.state === 'running') {
+		while (run.state === 'running') {
 			const view = this.#options.view((item) => item.key === key && isWanted(run, item));
 			const { items } = view;
 			seen ||= items.length > 0;
@@ -215,17 +256,19 @@ export class ComputeRuns {
 			if (run.state !== 'running') break;
 			run.wallMs = this.#ports.clock.now() - run.startedMs;
 			if (run.partitions.length > 0 && run.partitions.every((partition) => isComplete(run, partition))) {
-				run.state = 'done';
+				if (diagnostics && run.challenge)
+					await run.diagnosis.after(diagnostics, run.challenge, run.partitions).catch(expected);
+				finish(run, 'done');
 				break;
 			}
-			if (!seen && run.wallMs > limits.computeSeenMs) fail(run, 'this node never received the announced partitions');
+			if (!seen && run.wallMs - announcedMs > limits.computeSeenMs)
+				fail(run, 'this node never received the announced partitions');
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
 			// The core drops a job some time after its close.
 			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
 				fail(run, 'the run expired before it finished');
 			} else await this.#ports.clock.sleep(limits.computePollMs);
 		}
-		if (run.announced !== null) await this.#retract(key, run.announced);
 	}
 
 	/** True if no prover has been available for longer than a restart takes. */
@@ -239,23 +282,6 @@ export class ComputeRuns {
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
 		if (offered || !isWaiting) run.offeredMs = run.wallMs;
 		return run.wallMs - run.offeredMs > limits.computeOfferedMs;
-	}
-
-	/** Retracts the announcement. Provers abandon unfinished jobs, and finished proofs stay. */
-	async #retract(key: ChallengeKey, { by, nonce }: Announced): Promise<void> {
-		if (by === null) {
-			this.#options.enqueue({ type: 'dry-run-cancel', key });
-			return;
-		}
-		try {
-			await cancelDryRun(this.#ports.streams, by, nonce);
-		} catch (error) {
-			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn(
-				{ error, code: error.code, peer: by },
-				'failed to cancel a dry run; it continues until it expires',
-			);
-		}
 	}
 
 	async #refresh(run: Run, view: View): Promise<void> {
@@ -289,24 +315,6 @@ export class ComputeRuns {
 		remoteTimes.set(work, await fetchStepTimes(this.#ports.streams, prover, work));
 	}
 
-	/** Validates the miner locally, which gives a clearer error than a remote chain node would. */
-	#miner({ miner: wanted }: ComputeRequest): ActorId {
-		const known = this.#options.roster().miners.map(({ miner }) => miner);
-		const names = known.map(minerAddress).join(', ');
-		if (wanted !== undefined) {
-			if (known.includes(wanted)) return wanted;
-			throw new PosterError('compute-unknown-miner', `the roster has no miner ${minerAddress(wanted)}`, {
-				advice: `Its miners are: ${names}`,
-				meta: { miner: wanted },
-			});
-		}
-		const only = known[0];
-		if (only !== undefined && known.length === 1) return only;
-		throw new PosterError('compute-which-miner', `the roster has ${known.length} miners`, {
-			advice: `Choose one with --miner: ${names}`,
-		});
-	}
-
 	/** Evicts the oldest finished run if the table is full. */
 	#makeRoom(): void {
 		if (this.#runs.size < limits.computeRuns) return;
@@ -324,7 +332,13 @@ function isWanted({ request }: Run, item: WorkItem): boolean {
 	return request.partition === undefined || request.partition === item.partition;
 }
 
+function finish(run: Run, state: 'done' | 'empty'): void {
+	if (run.diagnosis.error !== null) fail(run, run.diagnosis.error);
+	else if (run.state === 'running') run.state = state;
+}
+
 function fail(run: Run, error: string): void {
+	if (run.state !== 'running') return;
 	run.state = 'failed';
 	run.error = error;
 }

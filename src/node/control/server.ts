@@ -16,6 +16,7 @@ import type { Log } from '../../ports/log.ts';
 import { writeFileAtomic } from '../home/files.ts';
 import type { ComputeRequest, ControlErrorBody, ControlEvent, ControlFile, ControlSource } from './api.ts';
 import { badRequest, readBody, readJson } from './body.ts';
+import { healthRoutes } from './health.ts';
 import { operatorRoutes } from './operator.ts';
 import { paramsRoute } from './params.ts';
 import { banRows, claimsReport, noItems, shownItems, statusReport } from './views.ts';
@@ -86,6 +87,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	app.use(checkToken(access.token));
 	readRoutes(app, source);
 	writeRoutes(app, source);
+	healthRoutes(app, source);
 	operatorRoutes(app, source);
 	eventRoute(app, source, access.ending);
 	paramsRoute(app, source, access.ending);
@@ -124,6 +126,7 @@ const ComputeBody = z.strictObject({
 	deadline: z.int().min(0).max(MAX_INDEX),
 	partition: z.int().min(0).max(MAX_INDEX).optional(),
 	submit: z.boolean().default(false),
+	includeFaulty: z.boolean().default(false),
 });
 
 function writeRoutes(app: Hono, source: ControlSource): void {
@@ -134,10 +137,11 @@ function writeRoutes(app: Hono, source: ControlSource): void {
 	app.post('/compute', async (context) => {
 		const body = ComputeBody.safeParse(await readJson(context));
 		if (!body.success) throw badRequest(z.prettifyError(body.error));
-		const { miner, deadline, partition, submit } = body.data;
+		const { miner, deadline, partition, submit, includeFaulty } = body.data;
 		const request: ComputeRequest = {
 			deadline: deadlineIndex(deadline),
 			submit,
+			...(includeFaulty && { includeFaulty }),
 			...(miner !== undefined && { miner: actorId(miner) }),
 			...(partition !== undefined && { partition: partitionIndex(partition) }),
 		};

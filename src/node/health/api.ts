@@ -9,7 +9,7 @@ export interface Health {
 	summaries(): readonly MinerSummary[];
 	/** Cached. Undefined without a full node and before the first read. It may lag the head by a few epochs. */
 	state(miner: ActorId): MinerState | undefined;
-	/** Challenges live sectors on all their holders. Needs a full node. Rejects with `chain-…` or the signal's reason. */
+	/** Challenges live sectors on all their holders. Rejects with `chain-…` or the signal's reason. */
 	check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult>;
 }
 
@@ -101,6 +101,7 @@ export interface CheckOptions {
 	readonly signal: AbortSignal;
 	/** Fresh random bytes by default. */
 	readonly randomness?: Hex32;
+	readonly progress?: (checked: number) => void;
 }
 
 export interface CheckResult {

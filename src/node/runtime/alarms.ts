@@ -8,6 +8,14 @@ import { limits } from '../../domain/limits.ts';
 export type NodeAlarmCode =
 	/** A full node's API token lacks a permission that this node needs. */
 	| 'chain-permission'
+	/** A full node answers, but its head is old. */
+	| 'chain-stalled'
+	/** The network has upgraded beyond the versions that this release knows. */
+	| 'network-version-unknown'
+	/** Sectors that are due to be proven have no usable copy. */
+	| 'sectors-at-risk'
+	/** A miner has faulty sectors on chain. */
+	| 'sectors-faulty'
 	/** A miner has no chain, storage, prover or submitter node. */
 	| 'role-missing'
 	/** Scans or sector reads of a storage path take too long. */

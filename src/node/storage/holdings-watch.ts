@@ -13,7 +13,7 @@ import type { Holdings, StorageProblem, VanillaSource } from '../../ports/vanill
 import type { AlarmFacts, NodeAlarms } from '../runtime/alarms.ts';
 
 const UNAVAILABLE_ADVICE =
-	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths.';
+	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths. If the path is new, create sealed/ in it.';
 const SLOW_ADVICE = 'Check the load on the disk, the file server and the network.';
 const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
 
@@ -29,6 +29,9 @@ export interface HoldingsOptions {
 	/** The miners that this node serves under the current roster. */
 	readonly miners: () => readonly ActorId[];
 	readonly enqueue: (event: EventOf<'holdings' | 'holdings-changed'>) => void;
+	/** Short epochs shorten the pause between scans. */
+	readonly epochMs?: () => number;
+	readonly scanned?: (miner: ActorId, holdings: Holdings) => void;
 }
 
 type Pages = Holdings['pages'];
@@ -69,7 +72,8 @@ export class HoldingsWatch {
 			const next = Promise.withResolvers<void>();
 			this.#wake = next.resolve;
 			await this.#scan();
-			const cancel = this.#ports.clock.after(limits.holdingsScanMs, next.resolve);
+			const twoEpochsMs = Math.max(limits.healthPollMinMs, 2 * (this.#options.epochMs?.() ?? limits.holdingsScanMs));
+			const cancel = this.#ports.clock.after(Math.min(limits.holdingsScanMs, twoEpochsMs), next.resolve);
 			await next.promise;
 			cancel();
 		}
@@ -85,9 +89,10 @@ export class HoldingsWatch {
 		};
 		for (const miner of this.#options.miners()) {
 			try {
-				const { pages, problems } = await raceSignal(source.holdings(miner), this.#abort.signal);
-				problems.forEach(note);
-				await this.#report(miner, pages);
+				const holdings = await raceSignal(source.holdings(miner), this.#abort.signal);
+				holdings.problems.forEach(note);
+				this.#options.scanned?.(miner, holdings);
+				await this.#report(miner, holdings.pages);
 			} catch (error) {
 				// The last reported holdings stay valid until a scan succeeds.
 				if (!isPosterError(error)) throw error;

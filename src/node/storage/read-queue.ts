@@ -1,4 +1,4 @@
-/** Orders sector reads: WinningPoSt first, then requested sectors in arrival order, then prefetches. */
+/** Orders sector reads: WinningPoSt first, then requested sectors in arrival order, then prefetches, then checks. */
 
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -34,6 +34,7 @@ export interface ReadQueuePorts {
 
 interface Task extends SectorRead {
 	readonly outcome: PromiseWithResolvers<ReadOutcome>;
+	isCheck?: boolean;
 }
 
 const STOPPED: ReadOutcome = { failure: 'unavailable', detail: 'the node is shutting down' };
@@ -46,6 +47,8 @@ export class ReadQueue {
 	readonly #stopping = new AbortController();
 	readonly #urgent = new Map<string, Task>();
 	readonly #prefetches = new Map<string, Task>();
+	readonly #checks = new Map<string, Task>();
+	readonly #checksAtOnce: number;
 	readonly #running = new Map<string, Task>();
 	readonly #failures = new Map<string, ReadFailure>();
 	/** How often the worker crashed while reading each sector, since the sector's last result. */
@@ -60,6 +63,7 @@ export class ReadQueue {
 		this.#source = source;
 		this.#log = log;
 		this.#limiter = new ReadLimiter(sectors);
+		this.#checksAtOnce = Math.ceil(sectors / 2);
 	}
 
 	/** Never rejects. Duplicate requests share one read at the higher priority. */
@@ -69,10 +73,25 @@ export class ReadQueue {
 		if (asked !== undefined) return asked.outcome.promise;
 		const isBlock = !isWindowProofType(read.challenge.proofType);
 		if (urgent && !isBlock && this.#urgent.size >= limits.vanillaAsked) return Promise.resolve(QUEUE_FULL);
-		const task = this.#prefetches.get(read.key) ?? { ...read, outcome: Promise.withResolvers<ReadOutcome>() };
+		const task = this.#prefetches.get(read.key) ?? this.#checks.get(read.key) ?? taskOf(read);
+		task.isCheck = false;
+		this.#checks.delete(read.key);
 		if (urgent) this.#prefetches.delete(read.key);
 		(urgent ? this.#urgent : this.#prefetches).set(read.key, task);
 		this.#pump();
+		return task.outcome.promise;
+	}
+
+	/** Like `read`, at the lowest priority. A failure is not cached. */
+	check(read: SectorRead): Promise<ReadOutcome> {
+		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
+		const { key } = read;
+		const asked = this.#running.get(key) ?? this.#urgent.get(key) ?? this.#prefetches.get(key) ?? this.#checks.get(key);
+		if (asked !== undefined) return asked.outcome.promise;
+		if (this.#checks.size >= limits.checkQueue) return Promise.resolve(QUEUE_FULL);
+		const task = { ...taskOf(read), isCheck: true };
+		this.#checks.set(key, task);
+		this.#pumpSoon();
 		return task.outcome.promise;
 	}
 
@@ -89,9 +108,10 @@ export class ReadQueue {
 
 	async stop(): Promise<void> {
 		this.#stopping.abort(new Error('the read queue was stopped'));
-		for (const task of [...this.#urgent.values(), ...this.#prefetches.values()]) task.outcome.resolve(STOPPED);
-		this.#urgent.clear();
-		this.#prefetches.clear();
+		for (const queue of [this.#urgent, this.#prefetches, this.#checks]) {
+			for (const task of queue.values()) task.outcome.resolve(STOPPED);
+			queue.clear();
+		}
 		await Promise.all(this.#jobs);
 	}
 
@@ -111,10 +131,18 @@ export class ReadQueue {
 			if (!isWindowProofType(task.challenge.proofType)) this.#start(task);
 		}
 		while (this.#jobs.size < limits.vanillaReadJobs) {
-			const task = this.#next(this.#urgent) ?? this.#next(this.#prefetches);
+			const task = this.#next(this.#urgent) ?? this.#next(this.#prefetches) ?? this.#nextCheck();
 			if (task === undefined) return;
 			this.#start(task);
 		}
+	}
+
+	/** While sectors are read for a proof, only one check runs at a time. */
+	#nextCheck(): Task | undefined {
+		if (this.#checks.size === 0) return undefined;
+		const checks = [...this.#running.values()].filter(({ isCheck }) => isCheck).length;
+		const isProving = checks < this.#running.size;
+		return checks < (isProving ? 1 : this.#checksAtOnce) ? this.#next(this.#checks) : undefined;
 	}
 
 	/** The first task within the limits. Suspects come last and run one at a time. */
@@ -133,6 +161,7 @@ export class ReadQueue {
 	#start(task: Task): void {
 		this.#urgent.delete(task.key);
 		this.#prefetches.delete(task.key);
+		this.#checks.delete(task.key);
 		this.#running.set(task.key, task);
 		this.#limiter.enter(task.folder);
 		const job = this.#run(task).finally(() => {
@@ -173,7 +202,7 @@ export class ReadQueue {
 		else {
 			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, limits.vanillaDeaths);
 			this.#leave(task);
-			this.#urgent.set(task.key, task);
+			(task.isCheck ? this.#checks : this.#urgent).set(task.key, task);
 		}
 	}
 
@@ -190,14 +219,18 @@ export class ReadQueue {
 		this.#settle(task, outcome);
 	}
 
-	#remember({ key }: Task, outcome: ReadFailure): void {
-		if (this.#failures.size < limits.vanillaFailures) this.#failures.set(key, outcome);
+	#remember({ key, isCheck }: Task, outcome: ReadFailure): void {
+		if (!isCheck && this.#failures.size < limits.vanillaFailures) this.#failures.set(key, outcome);
 	}
 
 	#settle(task: Task, outcome: ReadOutcome): void {
 		this.#leave(task);
 		task.outcome.resolve(outcome);
 	}
+}
+
+function taskOf(read: SectorRead): Task {
+	return { ...read, outcome: Promise.withResolvers<ReadOutcome>() };
 }
 
 function outcomeOf(generated: VanillaResult): ReadOutcome {

@@ -9,7 +9,7 @@ import type { SectorNumber, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CommittedSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { VanillaRequest } from '../../domain/vanilla.ts';
+import type { SectorChallenge, VanillaRequest } from '../../domain/vanilla.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -118,6 +118,11 @@ export class VanillaServer {
 		} finally {
 			signal.removeEventListener('abort', abort);
 		}
+	}
+
+	/** Reads the sector from disk at the lowest priority. */
+	check(challenge: SectorChallenge, sector: CommittedSector): Promise<ReadOutcome> {
+		return this.#queue.check(readOf(this.#source, challenge, sector));
 	}
 
 	/** Replaces the prefetch list, most urgent first. Drops the proofs of partitions that left it. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { type SectorNumber, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SectorChallenge } from '../../../../src/domain/vanilla.ts';
-import { challengeGroup, sectorKey } from '../../../../src/node/storage/prefetch-plan.ts';
+import { challengeGroup, readOf, sectorKey } from '../../../../src/node/storage/prefetch-plan.ts';
 import { type ReadOutcome, ReadQueue } from '../../../../src/node/storage/read-queue.ts';
 import { FakeVanillaSource } from '../../../fakes/fake-vanilla.ts';
 import { MINER } from '../../../support/core.ts';
@@ -34,7 +34,8 @@ function setUp(sectors: number) {
 	const win = (index: number): Promise<ReadOutcome> => read(index, { ...challenge, proofType: 3 });
 	const keyOf = (index: number): string =>
 		sectorKey(challengeGroup(challenge), manifest[index] as (typeof manifest)[number]);
-	return { source, queue, opened, ask, win, keyOf };
+	const check = (index: number) => queue.check(readOf(source, challenge, manifest[index] ?? assert.fail()));
+	return { check, source, queue, opened, ask, win, keyOf };
 }
 
 test('hung reads block their own storage path only when they are many, and never another path', async () => {
@@ -105,5 +106,21 @@ test('a full queue answers unavailable, except for a WinningPoSt sector', async 
 	source.release();
 	assert.ok('proof' in (await won));
 	await until('all others are opened', () => opened.size === limits.vanillaWindow + limits.vanillaAsked);
+	await queue.stop();
+});
+
+test('checks wait behind requested sectors, and run one at a time while a proof reads', async () => {
+	const { source, queue, opened, ask, check } = setUp(200);
+	for (const sector of [0, 101]) source.hung.add(sectorNumber(sector));
+	ask(0, 100);
+	const openedBefore: number[] = [];
+	const checks = [100, 101, 102].map((index) => check(index).then(() => openedBefore.push(opened.size)));
+	await until('the requests and one check are done', () => opened.size === 99 && openedBefore.length > 0);
+	ask(110, 200);
+	await until('later requests are done', () => opened.size === 189);
+	assert.equal(openedBefore.length, 1);
+	assert.ok((openedBefore[0] ?? 0) >= 100 - limits.vanillaWindow);
+	source.die();
+	await Promise.all(checks);
 	await queue.stop();
 });

@@ -1,0 +1,72 @@
+/** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
+import { limits } from '../../domain/limits.ts';
+import type { MinerSummary } from '../../node/health/api.ts';
+import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/health/reports.ts';
+import type { ControlClient } from '../control-client.ts';
+import { printJson, printText } from '../output.ts';
+import { renderCoverage, renderLocations, renderSelection } from '../render/sectors.ts';
+import { connectAndRead, type MinerOptions } from './deadlines.ts';
+
+export interface SectorsOptions extends MinerOptions {
+	/** False with `--no-holder`. */
+	readonly holder: boolean;
+	readonly oneHolder?: boolean;
+	readonly lose?: string;
+}
+
+interface Output {
+	readonly json: object;
+	readonly text: string;
+}
+
+export async function sectors(options: SectorsOptions, numbers: readonly number[]): Promise<void> {
+	const [node, { miners, errors }] = await connectAndRead(options);
+	const filter = filterOf(options);
+	const outputs: Output[] = [];
+	for (const summary of miners) {
+		if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
+		else outputs.push(filter === undefined ? coverage(summary) : await select(node, summary, filter));
+	}
+	if (options.json) printJson({ miners: outputs.map(({ json }) => json), errors });
+	else printText(outputs.map(({ text }) => text).join('\n\n'));
+}
+
+function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | undefined {
+	if (lose !== undefined) return { lose };
+	if (oneHolder) return 'one-holder';
+	return holder ? undefined : 'no-holder';
+}
+
+function coverage(summary: MinerSummary): Output {
+	const { miner, live, noHolder, oneHolder, atRisk, lostWith, paths } = summary;
+	return { json: { miner, live, noHolder, oneHolder, atRisk, lostWith, paths }, text: renderCoverage(summary) };
+}
+
+async function locate(
+	node: ControlClient,
+	{ miner, minerId }: MinerSummary,
+	numbers: readonly number[],
+): Promise<Output> {
+	const found: SectorLocation[] = [];
+	for (let from = 0; from < numbers.length; from += limits.sectorsLocated) {
+		const body = { miner: minerId, sectors: numbers.slice(from, from + limits.sectorsLocated) };
+		found.push(
+			...(await node.post<{ sectors: SectorLocation[] }>('/sectors/locate', body, limits.computeStartMs)).sectors,
+		);
+	}
+	return { json: { miner, sectors: found }, text: renderLocations(miner, found) };
+}
+
+async function select(node: ControlClient, summary: MinerSummary, filter: SectorFilter): Promise<Output> {
+	const body = { miner: summary.minerId, filter };
+	const { deadlines } = await node.post<{ deadlines: SelectedSectors[] }>(
+		'/sectors/select',
+		body,
+		limits.computeStartMs,
+	);
+	const count = deadlines.reduce((sum, row) => sum + row.count, 0);
+	return {
+		json: { miner: summary.miner, count, powerBytes: count * summary.sectorSize, deadlines },
+		text: renderSelection(summary, filter, count, deadlines),
+	};
+}

@@ -1,0 +1,156 @@
+/** The health components of several members in one process, on a scripted chain and scripted disks. */
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import type { PartitionState, TipSet } from '../../src/domain/chain.ts';
+import { PosterError } from '../../src/domain/errors.ts';
+import { actorId, nodeId } from '../../src/domain/ids.ts';
+import { FullNodeWatch } from '../../src/node/health/full-node-watch.ts';
+import { LocalMiners } from '../../src/node/health/local-miners.ts';
+import { LocalSectors } from '../../src/node/health/local-sectors.ts';
+import { HealthMonitor } from '../../src/node/health/monitor.ts';
+import { pageOf, runsOf } from '../../src/node/health/pages.ts';
+import { Queries } from '../../src/node/membership/queries.ts';
+import type { ReadOutcome } from '../../src/node/storage/read-queue.ts';
+import type { Chain } from '../../src/ports/chain.ts';
+import type { Streams } from '../../src/ports/streams.ts';
+import type { Holdings } from '../../src/ports/vanilla.ts';
+import { recordedAlarms } from './alarms.ts';
+import { ManualClock } from './manual-clock.ts';
+import { memoryMetrics } from './memory-metrics.ts';
+
+export const MINER = actorId(1000);
+export const EPOCH_MS = 30_000;
+
+export interface Disk {
+	readonly path: string;
+	readonly sectors: readonly number[];
+	readonly id?: string;
+	readonly problem?: string;
+}
+
+export function partition(sectors: readonly number[], faults: readonly number[] = []): PartitionState {
+	const [live, faulty] = [Bitfield.of(sectors), Bitfield.of(faults)];
+	return { all: live, live, active: live.subtract(faulty), faulty, recovering: Bitfield.empty };
+}
+
+function holdingsOf(disks: readonly Disk[]): Holdings {
+	const byPage = disks.map(({ sectors }) => Map.groupBy(sectors, pageOf));
+	const pages = [...new Set(byPage.flatMap((disk) => [...disk.keys()]))];
+	const runs = (page: number) => byPage.flatMap((disk, path) => [...runsOf(Bitfield.of(disk.get(page) ?? []), path)]);
+	return {
+		pages: new Map(pages.map((page) => [page, Bitfield.of(byPage.flatMap((disk) => disk.get(page) ?? []))])),
+		copies: new Map(pages.map((page) => [page, Uint16Array.from(runs(page))])),
+		paths: disks.map(({ path, id = null }) => ({ path, id })),
+		problems: disks.flatMap(({ path, problem }) => (problem ? [{ path, kind: 'unavailable', reason: problem }] : [])),
+	};
+}
+
+export function healthWorld(deadlines: Record<number, readonly PartitionState[]>, isPublic = false) {
+	const clock = new ManualClock();
+	const { signal } = new AbortController();
+	const script = { height: 0, version: 28, meshEpoch: -1, partitionCalls: 0 };
+	const head = () =>
+		({ key: [String(script.height)], height: script.height, timestamp: script.height * 30 }) as unknown as TipSet;
+	const period = {
+		periodStart: 0,
+		periodDeadlines: 48,
+		provingPeriod: 2880,
+		challengeWindow: 60,
+		challengeLookback: 20,
+		faultDeclarationCutoff: 70,
+	};
+	const chain = {
+		head: async () => head(),
+		networkVersion: async () => script.version,
+		provingDeadline: async () => ({
+			...period,
+			index: Math.floor(script.height / 60) % 48,
+			open: script.height - (script.height % 60),
+		}),
+		minerInfo: async () => ({ sectorSize: 2 ** 35, windowPoStProofType: 13, partitionSectors: 2349 }),
+		deadlines: async () => [],
+		partitions: async (_: number, index: number) => {
+			script.partitionCalls++;
+			await new Promise(setImmediate);
+			return deadlines[index] ?? [];
+		},
+		sectors: async (_: number, numbers: Bitfield) => [...numbers].map((number) => ({ number, commR: '11'.repeat(32) })),
+	} as unknown as Chain;
+	const handlers = new Map<string, Parameters<Streams['onCall']>[2]>();
+	const stores = new Map<string, { reachable: boolean; listed: Bitfield }>();
+	const member = (name: string) => {
+		const self = nodeId(name);
+		const streams = {
+			onCall: (_protocol, _max, handler) => void handlers.set(name, handler),
+			call: async (peer, _protocol, bytes) => {
+				await new Promise(setImmediate);
+				return handlers.get(peer)?.(self, bytes, signal) ?? Promise.reject(new PosterError('stream-reset', 'reset'));
+			},
+		} as Streams;
+		const members = {
+			self,
+			miners: () => [MINER],
+			storage: () => [...stores].map(([one, store]) => ({ id: nodeId(one), name: one, ...store })),
+			chain: () => (name === 'chain' ? [] : [nodeId('chain')]),
+			epochMs: () => EPOCH_MS,
+		};
+		return {
+			streams,
+			queries: new Queries(streams, self),
+			members,
+			alarms: recordedAlarms().alarms,
+			metrics: memoryMetrics(),
+			clock,
+			signal,
+			chain,
+		};
+	};
+	const ports = member('chain');
+	const fullNode = new FullNodeWatch(clock, {
+		name: () => 'chain',
+		head,
+		meshEpoch: () => script.meshEpoch,
+		epochMs: () => EPOCH_MS,
+		isPublic,
+	});
+	const [onChain, onProver] = [new HealthMonitor(ports), new HealthMonitor(member('prover'))];
+	onChain.local = new LocalMiners(ports, fullNode, () => true);
+	return {
+		clock,
+		signal,
+		script,
+		ports,
+		member,
+		stores,
+		onChain,
+		onProver,
+		storage(name: string, ...disks: readonly Disk[]) {
+			const scan = (...now: readonly Disk[]) => {
+				stores.set(name, { reachable: true, listed: Bitfield.of(now.flatMap((disk) => disk.sectors)) });
+				sectors.scanned(MINER, holdingsOf(now));
+			};
+			const disk = {
+				read: async (_sector: number, _randomness: string): Promise<ReadOutcome> => ({ proof: new Uint8Array() }),
+			};
+			const sectors = new LocalSectors(
+				{
+					reader: { check: ({ randomness }, { number }) => disk.read(number, randomness) },
+					source: { folderOf: () => 0 },
+					clock,
+				},
+				member(name).queries,
+			);
+			scan(...disks);
+			return { scan, disk, sectors };
+		},
+		/** Lets epochs pass, and returns the alarms of the node without a full node. */
+		async pass(epochs: number, headsPerEpoch = 1) {
+			for (let i = 0; i < epochs; i++) {
+				script.height += headsPerEpoch;
+				clock.advance(EPOCH_MS);
+				await fullNode.readVersion(chain);
+				for (const monitor of [onChain, onProver]) await monitor.poll(MINER, signal);
+			}
+			return onProver.ports.alarms.list();
+		},
+	};
+}
