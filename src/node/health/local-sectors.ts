@@ -54,7 +54,8 @@ export class LocalSectors {
 		};
 		const before = stored.holdings.pages;
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
-			if (before.get(page) === holdings.pages.get(page)) continue;
+			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
+			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
 			stored.revisions.delete(page);
 			stored.revisions.set(page, ++this.#revision);
 		}

@@ -153,7 +153,8 @@ export class Proving {
 			if (!isPosterError(error)) throw error;
 			// The slot reports every abort as a cancel.
 			const code = isPosterError(abort.signal.reason, HUNG) ? HUNG : error.code;
-			log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
+			if (code === 'prover-cancelled') log.info({ work: work.id, slot: name }, 'a proof was cancelled');
+			else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
 			// Delete first: the core may answer the event with the slot's next job.
 			this.#running.delete(name);
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
