@@ -92,7 +92,12 @@ export class MeshBench {
 	}
 
 	/** Starts the chain, paused before the first challenge of deadline 1. Everything is cleaned up after the test. */
-	static async start(t: TestContext, miners: readonly MinerLayout[], epochMs = EPOCH_MS): Promise<MeshBench> {
+	static async start(
+		t: TestContext,
+		miners: readonly MinerLayout[],
+		epochMs = EPOCH_MS,
+		{ policy = {}, startEpoch = epochsOf(1).challenge - LEAD_EPOCHS } = {},
+	): Promise<MeshBench> {
 		const native = await prepareNative(() => undefined);
 		const testParameters = await prepareParameters(native, () => undefined);
 		const sealed = new Map<number, SealedSectors>();
@@ -107,10 +112,10 @@ export class MeshBench {
 			partitionsAtOnce(miners) * PROOFS_PER_PARTITION * (await proofMs({ native, testParameters }, ...first));
 		const folder = await mkdtemp(join(tmpdir(), 'poster-e2e-'));
 		const cluster = await Cluster.start(folder, {
-			genesis: genesisOf(miners, sealed),
+			genesis: { ...genesisOf(miners, sealed), policy },
 			network: NETWORK,
 			epochMs: Math.max(epochMs, Math.ceil(neededMs / WINDOW_EPOCHS)),
-			startEpoch: epochsOf(1).challenge - LEAD_EPOCHS,
+			startEpoch,
 			testParameters,
 			native,
 		});

@@ -16,6 +16,10 @@ export type NodeAlarmCode =
 	| 'sectors-at-risk'
 	/** A miner has faulty sectors on chain. */
 	| 'sectors-faulty'
+	/** A miner's fee debt blocks its recoveries. */
+	| 'fee-debt'
+	/** A sender's balance lasts only a few more days. */
+	| 'low-balance'
 	/** A miner has no chain, storage, prover or submitter node. */
 	| 'role-missing'
 	/** Scans or sector reads of a storage path take too long. */

@@ -1,0 +1,49 @@
+import { safeText } from '../../domain/safe-text.ts';
+import type { DeadlineRecovery, RecoverReport } from '../../node/recovery/report.ts';
+import { type Column, renderTable } from './table.ts';
+
+const COLUMNS: readonly Column<DeadlineRecovery>[] = [
+	{ title: 'DEADLINE', align: 'right', cell: ({ deadline }) => String(deadline) },
+	{ title: 'FAULTY', align: 'right', cell: ({ faulty }) => String(faulty) },
+	{ title: 'BAD', align: 'right', cell: ({ bad }) => String(bad) },
+	{ title: 'RECOVERING', align: 'right', cell: ({ recovering }) => String(recovering) },
+	{ title: 'RESULT', align: 'left', cell: resultOf },
+];
+
+function resultOf({ state, reason, close, faultCutoff, good }: DeadlineRecovery): string {
+	if (state === 'declared') return `${good === 0 ? 'already ' : ''}declared; power returns by epoch ${close}`;
+	if (state === 'bad') return `repair the bad sectors before epoch ${faultCutoff}`;
+	if (state === 'past-cutoff') return `past the fault cutoff; can be declared from epoch ${close}`;
+	return `${state}: ${safeText(reason ?? '')}`;
+}
+
+function total({ deadlines }: RecoverReport, key: 'faulty' | 'good' | 'bad' | 'recovering'): number {
+	return deadlines.reduce((sum, deadline) => sum + deadline[key], 0);
+}
+
+export function recoverProgress(report: RecoverReport): [what: string, text: string, share: number] {
+	const faulty = total(report, 'faulty');
+	if (report.deadlines.some(({ state }) => state === 'checking')) {
+		const checked = total(report, 'good') + total(report, 'bad');
+		return ['check', `Checked ${checked} of ${faulty} faulty sectors.`, checked / faulty];
+	}
+	const recovering = total(report, 'recovering');
+	return ['declare', `Waiting for the chain: ${recovering} of ${faulty} declared.`, recovering / faulty];
+}
+
+export function renderRecover(report: RecoverReport): string {
+	const { miner, deadlines, notFaulty, problems } = report;
+	const healthy = notFaulty.length === 0 ? [] : [`Not faulty, so nothing to declare: ${notFaulty.join(', ')}.`];
+	if (deadlines.length === 0) return healthy[0] ?? `${miner} has no faulty sectors.`;
+	const unlisted = total(report, 'bad') - new Set(problems.map(({ sector }) => sector)).size;
+	return [
+		`${miner}: ${total(report, 'recovering')} of ${total(report, 'faulty')} faulty sectors are declared recovered.`,
+		renderTable(COLUMNS, deadlines),
+		...deadlines.flatMap(({ deadline, messages }) => messages.map((cid) => `Message for deadline ${deadline}: ${cid}`)),
+		...problems.map(({ sector, node, path, cause, detail }) =>
+			safeText(`Sector ${sector}${node ? ` on ${node}` : ''}${path ? ` in ${path}` : ''}: ${cause} (${detail})`),
+		),
+		...(unlisted > 0 ? [`${unlisted} more are bad. See \`poster-node check --deadline N --faulty --only-bad\`.`] : []),
+		...healthy,
+	].join('\n');
+}
