@@ -13,6 +13,7 @@ const SUBJECTS = [
 	'requests',
 	'full-node',
 	'node',
+	'monitoring',
 	'setup',
 	'operations',
 	'compat',

@@ -9,6 +9,7 @@ import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
+import { addMonitoringCommands } from './program/monitoring.ts';
 import { addNodeCommands } from './program/node.ts';
 import { addParamsCommands } from './program/params.ts';
 import { addRosterCommands } from './program/roster.ts';
@@ -28,6 +29,7 @@ export function program(): Command {
 	addRosterCommands(root);
 	addNodeCommands(root);
 	addHealthCommands(root);
+	addMonitoringCommands(root);
 	addParamsCommands(root);
 	addBenchCommands(root);
 	addDevnetCommands(root);

@@ -34,6 +34,18 @@ export const METRICS = {
 		labels: {},
 		help: 'Time until the next deadline closes that has a partition whose proof is not on chain. Covers the miners that this node follows on a full node. +Inf if there is none.',
 	},
+	poster_miner_partitions: {
+		kind: 'gauge',
+		unit: 'partitions',
+		labels: { miner: 'the miner address', phase: 'as in `poster_partitions`' },
+		help: "A miner's due partitions whose deadline is not closed.",
+	},
+	poster_miner_unposted_left_seconds: {
+		kind: 'gauge',
+		unit: 'seconds',
+		labels: { miner: 'the miner address' },
+		help: 'As poster_unposted_left_seconds, for one miner. Absent until one of its partitions has been due.',
+	},
 	poster_alarms: {
 		kind: 'gauge',
 		unit: 'alarms',
@@ -117,6 +129,12 @@ export const METRICS = {
 		unit: 'alarms',
 		labels: { code: 'the alarm code' },
 		help: 'Alarms that were raised.',
+	},
+	poster_alert_requests_total: {
+		kind: 'counter',
+		unit: 'requests',
+		labels: { kind: '`webhook`, `alertmanager` or `heartbeat`', outcome: '`ok` or `failed`' },
+		help: 'Requests to the receivers in [alerts].',
 	},
 	poster_step_seconds: {
 		kind: 'histogram',

@@ -30,6 +30,7 @@ export class FakeControlSource implements ControlSource {
 	readonly blocks: WinningChallenge[] = [];
 	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
 	readonly health = { summaries: () => [] } as unknown as ControlSource['health'];
+	readonly alerts = { report: () => ({ incidents: [], notifiers: [], receivers: [] }), test: async () => [] };
 	stops = 0;
 	banned: readonly Ban[] = [];
 	/** The parameter files that every member serves, and the offset at which a transfer fails. */

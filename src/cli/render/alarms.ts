@@ -1,12 +1,27 @@
 /** Formats alarms for `status` and `claims`. */
 import { styleText } from 'node:util';
+import { headline, type Incident } from '../../node/alerts/incident.ts';
 import type { StatusReport } from '../../node/control/api.ts';
+import { duration } from './duration.ts';
 
 type Alarm = StatusReport['alarms'][number];
 
 export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
 	const lines = alarms.map((alarm) => styleText('red', `alarm ${alarm.code}: ${textOf(alarm)}`));
 	return lines.length === 0 ? [] : [...lines, 'See docs/alarms.md for the meaning and fix of each alarm.'];
+}
+
+export function renderIncidents(incidents: readonly Incident[], wallMs: number): readonly string[] {
+	return incidents.flatMap((incident) => {
+		const { severity, code, detail, fix, nodes, sinceWallMs } = incident;
+		const reporters = nodes.length > 3 ? `${nodes.length} nodes` : nodes.join(', ');
+		return [
+			styleText(severity === 'critical' ? 'red' : 'yellow', `alarm ${code} (${severity}): ${headline(incident)}`),
+			...(detail === '' ? [] : [`  Cause: ${detail}`]),
+			`  Fix:   ${fix}`,
+			`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${reporters} (docs/alarms.md#${code})`,
+		];
+	});
 }
 
 /** Shows a partition as miner, deadline and index. Its job id appears only in `--json` and the log. */

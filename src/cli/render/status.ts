@@ -1,7 +1,7 @@
 /** The text of `poster-node status`. */
 
 import type { StatusReport } from '../../node/control/api.ts';
-import { renderAlarms } from './alarms.ts';
+import { renderAlarms, renderIncidents } from './alarms.ts';
 import { minerText } from './deadlines.ts';
 import { duration, epochText } from './duration.ts';
 import { notReadyReason } from './readiness.ts';
@@ -35,7 +35,8 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 		...(report.storeStalledMs === 0 ? [] : [['Store', storeText(report.storeStalledMs)] as const]),
 		['Addresses', report.addresses.join('\n           ')],
 	];
-	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...renderAlarms(report.alarms)].join('\n');
+	const alarms = report.meshAlarms ? renderIncidents(report.meshAlarms, wallMs) : renderAlarms(report.alarms);
+	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...alarms].join('\n');
 }
 
 /** A release 0.1 node does not report `inactiveRoles`. */

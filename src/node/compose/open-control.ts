@@ -10,12 +10,14 @@ import { ownRoles } from '../config/roles.ts';
 import { unnamedMiners } from '../config/served-miners.ts';
 import type { ControlSource, NodeFacts, NodeView } from '../control/api.ts';
 import { ComputeRuns } from '../control/compute.ts';
+import { metricsApp, serve } from '../control/listener.ts';
 import { startControl } from '../control/server.ts';
 import { openPosts, ViewMetrics } from '../control/view-metrics.ts';
 import { diagnosticsOf } from '../health/diagnostics.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
+import { buildAlerts } from './build-alerts.ts';
 import type { Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
 
@@ -72,6 +74,7 @@ export async function openControl(
 			);
 			return metrics.text();
 		},
+		alerts: buildAlerts(context, chain),
 		times: () => times.all(),
 		debugMesh: () => ({ addresses: net.mesh.addresses(), peers: net.mesh.peers(), bans: net.mesh.bans() }),
 		bans: () => net.mesh.bans(),
@@ -87,6 +90,8 @@ export async function openControl(
 		params: (peer, name, offset, signal) => pullParams(net.streams, peer, name, offset, signal),
 		stop,
 	};
+	const { address } = options.config.metrics;
+	if (address !== undefined) stack.use(await serve(metricsApp(source.metrics), address, 'metrics.address'));
 	const server = await startControl(
 		source,
 		{ address: options.config.control.address, file: options.home.paths.control },

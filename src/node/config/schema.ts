@@ -22,6 +22,7 @@ import {
 	wallet,
 } from './fields.ts';
 import { precheck } from './health-schema.ts';
+import { alerts, dashboard, metrics } from './monitoring-schema.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
 
 const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$/;
@@ -202,4 +203,7 @@ export const configSchema = z.strictObject({
 	native: native.prefault({}),
 	spool: spool.prefault({}),
 	control: control.prefault({}),
+	alerts: alerts.prefault({}),
+	metrics: metrics.prefault({}),
+	dashboard: dashboard.prefault({}),
 });

@@ -4,6 +4,8 @@ import type { ItemFilter, View } from '../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domain/ids.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
+import type { Alerts } from '../alerts/alerts.ts';
+import type { Incident } from '../alerts/incident.ts';
 import type { OwnRoles } from '../config/roles.ts';
 import type { MinerSummary } from '../health/api.ts';
 import type { HealthMonitor } from '../health/monitor.ts';
@@ -32,6 +34,7 @@ export interface ControlSource {
 	roster(): SignedRoster;
 	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
 	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
+	readonly alerts: Pick<Alerts, 'report' | 'test'>;
 	/** Prometheus text. */
 	metrics(): Promise<string>;
 	/** This node's step timings by job id. */
@@ -96,6 +99,8 @@ export interface StatusReport extends NodeFacts {
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
 	readonly alarms: readonly AnyAlarm[];
+	/** The alarms of all members, including this one. Release 0.1 does not report them. */
+	readonly meshAlarms?: readonly Incident[];
 	readonly ignored: View['ignored'];
 	readonly counters: View['counters'];
 }

@@ -98,8 +98,12 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 function readRoutes(app: Hono, source: ControlSource): void {
 	app.get('/claims', (context) => context.json(claimsReport(source.view(shownItems), source.facts().name)));
 	app.get('/status', (context) =>
-		context.json(statusReport(source.view(noItems), source.facts(), source.roster().roster.version)),
+		context.json({
+			...statusReport(source.view(noItems), source.facts(), source.roster().roster.version),
+			meshAlarms: source.alerts.report().incidents,
+		}),
 	);
+	app.get('/alerts', (context) => context.json(source.alerts.report()));
 	app.get('/peers', (context) => context.json({ peers: source.view(noItems).peers }));
 	app.get('/roster', (context) => {
 		const { roster, hash, bytes } = source.roster();
@@ -149,6 +153,9 @@ function writeRoutes(app: Hono, source: ControlSource): void {
 	});
 	app.delete('/compute/:id', (context) =>
 		source.cancelCompute(context.req.param('id')) ? context.json({ cancelled: true }) : unknownRun(context),
+	);
+	app.post('/alerts/test', async (context) =>
+		context.json({ receivers: await source.alerts.test(source.facts().name) }),
 	);
 	app.delete('/bans/:peer', (context) => {
 		const wanted = context.req.param('peer');

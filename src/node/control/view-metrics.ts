@@ -1,4 +1,5 @@
 /** Gauges that are computed on each scrape, from the same view as `claims` and `status`. */
+import { minerAddress } from '../../codec/address.ts';
 import type { ItemFilter } from '../../core/api.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -15,6 +16,7 @@ export class ViewMetrics {
 	readonly #follows: (miner: ActorId) => boolean;
 	/** Label values seen earlier. Their gauges must drop to 0 when they disappear. */
 	readonly #phases = new Set<string>();
+	readonly #miners = new Set<ActorId>();
 	readonly #alarms = new Set<string>();
 
 	constructor(metrics: Metrics, follows: (miner: ActorId) => boolean) {
@@ -41,6 +43,16 @@ export class ViewMetrics {
 		// A node sees a proof land only for the miners that it follows on its own full node.
 		const followed = unposted.filter(({ miner }) => this.#follows(miner));
 		metrics.gauge('poster_unposted_left_seconds', secondsLeft(followed));
+		for (const { miner } of open) this.#miners.add(miner);
+		for (const id of this.#miners) {
+			const miner = minerAddress(id);
+			const own = open.filter((item) => item.miner === id);
+			for (const [phase, count] of counted(own.map(phaseOf), this.#phases)) {
+				metrics.gauge('poster_miner_partitions', count, { miner, phase });
+			}
+			const leftSeconds = secondsLeft(followed.filter((item) => item.miner === id));
+			metrics.gauge('poster_miner_unposted_left_seconds', leftSeconds, { miner });
+		}
 		const busy = view.slots.filter(({ work }) => work !== null).length;
 		metrics.gauge('poster_slots', busy, { state: 'busy' });
 		metrics.gauge('poster_slots', view.slots.length - busy, { state: 'idle' });

@@ -21,4 +21,6 @@ export function unionOf(type: string): string[] {
 	return members;
 }
 
-export const alarmCodes = (): string[] => [...new Set([...unionOf('AlarmCode'), ...unionOf('NodeAlarmCode')])];
+export const alarmCodes = (): string[] => [
+	...new Set(['AlarmCode', 'NodeAlarmCode', 'DerivedAlarmCode'].flatMap(unionOf)),
+];

@@ -69,3 +69,18 @@ test('a proof counts down to its close until the chain shows it, on nodes that f
 	assert.equal(await left({ posted: true }), '+Inf');
 	assert.equal(await left({ miner: actorId(9) }), '+Inf');
 });
+
+test('each miner has its own series, which reset when nothing is due', async () => {
+	const due = view([item({ epochsLeft: 20 }), item({ miner: actorId(2000) }), item({ miner: actorId(2000) })]);
+	const ofMiners = (lines) => lines.filter((line) => line.startsWith('poster_miner_'));
+	assert.deepEqual(ofMiners(await scrape(due)), [
+		'poster_miner_partitions{miner="f01000",phase="open"} 1',
+		'poster_miner_partitions{miner="f02000",phase="open"} 2',
+		'poster_miner_unposted_left_seconds{miner="f01000"} 600',
+		'poster_miner_unposted_left_seconds{miner="f02000"} +Inf',
+	]);
+	assert.deepEqual(
+		ofMiners(await scrape(due, view([]))).map((line) => line.split(' ')[1]),
+		['0', '0', '+Inf', '+Inf'],
+	);
+});

@@ -1,0 +1,43 @@
+/** Limits for mesh-wide alarms, notifications and the dashboard. */
+export const monitoringLimits = {
+	/** Interval at which a node shares its alarms and looks for notifications to send. */
+	alertTickMs: 1_000,
+	/** Incidents that a node shows and notifies. Critical ones come first. */
+	incidents: 512,
+	/** Length of each text in an incident. */
+	incidentTextChars: 400,
+	/** Minimum interval between two statements that differ only in an alarm's figures. */
+	incidentUpdateMs: 30_000,
+	/** Lifetime of shared alarms and delivery receipts: 30 days, so that they outlast the repair of their author. */
+	incidentEpochs: 86_400,
+	/** A proof that is not on chain this close to the close raises `deadline-at-risk`: 10 minutes on mainnet. */
+	atRiskEpochs: 20,
+	/** Store writes must fail for this long to raise `store-stalled`. */
+	storeAlarmMs: 30_000,
+	/** An incident is notified after this delay, so that the reports of all nodes are merged first. */
+	alertFireMs: 3_000,
+	/** An incident must be gone for this long before it is resolved, which damps flapping. */
+	alertResolveMs: 10_000,
+	/** Timeout of one request to a receiver. */
+	alertRequestMs: 8_000,
+	/** Nodes that try to reach one receiver. The others stand by until one of these is down. */
+	alertSenders: 3,
+	/** The delay between the turns of successive senders. It exceeds the request timeout. */
+	alertTurnMs: 12_000,
+	/** Delays of the first sender's first retries. Afterwards each sender retries in its turn. */
+	alertRetryMs: [1_000, 2_000, 4_000],
+	/** Consecutive failed requests that raise `alert-delivery`. */
+	alertFailures: 3,
+	/** Interval at which firing alerts are sent again to Alertmanager, which forgets them when it restarts. */
+	alertRefreshMs: 60_000,
+	/** Alertmanager resolves an alert that is not sent again for this long. */
+	alertValidMs: 3_600_000,
+	/** Alertmanager resolves the alert of `alerts test` after this time. */
+	alertTestMs: 120_000,
+	/** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
+	alertReceiptMs: 600_000,
+	/** All open dashboards share a snapshot for this long. */
+	dashboardSnapshotMs: 900,
+	/** Points per series in a dashboard plot. */
+	dashboardPoints: 400,
+} as const;
