@@ -59,7 +59,16 @@ export function buildRequests(context: Context, storage: LocalSectors | undefine
 		};
 		let cancel = clock.after(0, check);
 		stack.defer(() => cancel());
+		stack.defer(() => window.close());
 		stack.defer(hub.subscribe(({ type }) => type === 'result-stored' && window.check()));
 	};
 	return { vanilla, createService, start };
+}
+
+/** Starts the server of [curio]. Other nodes do not load the gRPC library. */
+export async function openCurio({ options, services, stack }: Context, service: RequestService): Promise<void> {
+	const { curio } = options.config;
+	if (curio === undefined) return;
+	const { startCurioServer } = await import('../../compat/curio/server.ts');
+	stack.use(await startCurioServer({ service, clock: services.clock, log: services.log }, curio));
 }

@@ -6,6 +6,7 @@ import type { RunningNode, StartOptions } from '../config/start-options.ts';
 import { Shutdown } from '../runtime/shutdown.ts';
 import { buildChain } from './build-chain.ts';
 import { buildParts } from './build-parts.ts';
+import { openCurio } from './build-requests.ts';
 import { startHoldings } from './build-storage.ts';
 import type { Context } from './context.ts';
 import { openContext } from './open-context.ts';
@@ -62,6 +63,7 @@ export async function runNode(
 	startHoldings(context);
 	chain?.follower.start(fatal);
 	if (chain !== undefined) stack.defer(() => chain.follower.stop());
+	await openCurio(context, parts.requests);
 	const controlUrl = await openControl(context, chain, { winning: parts.winning, stop });
 	shutdown.running();
 	log.info({ id: options.home.identity.id, addresses: net.mesh.addresses(), roles: state.config.roles }, 'started');

@@ -5,6 +5,7 @@
 
 import { z } from 'zod';
 import { compatSections, foreignStorage } from './compat-schema.ts';
+import { curio } from './curio-schema.ts';
 import {
 	address,
 	apiInfo,
@@ -199,6 +200,7 @@ export const configSchema = z.strictObject({
 	winning: winning.optional(),
 	submitter: submitter.optional(),
 	...compatSections,
+	curio: curio.optional(),
 	proofs: proofs.prefault({}),
 	native: native.prefault({}),
 	spool: spool.prefault({}),

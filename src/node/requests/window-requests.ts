@@ -79,6 +79,15 @@ export class WindowRequests {
 		return pending !== undefined;
 	}
 
+	/** Withdraws every request, so that the provers need not wait for this node to fall silent. */
+	close(): void {
+		if (this.#pending.size === 0) return;
+		const error = new PosterError('node-stopped', 'the node is shutting down', { advice: 'Retry after its restart.' });
+		for (const { outcome } of this.#pending.values()) outcome.reject(error);
+		this.#pending.clear();
+		this.#publish();
+	}
+
 	/** The wanted vanilla proofs, if a caller supplied all of them. */
 	supplied({ proofType, miner, randomness, sectors }: VanillaRequest): readonly VanillaRecord[] | undefined {
 		for (const pending of this.#pending.values()) {

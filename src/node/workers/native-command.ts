@@ -10,7 +10,9 @@ const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
 /** A relay-only node needs no worker and no keys. */
 export function verifies(config: Config): boolean {
 	return (
-		configuredRoles(config).length > 0 || [config.winning, config.lotusWorker, config.damoclesWorker].some(Boolean)
+		configuredRoles(config).length > 0 ||
+		config.curio !== undefined ||
+		[config.winning, config.lotusWorker, config.damoclesWorker].some(Boolean)
 	);
 }
 
