@@ -12,6 +12,7 @@ const SUBJECTS = [
 	'proving',
 	'requests',
 	'full-node',
+	'health',
 	'node',
 	'monitoring',
 	'setup',

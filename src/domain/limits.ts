@@ -7,6 +7,7 @@ import { compatLimits } from './limits/compat.ts';
 import { coreLimits } from './limits/core.ts';
 import { devnetLimits } from './limits/devnet.ts';
 import { fullNodeLimits } from './limits/full-node.ts';
+import { healthLimits } from './limits/health.ts';
 import { monitoringLimits } from './limits/monitoring.ts';
 import { networkLimits } from './limits/network.ts';
 import { nodeLimits } from './limits/node.ts';
@@ -26,6 +27,7 @@ export const limits = {
 	...requestLimits,
 	...setupLimits,
 	...fullNodeLimits,
+	...healthLimits,
 	...nodeLimits,
 	...monitoringLimits,
 	...operationLimits,

@@ -1,5 +1,4 @@
 /** Limits for calls to a full node. */
-import { healthLimits } from './health.ts';
 import { KIB } from './units.ts';
 
 export const fullNodeLimits = {
@@ -45,5 +44,4 @@ export const fullNodeLimits = {
 	headCompareWaitMs: 5_000,
 	/** A full node that lags by more than this is syncing or stalled. Healthy heads differ by an epoch or two. */
 	headBehindEpochs: 2,
-	...healthLimits,
 } as const;

@@ -85,6 +85,7 @@ test('an unusable spare slot is withdrawn without an alarm', async () => {
 
 test('a proof cancelled while waiting for its spool ends at once', async () => {
 	const events: Event[] = [];
+	const log = memoryLog();
 	const work = workOf(fakeManifest(1, 2));
 	const proving = new Proving(
 		{
@@ -92,7 +93,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 			verifier: new FakeVerifier(),
 			book: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
-			log: memoryLog(),
+			log,
 		},
 		{
 			spool: () => new Promise<never>(() => undefined),
@@ -112,6 +113,10 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 		await ended;
 		assert.deepEqual(events.splice(0), [{ type: 'prove-failed', work: work.id, slot: 'a', code }]);
 	}
+	assert.deepEqual(
+		log.entries.map(({ message }) => message),
+		['a proof was cancelled', 'a proof failed'],
+	);
 });
 
 /** One slot with a gathered job, and the events sent to the core. */
