@@ -29,7 +29,12 @@ export function printText(text: string): void {
 }
 
 export function printRemark(text: string): void {
-	process.stderr.write(`${keepingColors(text, safeLines)}\n`);
+	process.stderr.write(`${safeScreen(text)}\n`);
+}
+
+/** For text that bypasses the functions above, such as a view that is redrawn. */
+export function safeScreen(text: string): string {
+	return keepingColors(text, safeLines);
 }
 
 /** Cleans the text between the sequences that `styleText` writes. Without a terminal, those are not ours either. */

@@ -1,5 +1,6 @@
 /** A progress line. On a terminal, log-update redraws it. Elsewhere it prints one line per 10 %. */
 import { createLogUpdate } from 'log-update';
+import { safeScreen } from './output.ts';
 
 const TENTHS = 10;
 
@@ -18,10 +19,10 @@ export function openLine(output: NodeJS.WriteStream): ProgressLine {
 function terminalLine(output: NodeJS.WriteStream): ProgressLine {
 	const update = createLogUpdate(output);
 	return {
-		show: (_, text) => update(text),
+		show: (_, text) => update(safeScreen(text)),
 		note: (text) => {
 			update.clear();
-			output.write(`${text}\n`);
+			output.write(`${safeScreen(text)}\n`);
 		},
 		done: () => update.clear(),
 	};
@@ -32,10 +33,10 @@ function plainLine(output: NodeJS.WriteStream): ProgressLine {
 	return {
 		show(what, text, share) {
 			const step = `${what} ${Math.floor(share * TENTHS)}`;
-			if (step !== last) output.write(`${text}\n`);
+			if (step !== last) output.write(`${safeScreen(text)}\n`);
 			last = step;
 		},
-		note: (text) => void output.write(`${text}\n`),
+		note: (text) => void output.write(`${safeScreen(text)}\n`),
 		done: () => undefined,
 	};
 }

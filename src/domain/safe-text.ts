@@ -7,7 +7,8 @@ const SHORTEST_SECRET = 8;
 const KNOWN_SECRETS = 256;
 
 /** A JWT, a key from `lotus wallet export` (hex of `{"Type"`) or an invitation. A truncated one matches too. */
-const CREDENTIAL = /(?<![A-Za-z0-9])(?:eyJ[\w-]{10}[\w.-]*|7b2254797065\w*|poster-invite\.[\w-]{16,})/g;
+const CREDENTIAL =
+	/eyJ[\w-]{10,200}\.eyJ[\w.-]*|(?<![A-Za-z0-9])(?:eyJ[\w-]{10}[\w.-]*|7b2254797065\w*|poster-invite\.[\w-]{16,})/g;
 /** Secrets that only their position reveals. */
 const SECRET_POSITIONS = [
 	/(?<![\w.+=-])[\w.+=-]+(?<!\bTOKEN)(?=:(?:\/(?:ip|dns)[46]?\/|(?:ws|http)s?:\/\/))/gi,

@@ -9,6 +9,7 @@ import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../domain/message.ts';
+import { decodeText } from '../../domain/values.ts';
 import type { Wallet } from '../../ports/wallet.ts';
 import { PostPolicy, type WalletOptions } from './post-policy.ts';
 import { type SigningKey, signingKey } from './signing-key.ts';
@@ -67,7 +68,7 @@ async function readKeyFile(path: string): Promise<SigningKey> {
 		const { mode, size } = await file.stat();
 		if ((mode & 0o077) !== 0) throw badMode(path, mode);
 		if (size > limits.keyFileBytes) throw malformed(path, `it is too large (${size} bytes)`);
-		return parseKey(await file.readFile('utf8'), path);
+		return parseKey(decodeText(await file.readFile()), path);
 	} catch (cause) {
 		if (cause instanceof PosterError) throw cause;
 		throw malformed(path, 'it cannot be read', cause);

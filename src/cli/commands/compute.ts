@@ -8,7 +8,7 @@ import type { ComputeState } from '../../node/control/api.ts';
 import { makeWritableFolder, writeFileAtomic } from '../../node/home/files.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { renderCompute } from '../render/compute.ts';
 
 export interface ComputeOptions {
@@ -68,7 +68,7 @@ function progressTable(): (state: ComputeState) => void {
 		return () => undefined;
 	}
 	const update = createLogUpdate(process.stderr);
-	return (state) => update(renderCompute(state, process.stderr.columns));
+	return (state) => update(safeScreen(renderCompute(state, process.stderr.columns)));
 }
 
 /** Writes one JSON file per proven partition. */

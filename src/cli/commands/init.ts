@@ -74,7 +74,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
 	printText(renderChoices(chosen, notes));
 	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
-	printText(`Next: ${nextStep(config, root, file)}poster-node start${homeFlag(root)}`);
+	printText(`Next: ${nextStep(options, config)}poster-node start${homeFlag(root)}`);
 }
 
 /** Peers count on what the roster grants. All roles are granted only if the operator still has to write the config. */
@@ -83,8 +83,9 @@ function grantedRoles({ roles }: InitOptions, config: Config | undefined): reado
 	return ROLES.filter((role) => own.length === 0 || own.includes(role));
 }
 
-function nextStep(config: Config | undefined, root: string, file: string): string {
-	if (config === undefined) return '';
+function nextStep({ home, roles }: InitOptions, config: Config | undefined): string {
+	const { root, config: file } = homePaths(home);
+	if (config === undefined || roles?.join() === 'bootstrap') return '';
 	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
 	const mustFetch = config.proofs.testParameters === undefined && missingParameters(config).length > 0;
 	return mustFetch ? `poster-node params fetch${homeFlag(root)} && ` : '';

@@ -4,7 +4,6 @@ import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
-import { safeText } from '../../domain/safe-text.ts';
 import { type Config, checkNetwork, configuredRoles, loadConfig } from '../../node/config/config.ts';
 import { parsePeerAddress } from '../../node/config/peer-address.ts';
 import { servedMiners } from '../../node/config/served-miners.ts';
@@ -110,7 +109,7 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 	line.note(`Looking for ${missing.map(fileTitle).join(', ')}.`);
 	try {
 		for (const { file, source } of await fetchOnStart(options, missing, watchTransfer(line))) {
-			if (source !== null) line.note(`Fetched ${fileTitle(file)} from ${safeText(source)}.`);
+			if (source !== null) line.note(`Fetched ${fileTitle(file)} from ${source}.`);
 		}
 	} finally {
 		line.done();

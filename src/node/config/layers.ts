@@ -93,6 +93,7 @@ export function parseToml(text: string, file: string): Table {
 }
 
 function syntaxAdvice(line: string): string {
+	if (line.startsWith('```')) return 'This line is a Markdown fence. Delete it.';
 	if (/[“”‘’]/.test(line)) return 'This line has typographic quotes. Use straight ones, as in "32 GiB".';
 	if (/[^\S \t]|\u200b/.test(line)) return 'This line has a non-breaking or invisible space. Type the line again.';
 	if (line.includes('\\')) return "A backslash starts an escape in double quotes. Use single quotes, as in 'a\\b'.";

@@ -11,7 +11,7 @@ import { damoclesPaths } from '../../compat/storage/store-paths.ts';
 import { parseList, parseSectorSize } from '../../domain/values.ts';
 import { apiInfo, miner, parsed } from '../config/fields.ts';
 import type { Table } from '../config/normalize.ts';
-import { type Endpoint, type Facts, type Findings, readForeignToml, type Source } from './findings.ts';
+import { type Endpoint, type Findings, readForeignToml, type Source } from './findings.ts';
 
 const Processor = z.object({
 	bin: z.string().optional(),
@@ -65,7 +65,7 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 			stores === undefined
 				? workerStorage(config, dirname(file))
 				: { section: { damocles_config: file }, paths: stores },
-		prover: provers.length === 0 ? undefined : proverOf(provers, dirname(file)),
+		prover: proverOf(provers, dirname(file)),
 		params: provers.map(({ envs }) => envs['FIL_PROOFS_PARAMETER_CACHE']).find(Boolean),
 	};
 }
@@ -83,7 +83,7 @@ function workerStorage({ attached = [], worker }: z.infer<typeof DamoclesConfig>
 }
 
 /** An entry without `Bin` runs the stock prover, so a built-in slot replaces it. */
-function proverOf(processors: readonly Processor[], folder: string): Facts['prover'] {
+function proverOf(processors: readonly Processor[], folder: string): Source['prover'] {
 	const slots = new Map(
 		processors
 			.filter(({ bin }) => bin === undefined)
@@ -104,7 +104,7 @@ function proverOf(processors: readonly Processor[], folder: string): Facts['prov
 	const own = [...slots.values()].map(({ lock_dir: lock, ...slot }) =>
 		lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock) ? { ...slot, lock_dir: lock } : slot,
 	);
-	return { slots: own, external };
+	return own.length + external.length === 0 ? undefined : { slots: own, external };
 }
 
 /** bellperson locks a GPU through a file in TMPDIR. With the same lock, both systems can run during a migration. */

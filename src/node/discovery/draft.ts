@@ -1,5 +1,6 @@
 /** Turns a survey into the config of a new home. */
 import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import type { Role, RosterMiner } from '../../domain/roster.ts';
 import { type Config, resolveConfig } from '../config/config.ts';
@@ -55,9 +56,11 @@ export async function draftConfig(
 		}
 	}
 	const absent = isTable(layer['storage'])
-		? (findings.get('storage')?.paths ?? []).filter((path) => !existsSync(path))
+		? (findings.get('storage')?.paths ?? []).filter(
+				(path) => !['sealed', 'update'].some((name) => existsSync(join(path, name))),
+			)
 		: [];
-	if (absent.length > 0) notes.push(`These storage paths do not exist yet: ${absent.join(', ')}`);
+	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
 	return { layer, config: await resolveConfig(layer, file), notes };
 }
 

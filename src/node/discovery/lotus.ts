@@ -29,7 +29,7 @@ export async function readLotusRepo(
 	const hasStorage = existsSync(storageFile);
 	if (hasStorage || config.sealing !== undefined || config.proving !== undefined) {
 		const paths = hasStorage ? await findings.optional('the storage paths', () => lotusPaths(storageFile)) : undefined;
-		const storage = paths && { section: { lotus_storage: storageFile }, paths };
+		const storage = paths && { section: { lotus_storage: [storageFile] }, paths };
 		return { origin: repo, minerApi: endpoint, storage, maxFee: config.fees?.maxwindowpostgasfee };
 	}
 	if (endpoint !== undefined) return { origin: repo, fullNodes: [endpoint] };

@@ -3,6 +3,8 @@ import { resolve } from 'node:path';
 import { binaryVariable, defaultCacheDir, ensureNative, type GpuBackend } from '../../adapters/native/build.ts';
 import type { NodeLog } from '../../adapters/observe/log.ts';
 import { type Config, configuredRoles } from '../config/config.ts';
+import { fromEnv } from '../config/environment.ts';
+import { parsePath } from '../config/paths.ts';
 import { makeFolder } from '../home/files.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
@@ -35,7 +37,7 @@ export async function gpuCommand(
 }
 
 async function built(gpu: GpuBackend | undefined, log: NodeLog, signal: AbortSignal): Promise<string> {
-	const binary = process.env[binaryVariable(gpu)];
+	const binary = fromEnv(process.env, binaryVariable(gpu), parsePath);
 	const cacheDir = defaultCacheDir(process.env);
 	if (binary === undefined) await makeFolder(cacheDir);
 	return ensureNative({

@@ -1,0 +1,207 @@
+/** One-step invitations against a real libp2p host, in one process. */
+import '../fakes/published-test-key.ts';
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
+import { joinMesh, rejoinMesh } from '../../src/cli/commands/join.ts';
+import { fetchOnStart } from '../../src/node/compose/fetch-on-start.ts';
+import { configuredRoles, loadConfig } from '../../src/node/config/config.ts';
+import { createHome, homePaths, isHome, openHome } from '../../src/node/home/home.ts';
+import { admission } from '../../src/node/join/admission.ts';
+import { createInvitation } from '../../src/node/join/invitations.ts';
+import { decodeTicket, encodeTicket } from '../../src/node/join/ticket.ts';
+import { writeInvite } from '../../src/node/membership/invite.ts';
+import { Queries } from '../../src/node/membership/queries.ts';
+import { withoutPeer } from '../../src/node/membership/roster-changes.ts';
+import { signRoster } from '../../src/node/membership/roster-file.ts';
+import { RosterKeeper } from '../../src/node/membership/roster-keeper.ts';
+import { serveParams } from '../../src/node/params/exchange.ts';
+import { listParameters, PARAMETER_LIST } from '../../src/node/params/listing.ts';
+import { missingParameters } from '../../src/node/params/required.ts';
+import { cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { SENDER } from '../support/founder.ts';
+import { createNode, MESH_KEY } from '../support/libp2p-nodes.ts';
+import { silentLog as log } from '../support/silent-log.ts';
+import { until } from '../support/until.ts';
+
+Object.assign(process.env, NOTHING_TO_DISCOVER);
+const HOUR_MS = 3_600_000;
+const { signal } = new AbortController();
+const root = await mkdtemp(join(tmpdir(), 'poster-invite-'));
+const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+const home = await createHome(join(root, 'host'), { identity, meshKey: MESH_KEY, operator: { key: operator } });
+const host = await createNode(0, { privateKey: identity.toProtobuf(), dht: false });
+const entry = { site: 'main', weight: 1, miners: [] };
+const first = {
+	network: 'test',
+	version: 1,
+	miners: [{ miner: 1000, sender: SENDER }],
+	peers: [{ ...entry, id: identity.id, name: 'host', slots: 0, roles: ['bootstrap'] }],
+};
+const ignore = () => undefined;
+const keeper = new RosterKeeper(
+	{ home, mesh: host.mesh, log, enqueue: ignore, changed: ignore, moved: ignore },
+	signRoster(first, operator),
+);
+const clock = { wallMs: () => Date.now() };
+const settings = async () => ({ sectorSizes: ['64GiB'], testParameters: false, winning: true, epochMs: 4000 });
+await host.serveGuests(admission({ home, keeper, clock, log, settings }));
+await host.start();
+after(async () => {
+	await host.stop();
+	await rm(root, { recursive: true, force: true });
+});
+
+const invite = (name, ...roles) =>
+	createInvitation(
+		home,
+		keeper.current.roster,
+		{ member: { ...entry, name, roles }, expiresWallMs: Date.now() + HOUR_MS, addresses: host.mesh.addresses() },
+		Date.now(),
+	);
+const joinAs = (folder, ticket, flags = {}) =>
+	joinMesh({ home: join(root, folder), ...flags }, encodeTicket(ticket), signal);
+const member = (name) => keeper.current.roster.peers.find((peer) => peer.name === name);
+const configOf = (folder) => loadConfig(homePaths(join(root, folder)).config);
+
+test('a machine gets exactly the invited roles and the settings of the mesh', async () => {
+	const { id } = await joinAs('gpu', await invite('gpu', 'prover'), { gpus: [0, 1], storage: [root] });
+	assert.deepEqual(member('gpu'), { ...entry, id, name: 'gpu', roles: ['prover'], slots: 4 });
+	const config = await configOf('gpu');
+	assert.deepEqual(configuredRoles(config), ['prover']);
+	assert.deepEqual([config.proofs.sectorSizes, config.proofs.sources[0], config.epochMs], [['64GiB'], 'mesh', 4000]);
+	assert.ok(config.winning);
+});
+
+test('of two machines that race for one invitation, one is admitted, and other joins are not lost', async () => {
+	const [ticket, other] = [await invite('race', 'prover'), await invite('other', 'prover')];
+	const results = await Promise.allSettled([
+		joinAs('race-1', ticket),
+		joinAs('race-2', ticket),
+		joinAs('other', other),
+	]);
+	assert.deepEqual(
+		results.flatMap(({ reason }) => reason?.code ?? []),
+		['invite-used'],
+	);
+	assert.ok(member('race') && member('other'));
+});
+
+test('an expired, replaced or altered invitation admits nobody', async (t) => {
+	const before = keeper.current;
+	const replaced = await invite('late', 'prover');
+	const ticket = await invite('late', 'prover');
+	await assert.rejects(joinAs('late', replaced), { code: 'invite-revoked' });
+	for (const change of [{ roles: ['prover', 'bootstrap'] }, { expiresWallMs: ticket.expiresWallMs + 1 }]) {
+		await assert.rejects(joinAs('late', { ...ticket, ...change }), { code: 'invite-altered' });
+	}
+	const text = encodeTicket(ticket);
+	for (let at = 0; at < text.length; at++) {
+		const changed = text.slice(0, at) + (text[at] === 'A' ? 'B' : 'A') + text.slice(at + 1);
+		for (const bad of [changed, text.slice(0, at)]) assert.throws(() => decodeTicket(bad), { code: 'invite-altered' });
+	}
+	t.mock.method(clock, 'wallMs', () => ticket.expiresWallMs);
+	await assert.rejects(joinAs('late', ticket), { code: 'invite-expired' });
+	assert.equal(keeper.current, before);
+	assert.equal(await isHome(join(root, 'late')), false);
+});
+
+test('a missing flag does not use up the invitation', async () => {
+	const ticket = await invite('all', 'chain', 'storage', 'submitter');
+	await assert.rejects(joinAs('all', ticket, { storage: [root] }), { code: 'usage', advice: /--full-node/ });
+	assert.equal(member('all'), undefined);
+	await joinAs('all', ticket, { storage: [root], fullNode: ['ws://127.0.0.1:1'] });
+	assert.deepEqual((await configOf('all')).submitter.miners, [{ miner: 1000, wallet: 'node' }]);
+});
+
+test('a join that fails after admission resumes as the same member', async () => {
+	const ticket = await invite('resumed', 'prover');
+	const obstacle = homePaths(join(root, 'resumed')).operatorId;
+	await mkdir(obstacle, { recursive: true });
+	await assert.rejects(joinAs('resumed', ticket), { code: 'file-io' });
+	const { id } = member('resumed');
+	await rm(obstacle, { recursive: true });
+	assert.equal((await joinAs('resumed', ticket)).id, id);
+});
+
+test('a removed member returns only with a new invitation', async () => {
+	const ticket = await invite('gone', 'prover');
+	const { id } = await joinAs('gone', ticket);
+	const again = (used) => rejoinMesh({ home: join(root, 'gone') }, encodeTicket(used), signal);
+	await assert.rejects(again(await invite('second', 'prover')), { code: 'home-exists' });
+	await keeper.accept(signRoster(withoutPeer(keeper.current.roster, 'gone'), operator).bytes);
+	await again(ticket);
+	await assert.rejects(joinAs('thief', ticket), { code: 'invite-used' });
+	assert.equal(member('gone'), undefined);
+	await again(await invite('gone', 'prover'));
+	assert.equal(member('gone').id, id);
+});
+
+test('the key of an invitation opens no protocol of the mesh', async (t) => {
+	const served = t.mock.fn(async () => Uint8Array.of(1));
+	host.streams.onCall('/test/1', 8, served);
+	const guest = await createNode(0, { privateKey: (await invite('guest', 'prover')).guestKey, dht: false });
+	t.after(() => guest.stop());
+	guest.mesh.setMembers([{ id: host.id, addresses: host.mesh.addresses() }]);
+	await guest.start();
+	await until('the guest is connected', () => guest.connected.length > 0);
+	await assert.rejects(
+		guest.streams.call(host.id, '/test/1', Uint8Array.of(1), { timeoutMs: 60_000, maxResponseBytes: 8 }),
+	);
+	assert.equal(await guest.mesh.probe(host.id, 60_000), false);
+	assert.deepEqual([served.mock.callCount(), host.connected.includes(guest.id)], [0, false]);
+});
+
+test('a node with a shared config saves only its differences', async () => {
+	const shared = join(root, 'config.toml');
+	await writeFile(shared, '[storage]\npaths = "/mnt/a"\n[prover]\nslots = 3');
+	const file = join(root, 'mailed.txt');
+	await writeFile(
+		file,
+		`\ufeff${encodeTicket(await invite('shared', 'prover')).replace(/.{72}/g, '$&\r\n')}`,
+		'utf16le',
+	);
+	await joinMesh({ home: join(root, 'shared'), confDir: root }, file, signal);
+	assert.equal(member('shared').slots, 3);
+	await writeFile(shared, (await readFile(shared, 'utf8')).replace('3', '2'));
+	const config = await configOf('shared');
+	assert.deepEqual([configuredRoles(config), config.prover.slots.length], [['prover'], 2]);
+});
+
+test('a new member fetches a published key from the mesh and refuses a damaged one', async () => {
+	const [served, params] = [join(root, 'served'), join(root, 'fetched')];
+	await joinAs('keys', await invite('keys', 'storage'), { storage: [root], params, sectorSize: ['2KiB'] });
+	const own = await openHome(join(root, 'keys'));
+	const config = await loadConfig(own.paths.config, { winning: false, proofs: { sources: ['mesh'] } });
+	const [file] = missingParameters(config);
+	const published = await readFile(new URL(`../vectors/native/params/${file.name}`, import.meta.url));
+	await mkdir(served);
+	serveParams(host.streams, served);
+	new Queries(host.streams, host.id).handle(PARAMETER_LIST, () => listParameters({ params: served }));
+	const fetchKey = () => fetchOnStart({ home: own, config, bootstrap: host.mesh.addresses(), signal }, [file], ignore);
+	await writeFile(join(served, file.name), published.toReversed());
+	await assert.rejects(fetchKey(), /member host: .* has digest/);
+	await writeFile(join(served, file.name), published);
+	await fetchKey();
+	assert.deepEqual(await readFile(join(params, file.name)), published);
+});
+
+test('a manual join writes the config for its flags and prints the matching roster command', async () => {
+	const file = join(root, 'invite.json');
+	await writeInvite(file, home, keeper.current, host.mesh.addresses());
+	const { rosterAdd } = await joinMesh({ home: join(root, 'manual'), storage: [root], slots: 2 }, file, signal);
+	assert.match(rosterAdd, /--roles storage,prover --slots 2$/);
+	assert.deepEqual(configuredRoles(await configOf('manual')), ['storage', 'prover']);
+});
+
+test('start --bootstrap on a fresh machine names both commands to run', async () => {
+	const { code, stderr } = await cli('start', '--home', join(root, 'fresh'), '--bootstrap', host.mesh.addresses()[0]);
+	assert.equal(code, 3);
+	assert.match(
+		stderr,
+		/roster invite --name \S+ --roles prover\n.*\n.*start --home \S+ --bootstrap \/ip4\S+ --invite /,
+	);
+});
