@@ -1,4 +1,5 @@
 /** A fake node for the control API. It serves a fixed view and records requests. */
+
 import type { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
 import type { ItemFilter, View } from '../../src/core/api.ts';
 import { PosterError } from '../../src/domain/errors.ts';
@@ -10,8 +11,10 @@ import type {
 	ControlEvent,
 	ControlSource,
 	NodeFacts,
+	Operations,
 	StepMs,
 } from '../../src/node/control/api.ts';
+import { claimsReport, shownItems } from '../../src/node/control/views.ts';
 import { type SignedRoster, supersedes, verifyRoster } from '../../src/node/membership/roster-file.ts';
 import type { PeerFile } from '../../src/node/params/exchange.ts';
 import type { WinningProof } from '../../src/node/winning/winning-requests.ts';
@@ -28,6 +31,7 @@ export class FakeControlSource implements ControlSource {
 	readonly runs = new Map<string, ComputeState>();
 	/** The WinningPoSt requests received. */
 	readonly blocks: WinningChallenge[] = [];
+	readonly operations = { claims: () => claimsReport(this.view(shownItems), this.facts().name) } as Operations;
 	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
 	readonly health = { summaries: () => [] } as unknown as ControlSource['health'];
 	readonly alerts = { report: () => ({ incidents: [], notifiers: [], receivers: [] }), test: async () => [] };

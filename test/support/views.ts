@@ -33,6 +33,7 @@ export function item(change: Partial<ItemView> = {}): ItemView {
 		why: 'better-ranked',
 		posted: false,
 		missed: false,
+		cancelled: false,
 		gathered: 0,
 		result: null,
 		submission: null,
@@ -49,6 +50,8 @@ export function holder(change: Partial<HolderView> = {}): HolderView {
 		phase: 'gather',
 		permille: 0,
 		silentMs: 100,
+		elapsedMs: 5_000,
+		replaces: null,
 		...change,
 	};
 }

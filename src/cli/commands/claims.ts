@@ -11,13 +11,16 @@ import { renderClaims } from '../render/claims.ts';
 export interface ClaimsOptions {
 	readonly home: string;
 	readonly watch?: boolean;
+	readonly all?: boolean;
+	readonly detail?: boolean;
 	readonly json?: boolean;
 }
 
 export async function claims(options: ClaimsOptions): Promise<void> {
 	const node = await connectControl(options.home);
+	const path = `/claims?all=${options.all ?? false}&detail=${options.detail ?? false}`;
 	if (!options.watch) {
-		const report = await node.get<ClaimsReport>('/claims');
+		const report = await node.get<ClaimsReport>(path);
 		if (options.json) printJson(report);
 		else printText(renderClaims(report, process.stdout.columns));
 		return;
@@ -27,7 +30,7 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	const show = options.json ? printJson : liveTable();
 	let shown: ControlClient | undefined = node;
 	while (!ending.signal.aborted) {
-		shown = await refresh(shown, options.home, show);
+		shown = await refresh(shown, options.home, path, show);
 		await sleep(limits.watchMs, undefined, { signal: ending.signal }).catch(ignoreAbort);
 	}
 }
@@ -36,11 +39,12 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 async function refresh(
 	node: ControlClient | undefined,
 	home: string,
+	path: string,
 	show: (report: ClaimsReport) => void,
 ): Promise<ControlClient | undefined> {
 	try {
 		const found = node ?? (await findControl(home));
-		if (found !== undefined) show(await found.get<ClaimsReport>('/claims'));
+		if (found !== undefined) show(await found.get<ClaimsReport>(path));
 		return found;
 	} catch (error) {
 		if (!isPosterError(error, 'node-not-running', 'control-token')) throw error;

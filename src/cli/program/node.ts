@@ -1,15 +1,11 @@
 /** Commands that inspect or control a node. */
+
 import { type Command, Option } from 'commander';
 import { count, homeOption, jsonOption, MAX_INDEX, minerId, pathText } from '../options.ts';
+import { addOperationCommands } from './operations.ts';
 
 export function addNodeCommands(root: Command): void {
-	root
-		.command('claims')
-		.description('list due partitions with their prover, progress and wait reason')
-		.addOption(homeOption())
-		.option('--watch', 'refresh until interrupted')
-		.addOption(jsonOption())
-		.action(async (options) => (await import('../commands/claims.ts')).claims(options));
+	addOperationCommands(root);
 	root
 		.command('compute')
 		.description('prove a deadline across the mesh now, as a dry run')
@@ -42,12 +38,6 @@ export function addNodeCommands(root: Command): void {
 		.addOption(homeOption())
 		.addOption(jsonOption())
 		.action(async (peer, options) => (await import('../commands/bans.ts')).bansLift(options, peer));
-	root
-		.command('stop')
-		.description('shut the node down gracefully')
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.action(async (options) => (await import('../commands/status.ts')).stop(options));
 	root
 		.command('replay <path>')
 		.description('replay a flight recorder file or directory and print the decisions')

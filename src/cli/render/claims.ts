@@ -1,6 +1,10 @@
 /** The table of `poster-node claims`. */
+import { safeText } from '../../domain/safe-text.ts';
+import type { Attempt } from '../../node/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/control/api.ts';
 import { renderAlarms } from './alarms.ts';
+import { countOf } from './count.ts';
+import { dateText } from './date.ts';
 import { duration, epochText } from './duration.ts';
 import { notReadyReason } from './readiness.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
@@ -76,12 +80,14 @@ const PHASE_STYLE: Readonly<Record<string, Cell['style']>> = {
 
 /** Phases in which a message exists or none is needed. */
 const SENT: readonly string[] = ['signed', 'pending', 'posted', 'included', 'done'];
+const ID_CHARS = 8;
 const HURRY_MS = 10 * 60_000;
 
 const columns: readonly Column<ClaimRow>[] = [
-	{ title: 'Miner', align: 'left', cell: ({ miner, kind }) => (kind === 'dry' ? `${miner} dry` : miner) },
-	{ title: 'Deadline', align: 'right', cell: ({ deadline }) => String(deadline) },
-	{ title: 'Partition', align: 'right', cell: ({ partition }) => String(partition) },
+	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
+	{ title: 'Miner', align: 'left', cell: ({ miner, kind }) => (kind === 'post' ? miner : `${miner} ${kind}`) },
+	{ title: 'Deadline', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.deadline) : '-') },
+	{ title: 'Partition', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.partition) : '-') },
 	{ title: 'Sectors', align: 'right', cell: ({ sectors }) => String(sectors) },
 	{ title: 'Holder', align: 'left', cell: holder },
 	{ title: 'Term', align: 'right', cell: ({ holders }) => String(holders[0]?.term ?? '-') },
@@ -91,11 +97,48 @@ const columns: readonly Column<ClaimRow>[] = [
 	{ title: 'Why not us', align: 'left', cell: (row) => withStyle(reason(row), 'dim') },
 ];
 
+const attemptColumns: readonly Column<Attempt>[] = [
+	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
+	{ title: 'Attempt', align: 'right', cell: ({ term }) => String(term) },
+	{ title: 'Node', align: 'left', cell: ({ node }) => node },
+	{ title: 'State', align: 'left', cell: ({ state, error }) => withStyle(state, error === null ? undefined : 'red') },
+	{ title: 'Start (UTC)', align: 'left', cell: ({ startedWallMs }) => dateText(startedWallMs).slice(5) },
+	{ title: 'Elapsed', align: 'right', cell: ({ elapsedMs }) => duration(elapsedMs) },
+	{
+		title: 'Heartbeat',
+		align: 'right',
+		cell: ({ silentMs }) => (silentMs === null ? '-' : `${duration(silentMs)} ago`),
+	},
+	{ title: 'Error', align: 'left', cell: ({ error }) => error ?? '-' },
+];
+
 /** `width` is the terminal's width, or undefined without a terminal. */
 export function renderClaims(report: ClaimsReport, width?: number): string {
-	const table = report.claims.length === 0 ? nothing(report) : renderTable(columns, report.claims, width);
-	const alarms = renderAlarms(report.alarms);
-	return [heading(report), '', table, ...(alarms.length === 0 ? [] : ['', ...alarms])].join('\n');
+	const { claims } = report;
+	const attempts = claims.flatMap(({ detail }) => detail?.log ?? []);
+	const isIdle = claims.every(isFinished);
+	const parts = [
+		safeText(heading(report)),
+		claims.length === 0 ? '' : renderTable(columns, claims, width),
+		attempts.length === 0 ? '' : renderTable(attemptColumns, attempts),
+		isIdle ? idleText(report) : '',
+		renderAlarms(report.alarms).join('\n'),
+	];
+	return parts.filter((part) => part !== '').join('\n\n');
+}
+
+/** `3fa9c1d2 (f01000, deadline 7, partition 0)` */
+export function claimName(row: ClaimRow): string {
+	const what = hasDeadline(row) ? `deadline ${row.deadline}, partition ${row.partition}` : 'outside request';
+	return `${row.work.slice(0, ID_CHARS)} (${row.miner}, ${what})`;
+}
+
+function hasDeadline({ kind }: ClaimRow): boolean {
+	return kind === 'post' || kind === 'dry';
+}
+
+function isFinished({ kind, phase, leftMs, result }: ClaimRow): boolean {
+	return leftMs <= 0 || ['done', 'posted', 'cancelled'].includes(phase) || (kind !== 'post' && result !== null);
 }
 
 function heading(report: ClaimsReport): string {
@@ -108,10 +151,15 @@ function heading(report: ClaimsReport): string {
 	return parts.join(', ');
 }
 
-function nothing(report: ClaimsReport): string {
+function idleText(report: ClaimsReport): string {
 	const why = notReadyReason(report);
 	if (why !== null) return `This node cannot say what is due: ${why}.`;
-	return 'Nothing is due: no deadline is between its challenge and its close.';
+	if (!report.next) return 'Nothing is due. No chain node has reported a later deadline with sectors to prove.';
+	const { miner, deadline, partitions, challengeInMs, openInMs } = report.next;
+	return [
+		`Nothing is due. Next: deadline ${deadline} of ${miner}, with ${countOf(partitions, 'partition')}.`,
+		`Proving starts in ${duration(challengeInMs)}, and the deadline opens in ${duration(openInMs)}.`,
+	].join('\n');
 }
 
 function holder({ holders, result }: ClaimRow): Cell | string {
@@ -130,7 +178,7 @@ function progress({ holders, result, gathered, sectors, phase, why }: ClaimRow):
 
 function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
 	if (leftMs <= 0) return 'closed';
-	const isOpen = kind === 'dry' ? result === null : !SENT.includes(phase);
+	const isOpen = kind !== 'post' ? result === null : !SENT.includes(phase);
 	return withStyle(duration(leftMs), leftMs < HURRY_MS && isOpen ? 'red' : undefined);
 }
 

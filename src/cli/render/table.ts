@@ -1,5 +1,6 @@
 /** Borderless text tables. Colors appear only if stdout supports them. */
 import { styleText } from 'node:util';
+import { safeText } from '../../domain/safe-text.ts';
 
 type Style = Parameters<typeof styleText>[0];
 
@@ -23,7 +24,7 @@ const GAP = '  ';
 export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], maxWidth = Infinity): string {
 	const cells = rows.map((row) => columns.map((column) => toCell(column.cell(row))));
 	const widths = columns.map(({ title }, i) =>
-		Math.max(title.length, ...cells.map((line) => line[i]?.text.length ?? 0)),
+		cells.reduce((width, line) => Math.max(width, line[i]?.text.length ?? 0), title.length),
 	);
 	const last = columns.length - 1;
 	const before = widths.slice(0, last).reduce((sum, width) => sum + width + GAP.length, 0);
@@ -40,8 +41,9 @@ export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly
 	return [head, ...cells].map(line).join('\n');
 }
 
+/** Any cell may hold text from a peer. */
 function toCell(cell: Cell | string): Cell {
-	return typeof cell === 'string' ? { text: cell } : cell;
+	return typeof cell === 'string' ? { text: safeText(cell) } : { ...cell, text: safeText(cell.text) };
 }
 
 function pad(text: string, width: number, toRight: boolean, isLast: boolean): string {

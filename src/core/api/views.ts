@@ -59,6 +59,10 @@ export interface HolderView {
 	readonly permille: number;
 	/** The age of the holder's last record. */
 	readonly silentMs: number;
+	/** How long this node has known of the lease. */
+	readonly elapsedMs: number;
+	/** The name of the holder before a takeover. */
+	readonly replaces: string | null;
 }
 
 export interface ItemView {
@@ -82,6 +86,8 @@ export interface ItemView {
 	readonly posted: boolean;
 	/** The local full node showed the partition as due, and it closed without being posted. */
 	readonly missed: boolean;
+	/** The dry run or outside request was withdrawn. */
+	readonly cancelled: boolean;
 	/** The number of sectors in this node's spool. */
 	readonly gathered: number;
 	readonly result: ResultView | null;

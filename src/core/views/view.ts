@@ -11,7 +11,7 @@ import type {
 	View,
 	WaitReason,
 } from '../api.ts';
-import type { DeadlinesState, Partition } from '../deadlines/index.ts';
+import { type DeadlinesState, isRejected, type Partition } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import {
 	claimDelayMs,
@@ -120,11 +120,15 @@ function itemView(
 			const peer = state.peers.get(node);
 			const { term, backup, phase, permille } = lease;
 			const silentMs = peer === undefined ? 0 : state.now - peer.recordAt;
-			return { node, name: nameOf(state, node), term, backup, phase, permille, silentMs };
+			const since = state.peerLeases.get(item.id)?.get(node)?.heldAt ?? state.jobs.get(item.id)?.startedAt ?? state.now;
+			const elapsedMs = state.now - since;
+			const replaces = lease.replaces && nameOf(state, lease.replaces);
+			return { node, name: nameOf(state, node), term, backup, phase, permille, silentMs, elapsedMs, replaces };
 		}),
 		why: waitReason(state, partition, load),
 		posted: partition.posted,
 		missed: isMissed(state, partition),
+		cancelled: item.kind !== 'post' && isRejected(state, partition),
 		gathered: state.jobs.get(item.id)?.gathered.size ?? 0,
 		result:
 			best === null
@@ -147,6 +151,7 @@ function waitReason(state: ViewsContext, partition: Partition, load: Load): Wait
 	const leases = liveLeases(state, partition);
 	const splitOff = leases.length > 0 && leases.every(({ node }) => state.peers.get(node)?.splitOff === true);
 	if (leases.length > 0) return splitOff ? 'mass-loss' : 'leased';
+	if (state.slots.draining) return 'stopping';
 	return claimDelayMs(state, partition) === null ? 'no-free-slot' : 'better-ranked';
 }
 

@@ -25,4 +25,10 @@ export const operationLimits = {
 	historyPollMs: 5_000,
 	/** Members per miner from which a node fetches history. */
 	historySources: 2,
+	/** Rows in the table of `history`, unless `--limit` is given. */
+	historyShown: 100,
+	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
+	attemptsShownMs: DAY_MS / 8,
+	/** The largest `plan --add`: 64 EiB. */
+	planAddBytes: 2 ** 66,
 } as const;

@@ -18,20 +18,19 @@ import type { SignedRoster } from '../membership/roster-file.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
 import { buildAlerts } from './build-alerts.ts';
+import { buildOperations, type OperationParts } from './build-operations.ts';
 import type { Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
 
-export interface ControlParts {
+export interface ControlParts extends OperationParts {
 	readonly winning: Winning | undefined;
-	/** Starts a graceful shutdown. */
-	readonly stop: () => void;
 }
 
 /** Returns the API's URL. */
 export async function openControl(
 	context: Context,
 	chain: ChainParts | undefined,
-	{ winning, stop }: ControlParts,
+	{ winning, requests, stop }: ControlParts,
 ): Promise<string> {
 	const { options, services, stack, state, hub, alarms, times, keeper, enqueue, fatal } = context;
 	const { clock, log, metrics, net } = services;
@@ -60,6 +59,7 @@ export async function openControl(
 	const startedWallMs = clock.wallMs();
 	const gauges = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
 	const source: ControlSource = {
+		operations: await buildOperations(context, { requests, stop }),
 		operator: context.operator,
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),

@@ -64,7 +64,7 @@ export async function runNode(
 	chain?.follower.start(fatal);
 	if (chain !== undefined) stack.defer(() => chain.follower.stop());
 	await openCurio(context, parts.requests);
-	const controlUrl = await openControl(context, chain, { winning: parts.winning, stop });
+	const controlUrl = await openControl(context, chain, { ...parts, stop });
 	shutdown.running();
 	log.info({ id: options.home.identity.id, addresses: net.mesh.addresses(), roles: state.config.roles }, 'started');
 	return { addresses: net.mesh.addresses(), controlUrl, ended: shutdown.ended };

@@ -6,13 +6,19 @@ import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
 import type { Alerts } from '../alerts/alerts.ts';
 import type { Incident } from '../alerts/incident.ts';
+import type { ClaimDetail } from '../claims/attempts.ts';
 import type { OwnRoles } from '../config/roles.ts';
 import type { MinerSummary } from '../health/api.ts';
 import type { HealthMonitor } from '../health/monitor.ts';
 import type { CheckedSector, CheckProgress } from '../health/reports.ts';
+import type { HistoryFilter, HistoryReport } from '../history/row.ts';
+import type { NodesReport } from '../inventory/report.ts';
 import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
 import type { PeerFile } from '../params/exchange.ts';
+import type { NextDeadline } from '../planning/forecast.ts';
+import type { MaintenanceReport } from '../planning/maintenance.ts';
+import type { PlanReport, PlanRequest } from '../planning/plan.ts';
 import type { SlotTimes } from '../prover/proof-times.ts';
 import type { AnyAlarm } from '../runtime/alarms.ts';
 import type { ControlEvent } from '../runtime/event-hub.ts';
@@ -24,8 +30,26 @@ export interface NodeView extends Omit<View, 'alarms'> {
 	readonly alarms: readonly AnyAlarm[];
 }
 
+/** The mesh-wide reports. The synchronous ones answer from memory. */
+export interface Operations {
+	/** `all` includes every partition that the core still holds. */
+	claims(all?: boolean): ClaimsReport;
+	claimsInDetail(all: boolean): Promise<ClaimsReport>;
+	nodes(): NodesReport;
+	nodesWithClocks(): Promise<NodesReport>;
+	/** Empty until `historyLoaded` resolves. */
+	history(filter?: HistoryFilter): HistoryReport;
+	readonly historyLoaded: Promise<void>;
+	/** These two throw `plan-no-deadlines`, `member-unknown` and `miner-unknown`. */
+	plan(request: PlanRequest): PlanReport;
+	maintenance(node: string, minutes: number): MaintenanceReport;
+	/** Shuts down after the running proofs, and returns their number. */
+	drain(): number;
+}
+
 /** What the node offers to the control API. */
 export interface ControlSource {
+	readonly operations: Operations;
 	readonly operator: Pick<OperatorCommands, 'nextVersion' | 'submit'>;
 	/** The current view, limited to the jobs that match `shows`. */
 	view(shows: ItemFilter): NodeView;
@@ -136,6 +160,8 @@ export interface ClaimRow {
 		readonly nonce: number | null;
 		readonly includedAt: number | null;
 	} | null;
+	/** Only with `?detail`. */
+	readonly detail?: ClaimDetail;
 }
 
 export interface ClaimHolder {
@@ -147,6 +173,9 @@ export interface ClaimHolder {
 	/** Progress from 0 to 1000. */
 	readonly permille: number;
 	readonly silentMs: number;
+	readonly elapsedMs: number;
+	/** The name of the member from which this one took over. */
+	readonly replaces: string | null;
 }
 
 export interface ClaimsReport {
@@ -159,6 +188,8 @@ export interface ClaimsReport {
 	readonly connected: number;
 	readonly members: number;
 	readonly claims: readonly ClaimRow[];
+	/** The first deadline with partitions whose challenge is still ahead. */
+	readonly next: NextDeadline | null;
 	readonly alarms: readonly AnyAlarm[];
 }
 

@@ -17,9 +17,10 @@ import { writeFileAtomic } from '../home/files.ts';
 import type { ComputeRequest, ControlErrorBody, ControlEvent, ControlFile, ControlSource } from './api.ts';
 import { badRequest, readBody, readJson } from './body.ts';
 import { healthRoutes } from './health.ts';
+import { operationRoutes } from './operations.ts';
 import { operatorRoutes } from './operator.ts';
 import { paramsRoute } from './params.ts';
-import { banRows, claimsReport, noItems, shownItems, statusReport } from './views.ts';
+import { banRows, noItems, statusReport } from './views.ts';
 import { winningRoute } from './winning.ts';
 
 export interface ControlOptions {
@@ -88,6 +89,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	readRoutes(app, source);
 	writeRoutes(app, source);
 	healthRoutes(app, source);
+	operationRoutes(app, source);
 	operatorRoutes(app, source);
 	eventRoute(app, source, access.ending);
 	paramsRoute(app, source, access.ending);
@@ -96,7 +98,6 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 }
 
 function readRoutes(app: Hono, source: ControlSource): void {
-	app.get('/claims', (context) => context.json(claimsReport(source.view(shownItems), source.facts().name)));
 	app.get('/status', (context) =>
 		context.json({
 			...statusReport(source.view(noItems), source.facts(), source.roster().roster.version),

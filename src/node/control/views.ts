@@ -1,10 +1,12 @@
 /** Pure functions that build control API responses from a view. */
+
 import { minerAddress } from '../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../core/api.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Ban } from '../../ports/mesh.ts';
+import type { HistoryRow } from '../history/row.ts';
 import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, NodeView, StatusReport } from './api.ts';
 
 export const noItems: ItemFilter = () => false;
@@ -23,6 +25,7 @@ export function claimsReport(view: NodeView, node: string): ClaimsReport {
 		synced: view.synced,
 		...membership(view),
 		claims: view.items.map((item) => claimRow(item, view.epochMs, nameOf)),
+		next: null,
 		alarms: view.alarms,
 	};
 }
@@ -91,6 +94,15 @@ export function claimRow(item: ItemView, epochMs: number, nameOf: (id: NodeId) =
 	};
 }
 
+/** Only submitters track a message to its end. Other nodes learn the outcome from the history. */
+export function withOutcome(row: ClaimRow, known: HistoryRow | undefined): ClaimRow {
+	if (known?.work !== row.work || known.outcome === 'proven') return row;
+	if (known.outcome !== 'landed') return row.phase === 'done' ? row : { ...row, phase: known.outcome };
+	const { message: cid, includedAt } = known;
+	const submission = { phase: 'done', reason: 'confirmed', cid, nonce: row.submission?.nonce ?? null, includedAt };
+	return { ...row, phase: 'done', submission };
+}
+
 /** In order of precedence: missed, the signed message's phase, posted, proven, then the winning lease's phase. */
 export function phaseOf(item: ItemView): string {
 	const sent = item.submission?.phase;
@@ -98,5 +110,6 @@ export function phaseOf(item: ItemView): string {
 	if (sent !== undefined && sent !== 'waiting' && sent !== 'preparing' && sent !== 'signing') return sent;
 	if (item.posted) return 'posted';
 	if (item.result !== null) return 'proven';
+	if (item.cancelled) return 'cancelled';
 	return item.holders[0]?.phase ?? (item.epochsLeft <= 0 ? 'missed' : 'open');
 }

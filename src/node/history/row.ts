@@ -79,3 +79,9 @@ export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
 	const wallMs = Math.min(known.wallMs, other.wallMs);
 	return added.length === 0 && wallMs === winner.wallMs ? winner : { ...winner, ...Object.fromEntries(added), wallMs };
 }
+
+/** The time to fetch and check the partition's vanilla proofs. */
+export function gatherMs({ stepMs }: HistoryRow): number | null {
+	const { find = 0, open = 0, transfer = 0, check = 0 } = stepMs ?? {};
+	return stepMs && find + open + transfer + check;
+}

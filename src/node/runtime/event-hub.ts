@@ -43,7 +43,9 @@ export class EventHub implements AlarmListener {
 
 	decision({ name, reason, work, peer, facts }: Decision): void {
 		this.#metrics.count('poster_decisions_total', { decision: name });
-		const all = { reason, work: work ?? null, peer: peer ?? null, ...facts };
+		// A release has a `reason` among its facts, which would hide the more specific one.
+		const cause = name === 'release' && { cause: reason };
+		const all = { reason, work: work ?? null, peer: peer ?? null, ...facts, ...cause };
 		if (isMilestone(name, reason)) {
 			this.#log.info({ decision: name, ...this.#partitionOf(work), ...all }, 'decided');
 		} else this.#log.debug({ decision: name, ...all }, 'decided');

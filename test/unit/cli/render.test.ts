@@ -34,14 +34,14 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 	assert.deepEqual(lines(renderClaims(report)), [
 		'prover-1 on testing, epoch 120, 1 of 1 other members connected',
 		'',
-		'Miner       Deadline  Partition  Sectors  Holder       Term  Phase      Progress    Left  Why not us',
-		'f01000             7          0     2349  -               -  open              -  20m00s  no free slot',
-		'f01000             7          1     2349  prover-1        1  gather    1200/2349  20m00s  ours',
-		'f01000             7          2     2349  prover-2 +1     2  prove           62%  20m00s  leased',
-		'f01000             7          3        1  prover-2        -  proven         100%   1m00s  already proven',
-		'f01000             7          4     2349  prover-2        -  included       100%  20m00s  already on chain',
-		'f01000             7          5     2349  -               -  missed            -  closed  deadline is closed',
-		'f01000 dry        31          0     2349  -               -  open              -   1h40m  no time left for a proof',
+		'ID        Miner       Deadline  Partition  Sectors  Holder       Term  Phase      Progress    Left  Why not us',
+		'abababab  f01000             7          0     2349  -               -  open              -  20m00s  no free slot',
+		'abababab  f01000             7          1     2349  prover-1        1  gather    1200/2349  20m00s  ours',
+		'abababab  f01000             7          2     2349  prover-2 +1     2  prove           62%  20m00s  leased',
+		'abababab  f01000             7          3        1  prover-2        -  proven         100%   1m00s  already proven',
+		'abababab  f01000             7          4     2349  prover-2        -  included       100%  20m00s  already on chain',
+		'abababab  f01000             7          5     2349  -               -  missed            -  closed  deadline is closed',
+		'abababab  f01000 dry        31          0     2349  -               -  open              -   1h40m  no time left for a proof',
 	]);
 });
 
@@ -60,7 +60,7 @@ test('an unsent proof shows its reason, and a late one shows as missed', () => {
 	];
 	const table = lines(renderClaims(claimsReport(view(rows), 'n'))).slice(3);
 	assert.deepEqual(
-		table.map((line) => line.split(/ {2,}/).slice(5)),
+		table.map((line) => line.split(/ {2,}/).slice(6)),
 		[
 			['-', 'proven', '100%', '20m00s', 'not sent: another submitter goes first'],
 			['-', 'proven', '100%', 'closed', 'not sent: not a submitter'],
@@ -182,7 +182,7 @@ test('only a ready node reports that nothing is due', () => {
 	];
 	for (const [change, why] of cases) {
 		const [, , table] = lines(renderClaims(claimsReport(view([], change), 'n')));
-		const nothing = 'Nothing is due: no deadline is between its challenge and its close.';
+		const nothing = 'Nothing is due. No chain node has reported a later deadline with sectors to prove.';
 		assert.equal(table, why === null ? nothing : `This node cannot say what is due: ${why}.`);
 		const status = lines(renderStatus(statusReport(view([], change), facts, 1), 0));
 		assert.ok(status.includes(`State      ${why ?? 'in sync'}`), status.join('\n'));
@@ -191,10 +191,10 @@ test('only a ready node reports that nothing is due', () => {
 
 test('a narrow terminal truncates or drops only the last column', () => {
 	const table = claimsReport(view([item({ why: 'mass-loss' })]), 'n');
-	for (const line of lines(renderClaims(table, 90)).slice(2)) assert.ok(line.length <= 90, line);
-	assert.match(renderClaims(table, 90), /waiting…|wait.*…/);
+	for (const line of lines(renderClaims(table, 100)).slice(2)) assert.ok(line.length <= 100, line);
+	assert.match(renderClaims(table, 100), /waiting…|wait.*…/);
 	assert.match(renderClaims(table), /waiting: many peers vanished at once/);
-	assert.match(renderClaims(table, 80), / Left\n.*\dm\d\ds$/);
+	assert.match(renderClaims(table, 90), / Left\n.*\dm\d\ds$/);
 });
 
 test('columns are as wide as their widest cell, titles included', () => {

@@ -1,0 +1,70 @@
+/** `nodes`, `history`, `plan` and `maintenance`. */
+import { minerAddress } from '../../codec/address.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { HistoryReport } from '../../node/history/row.ts';
+import type { NodesReport } from '../../node/inventory/report.ts';
+import { connectControl } from '../control-client.ts';
+import { usageError } from '../exit.ts';
+import { printJson, printText } from '../output.ts';
+import { historyCsv, renderHistory } from '../render/history.ts';
+import { renderNodes } from '../render/nodes.ts';
+import { renderMaintenance, renderPlan } from '../render/plan.ts';
+
+interface Common {
+	readonly home: string;
+	readonly json?: boolean;
+}
+
+export interface HistoryOptions extends Common {
+	readonly miner?: ActorId;
+	readonly since?: number;
+	readonly limit?: number;
+	readonly csv?: boolean;
+}
+
+export interface PlanOptions extends Common {
+	readonly lose?: string;
+	readonly add?: number;
+	readonly miner?: ActorId;
+}
+
+export async function nodes(options: Common): Promise<void> {
+	await show<NodesReport>(options, '/nodes', {}, renderNodes);
+}
+
+export async function history(options: HistoryOptions): Promise<void> {
+	const { miner, since, csv, json, limit = csv || json ? undefined : limits.historyShown } = options;
+	const query = { miner: addressOf(miner), sinceWallMs: since, limit };
+	await show<HistoryReport>(options, '/history', query, csv ? historyCsv : renderHistory);
+}
+
+export async function plan(options: PlanOptions): Promise<void> {
+	const { lose, add, miner } = options;
+	if (miner !== undefined && add === undefined) {
+		throw usageError('--miner needs --add', 'The plan always covers all miners, because they share the provers.');
+	}
+	await show(options, '/plan', { lose, addBytes: add, miner: addressOf(miner) }, renderPlan);
+}
+
+export async function maintenance(options: Common & { readonly minutes: number }, node: string): Promise<void> {
+	await show(options, '/maintenance', { node, minutes: options.minutes }, renderMaintenance);
+}
+
+function addressOf(miner: ActorId | undefined): string | undefined {
+	return miner === undefined ? undefined : minerAddress(miner);
+}
+
+async function show<Report>(
+	{ home, json }: Common,
+	path: string,
+	query: Readonly<Record<string, string | number | undefined>>,
+	render: (report: Report) => string,
+): Promise<void> {
+	const search = new URLSearchParams();
+	for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, String(value));
+	const node = await connectControl(home);
+	const report = await node.get<Report>(`${path}?${search.toString()}`);
+	if (json) printJson(report);
+	else printText(render(report));
+}

@@ -1,0 +1,82 @@
+/** Commands that report on the whole mesh, or steer its work. */
+import { type Command, InvalidArgumentError, Option } from 'commander';
+import { limits } from '../../domain/limits.ts';
+import { count, homeOption, jsonOption, minerId, sizeBytes } from '../options.ts';
+import { sinceWallMs } from '../since.ts';
+
+const YEAR_MINUTES = 525_600;
+
+export function addOperationCommands(root: Command): void {
+	addClaimsCommands(root);
+	declare(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes']).action(
+		async (options) => (await import('../commands/reports.ts')).nodes(options),
+	);
+	declare(root, 'history', 'show who proved and signed each partition of the last 90 days', [
+		'history --miner f01000 --since 24h',
+		'history --since 2026-01-31 --csv > history.csv',
+	])
+		.option('--miner <id>', 'only this miner', minerId)
+		.option('--since <time>', 'a duration such as 7d, or a date such as 2026-01-31 (UTC)', (text) => sinceWallMs(text))
+		.option(
+			'--limit <rows>',
+			`only the newest rows (default: ${limits.historyShown} in the table, else all)`,
+			count(1, limits.historyRows),
+		)
+		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
+		.action(async (options) => (await import('../commands/reports.ts')).history(options));
+	declare(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
+		'plan',
+		'plan --lose prover-2 --add 5PiB',
+	])
+		.option('--lose <node>', 'plan without this member', onlyOnce)
+		.option('--add <size>', 'plan with this much more raw storage', addedBytes)
+		.option('--miner <id>', 'the miner that --add applies to (default: the largest)', minerId)
+		.action(async (options) => (await import('../commands/reports.ts')).plan(options));
+	declare(root, 'maintenance <node>', 'find the next interval in which no deadline needs a member', [
+		'maintenance storage-1 --minutes 40',
+	])
+		.requiredOption('--minutes <count>', 'the downtime, including the restart', count(1, YEAR_MINUTES))
+		.action(async (node, options) => (await import('../commands/reports.ts')).maintenance(options, node));
+	declare(root, 'stop', 'shut the node down gracefully', ['stop', 'stop --drain'])
+		.option('--drain', 'finish running proofs first, and wait until the node has stopped')
+		.action(async (options) => (await import('../commands/stop.ts')).stop(options));
+}
+
+function addClaimsCommands(root: Command): void {
+	const claims = declare(root, 'claims', 'list due partitions with their prover, progress and wait reason', [
+		'claims --watch',
+		'claims --all --detail',
+	])
+		.option('--watch', 'refresh until interrupted')
+		.option('--all', 'include the closed deadlines of the last proving period')
+		.option('--detail', 'show each attempt with its start, elapsed time, heartbeat and error')
+		.action(async (options) => (await import('../commands/claims.ts')).claims(options));
+	// `claims` itself consumes --home and --json, wherever they stand.
+	declare(claims, 'reset <id...>', 'clear failures and quarantine on every node (operator only)', [
+		'claims reset 3fa9c1d2',
+	]).action(async (ids) => (await import('../commands/claims-change.ts')).claimsReset(claims.opts(), ids));
+	declare(claims, 'remove <id...>', 'drop a dry run or an outside request (operator only)', [
+		'claims remove 3fa9c1d2',
+	]).action(async (ids) => (await import('../commands/claims-change.ts')).claimsRemove(claims.opts(), ids));
+}
+
+function declare(parent: Command, usage: string, description: string, examples: readonly string[]): Command {
+	return parent
+		.command(usage)
+		.description(description)
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.addHelpText('after', ['\nExample:', ...examples].join('\n  poster-node '));
+}
+
+/** Commander would silently keep the last value, and the plan would promise too much. */
+function onlyOnce(text: string, before: string | undefined): string {
+	if (before !== undefined) throw new InvalidArgumentError('A plan can leave out only one member.');
+	return text;
+}
+
+function addedBytes(text: string): number {
+	const bytes = sizeBytes(text);
+	if (/[a-z]/i.test(text) && bytes <= limits.planAddBytes) return bytes;
+	throw new InvalidArgumentError('Expected a size with a unit, such as 5PiB, of at most 64EiB.');
+}

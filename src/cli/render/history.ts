@@ -1,0 +1,87 @@
+/** The table and the CSV of `poster-node history`. */
+import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/history/row.ts';
+import { countOf } from './count.ts';
+import { type CsvColumns, renderCsv } from './csv.ts';
+import { dateText } from './date.ts';
+import { duration } from './duration.ts';
+import { type Column, renderTable } from './table.ts';
+
+const OUTCOME_STYLE = { proven: 'cyan', missed: 'red', posted: 'green', landed: 'green' } as const;
+const FIL_DIGITS = 18;
+
+const columns: readonly Column<HistoryRow>[] = [
+	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
+	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
+	{
+		title: 'Dl/Part',
+		align: 'right',
+		cell: (row) => (row.kind === 'post' ? `${row.deadline}/${row.partition}` : row.kind),
+	},
+	{ title: 'Outcome', align: 'left', cell: ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] }) },
+	{ title: 'Prover', align: 'left', cell: ({ prover }) => prover ?? '-' },
+	{ title: 'Signer', align: 'left', cell: ({ signer }) => signer ?? '-' },
+	{ title: 'Gather', align: 'right', cell: (row) => time(gatherMs(row)) },
+	{ title: 'Prove', align: 'right', cell: ({ proveMs }) => time(proveMs) },
+	{ title: 'Skips', align: 'right', cell: ({ skipped }) => String(skipped ?? '-') },
+	{ title: 'Gas', align: 'right', cell: ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`) },
+	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
+];
+const lead: Column<HistoryRow> = { title: 'Lead', align: 'right', cell: ({ leadMs }) => time(leadMs) };
+const message: Column<HistoryRow> = { title: 'Message', align: 'left', cell: (row) => row.message ?? '-' };
+
+const csvColumns: CsvColumns<HistoryRow> = {
+	time: ({ wallMs }) => new Date(wallMs).toISOString(),
+	miner: (row) => row.miner,
+	kind: (row) => row.kind,
+	deadline: (row) => (row.kind === 'post' ? row.deadline : null),
+	partition: (row) => (row.kind === 'post' ? row.partition : null),
+	outcome: (row) => row.outcome,
+	prover: (row) => row.prover,
+	signer: (row) => row.signer,
+	sectors: (row) => row.sectors,
+	skipped: (row) => row.skipped,
+	find_ms: ({ stepMs }) => stepMs?.['find'],
+	open_ms: ({ stepMs }) => stepMs?.['open'],
+	transfer_ms: ({ stepMs }) => stepMs?.['transfer'],
+	check_ms: ({ stepMs }) => stepMs?.['check'],
+	prove_ms: (row) => row.proveMs,
+	verify_ms: ({ stepMs }) => stepMs?.['verify'],
+	message: (row) => row.message,
+	gas_used: (row) => row.gasUsed,
+	fee_fil: ({ fee }) => (fee === null ? null : decimalFil(fee)),
+	included_epoch: (row) => row.includedAt,
+	close_epoch: (row) => (row.kind === 'post' ? row.close : null),
+	margin_epochs: (row) => row.marginEpochs,
+	lead_ms: (row) => row.leadMs,
+	work: (row) => row.work,
+};
+
+export function renderHistory({ totals, rows }: HistoryReport): string {
+	if (rows.length === 0) return 'No partition was proven or missed in this period.';
+	const { landed, posted, proven, missed } = totals;
+	const total = landed + posted + proven + missed;
+	const leads = rows.some(({ leadMs }) => leadMs !== null) ? [lead] : [];
+	const counts = Object.entries({ landed, posted, proven }).flatMap(([name, count]) =>
+		count > 0 ? `${count} ${name}` : [],
+	);
+	const lines = [
+		renderTable([...columns, ...leads, message], rows),
+		'',
+		`${countOf(total, 'partition')}: ${[...counts, `${missed} missed`].join(', ')}.`,
+	];
+	if (rows.length < total) lines.push(`The table shows the newest ${rows.length}. For more, use --limit or --csv.`);
+	return lines.join('\n');
+}
+
+export function historyCsv({ rows }: HistoryReport): string {
+	return renderCsv(csvColumns, rows);
+}
+
+function time(ms: number | null): string {
+	return ms === null ? '-' : duration(ms);
+}
+
+function decimalFil(atto: string): string {
+	const digits = atto.padStart(FIL_DIGITS + 1, '0');
+	return `${digits.slice(0, -FIL_DIGITS)}.${digits.slice(-FIL_DIGITS)}`;
+}

@@ -1,0 +1,65 @@
+/** Keeps the history up to date in the background. */
+import { isPosterError } from '../../domain/errors.ts';
+import type { NodeId, WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { History } from '../history/history.ts';
+import { OutcomeObserver } from '../history/observer.ts';
+import { fetchChanges, HISTORY_CHANGES, historySources } from '../history/replication.ts';
+import type { Members } from '../inventory/members.ts';
+import { fetchStepTimes, type StepMs } from '../runtime/step-times.ts';
+import type { Context } from './context.ts';
+
+export interface BuiltHistory {
+	readonly history: History;
+	/** Resolves when the stored rows are in memory. Proving does not wait for that. */
+	readonly loaded: Promise<void>;
+}
+
+export function buildHistory(context: Context, members: Members): BuiltHistory {
+	const { services, stack, state, hub, times, queries, keeper, fatal } = context;
+	const { clock, log, store, net } = services;
+	const { self } = state.config;
+	const history = new History(store, clock);
+	const observer = new OutcomeObserver(state, clock, history);
+	const warn = (error: unknown): void => {
+		if (isPosterError(error)) log.warn({ error, code: error.code }, 'cannot read or write the history');
+		else fatal(error);
+	};
+	const loaded = history.load().catch(warn);
+	const shutdown = new AbortController();
+	const { signal } = shutdown;
+	const exchange = async (): Promise<void> => {
+		const miners = keeper.current.roster.miners.map(({ miner }) => miner);
+		const all = members.list();
+		const isSource = historySources(all, miners).has(self);
+		const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
+			if (prover === self) return times.get(work);
+			return isSource && !signal.aborted ? fetchStepTimes(net.streams, prover, work) : {};
+		};
+		const others = all.filter(({ id }) => id !== self);
+		const fetches = [...historySources(others, miners)].map((id) => fetchChanges(history, queries, id, signal));
+		await Promise.all([observer.addTimes(timesOf), ...fetches]);
+	};
+	const save = (): Promise<void> => {
+		observer.record();
+		return history.save().catch(warn);
+	};
+	const repeat = async (step: () => Promise<void> | void, pauseMs: number = limits.historyPollMs): Promise<void> => {
+		await loaded;
+		while (!signal.aborted) {
+			await step();
+			await clock.sleep(pauseMs, signal).catch(() => undefined);
+		}
+	};
+	stack.defer(hub.subscribe((event) => observer.onEvent(event)));
+	queries.handle(HISTORY_CHANGES, (cursor) => loaded.then(() => history.changesAfter(cursor)));
+	repeat(() => observer.watchChain(), limits.operationsPollMs).catch(fatal);
+	// Separate loops, so that a slow peer delays neither saving nor shutdown.
+	repeat(exchange).catch(fatal);
+	const saved = repeat(save).then(save).catch(fatal);
+	stack.defer(() => {
+		shutdown.abort();
+		return saved;
+	});
+	return { history, loaded };
+}
