@@ -38,7 +38,7 @@ export async function openFullNode(
 ): Promise<OpenedFullNode> {
 	if (config.chain === undefined) return { chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
 	const { fallback, ...first } = config.chain;
-	const endpoints = await Promise.all([first, ...fallback].map(endpoint));
+	const endpoints = await Promise.all([first, ...fallback].map(endpointOptions));
 	const chain = new LotusChain(ports, { endpoints, network: roster.network });
 	stack.defer(() => chain.close());
 	const signing = { chain, verifier, log: ports.log };
@@ -76,7 +76,13 @@ async function checkFullNodes(
 	}
 }
 
-async function endpoint({ url, tokenFile }: { url: string; tokenFile?: string | undefined }): Promise<EndpointOptions> {
+export async function endpointOptions({
+	url,
+	tokenFile,
+}: {
+	url: string;
+	tokenFile?: string | undefined;
+}): Promise<EndpointOptions> {
 	if (tokenFile === undefined) return { url };
 	return { url, token: await readToken(tokenFile), readToken: () => readToken(tokenFile) };
 }

@@ -1,12 +1,13 @@
 /** Finds the native worker: from the config, from the environment, or by building it. */
 import { resolve } from 'node:path';
 import { binaryVariable, defaultCacheDir, ensureNative, type GpuBackend } from '../../adapters/native/build.ts';
-import type { NodeLog } from '../../adapters/observe/log.ts';
+import type { Log } from '../../ports/log.ts';
 import { type Config, configuredRoles } from '../config/config.ts';
 import { fromEnv } from '../config/environment.ts';
 import { parsePath } from '../config/paths.ts';
 import { makeFolder } from '../home/files.ts';
 
+export const BUILD_MESSAGE = 'building the native worker';
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
 
 /** A relay-only node needs no worker and no keys. */
@@ -19,7 +20,7 @@ export function verifies(config: Config): boolean {
 }
 
 /** Rejects like `ensureNative`. */
-export async function nativeCommand(config: Config, log: NodeLog, signal: AbortSignal): Promise<readonly string[]> {
+export async function nativeCommand(config: Config, log: Log, signal: AbortSignal): Promise<readonly string[]> {
 	if (config.native.worker !== undefined) return config.native.worker;
 	if (!verifies(config)) return ['poster-native'];
 	return [await built(undefined, log, signal)];
@@ -28,7 +29,7 @@ export async function nativeCommand(config: Config, log: NodeLog, signal: AbortS
 /** The GPU build; undefined where no GPU slot needs it. Rejects like `ensureNative`. */
 export async function gpuCommand(
 	config: Config,
-	log: NodeLog,
+	log: Log,
 	signal: AbortSignal,
 ): Promise<readonly string[] | undefined> {
 	const slots = config.prover?.slots ?? [];
@@ -36,7 +37,7 @@ export async function gpuCommand(
 	return config.native.gpuWorker ?? [await built('cuda', log, signal)];
 }
 
-async function built(gpu: GpuBackend | undefined, log: NodeLog, signal: AbortSignal): Promise<string> {
+async function built(gpu: GpuBackend | undefined, log: Log, signal: AbortSignal): Promise<string> {
 	const binary = fromEnv(process.env, binaryVariable(gpu), parsePath);
 	const cacheDir = defaultCacheDir(process.env);
 	if (binary === undefined) await makeFolder(cacheDir);
@@ -46,6 +47,6 @@ async function built(gpu: GpuBackend | undefined, log: NodeLog, signal: AbortSig
 		gpu,
 		binary,
 		signal,
-		onProgress: ({ done, total, leftMs }) => log.info({ done, total, leftMs, gpu }, 'building the native worker'),
+		onProgress: ({ done, total, leftMs }) => log.info({ done, total, leftMs, gpu }, BUILD_MESSAGE),
 	});
 }

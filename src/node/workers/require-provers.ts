@@ -32,6 +32,22 @@ export async function requireProvers(
 	for (const error of lost) log.error({ error }, 'GPU not found: its slot is out of service until the GPU is back');
 }
 
+/** For each slot, a function that starts its program and rejects if the slot cannot work. */
+export function probeProvers({
+	own,
+	external,
+}: Pick<StartedProvers, 'own' | 'external'>): Map<string, () => Promise<unknown>> {
+	const probe = async ({ config, first }: OwnProver): Promise<void> => {
+		const error = config.kind === 'gpu' && config.worker === undefined ? await findGpu(first) : undefined;
+		if (error !== undefined) throw error;
+		await first.gpus();
+	};
+	return new Map<string, () => Promise<unknown>>([
+		...own.map((prover) => [prover.first.name, () => probe(prover)] as const),
+		...external.map((slot) => [slot.name, () => slot.gpus()] as const),
+	]);
+}
+
 function isForeign({ config }: OwnProver): boolean {
 	return config.worker !== undefined;
 }

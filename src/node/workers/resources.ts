@@ -100,7 +100,7 @@ export function checkCores(config: Pick<Config, 'prover'>, { cores }: Machine): 
 	}
 }
 
-function checkOpenFiles({ config, members }: Workload, { openFiles }: Machine): void {
+export function checkOpenFiles({ config, members }: Workload, { openFiles }: Machine): void {
 	const { slots = [], external = [] } = config.prover ?? {};
 	const connections = Math.min(CONNECTIONS_PER_MEMBER * members, limits.connections);
 	const needed = OWN_FILES + connections + FILES_PER_WORKER * (slots.length + external.length);
@@ -151,7 +151,7 @@ function spareBytes(workload: Workload): number {
 	return sum(spares.map(({ types }) => constraints(largest(types)) * SYNTHESIS_BYTES_PER_CONSTRAINT));
 }
 
-function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMode {
+export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMode {
 	const available = availableBytes(workload, machine);
 	// memory_bytes may exceed the RAM. That permits a start, but must not select a larger mode.
 	const physical = Math.min(available, machine.memoryBytes);

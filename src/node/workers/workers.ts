@@ -14,7 +14,7 @@ import type { Verifier } from '../../ports/verifier.ts';
 import type { Config, ExternalProverConfig } from '../config/config.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
 import { externalSlots, type OpenChild } from './external-provers.ts';
-import { requireProvers } from './require-provers.ts';
+import { probeProvers, requireProvers } from './require-provers.ts';
 
 export interface Workers {
 	readonly verifier: Verifier;
@@ -34,6 +34,7 @@ export interface Workers {
 	 * it has no storage or chain role.
 	 */
 	requireProvers(): Promise<void>;
+	readonly probes: ReturnType<typeof probeProvers>;
 	/** Applies to all later proofs in built-in slots. */
 	setMemoryMode(mode: MemoryMode): void;
 	close(): Promise<void>;
@@ -79,6 +80,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 			const isProverOnly = storage === undefined && chain === undefined;
 			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
 		},
+		probes: probeProvers({ own, external: external.flat() }),
 		setMemoryMode: (memory) => {
 			for (const { config: slot, first, natives } of own) {
 				// A GPU slot always has room for the stock engine.
