@@ -55,6 +55,9 @@ async function createMesh(options: InitOptions): Promise<void> {
 		await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } }),
 		signed,
 	);
+	if (survey.findings.get('network') === undefined) {
+		notes.push('No full node named the network. If it is not mainnet, run `poster-node roster network NAME`.');
+	}
 	if (!miners.every(hasSender)) {
 		notes.push('The mesh sends no proofs for a miner without a sender. To add one later, see docs/setup.md.');
 	}
