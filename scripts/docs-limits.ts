@@ -8,6 +8,7 @@ const repository = join(import.meta.dirname, '..');
 const SUBJECTS = [
 	'core',
 	'protocol',
+	'recovery',
 	'network',
 	'proving',
 	'requests',

@@ -96,7 +96,7 @@ export class MeshBench {
 		t: TestContext,
 		miners: readonly MinerLayout[],
 		epochMs = EPOCH_MS,
-		{ policy = {}, startEpoch = epochsOf(1).challenge - LEAD_EPOCHS } = {},
+		{ policy = {}, startEpoch = epochsOf(1).challenge - LEAD_EPOCHS, changeMiner = (miner) => miner } = {},
 	): Promise<MeshBench> {
 		const native = await prepareNative(() => undefined);
 		const testParameters = await prepareParameters(native, () => undefined);
@@ -112,7 +112,7 @@ export class MeshBench {
 			partitionsAtOnce(miners) * PROOFS_PER_PARTITION * (await proofMs({ native, testParameters }, ...first));
 		const folder = await mkdtemp(join(tmpdir(), 'poster-e2e-'));
 		const cluster = await Cluster.start(folder, {
-			genesis: { ...genesisOf(miners, sealed), policy },
+			genesis: { miners: genesisOf(miners, sealed).miners.map(changeMiner), policy },
 			network: NETWORK,
 			epochMs: Math.max(epochMs, Math.ceil(neededMs / WINDOW_EPOCHS)),
 			startEpoch,

@@ -48,7 +48,7 @@ export function buildChain({
 		{
 			sender: (id) => miners().find(({ miner }) => miner === id)?.sender,
 			maxFee: signs?.maxFeeFil ?? attoFil(0n),
-			batch: { maxPartitions: 10, maxSectors: 25_000 },
+			batch: options.config.recovery,
 			isOptimistic: (work) => partitions.isOptimistic(work),
 			enqueue,
 		},

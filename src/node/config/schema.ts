@@ -25,6 +25,7 @@ import {
 import { precheck } from './health-schema.ts';
 import { alerts, dashboard, metrics } from './monitoring-schema.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
+import { recovery } from './recovery-schema.ts';
 
 const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$/;
 
@@ -124,7 +125,7 @@ const submitter = z
 			.refine((amount) => amount > 0n, 'must be greater than 0')
 			.prefault('0.5')
 			.register(optionDocs, {
-				what: 'Maximum fee of one message: gas limit times fee cap.',
+				what: 'Maximum fee of one message: gas limit times fee cap. `init` writes 5 FIL.',
 				unit: 'amount of FIL',
 				trade:
 					'The node never signs a more expensive message, so a low limit can miss a deadline when the base fee is high.',
@@ -137,7 +138,7 @@ const submitter = z
 			example: '[{ miner = "f01000", wallet = "node" }]',
 		}),
 	})
-	.register(sectionDocs, { what: 'Submitter role: signs and pushes SubmitWindowedPoSt messages. Needs [chain].' });
+	.register(sectionDocs, { what: 'Submitter role: signs and pushes proofs and recoveries. Needs [chain].' });
 
 const spool = z
 	.strictObject({
@@ -199,6 +200,7 @@ export const configSchema = z.strictObject({
 	prover: prover.optional(),
 	winning: winning.optional(),
 	submitter: submitter.optional(),
+	recovery: recovery.prefault({}),
 	...compatSections,
 	curio: curio.optional(),
 	proofs: proofs.prefault({}),
