@@ -1,0 +1,43 @@
+/** `doctor` checks what a deadline needs and prints the fix for each problem. */
+import { safeText } from '../../domain/safe-text.ts';
+import { BUILD_MESSAGE } from '../../node/workers/native-command.ts';
+import type { Log } from '../../ports/log.ts';
+import { type CheckResult, examine, type Target } from '../doctor/examine.ts';
+import { EXIT } from '../exit.ts';
+import { printJson, printRemark, printText } from '../output.ts';
+
+const STATUS_WIDTH = 6;
+const CHECK_WIDTH = 12;
+const INDENT = ' '.repeat(STATUS_WIDTH + CHECK_WIDTH);
+
+export async function doctor({ json, ...target }: Target & { readonly json?: boolean }): Promise<void> {
+	const checks: CheckResult[] = [];
+	for await (const result of examine(target, buildNotice())) {
+		checks.push(result);
+		if (!json) printText(resultText(result));
+	}
+	const count = (wanted: CheckResult['status']): number => checks.filter(({ status }) => status === wanted).length;
+	const ok = count('fail') === 0;
+	if (json) printJson({ ok, checks });
+	else printText(`\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
+	if (!ok) process.exitCode = EXIT.failed;
+}
+
+function resultText({ status, check, message, fix }: CheckResult): string {
+	const label = status === 'fail' || status === 'warn' ? status.toUpperCase() : status;
+	const lines = (fix === null ? message : `${message}\nFix: ${fix}`).split('\n').map((line) => safeText(line));
+	return label.padEnd(STATUS_WIDTH) + check.padEnd(CHECK_WIDTH) + lines.join(`\n${INDENT}`);
+}
+
+/** The findings replace the log. Only a build of the worker is announced, because it takes minutes. */
+function buildNotice(): Log {
+	let isShown = false;
+	const ignore = (): void => undefined;
+	const info = (_facts: object, message: string): void => {
+		if (isShown || message !== BUILD_MESSAGE) return;
+		isShown = true;
+		printRemark('Building the native worker, which takes several minutes.');
+	};
+	const log: Log = { debug: ignore, info, warn: ignore, error: ignore, child: () => log };
+	return log;
+}

@@ -1,0 +1,142 @@
+/** Checks the full nodes, their tokens, the miners and their senders. */
+import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
+import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
+import { minerAddress } from '../../codec/address.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { TipSet } from '../../domain/chain.ts';
+import { type ActorId, attoFil, deadlineIndex } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { isPublicNetwork } from '../../domain/network.ts';
+import { sectorSizeOf } from '../../domain/parameters.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import { hasSender } from '../../domain/roster.ts';
+import { endpointOptions, type FullNodePorts } from '../../node/chain/open-full-node.ts';
+import { filText, SenderCheck } from '../../node/chain/sender-check.ts';
+import { openWallets, requiredPermission } from '../../node/chain/wallets.ts';
+import { configuredEpochMs } from '../../node/config/config.ts';
+import { duration } from '../render/duration.ts';
+import { type ExaminedNode, type Finding, type Findings, fail, failure, ok, skip } from './finding.ts';
+
+const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
+/** The longest wait for a new head. */
+const HEAD_WAIT_MS = 15_000;
+
+/** Run `fullNodes` first. The other checks use the full nodes that answered it. */
+export class ChainChecks implements AsyncDisposable {
+	/** The WindowPoSt type of each miner that `miners` found. */
+	readonly proofTypes = new Map<ActorId, PoStProofType>();
+	readonly #node: ExaminedNode;
+	readonly #ports: FullNodePorts;
+	readonly #stack = new AsyncDisposableStack();
+	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet }[] = [];
+
+	constructor(node: ExaminedNode, ports: FullNodePorts) {
+		this.#node = node;
+		this.#ports = ports;
+	}
+
+	get head(): TipSet | undefined {
+		return this.#reachable[0]?.head;
+	}
+
+	/** Each full node gets its own client, because failover would hide a broken one. */
+	async *fullNodes(): Findings {
+		const { config, roster } = this.#node;
+		for (const entry of config.chain === undefined ? [] : [config.chain, ...config.chain.fallback]) {
+			try {
+				const chain = new LotusChain(this.#ports, {
+					endpoints: [await endpointOptions(entry)],
+					network: roster.network,
+				});
+				this.#stack.defer(() => chain.close());
+				await chain.admit();
+				const head = await chain.head();
+				this.#reachable.push({ chain, head });
+				yield await this.#sync(chain, head, parseApiInfo(entry.url).label);
+			} catch (error) {
+				yield failure(error, 'Start the full node, or correct its URL in [chain].');
+			}
+		}
+	}
+
+	async *tokens(): Findings {
+		const permission = requiredPermission(this.#node.config);
+		for (const [url, check] of this.#reachable.flatMap(({ chain }) => [...chain.tokenChecks(permission)])) {
+			yield await check().then(() => ok(`${url} grants ${permission}`), failure);
+		}
+	}
+
+	async *miners(): Findings {
+		const [first] = this.#reachable;
+		if (first === undefined) return;
+		for (const { miner } of this.#node.miners) {
+			const address = minerAddress(miner);
+			try {
+				const { windowPoStProofType } = await first.chain.minerInfo(miner, first.head.key);
+				this.proofTypes.set(miner, windowPoStProofType);
+				const available = await first.chain.availableBalance(miner, first.head.key);
+				yield available >= 0n
+					? ok(`${address} has ${sectorSizeOf(windowPoStProofType)} sectors and no fee debt`)
+					: fail(`${address} has ${filText(attoFil(-available))} FIL of fee debt`, `Send that amount to ${address}.`);
+			} catch (error) {
+				const { message } = failure(error);
+				yield fail(`cannot read ${address}: ${message}`, 'Correct the miner with `poster-node roster miner`.');
+			}
+		}
+	}
+
+	async *senders(): Findings {
+		const { config, roster, miners } = this.#node;
+		const [first] = this.#reachable;
+		if (config.submitter === undefined) return;
+		if (first === undefined) return yield skip('needs a working full node');
+		const { chain, head } = first;
+		const { maxFeeFil, miners: signed } = config.submitter;
+		const wallet = await openWallets(config.submitter, roster, { ...this.#ports, chain });
+		const check = new SenderCheck(chain, () => maxFeeFil, wallet);
+		for (const { miner, sender } of miners.filter(hasSender)) {
+			if (!this.proofTypes.has(miner) || !signed.some((entry) => entry.miner === miner)) continue;
+			const query = { miner, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
+			const { fault, balance } = await check.read(query);
+			yield fault === null
+				? ok(`${sender} can send for ${minerAddress(miner)} and has ${filText(balance)} FIL`)
+				: fail(fault.reason, fault.advice);
+		}
+	}
+
+	/** Undefined if the miner could not be read. */
+	async liveSectors(miner: ActorId): Promise<Bitfield | undefined> {
+		const [first] = this.#reachable;
+		if (first === undefined || !this.proofTypes.has(miner)) return undefined;
+		const { chain, head } = first;
+		let live = Bitfield.empty;
+		for (const index of (await chain.deadlines(miner, head.key)).keys()) {
+			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
+			live = live.union(partitions.reduce((sum, partition) => sum.union(partition.live), Bitfield.empty));
+		}
+		return live;
+	}
+
+	[Symbol.asyncDispose](): Promise<void> {
+		return this.#stack.disposeAsync();
+	}
+
+	/** Block timestamps follow the wall clock only on public networks. Elsewhere the head must be seen to advance. */
+	async #sync(chain: LotusChain, head: TipSet, label: string): Promise<Finding> {
+		const { clock } = this.#ports;
+		const { config, roster } = this.#node;
+		const epochMs = configuredEpochMs(config, roster.network) ?? (await chain.version()).blockDelaySeconds * 1000;
+		const stallMs = limits.chainStallEpochs * epochMs;
+		const synced = ok(`${label} follows ${roster.network} at epoch ${head.height}`);
+		if (isPublicNetwork(roster.network)) {
+			const ageMs = clock.wallMs() - head.timestamp * 1000;
+			return ageMs < stallMs ? synced : fail(`the head of ${label} is ${duration(ageMs)} old`, SYNC_FIX);
+		}
+		if (stallMs > HEAD_WAIT_MS) return ok(`${label} answers at epoch ${head.height}`);
+		for (let epochs = 0; epochs < limits.chainStallEpochs; epochs++) {
+			await clock.sleep(epochMs);
+			if ((await chain.head()).height > head.height) return synced;
+		}
+		return fail(`the head of ${label} is stalled at epoch ${head.height}`, 'Resync the full node.');
+	}
+}

@@ -1,0 +1,112 @@
+/** Runs the checks of `doctor` in order. They change nothing in the home, so the node may be running. */
+import { join } from 'node:path';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { createMetrics } from '../../adapters/observe/metrics.ts';
+import { actorId } from '../../domain/ids.ts';
+import { openProxy } from '../../node/compose/open-proxy.ts';
+import { checkNetwork, loadConfig } from '../../node/config/config.ts';
+import { servedMiners } from '../../node/config/served-miners.ts';
+import type { StatusReport } from '../../node/control/api.ts';
+import { openHome } from '../../node/home/home.ts';
+import type { NodesReport } from '../../node/inventory/report.ts';
+import { loadRoster } from '../../node/membership/roster-file.ts';
+import { gpuCommand, nativeCommand } from '../../node/workers/native-command.ts';
+import { thisMachine } from '../../node/workers/resources.ts';
+import { startWorkers } from '../../node/workers/workers.ts';
+import type { Log } from '../../ports/log.ts';
+import { findControl } from '../control-client.ts';
+import { openScratch } from '../scratch.ts';
+import { ChainChecks } from './chain.ts';
+import { type ExaminedNode, type Finding, type Findings, failure, ok } from './finding.ts';
+import { checkAlarms, checkClock, checkPeers, checkProcess, checkRoles } from './mesh.ts';
+import { ProvingChecks } from './proving.ts';
+import { checkCoverage, checkDisk, checkStorage } from './storage.ts';
+
+export interface Target {
+	readonly home: string;
+	readonly config?: string;
+}
+
+export interface CheckResult extends Finding {
+	readonly check: string;
+}
+
+export async function* examine(target: Target, log: Log): AsyncGenerator<CheckResult> {
+	const node = yield* attempt('config', openNode(target));
+	if (node === undefined) return;
+	const { config, running } = node;
+	yield { check: 'config', ...ok(`${target.config ?? node.home.paths.config} is valid`) };
+	yield* run('node', checkProcess(node));
+	yield* run('roles', checkRoles(node));
+
+	await using stack = new AsyncDisposableStack();
+	const scratch = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
+	const ports = { clock: createClock(), log, metrics: createMetrics() };
+	const { signal } = new AbortController();
+	const command = yield* attempt('worker', nativeCommand(config, log, signal));
+	const gpu = running ? undefined : yield* attempt('gpu', gpuCommand(config, log, signal));
+	// Workers start on first use, and the checks that need a missing program are skipped.
+	const workers = startWorkers(ports, {
+		config,
+		command: command ?? ['poster-native'],
+		gpuCommand: gpu ?? command ?? ['poster-native'],
+		scratch: join(scratch.path, 'workers'),
+		decoded: join(scratch.path, 'decoded'),
+	});
+	stack.defer(() => workers.close());
+
+	const chain = stack.use(new ChainChecks(node, { ...ports, verifier: workers.verifier }));
+	yield* run('full-node', chain.fullNodes());
+	yield* run('token', chain.tokens());
+	yield* run('miner', chain.miners());
+	yield* run('sender', chain.senders());
+	yield* run('storage', checkStorage(node));
+	const proving = new ProvingChecks(node, workers, await thisMachine());
+	if (command !== undefined) {
+		const source = running ? undefined : yield* attempt('storage', openProxy(node, workers, ports.clock, stack));
+		yield* run('coverage', checkCoverage(node, chain, source));
+		const reported = (running?.status.miners ?? []).map(
+			({ minerId, proofType }) => [actorId(minerId), proofType] as const,
+		);
+		const served = reported.filter(([id]) => node.miners.some(({ miner }) => miner === id));
+		yield* run('parameters', proving.parameters(new Map([...served, ...chain.proofTypes]), log));
+		const hasGpuSlot = config.prover?.slots.some(({ kind, worker }) => kind === 'gpu' && worker === undefined);
+		if (running || gpu || !hasGpuSlot) yield* run('slots', proving.slots());
+		yield* run('memory', proving.memory());
+	}
+	yield* run('open-files', proving.openFiles());
+	yield* run('disk', checkDisk(node));
+	const { nodes = [] } =
+		(running && (yield* attempt('peers', running.control.get<NodesReport>('/nodes?clocks')))) ?? {};
+	yield* run('peers', checkPeers(nodes));
+	yield* run('clock', checkClock(node.roster.network, chain.head, nodes));
+	yield* run('alarms', checkAlarms(node));
+}
+
+async function openNode(target: Target): Promise<ExaminedNode> {
+	const home = await openHome(target.home);
+	const { roster } = await loadRoster(home);
+	const config = await loadConfig(target.config ?? home.paths.config);
+	checkNetwork(config, roster.network);
+	const control = await findControl(target.home);
+	const running = control && { control, status: await control.get<StatusReport>('/status') };
+	return { home, config, roster, miners: servedMiners(roster, home.identity.id), running };
+}
+
+async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {
+	try {
+		for await (const finding of findings) yield { check, ...finding };
+	} catch (error) {
+		yield { check, ...failure(error) };
+	}
+}
+
+/** Returns the step's value, or yields its failure and returns undefined. */
+async function* attempt<T>(check: string, step: Promise<T>): AsyncGenerator<CheckResult, T | undefined> {
+	try {
+		return await step;
+	} catch (error) {
+		yield { check, ...failure(error) };
+		return undefined;
+	}
+}

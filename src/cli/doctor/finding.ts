@@ -1,0 +1,39 @@
+/** The input and output of the checks behind `doctor`. */
+import { isPosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import type { Roster } from '../../domain/roster.ts';
+import type { Config } from '../../node/config/config.ts';
+import type { StatusReport } from '../../node/control/api.ts';
+import type { Home } from '../../node/home/home.ts';
+import type { ControlClient } from '../control-client.ts';
+
+export interface Finding {
+	/** `fail` puts a deadline at risk. `skip` means that the check could not run. */
+	readonly status: 'ok' | 'warn' | 'fail' | 'skip';
+	readonly message: string;
+	readonly fix: string | null;
+}
+
+/** A check that does not apply to the node yields nothing. A `PosterError` that it throws is a failure. */
+export type Findings = AsyncIterable<Finding> | Iterable<Finding>;
+
+export interface ExaminedNode {
+	readonly home: Home;
+	readonly config: Config;
+	readonly roster: Roster;
+	/** The miners that this node serves. */
+	readonly miners: readonly { readonly miner: ActorId; readonly sender: string }[];
+	/** Undefined while the node is stopped. */
+	readonly running: { readonly control: ControlClient; readonly status: StatusReport } | undefined;
+}
+
+export const ok = (message: string): Finding => ({ status: 'ok', message, fix: null });
+export const skip = (message: string): Finding => ({ status: 'skip', message, fix: null });
+export const warn = (message: string, fix: string): Finding => ({ status: 'warn', message, fix });
+export const fail = (message: string, fix: string): Finding => ({ status: 'fail', message, fix });
+
+/** Rethrows anything but a `PosterError`. `fix` is used if the error has no advice. */
+export function failure(error: unknown, fix = 'Remove that cause, then run `poster-node doctor` again.'): Finding {
+	if (!isPosterError(error)) throw error;
+	return fail(error.message, error.advice || fix);
+}

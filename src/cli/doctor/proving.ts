@@ -1,0 +1,90 @@
+/** Checks the parameters, the proving slots and the machine's resources, with the rules that a node applies at start. */
+import { minerAddress } from '../../codec/address.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { circuitName, sectorSizeOf } from '../../domain/parameters.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import { NO_KEYS, readProofKeys, readWinningTypes } from '../../node/params/proof-keys.ts';
+import { bytesText } from '../../node/runtime/bytes-text.ts';
+import { checkGpuLocks } from '../../node/workers/gpu-locks.ts';
+import { verifies } from '../../node/workers/native-command.ts';
+import {
+	checkCores,
+	checkGpuMemory,
+	checkOpenFiles,
+	chooseMemoryMode,
+	type Machine,
+	type Workload,
+} from '../../node/workers/resources.ts';
+import type { Workers } from '../../node/workers/workers.ts';
+import type { Log } from '../../ports/log.ts';
+import { type ExaminedNode, type Findings, fail, failure, ok, skip } from './finding.ts';
+
+/** Run `parameters` first. It finds the proof types, on which the memory needs depend. */
+export class ProvingChecks {
+	readonly #node: ExaminedNode;
+	readonly #workers: Workers;
+	readonly #machine: Machine;
+	#workload: Workload;
+
+	constructor(node: ExaminedNode, workers: Workers, machine: Machine) {
+		this.#node = node;
+		this.#workers = workers;
+		this.#machine = machine;
+		this.#workload = { config: node.config, members: node.roster.peers.length, ...NO_KEYS };
+	}
+
+	async *parameters(needed: ReadonlyMap<ActorId, PoStProofType>, log: Log): Findings {
+		const { config } = this.#node;
+		const { verifier } = this.#workers;
+		if (!verifies(config)) return;
+		const folder = config.proofs.testParameters ?? config.proofs.params;
+		const keys = await readProofKeys(config, verifier, log);
+		const winning = config.winning === undefined ? [] : (await readWinningTypes(config, verifier, log)).provable;
+		this.#workload = { ...this.#workload, ...keys, winning };
+		const verifiable = (await verifier.keys()).map(({ proofType }) => proofType);
+		const names = (types: readonly PoStProofType[]): string => types.map(circuitName).join(', ');
+		const proves = config.prover === undefined ? '' : `proves ${names([...keys.proofTypes, ...winning])}; `;
+		yield verifiable.length > 0
+			? ok(`${proves}verifies ${names(verifiable)}`)
+			: fail(`${folder} has no accepted verifying key`, 'Run `poster-node params fetch`.');
+		// A slot without filters is meant to prove for every miner.
+		const provesAll = config.prover?.slots.some(({ proofTypes, miners }) => !proofTypes && !miners?.length);
+		for (const [miner, type] of needed) {
+			if (verifiable.includes(type) && (!provesAll || keys.proofTypes.includes(type))) continue;
+			yield fail(
+				`${folder} lacks valid files for ${circuitName(type)}, which ${minerAddress(miner)} needs`,
+				`Run \`poster-node params fetch --size ${sectorSizeOf(type)}\`.`,
+			);
+		}
+	}
+
+	/** A second worker could disturb the GPUs of a running node, so that node's own report counts. */
+	async *slots(): Findings {
+		const { config, running } = this.#node;
+		if (config.prover === undefined) return;
+		checkCores(config, this.#machine);
+		await checkGpuLocks(config);
+		if (running !== undefined) {
+			const { slots, slotsOut } = running.status;
+			if (slots.length > 0) yield ok(`${slots.length} in service`);
+			for (const { slot, reason, advice } of slotsOut)
+				yield fail(`${slot}: ${reason}`, advice ?? "See the node's log.");
+			return;
+		}
+		if (this.#workload.proofTypes.length === 0) return yield skip('needs the parameters');
+		for (const [name, probe] of this.#workers.probes) yield await probe().then(() => ok(`${name} starts`), failure);
+		checkGpuMemory(this.#workers.slots, this.#workload);
+	}
+
+	*memory(): Findings {
+		if (this.#workload.proofTypes.length === 0) return;
+		chooseMemoryMode(this.#workload, this.#machine);
+		yield ok(`${bytesText(this.#machine.memoryBytes)} are enough for the slots`);
+	}
+
+	*openFiles(): Findings {
+		// A service's limit may differ from this shell's, and the node checked its own at start.
+		if (this.#node.running === undefined) checkOpenFiles(this.#workload, this.#machine);
+		yield ok('the limit is high enough');
+	}
+}

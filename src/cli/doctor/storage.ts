@@ -1,0 +1,107 @@
+/** Checks the storage paths, the coverage of the miners' sectors and the free disk space. */
+import { access, constants, opendir, readdir, statfs } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { minerAddress } from '../../codec/address.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import { hasCode } from '../../domain/errors.ts';
+import { bytesText } from '../../node/runtime/bytes-text.ts';
+import type { VanillaSource } from '../../ports/vanilla.ts';
+import type { ChainChecks } from './chain.ts';
+import { type ExaminedNode, type Finding, type Findings, fail, ok, skip, warn } from './finding.ts';
+
+const DIRECTORIES = ['sealed', 'cache', 'update', 'update-cache'];
+/** Entries per directory whose permissions are tested. `poster-node check` reads every sector. */
+const SAMPLE = 32;
+const MOUNT_FIX = 'Mount the disk, or correct [storage] paths. A path contains sealed/ and cache/.';
+/** Enough for the store to grow and for several spooled partitions. */
+const MIN_FREE_BYTES = 1e9;
+const PATH_TIMEOUT_MS = 60_000;
+
+export async function* checkStorage({ config }: ExaminedNode): Findings {
+	yield* (config.storage?.paths ?? []).map((path) => {
+		const hung = fail(`${path} does not answer`, 'Repair the mount or its server.');
+		return Promise.race([checkPath(path), sleep(PATH_TIMEOUT_MS, hung, { ref: false })]);
+	});
+}
+
+async function checkPath(path: string): Promise<Finding> {
+	try {
+		const names = (await readdir(path)).filter((name) => DIRECTORIES.includes(name));
+		if (names.length === 0) return fail(`${path} has no sector directories`, MOUNT_FIX);
+		for (const name of names) await requireReadable(join(path, name), 2);
+		return ok(`${path} is readable`);
+	} catch (error) {
+		const fix = hasCode(error, 'EACCES')
+			? "Give the node's user read access, for example through Lotus's group."
+			: MOUNT_FIX;
+		return fail(`cannot read ${path}: ${(error as Error).message}`, fix);
+	}
+}
+
+async function requireReadable(directory: string, depth: number): Promise<void> {
+	let seen = 0;
+	for await (const entry of await opendir(directory)) {
+		if (++seen > SAMPLE) return;
+		// Lotus keeps partial downloads in `fetching`.
+		if (entry.name === 'fetching') continue;
+		const path = join(directory, entry.name);
+		await (entry.isDirectory() && depth > 1 ? requireReadable(path, depth - 1) : access(path, constants.R_OK));
+	}
+}
+
+/** A running node knows the whole mesh. A stopped one can only compare its own storage with the chain. */
+export async function* checkCoverage(
+	node: ExaminedNode,
+	chain: ChainChecks,
+	source: VanillaSource | undefined,
+): Findings {
+	const { running, roster, miners } = node;
+	const storageNodes = roster.peers.filter(({ roles }) => roles.includes('storage')).length;
+	if (running !== undefined) {
+		if (storageNodes > 0)
+			yield* (running.status.miners ?? []).map((one) => coverage(one.miner, one.live, one.noHolder));
+		return;
+	}
+	if (source === undefined) return;
+	for (const { miner } of miners) {
+		const address = minerAddress(miner);
+		const { pages, problems } = await source.holdings(miner);
+		const held = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
+		const live = storageNodes === 1 ? await chain.liveSectors(miner) : undefined;
+		for (const { reason } of problems) yield warn(reason, 'Repair that storage.');
+		yield live === undefined
+			? skip(`this node stores ${held.size} sectors of ${address}; start it to compare the mesh with the chain`)
+			: coverage(address, live.size, live.subtract(held).size);
+	}
+}
+
+function coverage(miner: string, live: number, missing: number): Finding {
+	if (missing === 0) return ok(`all ${live} live sectors of ${miner} are stored`);
+	return fail(
+		`${missing} of ${live} live sectors of ${miner} are on no storage node`,
+		'Add the missing paths to [storage], or start their node. On a running node, `poster-node sectors` lists them.',
+	);
+}
+
+export async function* checkDisk({ home, config }: ExaminedNode): Findings {
+	for (const path of new Set([home.paths.root, config.spool.path ?? home.paths.root])) {
+		const free = await freeBytes(path).catch((error: unknown) => error as Error);
+		if (free instanceof Error)
+			yield fail(`cannot write to ${path}: ${free.message}`, "Make it a directory of the node's user.");
+		else if (free < MIN_FREE_BYTES) yield fail(`${path} has only ${bytesText(free)} free`, 'Free some disk space.');
+		else yield ok(`${path} has ${bytesText(free)} free`);
+	}
+}
+
+/** The node creates a missing directory, so its parent counts instead. */
+async function freeBytes(path: string): Promise<number> {
+	try {
+		await access(`${path}/`, constants.W_OK);
+	} catch (error) {
+		if (hasCode(error, 'ENOENT')) return freeBytes(dirname(path));
+		throw error;
+	}
+	const { bavail, bsize } = await statfs(path);
+	return bavail * bsize;
+}

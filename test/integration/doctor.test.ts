@@ -1,0 +1,161 @@
+/** Seeds one misconfiguration at a time into a working node. `doctor` must name it and print its fix. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { chmod, cp, mkdir, mkdtemp, readdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
+import { examine } from '../../src/cli/doctor/examine.ts';
+import { checkClock, checkPeers } from '../../src/cli/doctor/mesh.ts';
+import { startDevnet } from '../../src/devnet/devnet.ts';
+import { TagVerifier } from '../fakes/tag-verifier.ts';
+import { CLI_MAIN } from '../support/cli.ts';
+import { SENDER } from '../support/founder.ts';
+import { freePort } from '../support/free-port.ts';
+import { memoryLog } from '../support/memory-log.ts';
+import { ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
+import { systemClock } from '../support/system-clock.ts';
+
+const [MINER, POOR, LARGE] = [1001, 1002, 1003];
+const ROLES = ['chain', 'storage', 'prover', 'submitter'];
+const root = await mkdtemp(join(tmpdir(), 'poster-doctor-test-'));
+const at = (...names) => join(root, ...names);
+const [native, params, sealed] = [await ensureNative(), await ensureParams(), await ensureSectors(MINER, 4)];
+const miners = [
+	{ id: MINER, proofType: 10, sectors: sealed.sectors.map((sector) => ({ ...sector, sealProof: 5 })) },
+	{ id: POOR, proofType: 10, sectors: [], accountBalance: 1n },
+	{ id: LARGE, proofType: 13, sectors: [] },
+];
+const devnet = await startDevnet(
+	{ miners, running: false, epochMs: 30_000, dataDir: at('chain') },
+	{ verifier: new TagVerifier(), clock: systemClock, log: memoryLog() },
+);
+after(async () => {
+	await devnet.close();
+	await rm(root, { recursive: true });
+});
+
+await mkdir(at('empty'));
+await writeFile(at('bad-token'), 'eyJhbGciOiJIUzI1NiJ9.eyJBbGxvdyI6WyJzaWduIl19.c2VjcmV0c2VjcmV0', { mode: 0o600 });
+await cp(params, at('truncated'), { recursive: true });
+await truncate(
+	at(
+		'truncated',
+		(await readdir(params)).find((name) => name.endsWith('.params')),
+	),
+	100_000,
+);
+for (const copy of ['partial', 'dangling']) {
+	await cp(sealed.dir, at(copy), { recursive: true });
+	await rm(at(copy, 'sealed/s-t01001-2'));
+}
+await symlink(at('none'), at('dangling/sealed/s-t01001-2'));
+
+async function makeHome({
+	miner = MINER,
+	sender,
+	network = 'poster-devnet',
+	roles = ROLES,
+	wallet = 'node',
+	...config
+}) {
+	const homes = await makeMeshHomes({
+		root: await mkdtemp(at('mesh-')),
+		network,
+		miners: [{ miner, sender: sender ?? devnet.workers.get(miner).address }],
+		config: {
+			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+			chain: { url: devnet.url, token_file: at('chain/token-sign') },
+			storage: { paths: [sealed.dir] },
+			submitter: { miners: [{ miner: `f0${miner}`, wallet }] },
+			proofs: { test_parameters: params },
+		},
+		members: [{ name: 'one', example: 'all-in-one', roles, slots: 1, config }],
+	});
+	return homes.get('one').paths;
+}
+
+const failuresOf = async (home) =>
+	(await Array.fromAsync(examine({ home }, memoryLog()))).filter(({ status }) => status === 'fail');
+
+const deadUrl = `http://127.0.0.1:${await freePort()}/rpc/v1`;
+
+// biome-ignore format: one row per case
+const CASES = [
+	['a misspelt option', { prover: { slot: 1 } }, 'config', /slot/],
+	['a role that the roster does not grant', { roles: ROLES.slice(0, 3) }, 'roles', /roster set one --roles chain,storage,prover,submitter/],
+	['a mesh without a prover', { prover: null }, 'roles', /Add a \[prover\] section/],
+	['a signed miner that the roster lacks', { submitter: { miners: [{ miner: 'f07', wallet: 'node' }] } }, 'roles', /f07.*roster miner add/],
+	['a full node that is down', { chain: { url: deadUrl } }, 'full-node', /127\.0\.0\.1/],
+	['a fallback that is down', { chain: { fallback: [{ url: deadUrl }] } }, 'full-node', new RegExp(new URL(deadUrl).port)],
+	['a full node on another network', { network: 'other' }, 'full-node', /poster-devnet/],
+	['a stalled full node', { epoch_ms: 50 }, 'full-node', /stalled/],
+	['a missing token file', { chain: { token_file: at('none') } }, 'config', /token_file.*none/],
+	['a token of another full node', { chain: { token_file: at('bad-token') } }, 'full-node', /token/],
+	['a token that cannot sign', { chain: { token_file: at('chain/token-write') } }, 'token', /sign/],
+	['a token that cannot push', { wallet: at('chain/key-f01001'), chain: { token_file: at('chain/token-read') } }, 'token', /write/],
+	['a miner that does not exist', { miner: 4711, sender: SENDER }, 'miner', /f04711/],
+	['a sender that was never funded', { sender: SENDER }, 'sender', /does not exist.*Fund/],
+	['a sender that is no control address', { sender: devnet.faucet }, 'sender', /actor control set/],
+	['an empty sender', { miner: POOR }, 'sender', /does not pay/],
+	['the key of another address', { wallet: at('chain/key-f01002') }, 'sender', /key/],
+	['a missing storage path', { storage: { paths: [at('none')] } }, 'storage', /none.*Mount/],
+	['an empty mount point', { storage: { paths: [sealed.dir, at('empty')] } }, 'storage', /empty.*Mount/],
+	['an unreadable replica', { storage: { paths: [at('dangling')] } }, 'storage', /s-t01001-2/],
+	['a sector that no path holds', { storage: { paths: [at('partial')] } }, 'coverage', /1 of 4 live sectors/],
+	['an empty parameter folder', { prover: null, proofs: { test_parameters: at('empty') } }, 'parameters', /params fetch/],
+	['truncated parameters', { proofs: { test_parameters: at('truncated') } }, 'parameters', /no complete/],
+	['parameters of another sector size', { miner: LARGE }, 'parameters', /params fetch --size 32GiB/],
+	['too little memory', { prover: { memory_bytes: 2 ** 20 } }, 'memory', /fewer slots/],
+	['a core that does not exist', { prover: { slots: [{ kind: 'cpu', cpus: '1000' }] } }, 'slots', /core 1000/],
+	['a GPU slot without a GPU', { prover: { slots: [{ kind: 'gpu', device: 0 }] }, native: { gpu_worker: [native] } }, 'slots', /gpu/i],
+	['an external prover that exits', { prover: { external: [{ bin: '/bin/false' }] } }, 'slots', /exit/],
+	['a spool that is a file', { spool: { path: at('bad-token') } }, 'disk', /cannot write/],
+];
+
+test('a working node has no failure', async () => {
+	assert.deepEqual(await failuresOf((await makeHome({})).root), []);
+});
+
+for (const [name, change, expected, pattern] of CASES) {
+	test(`doctor finds ${name}`, async () => {
+		const failures = await failuresOf((await makeHome(change)).root);
+		const text = JSON.stringify(failures);
+		const isExpected = ({ check, message, fix }) => check === expected && pattern.test(`${message} ${fix}`);
+		assert.ok(failures.some(isExpected), text);
+		assert.doesNotMatch(text, /eyJ|Remove that cause/, 'no token is shown, and every fix is specific');
+	});
+}
+
+test('doctor finds a key that other users can read', async () => {
+	const paths = await makeHome({});
+	await chmod(paths.identityKey, 0o644);
+	assert.match((await failuresOf(paths.root))[0].fix, /chmod/);
+});
+
+test('the command prints every failure with its fix and exits with 1', async () => {
+	const { root: home } = await makeHome({ sender: SENDER });
+	const args = ['-c', 'ulimit -n 250; exec "$@"', 'sh', process.execPath, CLI_MAIN, 'doctor', '--home', home];
+	await assert.rejects(promisify(execFile)('sh', args), {
+		code: 1,
+		stdout: /FAIL +sender .*Fix: Fund.*FAIL +open-files .*Fix: Raise the limit.*Failures: 2/s,
+	});
+});
+
+const member = (name, change) => ({ name, state: 'up', roles: ['prover'], version: '1', clockOffsetMs: 0, ...change });
+const self = member('self', { self: true });
+const statuses = (findings) => [...findings].map(({ status }) => status);
+
+test('an unreachable member is a failure only if no other has its role', () => {
+	assert.deepEqual(statuses(checkPeers([self, member('a', { state: 'down' })])), ['warn']);
+	assert.deepEqual(statuses(checkPeers([self, member('a', { state: 'down', roles: ['chain'] })])), ['fail']);
+});
+
+test('another version or a wrong clock is a warning', () => {
+	assert.deepEqual(statuses(checkPeers([self, member('a', { version: null })])), ['ok', 'warn']);
+	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a')])), ['ok']);
+	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a', { clockOffsetMs: -60_000 })])), ['warn']);
+	assert.deepEqual(statuses(checkClock('mainnet', { timestamp: Date.now() / 1000 + 3600 }, [])), ['warn']);
+});
