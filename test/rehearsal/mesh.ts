@@ -74,7 +74,11 @@ export class Mesh {
 
 	async start(names: readonly string[]) {
 		await this.cluster.startNodes(names, this.cluster.node(CHAIN_NODE).addresses);
-		for (const name of names) this.#started.add(name);
+		for (const name of names) {
+			this.#started.add(name);
+			// Reset the event loop histogram. Loading modules blocks the loop, but the node has no peers or leases then.
+			await (await fetch(this.cluster.node(name).control.access('/metrics').url)).text();
+		}
 	}
 
 	async end(names: readonly string[], how: 'stop' | 'kill') {
@@ -167,6 +171,8 @@ export class Mesh {
 			return sum(usages.map(({ workerCpuMs }) => workerCpuMs));
 		};
 		note('Measuring an idle rescan.');
+		// The second scan lists every directory again before it trusts their timestamps.
+		await sleep(2 * limits.holdingsScanMs);
 		const before = await read();
 		await sleep(limits.holdingsScanMs + 5_000);
 		return (await read()) - before;

@@ -85,6 +85,8 @@ export function meshPlan({ folder, chain }: Cluster, paths: string[][], options:
 		miners: miners.map(({ sender }) => ({ miner: MINER, sender })),
 		config: {
 			epoch_ms: EPOCH_MS,
+			// The workers of all nodes share this machine, and together they would outweigh an event loop.
+			native: { nice: 19 },
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
 			proofs: { test_parameters: testParameters },
 		},
