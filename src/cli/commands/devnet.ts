@@ -1,9 +1,11 @@
 /** `devnet` runs the embedded chain. It generates sectors and test parameters unless they are given. */
+
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
+import { provingPeriod, REAL_POLICY } from '../../devnet/policy.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
 import { makeWritableFolder } from '../../node/home/files.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
@@ -11,6 +13,8 @@ import { type PreparationProgress, prepareNative, prepareParameters, prepareSect
 import { progressText } from '../demo/progress-text.ts';
 import { untilShutdown } from '../end-signals.ts';
 import { printJson, printRemark, printText } from '../output.ts';
+import { duration } from '../render/duration.ts';
+import { shellCommand } from '../render/shell.ts';
 import { openScratch } from '../scratch.ts';
 
 export interface DevnetCommandOptions {
@@ -32,6 +36,7 @@ export interface DevnetCommandOptions {
 	readonly json?: boolean;
 }
 
+const FIRST_DEADLINE_MS = 45_000;
 const STDERR = 2;
 const MINER = 1000;
 const WINDOW_2KIB = 10;
@@ -47,7 +52,7 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 	const given = options.genesis === undefined ? undefined : await readGenesis(options.genesis);
 	const native = await prepareNative(showProgress, signal);
 	const testParameters = resolve(options.testParameters ?? (await prepareParameters(native, showProgress, signal)));
-	const genesis = given ?? (await defaultGenesis(native, dir, options.sectors, signal));
+	const genesis = given ?? (await defaultGenesis(native, dir, options, signal));
 	const log = createLog({ level: options.logLevel, base: { node: 'devnet' }, destination: STDERR });
 	const { network: networkName, epochMs, startEpoch, seed, host, port, fullNodes, paused = false } = options;
 	const scratch = await openScratch('poster-devnet-');
@@ -62,7 +67,7 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 				running: !paused,
 			},
 			{ clock: createClock(), log },
-			(running) => announce(running, { dir, testParameters, json: options.json === true }),
+			(running) => announce(running, { ...options, dir, testParameters }),
 			signal,
 		);
 	} finally {
@@ -75,23 +80,29 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 async function defaultGenesis(
 	native: string,
 	dir: string,
-	count: number,
+	{ sectors: count, startEpoch, epochMs }: DevnetCommandOptions,
 	signal: AbortSignal,
 ): Promise<GenesisContent> {
 	const numbers = Array.from({ length: count }, (_, i) => i);
-	const sealed = await prepareSectors(
-		native,
-		{ dir: join(dir, `sectors-${MINER}`), miner: MINER, numbers },
-		showProgress,
-		signal,
-	);
-	return parseGenesis({ miners: [{ id: MINER, proofType: WINDOW_2KIB, sectors: sealed.sectors }] }, 'default miner');
+	const sealed = await prepareSectors(native, { dir: storagePath(dir), miner: MINER, numbers }, showProgress, signal);
+	const periodOffset = (startEpoch + epochsToFirstDeadline(epochMs)) % provingPeriod(REAL_POLICY);
+	const miner = { id: MINER, proofType: WINDOW_2KIB, periodOffset, sectors: sealed.sectors };
+	return parseGenesis({ miners: [miner] }, 'default miner');
+}
+
+/** The challenge must come after the first tipset. */
+function epochsToFirstDeadline(epochMs: number): number {
+	return Math.max(REAL_POLICY.challengeLookback + 1, Math.floor(FIRST_DEADLINE_MS / epochMs));
+}
+
+function storagePath(dir: string): string {
+	return join(dir, `sectors-${MINER}`);
 }
 
 /** With --json, prints a single line that scripts can wait for. */
 function announce(
 	{ url, urls, faucet, workers }: Devnet,
-	{ dir, testParameters, json }: { readonly dir: string; readonly testParameters: string; readonly json: boolean },
+	{ dir, testParameters, json, genesis, epochMs }: DevnetCommandOptions & Record<'dir' | 'testParameters', string>,
 ): void {
 	const miners = [...workers].map(([miner, { address }]) => ({
 		miner: `f0${miner}`,
@@ -99,14 +110,26 @@ function announce(
 		keyFile: join(dir, `key-f0${miner}`),
 	}));
 	const tokenFile = join(dir, 'token-sign');
+	const init = shellCommand([
+		...['poster-node', 'init', '--full-node', url, '--token-file', tokenFile, '--epoch', `${epochMs}ms`],
+		...miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]),
+		...(genesis === undefined ? ['--storage', storagePath(dir)] : []),
+		...['--test-parameters', testParameters],
+	]);
 	if (json) {
-		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners });
+		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners, init });
 		return;
 	}
 	printText(`Embedded chain at ${url}, token in ${tokenFile}.`);
 	for (const other of urls.slice(1)) printText(`  another full node at ${other}`);
 	for (const { miner, sender, keyFile } of miners) printText(`  ${miner} sends from ${sender} (key file ${keyFile})`);
 	printText(`Test parameters: ${testParameters}`);
+	if (genesis === undefined) {
+		const first = duration(epochsToFirstDeadline(epochMs) * epochMs);
+		const window = duration(REAL_POLICY.challengeWindow * epochMs);
+		printText(`Deadline 0 opens in ${first}. Each deadline lasts ${window} and takes the next two sectors, if any.`);
+	}
+	printText(`\nCreate a node for this chain:\n  ${init}`);
 }
 
 function showProgress(progress: PreparationProgress): void {
