@@ -4,6 +4,11 @@
  */
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
+/** The parent's message that lets this process outlive it. */
+export interface Release {
+	readonly lifetimeMs: number;
+}
+
 /** Calls `run` with a signal that aborts on shutdown. Rejecting with the abort reason counts as success. */
 export async function untilShutdown(run: (signal: AbortSignal) => Promise<void>): Promise<void> {
 	const ending = new AbortController();
@@ -19,7 +24,14 @@ export async function untilShutdown(run: (signal: AbortSignal) => Promise<void>)
 export function onEnd(end: () => void): void {
 	for (const signal of SIGNALS) process.once(signal, end);
 	process.once('disconnect', end);
-	// Otherwise the listener would keep this process alive as long as its parent.
+	process.once('message', (message) => {
+		// Process managers send messages of their own.
+		const { lifetimeMs } = Object(message) as Partial<Release>;
+		if (lifetimeMs === undefined) return;
+		process.off('disconnect', end);
+		setTimeout(end, lifetimeMs).unref();
+	});
+	// Otherwise the listeners would keep this process alive as long as its parent.
 	process.channel?.unref();
 	if (process.send !== undefined && !process.connected) end();
 }

@@ -42,19 +42,18 @@ export function judge(evidence: Evidence): DemoSummary {
 		tamperedLost: evidence.control.lost,
 	};
 	const rules: readonly (readonly [holds: boolean, failure: string])[] = [
-		[proven === PARTITIONS, `${proven} of ${PARTITIONS} partitions were accepted`],
-		[missed === 0, `${missed} partitions were missed`],
+		[proven === PARTITIONS && missed === 0, `only ${proven} of ${PARTITIONS} partitions were proven before the close`],
 		[faults === 0, `${faults} sectors became faulty`],
 		[duplicateSubmissions === 0, `${duplicateSubmissions} duplicate messages landed`],
 		[kills.length > 0, 'no node was killed'],
 		[
 			takeoverMs.length === abandoned.length,
-			`${takeoverMs.length} of ${abandoned.length} abandoned partitions were taken over`,
+			`only ${takeoverMs.length} of ${abandoned.length} abandoned partitions were taken over`,
 		],
-		[disputes.honest === proven, `${disputes.honest} of ${proven} accepted proofs were disputed`],
+		[disputes.honest === proven, `only ${disputes.honest} of ${proven} accepted proofs were disputed`],
 		[disputes.honestSurvived === disputes.honest, 'an accepted proof lost its dispute'],
 		[tampered.exitCode === 0 && disputes.tampered === 1, 'the chain did not record the tampered proof'],
-		[disputes.tamperedLost === 1, 'the tampered proof survived its dispute'],
+		[disputes.tamperedLost === disputes.tampered, 'the tampered proof survived its dispute'],
 		[died.length === 0, `nodes exited unexpectedly: ${died.join(', ')}`],
 	];
 	const failures = rules.filter(([holds]) => !holds).map(([, failure]) => failure);

@@ -14,14 +14,14 @@ export const MINER = actorId(1000);
 /** This miner is not in the roster. It submits only the tampered proof. */
 export const CONTROL_MINER = actorId(1001);
 export const DEADLINE = deadlineIndex(1);
-export const EPOCH_MS = 1000;
+/** The longest epoch. The demo shortens most of them, see `pace.ts`. */
+export const EPOCH_MS = 10_000;
 const WINDOW_2KIB = 10;
 const PERIOD_EPOCHS = 48 * 60;
 export const OPEN = PERIOD_EPOCHS + DEADLINE * 60;
 export const CLOSE = OPEN + 60;
 export const CHALLENGE = OPEN - 20;
-/** The nodes need a few heads before the challenge to learn the epoch duration. */
-export const START = CHALLENGE - 10;
+export const START = CHALLENGE - 2;
 
 /** Two sectors of 2 KiB make a partition. */
 export const SECTORS = { storage1: [0, 1, 2, 3, 4], storage2: [3, 4, 5, 6, 7], control: [0, 1] } as const;
@@ -65,7 +65,8 @@ export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors
 		name,
 		example: 'prover',
 		roles: ['prover'],
-		slots: 2,
+		// The roster's slots limit a prover's leases. With fewer, a takeover would wait for a running proof to finish.
+		slots: PARTITIONS,
 		config: { prover: { slots: 2 } },
 	});
 	const chainNode = (name: string, wallet: string, permission: string): MemberPlan => ({
@@ -85,6 +86,7 @@ export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors
 		network: NETWORK,
 		miners: [{ miner: MINER, sender: miner.sender }],
 		config: {
+			epoch_ms: EPOCH_MS,
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
 			proofs: { test_parameters: chain.testParameters },
 		},

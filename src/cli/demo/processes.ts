@@ -10,6 +10,7 @@ import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Release } from '../end-signals.ts';
 
 export interface Exit {
 	readonly code: number | null;
@@ -59,6 +60,14 @@ export class OwnedProcess {
 
 	kill(signal: NodeJS.Signals): void {
 		this.#child.kill(signal);
+	}
+
+	/** Lets the child outlive this process for the given time. */
+	async release(lifetimeMs: number): Promise<void> {
+		await new Promise((sent) => this.#child.send({ lifetimeMs } satisfies Release, sent));
+		this.#child.stdout?.destroy();
+		this.#child.channel?.unref();
+		this.#child.unref();
 	}
 
 	async stop(): Promise<Exit> {
@@ -111,6 +120,14 @@ export class Processes {
 
 	get running(): readonly OwnedProcess[] {
 		return [...this.#owned];
+	}
+
+	/** Leaves all children running for the given time, and returns their process IDs. */
+	async release(lifetimeMs: number): Promise<number[]> {
+		const { running } = this;
+		await Promise.all(running.map((owned) => owned.release(lifetimeMs)));
+		this.#owned.clear();
+		return running.flatMap(({ pid }) => pid ?? []);
 	}
 
 	/** Stops all children, gracefully if possible. Idempotent. */

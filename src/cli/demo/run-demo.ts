@@ -8,16 +8,18 @@ import { raceSignal } from 'race-signal';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog } from '../../adapters/observe/log.ts';
 import { isPosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ClaimsReport } from '../../node/control/api.ts';
-import { duration } from '../render/duration.ts';
 import { openScratch } from '../scratch.ts';
 import { Cluster } from './cluster.ts';
 import { submitTampered } from './control-experiment.ts';
-import type { Receipt } from './devnet-client.ts';
+import type { Disputes, Receipt } from './devnet-client.ts';
 import { judge, measure } from './judge.ts';
+import { keepRunning } from './keep-running.ts';
 import { listenToKeys } from './keyboard.ts';
 import { Observer } from './observer.ts';
+import { epochsToMine } from './pace.ts';
 import {
 	BOOTSTRAP,
 	CHALLENGE,
@@ -31,7 +33,6 @@ import {
 	MINER,
 	NETWORK,
 	OPEN,
-	PARTITIONS,
 	START,
 } from './plan.ts';
 import { type Prepared, prepareDemo } from './prepare-demo.ts';
@@ -41,7 +42,7 @@ import { type VictimKind, victimOfKey } from './victim-kinds.ts';
 import { Victims } from './victims.ts';
 
 export interface DemoOptions {
-	/** Keep logs and homes even if the demo passes. */
+	/** Leave the mesh running, with its logs and homes. */
 	readonly keep: boolean;
 	/** The kind of node to kill, unless a key press selects another. */
 	readonly victim: VictimKind;
@@ -93,7 +94,8 @@ async function runIn(
 	});
 	try {
 		const run = new DemoRun(options, prepared, cluster);
-		return await raceSignal(run.play(startedMs), options.signal);
+		const summary = await raceSignal(run.play(startedMs), options.signal);
+		return options.keep ? { ...summary, running: await keepRunning(cluster) } : summary;
 	} finally {
 		options.screen.done();
 		await cluster.close();
@@ -129,7 +131,7 @@ class DemoRun {
 			if (kind !== undefined) this.#victims.press(kind);
 		}, interrupt);
 		try {
-			screen.note(`All nodes are connected. The challenge comes in ${duration((CHALLENGE - START) * EPOCH_MS)}.`);
+			screen.note('All nodes are connected. The chain slows down while they have work to finish.');
 			await chain.call('Devnet.Resume');
 			const control = this.#tamper();
 			// Awaited below. Avoid an unhandled rejection until then.
@@ -140,8 +142,8 @@ class DemoRun {
 			screen.note('The deadline is closed. Disputing every accepted proof.');
 			const faults = await chain.faults(MINER);
 			const tampered = await control;
-			const honest = await chain.disputeAll(MINER, DEADLINE);
-			const disputedControl = await chain.disputeAll(CONTROL_MINER, DEADLINE);
+			const honest = await this.#dispute(MINER);
+			const disputedControl = await this.#dispute(CONTROL_MINER);
 			return judge({
 				stats: await chain.stats(),
 				faults: faults.size,
@@ -198,21 +200,29 @@ class DemoRun {
 		return receipt;
 	}
 
-	/** Shows progress until the deadline closes. Fast-forwards once all messages are confirmed. */
+	/** Shows progress and hurries the chain until the deadline has closed. */
 	async #watch(): Promise<void> {
 		const { screen, signal } = this.#options;
 		const { chain } = this.#cluster;
-		const end = CLOSE + SETTLE_EPOCHS;
-		for (let height = await chain.height(); height < end; height = await chain.height()) {
+		for (let height = await chain.height(); height < CLOSE + SETTLE_EPOCHS; height = await chain.height()) {
 			const report = await this.#readClaims();
 			this.#victims.printTakeovers();
 			if (report !== undefined) screen.table(report, this.#victims.hint());
-			if (report !== undefined && this.#isOver(report)) {
-				screen.note(`All messages are confirmed at epoch ${height}. Fast-forwarding to the close.`);
-				await chain.call('Devnet.Mine', [end - height, 0]);
-			}
+			const epochs = epochsToMine({ height, report, isIdle: this.#tampered && this.#victims.idle });
+			if (epochs > 1) screen.note(`All messages are confirmed at epoch ${height}. Fast-forwarding to the close.`);
+			if (epochs > 0) await chain.call('Devnet.Mine', [epochs, 0]);
 			await sleep(limits.watchMs, undefined, { signal });
 		}
+	}
+
+	/** Mines epochs until the disputes have receipts. */
+	async #dispute(miner: ActorId): Promise<Disputes> {
+		const { chain } = this.#cluster;
+		const disputes = chain.disputeAll(miner, DEADLINE);
+		while ((await Promise.race([disputes, sleep(limits.watchMs)])) === undefined) {
+			await chain.call('Devnet.Mine', [1, 0]);
+		}
+		return disputes;
 	}
 
 	/** Returns undefined if no chain node responds. Unexpected exits are reported at the end. */
@@ -225,11 +235,6 @@ class DemoRun {
 			if (isPosterError(error, 'node-not-running')) return undefined;
 			throw error;
 		}
-	}
-
-	#isOver({ claims }: ClaimsReport): boolean {
-		const final = claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done');
-		return final.length === PARTITIONS && this.#tampered && this.#victims.idle;
 	}
 
 	/** Nodes that exited unexpectedly. */

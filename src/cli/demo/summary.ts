@@ -1,6 +1,8 @@
 /** The demo's result: counts from the chain and timings from the nodes. Unknown values are null. */
+
 import { COMPUTE_STEPS, type ComputeStep } from '../../node/control/api.ts';
 import { duration } from '../render/duration.ts';
+import { type RunningMesh, runningText } from './keep-running.ts';
 
 export type DemoStep = ComputeStep | 'submit';
 
@@ -31,6 +33,8 @@ export interface DemoSummary {
 	readonly failures: readonly string[];
 	/** Folder with logs and homes; null when it was removed. */
 	readonly folder: string | null;
+	/** Set with `--keep`. */
+	readonly running?: RunningMesh;
 }
 
 /** Steps that fit on a line of 80 characters. */
@@ -63,5 +67,6 @@ export function summaryText(summary: DemoSummary): string {
 		`                                   ${stages.slice(HALF).join(', ')}`,
 		`  Wall time                        ${duration(summary.wallMs)}`,
 		...(summary.folder === null ? [] : [`  Logs and homes                   ${summary.folder}`]),
+		...(summary.running === undefined ? [] : ['', runningText(summary.running)]),
 	].join('\n');
 }

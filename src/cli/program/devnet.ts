@@ -9,7 +9,7 @@ export function addDevnetCommands(root: Command): void {
 		.command('demo')
 		.description('run seven nodes on an embedded chain, kill one, and prove a deadline')
 		.addOption(new Option('--kill <victim>', 'which node to kill').choices(VICTIM_KINDS).default('prover'))
-		.option('--keep', 'keep logs and homes')
+		.option('--keep', 'leave the mesh running for an hour, and keep its logs and homes')
 		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/demo.ts')).demo(options));
 	root

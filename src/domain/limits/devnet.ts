@@ -43,11 +43,13 @@ export const devnetLimits = {
 	/** Time from SIGTERM to SIGKILL, in which a node releases its leases and closes its store. */
 	processStopMs: 10_000,
 	/** Time for seven nodes to connect when they start together on two busy cores. */
-	demoConnectMs: 60_000,
+	demoConnectMs: 300_000,
 	/** Polling interval for node status and the chain head. */
 	demoPollMs: 100,
 	/** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */
-	demoCallMs: 30_000,
+	demoCallMs: 120_000,
+	/** How long `demo --keep` leaves its mesh running. */
+	demoKeepMs: 3_600_000,
 	/** Downtime of a killed storage node, similar to a restart by a service manager. */
 	demoRestartMs: 10_000,
 } as const;

@@ -1,0 +1,34 @@
+/**
+ * Decides when the demo hurries its chain. The chain's own epochs are long, and the nodes plan with that duration. The
+ * demo mines extra epochs unless work is outstanding, so a busy machine costs time, up to the whole deadline.
+ */
+import type { ClaimsReport } from '../../node/control/api.ts';
+import { CHALLENGE, CLOSE, OPEN, PARTITIONS } from './plan.ts';
+
+/** Epochs before the close that are left for messages that have not landed. */
+const LANDING_EPOCHS = 35;
+/** Epochs after the challenge within which the chain nodes announce the deadline. */
+const ANNOUNCE_EPOCHS = 5;
+
+export interface Progress {
+	readonly height: number;
+	/** A chain node's view. Undefined if none answered. */
+	readonly report: Pick<ClaimsReport, 'epoch' | 'claims'> | undefined;
+	/** True once the tampered proof has landed, and no kill or restart is in progress. */
+	readonly isIdle: boolean;
+}
+
+/** Returns the number of extra epochs to mine now. */
+export function epochsToMine({ height, report, isIdle }: Progress): number {
+	if (height >= CLOSE) return 1;
+	if (report === undefined || (report.epoch ?? -1) < height) return 0;
+	const claims = report.claims.filter(({ kind }) => kind === 'post');
+	const all = (holds: (claim: (typeof claims)[number]) => boolean): boolean =>
+		claims.length === PARTITIONS && claims.every(holds);
+	if (isIdle && all(({ phase }) => phase === 'done')) return CLOSE - height;
+	const isWaiting =
+		(height >= CHALLENGE + ANNOUNCE_EPOCHS && claims.length < PARTITIONS) ||
+		(height > OPEN && !all(({ result }) => result !== null)) ||
+		(height >= CLOSE - LANDING_EPOCHS && !(isIdle && all(({ phase }) => phase === 'included' || phase === 'done')));
+	return isWaiting ? 0 : 1;
+}
