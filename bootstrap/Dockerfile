@@ -8,7 +8,7 @@ RUN cargo build --release --locked --manifest-path native/Cargo.toml --target-di
 FROM node:24-bookworm-slim
 WORKDIR /app
 COPY package.json package-lock.json ./
-RUN npm ci --omit=dev
+RUN npm ci --omit=dev --omit=optional --ignore-scripts
 COPY src src
 COPY --from=native /target/release/poster-native /usr/local/bin/poster-native
 ENV POSTER_NATIVE=/usr/local/bin/poster-native

@@ -29,7 +29,7 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 		assert.ok(paths.has(needed), needed);
 	}
 	assert.deepEqual(
-		[...paths].filter((path) => /\.ts$/.test(path) && !/\.d\.ts$/.test(path)),
+		[...paths].filter((path) => /\.ts$/.test(path) && !/\.d\.ts$|^node_modules\//.test(path)),
 		[],
 		'node does not strip types inside node_modules',
 	);
@@ -38,11 +38,11 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	await run('tar', ['xzf', packed.filename], { cwd: folder });
 	const root = join(folder, 'package');
 	// Provide the dependencies without contacting a registry.
+	await rm(join(root, 'node_modules'), { recursive: true, force: true });
 	await symlink(join(repository, 'node_modules'), join(root, 'node_modules'));
-	const cli = async (...args: string[]): Promise<string> =>
-		(await run(process.execPath, [join(root, 'dist/cli/main.js'), ...args])).stdout;
+	const cli = async (...args: string[]): Promise<string> => (await run(join(root, 'bin/poster-node'), args)).stdout;
 	const { version } = JSON.parse(await readFile(join(repository, 'package.json'), 'utf8')) as { version: string };
-	assert.equal((await cli('version')).trim(), version);
+	assert.equal((await cli('--version')).trim(), version);
 	const home = join(folder, 'home');
 	await cli('init', '--home', home, '--network', 'testing', '--miner', 'f01000', '--sender', SENDER);
 	const roster = JSON.parse(await cli('roster', 'show', '--home', home, '--json')) as { version: number };

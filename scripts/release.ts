@@ -1,0 +1,46 @@
+/**
+ * Builds a release archive that includes Node and the native worker, and prints its path.
+ *
+ *     npm run release -- [--out DIR] [--gpu cuda] [--gpu opencl]
+ */
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { programVersion } from '../src/node/runtime/version.ts';
+
+const repository = resolve(import.meta.dirname, '..');
+const { values } = parseArgs({
+	options: { out: { type: 'string', default: 'release' }, gpu: { type: 'string', multiple: true, default: [] } },
+});
+
+/** Returns the last line of the command's output. */
+function run(command: string, ...args: readonly string[]): string {
+	const output = execFileSync(command, args, { cwd: repository, encoding: 'utf8', stdio: ['ignore', 'pipe', 2] });
+	return output.trim().split('\n').at(-1) ?? '';
+}
+
+const platform = `${process.platform}-${process.arch}`;
+const name = `poster-node-${programVersion()}-${platform}`;
+const out = resolve(values.out);
+const staging = mkdtempSync(join(tmpdir(), 'poster-release-'));
+const root = join(staging, name);
+try {
+	mkdirSync(out, { recursive: true });
+	const tarball = run('npm', 'pack', '--loglevel=warn', '--pack-destination', out);
+	run('tar', '-xzf', join(out, tarball), '-C', staging);
+	renameSync(join(staging, 'package'), root);
+	// The lock file pins indirect dependencies. Node is an optional dependency.
+	cpSync(join(repository, 'package-lock.json'), join(root, 'package-lock.json'));
+	run('npm', 'ci', '--prefix', root, '--omit=dev', '--include=optional', '--ignore-scripts', '--prefer-offline');
+	rmSync(join(root, `node_modules/node-${platform}/include`), { recursive: true });
+	const build = (...flags: readonly string[]): string => run(process.execPath, 'scripts/build-native.ts', ...flags);
+	cpSync(build(), join(root, 'bin/poster-native'));
+	for (const backend of values.gpu) cpSync(build(`--${backend}`), join(root, `bin/poster-native-${backend}`));
+	const archive = join(out, `${name}.tar.gz`);
+	run('tar', '--owner=0', '--group=0', '-czf', archive, '-C', staging, name);
+	process.stdout.write(`${archive}\n`);
+} finally {
+	rmSync(staging, { recursive: true, force: true });
+}

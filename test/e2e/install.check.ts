@@ -1,0 +1,46 @@
+/** `npm run test:install`: installs the last commit in each documented way and uses it outside the checkout. */
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { mkdir, mkdtemp, rm, symlink } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { after, test } from 'node:test';
+import { promisify } from 'node:util';
+import { programVersion } from '../../src/node/runtime/version.ts';
+
+const repository = resolve(import.meta.dirname, '../..');
+const root = await mkdtemp(join(tmpdir(), 'poster-install-'));
+after(() => rm(root, { recursive: true }));
+
+const run = async (command, args, options = {}) =>
+	(await promisify(execFile)(command, args, { cwd: root, ...options })).stdout.trim().split('\n').at(-1);
+
+// An installation must not need the system's Node, npm or cargo. Only the launcher's tools are in PATH.
+const env = { ...process.env, PATH: join(root, 'tools') };
+await mkdir(env.PATH);
+for (const tool of ['dirname', 'readlink']) await symlink(`/usr/bin/${tool}`, join(env.PATH, tool));
+
+async function assertWorks(command, variables = {}) {
+	const options = { env: { ...env, ...variables } };
+	assert.equal(await run(command, ['--version'], options), programVersion());
+	assert.deepEqual(JSON.parse(await run(command, ['demo', '--json'], options)).failures, []);
+}
+
+const archive = await run(process.execPath, [join(repository, 'scripts/release.ts'), '--out', root]);
+
+test('the release archive runs the demo with its own worker', async () => {
+	await run('tar', ['-xzf', archive]);
+	const command = join(archive.replace('.tar.gz', ''), 'bin/poster-node');
+	await assertWorks(command, { POSTER_NATIVE: undefined, XDG_CACHE_HOME: join(root, 'cache') });
+});
+
+for (const [name, args, bin] of [
+	['git', [`git+file://${repository}`], 'node_modules/.bin'],
+	['global-git', ['--global', `git+file://${repository}`], 'bin'],
+	['tarball', ['--global', join(root, `poster-node-${programVersion()}.tgz`)], 'bin'],
+]) {
+	test(`a ${name} installation runs the demo`, async () => {
+		await run('npm', ['install', '--prefer-offline', '--prefix', join(root, name), ...args]);
+		await assertWorks(join(root, name, bin, 'poster-node'));
+	});
+}
