@@ -7,6 +7,7 @@ import { homeOption, jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
+import { addExtProverCommand } from './program/ext-prover.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
@@ -33,6 +34,7 @@ export function program(): Command {
 	addParamsCommands(root);
 	addBenchCommands(root);
 	addDevnetCommands(root);
+	addExtProverCommand(root);
 	root
 		.command('winning-prover')
 		.description('act as a Damocles ext-prover for WinningPoSt (JSON lines on stdin and stdout)')

@@ -40,6 +40,7 @@ export const ALARMS: Readonly<Record<AnyAlarm['code'] | DerivedAlarmCode, Entry>
 	'network-version-unknown': ['warning', 'mesh', 'The network is newer than this release'],
 	'nothing-left-to-prove': ['critical', 'mesh', 'No sector of a partition is readable', 'Restore the storage nodes and their mounts now.'],
 	'own-prover': ['warning', 'node', 'The built-in prover failed'],
+	'adapter-disconnected': ['critical', 'node', 'lotus-miner or Damocles cannot use the mesh'],
 	'role-missing': ['critical', 'mesh', 'A miner lacks a required role'],
 	'roster-conflict': ['warning', 'mesh', 'Two rosters have the same version', 'Make any roster change, which signs a newer version.'],
 	'sectors-at-risk': ['critical', 'mesh', 'Sectors cannot be proven'],

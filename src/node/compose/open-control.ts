@@ -3,9 +3,11 @@
 import { randomInt } from 'node:crypto';
 import { type LoopMonitor, monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { minerAddress } from '../../codec/address.ts';
+import { proveBatch } from '../../compat/damocles/partitions.ts';
 import type { ItemFilter } from '../../core/api.ts';
 import { storedResults, view } from '../../core/poster.ts';
 import { PosterError } from '../../domain/errors.ts';
+import type { ProofService } from '../../ports/proof-service.ts';
 import { ownRoles } from '../config/roles.ts';
 import { unnamedMiners } from '../config/served-miners.ts';
 import type { ControlSource, NodeFacts, NodeView } from '../control/api.ts';
@@ -24,6 +26,7 @@ import type { ChainParts, Context } from './context.ts';
 
 export interface ControlParts extends OperationParts {
 	readonly winning: Winning | undefined;
+	readonly requests: ProofService & OperationParts['requests'];
 }
 
 /** Returns the API's URL. */
@@ -82,6 +85,7 @@ export async function openControl(
 		compute: (request) => runs.start(request),
 		computeState: (id) => runs.state(id),
 		cancelCompute: (id) => runs.cancel(id),
+		windowPost: (batch, signal) => proveBatch(requests, batch, signal),
 		winningPost: async (challenge, signal) => {
 			if (winning === undefined) throw winningOff();
 			return winning.requests.prove(challenge, signal);

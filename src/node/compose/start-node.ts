@@ -9,6 +9,7 @@ import { buildParts } from './build-parts.ts';
 import { openCurio } from './build-requests.ts';
 import { startHoldings } from './build-storage.ts';
 import type { Context } from './context.ts';
+import { openAdapters } from './open-adapters.ts';
 import { openContext } from './open-context.ts';
 import { openControl } from './open-control.ts';
 import { serveJoins } from './serve-joins.ts';
@@ -63,6 +64,7 @@ export async function runNode(
 	startHoldings(context);
 	chain?.follower.start(fatal);
 	if (chain !== undefined) stack.defer(() => chain.follower.stop());
+	await openAdapters(context, parts.requests);
 	await openCurio(context, parts.requests);
 	const controlUrl = await openControl(context, chain, { ...parts, stop });
 	shutdown.running();

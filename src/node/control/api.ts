@@ -1,9 +1,11 @@
 /** The control API's response types and the interface that it needs from the node (docs/control.md). */
 
+import type { WindowBatch } from '../../compat/damocles/partitions.ts';
 import type { ItemFilter, View } from '../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../domain/ids.ts';
 import type { WinningChallenge } from '../../domain/winning.ts';
 import type { Ban } from '../../ports/mesh.ts';
+import type { WindowProof } from '../../ports/proof-service.ts';
 import type { Alerts } from '../alerts/alerts.ts';
 import type { Incident } from '../alerts/incident.ts';
 import type { ClaimDetail } from '../claims/attempts.ts';
@@ -79,6 +81,7 @@ export interface ControlSource {
 	cancelCompute(id: string): boolean;
 	/** Returns a verified WinningPoSt. Rejects `winning-…`. */
 	winningPost(challenge: WinningChallenge, signal: AbortSignal): Promise<WinningProof>;
+	windowPost(batch: WindowBatch, signal: AbortSignal): Promise<WindowProof>;
 	/** Calls `listener` for every event until the returned function is called. The listener must not throw or block. */
 	subscribe(listener: (event: ControlEvent) => void): () => void;
 	/** Starts a graceful shutdown and returns immediately. */

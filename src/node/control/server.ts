@@ -21,6 +21,7 @@ import { operationRoutes } from './operations.ts';
 import { operatorRoutes } from './operator.ts';
 import { paramsRoute } from './params.ts';
 import { banRows, noItems, statusReport } from './views.ts';
+import { windowRoute } from './window.ts';
 import { winningRoute } from './winning.ts';
 
 export interface ControlOptions {
@@ -93,6 +94,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	operatorRoutes(app, source);
 	eventRoute(app, source, access.ending);
 	paramsRoute(app, source, access.ending);
+	windowRoute(app, source);
 	winningRoute(app, source, access.ending);
 	return app;
 }

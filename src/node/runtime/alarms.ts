@@ -6,6 +6,8 @@ import type { Alarm, AlarmCode } from '../../core/api.ts';
 import { limits } from '../../domain/limits.ts';
 
 export type NodeAlarmCode =
+	/** A lotus-miner or Damocles manager cannot use the mesh through this node. */
+	| 'adapter-disconnected'
 	/** A full node's API token lacks a permission that this node needs. */
 	| 'chain-permission'
 	/** A full node answers, but its head is old. */
