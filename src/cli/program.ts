@@ -10,6 +10,7 @@ import { addDevnetCommands } from './program/devnet.ts';
 import { addExtProverCommand } from './program/ext-prover.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
+import { addModeCommand } from './program/mode.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
 import { addNodeCommands } from './program/node.ts';
 import { addParamsCommands } from './program/params.ts';
@@ -31,6 +32,7 @@ export function program(): Command {
 	addNodeCommands(root);
 	addHealthCommands(root);
 	addMonitoringCommands(root);
+	addModeCommand(root);
 	addParamsCommands(root);
 	addBenchCommands(root);
 	addDevnetCommands(root);

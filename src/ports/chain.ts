@@ -46,7 +46,7 @@ export interface Chain {
 	commitRandomness(commitEpoch: Epoch, at: TipSetKey): Promise<Hex32>;
 	/** The message with gas limit, fee cap and premium filled in; rejects `chain-rpc` when the call would fail. */
 	estimateGas(message: Message, maxFee: AttoFil, at: TipSetKey): Promise<Message>;
-	/** The mpool's pending messages from these key addresses, unordered. */
+	/** The mpool's pending messages from these key addresses, unordered. A miner's address selects the proofs sent to it. */
 	pending(senders: readonly string[]): Promise<readonly SignedMessage[]>;
 	/**
 	 * The mpool's next nonce for a key address. Unlike the actor's nonce, it counts pending messages and those in the

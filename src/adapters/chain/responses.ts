@@ -2,6 +2,7 @@
 import { describeJson, readList, readObject } from '../../codec/json-read.ts';
 import { pooledMessageFromJson } from '../../codec/lotus-json.ts';
 import { sectorsFromJson } from '../../codec/lotus-json-state.ts';
+import { minerMethod } from '../../codec/miner-params.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { SignedMessage } from '../../domain/message.ts';
@@ -12,12 +13,13 @@ import { badResponse, rpcError } from './errors.ts';
  */
 export const bulkReaders = {
 	sectors: (result: unknown): readonly SectorOnChain[] => sectorsFromJson(result),
-	/** The mpool holds messages of the whole network. This keeps only those from `senders`. */
+	/** The mpool holds messages of the whole network. This keeps only those that `Chain.pending` selects. */
 	pool: (result: unknown, senders: readonly string[]): readonly SignedMessage[] => {
 		const wanted = new Set(senders);
+		const isWanted = (address: unknown): boolean => wanted.has(String(address).replace(/^t/, 'f'));
 		return readList(result, 'pool').flatMap((entry, i) => {
-			const { From } = readObject(readObject(entry, `pool[${i}]`)['Message'], `pool[${i}].Message`);
-			if (!wanted.has(String(From).replace(/^t/, 'f'))) return [];
+			const { From, To, Method } = readObject(readObject(entry, `pool[${i}]`)['Message'], `pool[${i}].Message`);
+			if (!isWanted(From) && !(Method === minerMethod.submitWindowedPoSt && isWanted(To))) return [];
 			return pooledMessageFromJson(entry, `pool[${i}]`) ?? [];
 		});
 	},

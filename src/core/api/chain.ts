@@ -4,6 +4,7 @@ import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorState } from '../../domain/chain.ts';
 import type { ActorId, AttoFil, CidText, Epoch } from '../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../domain/message.ts';
+import type { MinerMode } from '../../domain/mode.ts';
 import type { Challenge, DuePartition } from '../../domain/work.ts';
 
 /** A challenged deadline as the local full node sees it. */
@@ -49,4 +50,8 @@ export interface ChainView {
 		readonly fault?: SenderFault | null;
 	};
 	readonly baseFee: AttoFil;
+	/** Absent means active. */
+	readonly mode?: MinerMode;
+	/** In standby mode: the open deadline's partitions that have a pending proof from any sender. Absent if unknown. */
+	readonly pendingPosts?: Bitfield;
 }

@@ -39,6 +39,8 @@ function whyNotDeclare(state: SubmissionContext, recovery: Recovery, view: Chain
 	const { epoch } = view;
 	const progress = progressOf(state, recovery);
 	if (!selfHasRole(state, 'submitter', miner)) return 'no-submitter-role';
+	// The other system declares its own recoveries.
+	if (view.mode !== undefined && view.mode.mode !== 'active') return view.mode.mode;
 	if (state.identity.cloned) return 'key-cloned';
 	if (!isSynced(state)) return 'not-synced';
 	if (view.sender.address !== senderOf(state, miner) || whyViewUnusable(state, view) !== null) return 'old-view';

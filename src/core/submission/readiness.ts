@@ -8,6 +8,7 @@ import { isSynced } from '../membership/index.ts';
 import { bestResult, hasManySkips, hasUnbackedSkip, isReopened, resultsOf } from '../proofs/index.ts';
 import { isEpochReached, isReached } from '../runtime/index.ts';
 import { awaitsValidation, liveMessageOf, trackedMessagesOf } from './messages.ts';
+import { whyModeHolds } from './modes.ts';
 import { mayUseNextNonce, pendingCount } from './nonces.ts';
 import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
@@ -71,6 +72,8 @@ export function whyNotSign(
 	)
 		return 'being-checked';
 	if (results.best === null) return 'no-result';
+	const held = whyModeHolds(state, partition, view);
+	if (held !== null) return held;
 	const { result, storedEpoch } = results.best;
 	const doubtful = hasUnbackedSkip(state, partition, result.skipped) || hasManySkips(partition, result.skipped);
 	// After an objection, wait for the better proof until the time by which all proofs must be ready.

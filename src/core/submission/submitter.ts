@@ -31,9 +31,10 @@ export function driveSubmissions(state: SubmissionContext): void {
 		resolveWithheld(state, view, sender);
 		trackInclusion(state, view, sender);
 		yieldToProofs(state, view, sender);
-		repushMissing(state, view, sender);
+		const sends = view.mode?.mode !== 'shadow';
+		if (sends) repushMissing(state, view, sender);
 		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
-		if (isSynced(state) && !state.identity.cloned) {
+		if (sends && isSynced(state) && !state.identity.cloned) {
 			replaceStuck(state, view, sender);
 			fillGap(state, view, sender);
 		}

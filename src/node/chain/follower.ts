@@ -10,6 +10,7 @@ import type { TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { hasSender } from '../../domain/roster.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -29,7 +30,7 @@ interface Followed {
 }
 
 export interface FollowerOptions {
-	readonly views: ViewReader;
+	readonly views: Pick<ViewReader, 'read'>;
 	/** The miners that the current roster assigns to this node. */
 	readonly miners: () => readonly Followed[];
 	/** Only a submitter reads the mpool. */
@@ -79,6 +80,12 @@ export class ChainFollower {
 			if (!this.#abort.signal.aborted) fatal(error);
 		};
 		this.#tasks = Promise.all([this.#listen(), this.#pollWhileQuiet(), this.#readViews(failed)]).catch(failed);
+	}
+
+	/** Reads every miner again without waiting for the next head. */
+	refresh(): void {
+		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
+		this.#wake.resolve();
 	}
 
 	async stop(): Promise<void> {
@@ -161,7 +168,14 @@ export class ChainFollower {
 
 	/** Reads the mpool once per head for all miners. */
 	#readPool(head: TipSet): Promise<PoolRead | null> {
-		const senders = [...new Set(this.#options.miners().map(({ sender }) => sender))];
+		const senders = [
+			...new Set(
+				this.#options
+					.miners()
+					.filter(hasSender)
+					.map(({ sender }) => sender),
+			),
+		];
 		if (!this.#options.readsPool || senders.length === 0) return Promise.resolve(EMPTY_POOL);
 		const of = senders.join();
 		if (this.#poolRead?.head !== head || this.#poolRead.of !== of) {

@@ -10,6 +10,7 @@ import type { ActorState, TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { hasSender } from '../../domain/roster.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Wallet } from '../../ports/wallet.ts';
 
@@ -46,6 +47,7 @@ export class SenderCheck {
 
 	/** Rejects with the errors of the chain. */
 	async read(query: SenderQuery): Promise<SenderState> {
+		if (!hasSender(query)) return { nonce: 0, balance: attoFil(0n), fault: null };
 		const actor = await this.#actor(query);
 		if (actor === undefined) {
 			// A new account starts at nonce 0.

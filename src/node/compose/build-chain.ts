@@ -11,6 +11,8 @@ import { watchTokens } from '../chain/token-watch.ts';
 import { ViewReader } from '../chain/view-reader.ts';
 import { requiredPermission } from '../chain/wallets.ts';
 import { servedMiners } from '../config/served-miners.ts';
+import { withModes } from '../modes/mode-views.ts';
+import { PendingPosts } from '../modes/pending-posts.ts';
 import type { ChainParts, Context } from './context.ts';
 
 /** Returns undefined without a [chain] section. The caller starts the follower. */
@@ -19,6 +21,7 @@ export function buildChain({
 	services,
 	stack,
 	keeper,
+	modes,
 	alarms,
 	enqueue,
 	fatal,
@@ -37,12 +40,17 @@ export function buildChain({
 	const follower = new ChainFollower(
 		{ chain, clock, log, metrics },
 		{
-			views: new ViewReader(chain, partitions, new SenderCheck(chain, maxFee, wallet)),
+			views: withModes(
+				new ViewReader(chain, partitions, new SenderCheck(chain, maxFee, wallet)),
+				modes,
+				wallet && new PendingPosts(chain, log),
+			),
 			miners,
 			readsPool: wallet !== undefined,
 			enqueue,
 		},
 	);
+	modes.onChange(() => follower.refresh());
 	const submitter = new Submitter(
 		{ chain, wallet, log },
 		{

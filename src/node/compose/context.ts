@@ -14,6 +14,7 @@ import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { Queries } from '../membership/queries.ts';
 import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import type { SharedValues } from '../membership/shared-values.ts';
+import type { MinerModes } from '../modes/miner-modes.ts';
 import type { NodeAlarms } from '../runtime/alarms.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import type { Loop } from '../runtime/loop.ts';
@@ -32,6 +33,7 @@ export interface Context {
 	readonly queries: Queries;
 	readonly operator: OperatorCommands;
 	readonly health: HealthMonitor;
+	readonly modes: MinerModes;
 	readonly times: StepTimes;
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;

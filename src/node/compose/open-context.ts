@@ -15,6 +15,7 @@ import { Queries } from '../membership/queries.ts';
 import { loadRoster, type SignedRoster } from '../membership/roster-file.ts';
 import { RosterKeeper } from '../membership/roster-keeper.ts';
 import { SharedValues } from '../membership/shared-values.ts';
+import { MinerModes } from '../modes/miner-modes.ts';
 import { openRecorder } from '../recorder/recorder.ts';
 import { NodeAlarms } from '../runtime/alarms.ts';
 import { EventHub } from '../runtime/event-hub.ts';
@@ -96,6 +97,7 @@ export async function openContext(
 		values,
 		queries,
 		operator: stack.use(operator),
+		modes: new MinerModes(operator),
 		health: new HealthMonitor({
 			queries,
 			streams: net.streams,

@@ -67,6 +67,7 @@ export async function openControl(
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),
 		roster: () => keeper.current,
+		modes: () => keeper.current.roster.miners.map((entry) => context.modes.row(entry)),
 		health: context.health,
 		setRoster: (bytes) => setRoster(keeper, bytes),
 		metrics: () => {

@@ -17,6 +17,7 @@ import type { HistoryFilter, HistoryReport } from '../history/row.ts';
 import type { NodesReport } from '../inventory/report.ts';
 import type { OperatorCommands } from '../membership/operator-commands.ts';
 import type { SignedRoster } from '../membership/roster-file.ts';
+import type { ModeRow } from '../modes/miner-modes.ts';
 import type { PeerFile } from '../params/exchange.ts';
 import type { NextDeadline } from '../planning/forecast.ts';
 import type { MaintenanceReport } from '../planning/maintenance.ts';
@@ -57,6 +58,7 @@ export interface ControlSource {
 	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;
 	readonly health: HealthMonitor;
+	modes(): readonly ModeRow[];
 	roster(): SignedRoster;
 	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
 	setRoster(bytes: Uint8Array): Promise<SignedRoster>;

@@ -112,6 +112,7 @@ function readRoutes(app: Hono, source: ControlSource): void {
 		const { roster, hash, bytes } = source.roster();
 		return context.json({ roster, hash, file: Buffer.from(bytes).toString('base64') });
 	});
+	app.get('/modes', (context) => context.json({ miners: source.modes() }));
 	app.get('/bans', (context) => context.json({ bans: banRows(source.bans(), source.roster().roster) }));
 	app.get('/times', (context) => context.json({ times: source.times() }));
 	app.get('/debug/mesh', (context) => context.json(source.debugMesh() as object));

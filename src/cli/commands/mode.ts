@@ -1,0 +1,62 @@
+/** `mode` shows or changes what the mesh sends for a miner. */
+import { minerAddress } from '../../codec/address.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { type MinerMode, MODES } from '../../domain/mode.ts';
+import { parseMiner } from '../../domain/values.ts';
+import { MODE, type ModeRow } from '../../node/modes/miner-modes.ts';
+import { connectControl } from '../control-client.ts';
+import { deliveryText, sendOperatorCommand } from '../operator.ts';
+import { printJson, printText } from '../output.ts';
+import type { NodeCommandOptions } from './status.ts';
+
+interface ModeOptions extends NodeCommandOptions {
+	readonly beforeClose?: number;
+}
+
+/** `words` holds the miner and the mode, in either order. */
+export async function mode(options: ModeOptions, words: readonly (string | undefined)[]): Promise<void> {
+	const given = words.flatMap((word) => word?.trim().toLowerCase() ?? []);
+	const name = MODES.find((each) => given.includes(each));
+	const [miner, ...extra] = given.filter((word) => word !== name);
+	if (extra.length > 0 || /^\D*$/.test(miner ?? '0')) throw usage('the mode must be shadow, standby or active');
+	if (options.beforeClose !== undefined && name !== 'standby') throw usage('--before-close applies only to standby');
+	const address = miner === undefined ? undefined : minerAddress(parseMiner(miner));
+	const node = await connectControl(options.home);
+	const { miners: all } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+	const miners = all.filter((row) => address === undefined || row.miner === address);
+	const [row] = miners;
+	if (row === undefined)
+		throw usage(`the roster has no miner ${address ?? 'yet'}`, 'Add it with `poster-node roster miner add`.');
+	if (name === undefined) return options.json ? printJson({ miners }) : printText(miners.map(describe).join('\n'));
+	if (miners.length > 1) throw usage(`name one of the miners: ${miners.map((each) => each.miner).join(', ')}`);
+	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
+	await change(options, row, name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name });
+}
+
+async function change({ home, json }: ModeOptions, row: ModeRow, setting: MinerMode): Promise<void> {
+	if (row.sender === null && setting.mode !== 'shadow') {
+		const advice = `Run \`poster-node mode ${row.miner} shadow\`, add one with \`poster-node roster miner sender\`, then repeat this command.`;
+		throw usage(`${setting.mode} mode needs a sender, and ${row.miner} has none`, advice);
+	}
+	const delivery = await sendOperatorCommand(home, MODE, row.miner, setting);
+	const changed = { ...row, beforeCloseEpochs: null, ...setting };
+	if (json) return printJson({ ...changed, ...delivery });
+	printText(`${describe(changed)}\n${deliveryText(delivery)}`);
+	if (delivery.unreached.length > 0) {
+		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
+	}
+}
+
+function describe({ miner, mode: name, beforeCloseEpochs, sender }: ModeRow): string {
+	const meaning = {
+		shadow: `sends nothing, so another system must submit the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
+		standby: `sends what has neither landed nor is pending, from ${beforeCloseEpochs} epochs before the close`,
+		active: 'sends every proof',
+	};
+	return `${miner}: ${name}. The mesh ${meaning[name]}.`;
+}
+
+function usage(message: string, advice = 'For example: `poster-node mode f01000 standby`.'): PosterError {
+	return new PosterError('usage', message, { advice });
+}

@@ -1,0 +1,33 @@
+import type { Command } from 'commander';
+import { limits } from '../../domain/limits.ts';
+import { count, homeOption, jsonOption } from '../options.ts';
+
+/** A deadline is open for this many epochs. */
+const WINDOW_EPOCHS = 60;
+
+const HELP = `
+Modes:
+  shadow   prove and verify, and send nothing
+  standby  send only what has neither landed nor is pending shortly before the close
+  active   send every proof (the default)
+
+Examples:
+  poster-node mode
+  poster-node mode f01000 standby --before-close 15`;
+
+export function addModeCommand(root: Command): void {
+	root
+		.command('mode')
+		.description("show or change a miner's mode on the whole mesh, without a restart")
+		.argument('[miner]', 'such as f01000; optional if the mesh has one miner')
+		.argument('[mode]', 'shadow, standby or active')
+		.option(
+			'--before-close <epochs>',
+			`when standby starts to send (default: ${limits.standbyEpochs})`,
+			count(limits.lastEpochs, WINDOW_EPOCHS),
+		)
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.addHelpText('after', HELP)
+		.action(async (first, second, options) => (await import('../commands/mode.ts')).mode(options, [first, second]));
+}

@@ -1,0 +1,20 @@
+/** Passes each miner's mode to the core as part of its chain view. */
+import type { ViewReader } from '../chain/view-reader.ts';
+import type { MinerModes } from './miner-modes.ts';
+import type { PendingPosts } from './pending-posts.ts';
+
+type Views = Pick<ViewReader, 'read'>;
+
+/** `pending` is undefined without the submitter role. */
+export function withModes(views: Views, modes: MinerModes, pending: PendingPosts | undefined): Views {
+	return {
+		async read(query) {
+			const view = await views.read(query);
+			const before = modes.of(query);
+			const pendingPosts =
+				before.mode === 'standby' ? await pending?.read(view, before.beforeCloseEpochs, query.head) : undefined;
+			// The mode may have changed during that read.
+			return { ...view, mode: modes.of(query), ...(pendingPosts && { pendingPosts }) };
+		},
+	};
+}
