@@ -14,6 +14,7 @@ import { addModeCommand } from './program/mode.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
 import { addNodeCommands } from './program/node.ts';
 import { addParamsCommands } from './program/params.ts';
+import { addRecoverCommand } from './program/recover.ts';
 import { addRosterCommands } from './program/roster.ts';
 
 /** Parse errors reject with `CommanderError`. */
@@ -33,6 +34,7 @@ export function program(): Command {
 	addHealthCommands(root);
 	addMonitoringCommands(root);
 	addModeCommand(root);
+	addRecoverCommand(root);
 	addParamsCommands(root);
 	addBenchCommands(root);
 	addDevnetCommands(root);

@@ -21,6 +21,7 @@ import type { RosterKeeper } from '../membership/roster-keeper.ts';
 import { pullParams } from '../params/exchange.ts';
 import { buildAlerts } from './build-alerts.ts';
 import { buildOperations, type OperationParts } from './build-operations.ts';
+import { buildRecovery } from './build-recovery.ts';
 import type { Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
 
@@ -84,6 +85,7 @@ export async function openControl(
 		bans: () => net.mesh.bans(),
 		pardon: (peer) => net.mesh.pardon(peer),
 		compute: (request) => runs.start(request),
+		recover: buildRecovery(context, chain),
 		computeState: (id) => runs.state(id),
 		cancelCompute: (id) => runs.cancel(id),
 		windowPost: (batch, signal) => proveBatch(requests, batch, signal),

@@ -27,6 +27,7 @@ import type { AnyAlarm } from '../runtime/alarms.ts';
 import type { ControlEvent } from '../runtime/event-hub.ts';
 import type { StepMs } from '../runtime/step-times.ts';
 import type { WinningProof } from '../winning/winning-requests.ts';
+import type { Recover } from './recover.ts';
 
 /** The core's view, with the node's alarms added to the core's. */
 export interface NodeView extends Omit<View, 'alarms'> {
@@ -57,6 +58,7 @@ export interface ControlSource {
 	/** The current view, limited to the jobs that match `shows`. */
 	view(shows: ItemFilter): NodeView;
 	facts(): NodeFacts;
+	readonly recover: Recover;
 	readonly health: HealthMonitor;
 	modes(): readonly ModeRow[];
 	roster(): SignedRoster;

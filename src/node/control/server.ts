@@ -20,6 +20,7 @@ import { healthRoutes } from './health.ts';
 import { operationRoutes } from './operations.ts';
 import { operatorRoutes } from './operator.ts';
 import { paramsRoute } from './params.ts';
+import { recoverRoute } from './recover.ts';
 import { banRows, noItems, statusReport } from './views.ts';
 import { windowRoute } from './window.ts';
 import { winningRoute } from './winning.ts';
@@ -89,6 +90,7 @@ export function controlApp(source: ControlSource, access: Access, log: Log): Hon
 	app.use(checkToken(access.token));
 	readRoutes(app, source);
 	writeRoutes(app, source);
+	recoverRoute(app, source.recover);
 	healthRoutes(app, source);
 	operationRoutes(app, source);
 	operatorRoutes(app, source);
