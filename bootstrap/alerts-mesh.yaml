@@ -1,4 +1,4 @@
-# Extra alert rules for a Prometheus that scrapes every node (README.md, "Metrics and alerts").
+# Extra alert rules for a Prometheus that scrapes every node (docs/monitoring.md).
 # Do not load them for part of a mesh: without a chain node among the targets, PosterNoChain always fires.
 
 groups:

@@ -1,30 +1,30 @@
 # Prometheus alert rules. See docs/metrics.md for the metrics and docs/alarms.md for the fixes.
 # They work for one node or many. A Prometheus that scrapes the whole mesh should also load alerts-mesh.yaml.
-# Name the job `poster-node` and give each node its own `instance` label (README.md, "Metrics and alerts").
+# Name the job `poster-node` and give each node its own `instance` label (docs/monitoring.md).
 
 groups:
   - name: poster-deadlines
     rules:
       - alert: PosterDeadlineNear
-        # Release 0.1 nodes export only the second metric.
-        expr: ((poster_unposted_left_seconds or poster_unproven_left_seconds) < 900) and on (instance) (poster_chain_following == 1)
+        # Release 0.1 nodes export only the last metric.
+        expr: ((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds or on (instance) poster_unproven_left_seconds) < 900) and on (instance) (poster_chain_following == 1)
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "A deadline closes in {{ $value | humanizeDuration }} and a partition's proof is not on chain"
           action: "Run `poster-node claims` on a submitter, and on each prover if there is no proof yet"
       - alert: PosterAlarmCritical
-        expr: max by (code) (poster_alarms{code=~"deadline-missed|role-missing|storage-unavailable|chain-permission|infeasible|sender-refused|submission-refused|nothing-left-to-prove|key-cloned|verifier-unavailable"}) > 0
+        expr: poster_alarms{code=~"chain-permission|chain-stalled|deadline-missed|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|role-missing|sectors-at-risk|sectors-faulty|sender-refused|storage-unavailable|submission-fails|submission-refused|submission-stuck|unbacked-skip|verifier-unavailable"} > 0
         labels: { severity: critical }
         annotations:
-          summary: "alarm {{ $labels.code }}"
+          summary: "{{ $labels.instance }} has the alarm {{ $labels.code }}"
           action: "See docs/alarms.md#{{ $labels.code }}"
       - alert: PosterAlarm
-        expr: max by (code) (poster_alarms) > 0
+        expr: poster_alarms{code!~"chain-permission|chain-stalled|deadline-missed|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|role-missing|sectors-at-risk|sectors-faulty|sender-refused|storage-unavailable|submission-fails|submission-refused|submission-stuck|unbacked-skip|verifier-unavailable"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "alarm {{ $labels.code }}"
+          summary: "{{ $labels.instance }} has the alarm {{ $labels.code }}"
           action: "See docs/alarms.md#{{ $labels.code }}"
 
   - name: poster-nodes

@@ -35,6 +35,7 @@ export class FakeControlSource implements ControlSource {
 	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
 	readonly health = { summaries: () => [] } as unknown as ControlSource['health'];
 	readonly alerts = { report: () => ({ incidents: [], notifiers: [], receivers: [] }), test: async () => [] };
+	readonly dashboardUrl = () => 'http://dashboard.example/#token';
 	stops = 0;
 	banned: readonly Ban[] = [];
 	/** The parameter files that every member serves, and the offset at which a transfer fails. */

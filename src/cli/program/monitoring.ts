@@ -3,6 +3,13 @@ import type { Command } from 'commander';
 import { homeOption, jsonOption } from '../options.ts';
 
 export function addMonitoringCommands(root: Command): void {
+	root
+		.command('dashboard')
+		.description("print the URL of the node's live, read-only page")
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.addHelpText('after', '\nExample:\n  poster-node dashboard')
+		.action(async (options) => (await import('../commands/dashboard.ts')).dashboard(options));
 	const alerts = root
 		.command('alerts')
 		.description('show the alarms of the whole mesh, and test notifications')

@@ -38,6 +38,8 @@ export const monitoringLimits = {
 	alertReceiptMs: 600_000,
 	/** All open dashboards share a snapshot for this long. */
 	dashboardSnapshotMs: 900,
+	/** The dashboard does not call power safe if a miner's state is older than this. */
+	dashboardStaleEpochs: 20,
 	/** Points per series in a dashboard plot. */
 	dashboardPoints: 400,
 } as const;

@@ -27,8 +27,6 @@ export class Receipts {
 	readonly #receiver: string;
 	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
 	#own: OwnReceipt[] = [];
-	/** Shard 0 is published even when empty, which shows that this node has the receiver. */
-	readonly #shards = new Set(['0']);
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, self: NodeId, receiver: string) {
 		this.#values = values;
@@ -66,11 +64,13 @@ export class Receipts {
 	}
 
 	#save(receipts: OwnReceipt[]): void {
+		const shardOf = ({ incident }: OwnReceipt): string => incident.id.charAt(0);
+		const changed = new Set(receipts).symmetricDifference(new Set(this.#own));
 		this.#own = receipts;
-		const byShard = Map.groupBy(receipts, ({ incident }) => incident.id.charAt(0));
-		for (const shard of byShard.keys()) this.#shards.add(shard);
-		for (const shard of this.#shards) {
-			this.#values.publish(RECEIPTS, `${this.#receiver}/${shard}`, fitStatement(byShard.get(shard) ?? []));
+		// Shard 0 is published even when empty, which shows that this node has the receiver.
+		for (const shard of new Set(['0', ...changed.values().map(shardOf)])) {
+			const entries = receipts.filter((receipt) => shardOf(receipt) === shard);
+			this.#values.publish(RECEIPTS, `${this.#receiver}/${shard}`, fitStatement(entries));
 		}
 	}
 }

@@ -24,6 +24,7 @@ import { buildOperations, type OperationParts } from './build-operations.ts';
 import { buildRecovery } from './build-recovery.ts';
 import type { Winning } from './build-winning.ts';
 import type { ChainParts, Context } from './context.ts';
+import { openDashboard } from './open-dashboard.ts';
 
 export interface ControlParts extends OperationParts {
 	readonly winning: Winning | undefined;
@@ -80,6 +81,7 @@ export async function openControl(
 			return metrics.text();
 		},
 		alerts: buildAlerts(context, chain),
+		dashboardUrl: () => dashboardUrl,
 		times: () => times.all(),
 		debugMesh: () => ({ addresses: net.mesh.addresses(), peers: net.mesh.peers(), bans: net.mesh.bans() }),
 		bans: () => net.mesh.bans(),
@@ -97,6 +99,7 @@ export async function openControl(
 		params: (peer, name, offset, signal) => pullParams(net.streams, peer, name, offset, signal),
 		stop,
 	};
+	const dashboardUrl = await openDashboard(context, source);
 	const { address } = options.config.metrics;
 	if (address !== undefined) stack.use(await serve(metricsApp(source.metrics), address, 'metrics.address'));
 	const server = await startControl(

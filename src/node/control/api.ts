@@ -65,6 +65,8 @@ export interface ControlSource {
 	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
 	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
 	readonly alerts: Pick<Alerts, 'report' | 'test'>;
+	/** Includes the read-only token. */
+	dashboardUrl(): string;
 	/** Prometheus text. */
 	metrics(): Promise<string>;
 	/** This node's step timings by job id. */

@@ -109,6 +109,7 @@ function readRoutes(app: Hono, source: ControlSource): void {
 		}),
 	);
 	app.get('/alerts', (context) => context.json(source.alerts.report()));
+	app.get('/dashboard', (context) => context.json({ url: source.dashboardUrl() }));
 	app.get('/peers', (context) => context.json({ peers: source.view(noItems).peers }));
 	app.get('/roster', (context) => {
 		const { roster, hash, bytes } = source.roster();

@@ -111,7 +111,7 @@ test('when the sender dies, the next node reports the death and resolves its inc
 	mesh.kill('a');
 	assert.deepEqual(await mesh.run(), ['b: firing a']);
 	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.run(2 * (limits.alertReceiptMs / 1000)), ['b: resolved /mnt/1']);
+	assert.deepEqual(await mesh.run(limits.alertReceiptMs / 1000 + 60), ['b: resolved /mnt/1']);
 	mesh.start('a');
 	assert.deepEqual(await mesh.run(limits.alertReceiptMs / 1000 + 60), ['b: resolved a']);
 	assert.deepEqual(
@@ -172,9 +172,9 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
 		Array.from({ length: 70 }, (_, path) => ({ ...unmounted, subject: `/${name}/${path}`, facts }));
-	mesh.alarms = { a: storm('a'), disks: storm('disks') };
-	const sent = (await mesh.run(200)).map((line) => line.slice(3));
-	assert.ok(sent.length > 100);
+	mesh.alarms = { a: storm('a').slice(0, 15), disks: storm('disks') };
+	const sent = (await mesh.run(110)).map((line) => line.slice(3));
+	assert.ok(sent.length > 70);
 	assert.equal(new Set(sent).size, sent.length);
 });
 

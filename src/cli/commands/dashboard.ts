@@ -1,0 +1,21 @@
+/** `dashboard` prints the URL of the running node's page. */
+import { hostname } from 'node:os';
+import { isLoopback } from '../../compat/listen.ts';
+import { connectControl } from '../control-client.ts';
+import { printJson, printRemark, printText } from '../output.ts';
+import type { NodeCommandOptions } from './status.ts';
+
+/** Includes the read-only token. Rejects `node-not-running`. */
+export async function dashboardUrl(home: string): Promise<string> {
+	const node = await connectControl(home);
+	return (await node.get<{ url: string }>('/dashboard')).url;
+}
+
+export async function dashboard(options: NodeCommandOptions): Promise<void> {
+	const url = await dashboardUrl(options.home);
+	if (options.json) return printJson({ url });
+	printText(url);
+	printRemark('Anyone with this URL can view the mesh, but cannot change it.');
+	const { hostname: name, host, port } = new URL(url);
+	if (isLoopback(name)) printRemark(`From another machine, first run: ssh -N -L ${port}:${host} ${hostname()}`);
+}

@@ -1,0 +1,72 @@
+/** The page's entry point. This folder runs in the browser and imports only types from the node. */
+import { html } from 'htm/preact';
+import { render, type VNode } from 'preact';
+import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import type { Snapshot } from '../snapshot.ts';
+import type { Verdict } from '../verdict.ts';
+import { Deadlines } from './deadlines.ts';
+import { number } from './format.ts';
+import { Nodes, Storage } from './machines.ts';
+import { Alarms, Overview } from './overview.ts';
+import { Partitions } from './partitions.ts';
+import { tag } from './parts.ts';
+import { Plots } from './plots.ts';
+import { type Polled, usePoll } from './poll.ts';
+
+const REFRESH_MS = 1_000;
+const ICON_COLORS = { ok: 'seagreen', warning: 'orange', critical: 'crimson', unknown: 'gray' };
+
+function Page(): VNode {
+	const polled = usePoll<Snapshot>('api/snapshot', REFRESH_MS);
+	const [theme, toggleTheme] = useTheme();
+	const { data } = polled;
+	const isLive = polled.state === 'live';
+	const verdict = currentVerdict(polled);
+	useEffect(() => showInTab(verdict), [verdict.title]);
+	return html`
+		<header class="top">
+			<strong>poster-node</strong>
+			<span class="muted">${data && `${data.network} · seen from ${data.node}${data.epoch < 0 ? '' : ` · epoch ${number(data.epoch)}`}`}</span>
+			${isLive ? tag('ok', 'Live') : tag('unknown', 'Offline')}
+			<button onClick=${toggleTheme}>${theme === 'dark' ? 'Light theme' : 'Dark theme'}</button>
+		</header>
+		<main class=${isLive ? '' : 'stale'}>
+			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
+			${data && [Alarms, Deadlines, Partitions, Nodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
+			${data && html`<${Plots} theme=${theme} />`}
+		</main>`;
+}
+
+function currentVerdict({ state, data }: Polled<Snapshot>): Verdict {
+	if (state === 'live' && data !== undefined) return data.verdict;
+	if (state === 'loading') return { level: 'unknown', title: 'Connecting', reason: '' };
+	if (state === 'refused') {
+		const reason = 'Run `poster-node dashboard` on the node and open the whole URL, including the part after #.';
+		return { level: 'unknown', title: 'This link has no valid token', reason };
+	}
+	const age = data === undefined ? '' : ` The data below is from ${new Date(data.wallMs).toLocaleString()}.`;
+	const reason = `Check the node and your tunnel, or open another node's dashboard. This page keeps retrying.${age}`;
+	return { level: 'warning', title: `Disconnected from ${data?.node ?? 'the node'}`, reason };
+}
+
+/** A background tab shows the verdict in its title and icon. */
+function showInTab({ level, title }: Verdict): void {
+	document.title = `${title} · poster-node`;
+	const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 8 8"><circle cx="4" cy="4" r="3" fill="${ICON_COLORS[level]}"/></svg>`;
+	document.querySelector('link[rel=icon]')?.setAttribute('href', `data:image/svg+xml,${encodeURIComponent(icon)}`);
+}
+
+/** Follows the system, unless the user chose the other theme. Each refresh reads the system's choice again. */
+function useTheme(): readonly [string, () => void] {
+	const system = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
+	const [chosen, setChosen] = useState(() => localStorage.getItem('theme') ?? '');
+	useLayoutEffect(() => {
+		document.documentElement.style.colorScheme = chosen;
+		localStorage.setItem('theme', chosen);
+	}, [chosen]);
+	const theme = chosen || system;
+	const other = theme === 'dark' ? 'light' : 'dark';
+	return [theme, () => setChosen(other === system ? '' : other)];
+}
+
+render(html`<${Page} />`, document.getElementById('page') as HTMLElement);

@@ -1,0 +1,57 @@
+/** The verdict, the key figures and the alarms. */
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import type { Snapshot } from '../snapshot.ts';
+import type { Verdict } from '../verdict.ts';
+import { count, duration, size, sum } from './format.ts';
+import { card, tag, useFirst, withCode } from './parts.ts';
+
+const SYMBOLS = { ok: '✓', warning: '!', critical: '✕', unknown: '?' };
+
+export function Overview({ verdict, snapshot }: { verdict: Verdict; snapshot: Snapshot | undefined }): VNode {
+	return html`<section class="overview ${verdict.level}">
+		<div class="verdict" role="status">
+			<span class="symbol" aria-hidden="true">${SYMBOLS[verdict.level]}</span>
+			<div><h1>${verdict.title}</h1><p>${withCode(verdict.reason)}</p></div>
+		</div>
+		${snapshot && figures(snapshot)}
+	</section>`;
+}
+
+function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
+	const [next] = miners
+		.flatMap(({ miner, deadlines }) => deadlines.map((deadline) => ({ miner, deadline })))
+		.filter(({ deadline }) => deadline.duePartitions > deadline.provenPartitions && deadline.close > epoch)
+		.sort((a, b) => a.deadline.close - b.deadline.close);
+	const up = nodes.filter(({ state }) => state !== 'down');
+	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
+	const sectors = count(
+		sum(miners, ({ active }) => active),
+		'active sector',
+	);
+	const slots = `${sum(up, (node) => node.slotsInUse)} of ${sum(up, (node) => node.slots)} slots busy`;
+	const figure = (label: string, value = '–', note = ''): VNode =>
+		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
+	return html`<dl>
+		${miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors)}
+		${figure('Next proof due in', next && duration((next.deadline.close - epoch) * epochMs), next && `${next.miner} deadline ${next.deadline.index}`)}
+		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
+	</dl>`;
+}
+
+export function Alarms({ incidents, wallMs }: Snapshot): VNode | null {
+	const [shown, more] = useFirst(incidents, 3);
+	if (incidents.length === 0) return null;
+	const rows = shown.map(
+		({ id, severity, summary, subject, detail, fix, code, nodes, sinceWallMs }) => html`<li key=${id} class="alarm">
+			${tag(severity, severity)}
+			<div>
+				<h3>${summary}: ${subject}</h3>
+				<p class="muted">${withCode(detail)}</p>
+				<p><b>Fix</b> ${withCode(fix)}</p>
+			</div>
+			<small>${code} · ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
+		</li>`,
+	);
+	return card('Alarms', null, html`<ul>${rows}</ul>${more}`);
+}

@@ -1,0 +1,89 @@
+/** The open partitions as bars. Those that need attention come first. */
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import type { PartitionBar, Snapshot } from '../snapshot.ts';
+import { duration, number } from './format.ts';
+import { card, empty, tag, useFirst } from './parts.ts';
+
+const STAGES = ['Read', 'Prove', 'Submit', 'Confirm'];
+
+/** `stages` is how much of the bar is full. */
+type Phase = readonly [label: string, stages: number, tone: string];
+const PHASES: Readonly<Record<string, Phase>> = {
+	open: ['waiting', 0, 'unknown'],
+	gather: ['reading', 0.5, 'busy'],
+	ready: ['queued', 1, 'busy'],
+	prove: ['proving', 1, 'busy'],
+	verify: ['verifying', 1.95, 'busy'],
+	proven: ['proof ready', 2, 'busy'],
+	signed: ['signed', 2.4, 'busy'],
+	pending: ['in the mpool', 2.7, 'busy'],
+	dead: ['resending', 2, 'warning'],
+	included: ['on chain', 3.4, 'ok'],
+	done: ['confirmed', 4, 'ok'],
+	posted: ['on chain', 4, 'ok'],
+	missed: ['missed', 4, 'critical'],
+};
+
+function phaseOf({ kind, phase, permille }: PartitionBar): Phase {
+	const [label, stages, tone] = PHASES[phase] ?? [phase, 0, 'unknown'];
+	// Dry runs and outside requests end with the proof.
+	if (kind !== 'post' && phase === 'proven') return [label, stages, 'ok'];
+	return [label, phase === 'prove' ? stages + permille / 1000 : stages, tone];
+}
+
+function priority(bar: PartitionBar): number {
+	const [, , tone] = phaseOf(bar);
+	if (tone === 'critical' || bar.isSilent) return 0;
+	if (tone === 'ok') return 4;
+	if (bar.takenFrom !== null) return 1;
+	return bar.node === null ? 3 : 2;
+}
+
+export function Partitions({ partitions }: Snapshot): VNode {
+	const [first, more] = useFirst(
+		partitions.toSorted((a, b) => priority(a) - priority(b)),
+		10,
+	);
+	if (partitions.length === 0) {
+		return card('Open partitions', null, empty('Nothing is due. Proving starts 20 epochs before a deadline opens.'));
+	}
+	const byLabel = Map.groupBy(
+		partitions.map(phaseOf).sort((a, b) => a[1] - b[1]),
+		([label]) => label,
+	);
+	const totals = [...byLabel].map(([label, { length }]) => html`<span>${number(length)} ${label}</span>`);
+	// A short list keeps its order, so that rows do not jump.
+	const shown = more === null ? partitions : first;
+	return card(
+		'Open partitions',
+		totals,
+		html`<div class="partition titles" aria-hidden="true">
+			<span>Partition</span><span class="bar">${STAGES.map((stage) => html`<span>${stage}</span>`)}</span>
+			<span>Stage</span><span>Node</span><span class="left">Closes in</span>
+		</div>
+		<ul>${shown.map(row)}</ul>${more}`,
+	);
+}
+
+function row(bar: PartitionBar): VNode {
+	const [label, stages, tone] = phaseOf(bar);
+	const place = bar.kind === 'request' ? 'outside request' : `deadline ${bar.deadline} · #${bar.partition}`;
+	const fill = (stage: number): object => ({ width: `${100 * Math.min(1, Math.max(0, stages - stage))}%` });
+	return html`<li key=${bar.work} class="partition">
+		<span><b>${bar.miner}</b> <span class="muted">${place}</span></span>
+		<span class="bar ${bar.takenFrom !== null && tone === 'busy' ? 'takeover' : tone}" aria-hidden="true">
+			${STAGES.map((_, stage) => html`<span class="track"><i style=${fill(stage)} /></span>`)}
+		</span>
+		<span class="stage">${label}${bar.phase === 'prove' && ` ${Math.floor(bar.permille / 10)}%`}</span>
+		<span class="who">
+			${bar.node ?? '–'}
+			${bar.takenFrom !== null && tag('takeover', `took over from ${bar.takenFrom}`)}
+			${bar.backup !== null && tag('unknown', `also ${bar.backup}`)}
+			${bar.isSilent && tag('warning', 'silent')}
+			${bar.skipped > 0 && tag('critical', `${number(bar.skipped)} skipped`)}
+			${bar.kind === 'dry' && tag('unknown', 'dry run')}
+		</span>
+		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : 'closed'}</span>
+	</li>`;
+}

@@ -1,0 +1,41 @@
+/** Building blocks of the sections. Preact inserts every value as text, never as markup. */
+import { html } from 'htm/preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+
+export function card(title: string, aside: ComponentChildren, body: ComponentChildren): VNode {
+	return html`<section class="card" aria-label=${title}>
+		<header><h2>${title}</h2><div class="aside">${aside}</div></header>
+		${body}
+	</section>`;
+}
+
+export const empty = (text: string): VNode => html`<p class="empty">${withCode(text)}</p>`;
+export const tag = (tone: string, text: string): VNode => html`<span class="tag ${tone}">${text}</span>`;
+
+/** Shows the parts between backticks as code. */
+export function withCode(text: string): ComponentChildren {
+	return text.split('`').map((part, index) => (index % 2 === 0 ? part : html`<code>${part}</code>`));
+}
+
+/** A wide table scrolls sideways, so it takes the keyboard focus. */
+export function table<T>(
+	label: string,
+	rows: readonly T[],
+	columns: Readonly<Record<string, (row: T) => ComponentChildren>>,
+): VNode {
+	return html`<div class="scroll" tabindex="0" role="group" aria-label=${label}><table>
+		<thead><tr>${Object.keys(columns).map((title) => html`<th scope="col">${title}</th>`)}</tr></thead>
+		<tbody>${rows.map((row) => html`<tr>${Object.values(columns).map((cell) => html`<td>${cell(row) ?? '–'}</td>`)}</tr>`)}</tbody>
+	</table></div>`;
+}
+
+/** Returns the first items of a long list, and a button that shows the rest. */
+export function useFirst<T>(items: readonly T[], first: number): readonly [readonly T[], VNode | null] {
+	const [isOpen, setOpen] = useState(false);
+	if (items.length <= first) return [items, null];
+	const button = html`<button class="more" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>
+		${isOpen ? 'Show fewer' : `Show all ${items.length}`}
+	</button>`;
+	return [isOpen ? items : items.slice(0, first), button];
+}

@@ -1,0 +1,67 @@
+/** The data behind the dashboard. */
+import { limits } from '../../domain/limits.ts';
+import type { AlertsReport } from '../alerts/alerts.ts';
+import type { ClaimRow, ClaimsReport } from '../control/api.ts';
+import type { MinerSummary } from '../health/api.ts';
+import type { NodeRow } from '../inventory/report.ts';
+import { type Verdict, verdictOf } from './verdict.ts';
+
+export interface Reports {
+	readonly claims: ClaimsReport;
+	readonly alerts: AlertsReport;
+	readonly miners: readonly MinerSummary[];
+	/** The addresses of the miners in the roster. */
+	readonly rosterMiners: readonly string[];
+	readonly nodes: readonly NodeRow[];
+}
+
+export interface PartitionBar
+	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
+	/** The member that works on the partition, or that proved it. */
+	readonly node: string | null;
+	readonly backup: string | null;
+	readonly takenFrom: string | null;
+	readonly isSilent: boolean;
+	readonly permille: number;
+	readonly skipped: number;
+}
+
+export interface Snapshot
+	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
+		Pick<AlertsReport, 'incidents' | 'notifiers'>,
+		Pick<Reports, 'miners' | 'nodes'> {
+	readonly wallMs: number;
+	readonly verdict: Verdict;
+	readonly partitions: readonly PartitionBar[];
+}
+
+/** A lease names the holder that it replaces only while it lasts, so takeovers are carried over from `previous`. */
+export function snapshotOf(reports: Reports, wallMs: number, previous: Snapshot | undefined): Snapshot {
+	const { claims, alerts, miners, rosterMiners, nodes } = reports;
+	const { node, network, epoch, epochMs } = claims;
+	const { incidents, notifiers } = alerts;
+	const takeovers = new Map(previous?.partitions.map(({ work, takenFrom }) => [work, takenFrom]));
+	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
+	const verdict = verdictOf(claims, incidents, miners, rosterMiners);
+	return { node, network, epoch, epochMs, wallMs, verdict, incidents, notifiers, miners, nodes, partitions };
+}
+
+function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {
+	const { work, kind, miner, deadline, partition, phase, leftMs, result } = row;
+	const [holder, backup] = row.holders;
+	return {
+		work,
+		kind,
+		miner,
+		deadline,
+		partition,
+		phase,
+		leftMs,
+		node: result?.prover ?? holder?.name ?? null,
+		backup: backup?.name ?? null,
+		takenFrom: holder?.replaces ?? takenFrom,
+		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
+		permille: holder?.permille ?? 0,
+		skipped: result?.skipped ?? 0,
+	};
+}

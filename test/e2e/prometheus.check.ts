@@ -1,0 +1,85 @@
+/** Runs a node against real `prometheus`, `promtool` and `prometheus-alertmanager` from the PATH, all on loopback. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { test } from 'node:test';
+import { createMetrics } from '../../src/adapters/observe/metrics.ts';
+import { METRICS } from '../../src/ports/metric-catalogue.ts';
+import { alertReceiver } from '../fakes/alert-receiver.ts';
+import { cli } from '../support/cli.ts';
+import { freePort } from '../support/free-port.ts';
+import { MeshBench } from '../support/mesh-bench.ts';
+
+const RULES = ['alerts', 'alerts-mesh'].map((name) => resolve(import.meta.dirname, `../../bootstrap/${name}.yaml`));
+
+test('promtool accepts the rules and every metric in the catalogue', async () => {
+	const metrics = createMetrics();
+	for (const [name, { kind, labels }] of Object.entries(METRICS)) {
+		if (kind === 'counter') metrics.count(name, labels);
+		else metrics[kind === 'gauge' ? 'gauge' : 'observe'](name, 1, labels);
+	}
+	const input = (await metrics.text()).match(/^(# \w+ )?poster_.*\n/gm).join('');
+	execFileSync('promtool', ['check', 'metrics'], { input });
+	execFileSync('promtool', ['check', 'rules', ...RULES]);
+});
+
+test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus', async (t) => {
+	const bench = await MeshBench.start(t, [{ id: 1100, deadlines: { 1: [0, 1] } }]);
+	const { cluster, folder } = bench;
+	const hook = await alertReceiver(t);
+	const [node, prometheus, alertmanager] = await Promise.all(
+		[0, 1, 2].map(async () => `127.0.0.1:${await freePort()}`),
+	);
+	const run = async (program, address, config, ...flags) => {
+		const file = join(folder, `${program}.yaml`);
+		await writeFile(file, JSON.stringify(config));
+		await cluster.processes.start(
+			program,
+			[program, `--config.file=${file}`, `--web.listen-address=${address}`, ...flags],
+			process.env,
+		);
+	};
+	const routing = {
+		route: { receiver: 'hook', group_by: ['alertname', 'code', 'miner'], group_wait: '1s', group_interval: '1s' },
+		receivers: [{ name: 'hook', webhook_configs: [{ url: hook.url }] }],
+	};
+	await run(
+		'prometheus-alertmanager',
+		alertmanager,
+		routing,
+		'--cluster.listen-address=',
+		`--storage.path=${folder}/alerts`,
+	);
+	const scraping = {
+		global: { scrape_interval: '3s', evaluation_interval: '3s' },
+		rule_files: RULES,
+		alerting: { alertmanagers: [{ static_configs: [{ targets: [alertmanager] }] }] },
+		scrape_configs: [{ job_name: 'poster-node', static_configs: [{ targets: [node] }] }],
+	};
+	await run('prometheus', prometheus, scraping, `--storage.tsdb.path=${folder}/series`);
+	const config = {
+		storage: { paths: [join(folder, 'storage', 'late')] },
+		metrics: { address: node },
+		alerts: { alertmanager: [`http://${alertmanager}`], member_down_ms: '5s' },
+	};
+	await bench.found(bench.mesh([{ name: 'storage-1', example: 'storage', roles: ['storage'], config }]));
+	await cluster.startNodes(['storage-1'], []);
+
+	const statuses = (labels) =>
+		hook.requests
+			.flatMap(({ body }) => body.alerts)
+			.filter((alert) => Object.keys(labels).every((key) => alert.labels[key] === labels[key]))
+			.map(({ status }) => status);
+	const routes = [
+		{ alertname: 'storage-unavailable', instance: 'storage-1' },
+		{ alertname: 'PosterAlarmCritical', code: 'storage-unavailable', instance: node },
+	];
+	await bench.told('both fire', async () => routes.every((labels) => statuses(labels).length > 0));
+	await bench.storage('late', { 1100: [0, 1] });
+	assert.equal((await cli('alerts', 'test', '--home', cluster.node('storage-1').home.paths.root)).code, 0);
+	await bench.told('the test arrives', async () => statuses({ alertname: 'test' }).length > 0);
+	await bench.told('both resolve', async () => routes.every((labels) => statuses(labels).includes('resolved')));
+	for (const labels of routes) assert.deepEqual(statuses(labels), ['firing', 'resolved']);
+	bench.finish();
+});
