@@ -84,6 +84,10 @@ export class FakeControlSource implements ControlSource {
 		};
 	}
 
+	modes() {
+		return [];
+	}
+
 	roster(): SignedRoster {
 		return this.#roster;
 	}

@@ -157,6 +157,7 @@ function heading(report: ClaimsReport): string {
 function idleText(report: ClaimsReport): string {
 	const why = notReadyReason(report);
 	if (why !== null) return `This node cannot say what is due: ${why}.`;
+	if (report.chainNodes === 0) return 'No request is open. The mesh has no chain node, so it proves only on request.';
 	if (!report.next) return 'Nothing is due. No chain node has reported a later deadline with sectors to prove.';
 	const { miner, deadline, partitions, challengeInMs, openInMs } = report.next;
 	return [

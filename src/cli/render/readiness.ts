@@ -6,8 +6,9 @@ export function notReadyReason({
 	epoch,
 	inRoster,
 	synced,
-}: Pick<StatusReport, 'epoch' | 'inRoster' | 'synced'>): string | null {
+	chainNodes,
+}: Pick<StatusReport, 'epoch' | 'inRoster' | 'synced' | 'chainNodes'>): string | null {
 	if (!inRoster) return 'not in the roster';
 	if (!synced) return 'syncing';
-	return epoch < 0 ? 'waiting for the current epoch' : null;
+	return epoch < 0 && chainNodes !== 0 ? 'waiting for the current epoch' : null;
 }

@@ -24,10 +24,13 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
 		[
 			'Chain',
-			`${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
+			report.chainNodes === 0
+				? 'no chain node; the mesh proves only on request'
+				: `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
 		],
 		['State', notReadyReason(report) ?? (report.chainStalled ? 'the chain head is stalled' : 'in sync')],
 		...(report.miners ?? []).map((miner) => ['Miner', `${minerText(miner)}, at epoch ${miner.epoch}`] as const),
+		...modeLines(report),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
 		...report.proofTimes.map((times) => ['Proofs', timesText(times)] as const),
@@ -37,6 +40,11 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 	];
 	const alarms = report.meshAlarms ? renderIncidents(report.meshAlarms, wallMs) : renderAlarms(report.alarms);
 	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...alarms].join('\n');
+}
+
+function modeLines({ modes = [], chainNodes }: StatusReport): (readonly [string, string])[] {
+	const held = chainNodes === 0 ? [] : modes.filter(({ mode }) => mode !== 'active');
+	return held.map(({ miner, mode }) => ['Mode', `${miner}: ${mode}, so another system must submit its proofs`]);
 }
 
 /** A release 0.1 node does not report `inactiveRoles`. */

@@ -121,11 +121,14 @@ export interface StatusReport extends NodeFacts {
 	readonly id: NodeId;
 	readonly network: string;
 	readonly rosterVersion: number;
+	readonly modes?: readonly ModeRow[];
 	readonly epoch: number;
 	readonly epochMs: number;
 	readonly synced: boolean;
 	/** Peers ignore a node that is not in the roster. */
 	readonly inRoster: boolean;
+	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
+	readonly chainNodes: number;
 	/** The number of other members, and how many of them are connected. */
 	readonly members: number;
 	readonly connected: number;
@@ -194,6 +197,8 @@ export interface ClaimsReport {
 	readonly epochMs: number;
 	readonly synced: boolean;
 	readonly inRoster: boolean;
+	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
+	readonly chainNodes: number;
 	readonly connected: number;
 	readonly members: number;
 	readonly claims: readonly ClaimRow[];

@@ -105,6 +105,7 @@ function readRoutes(app: Hono, source: ControlSource): void {
 	app.get('/status', (context) =>
 		context.json({
 			...statusReport(source.view(noItems), source.facts(), source.roster().roster.version),
+			modes: source.modes(),
 			meshAlarms: source.alerts.report().incidents,
 		}),
 	);

@@ -54,10 +54,11 @@ export function banRows(bans: readonly Ban[], { peers }: Roster): readonly BanRo
 	return bans.map(({ peer, ...ban }) => ({ id: peer, name: nameOf(peer), ...ban }));
 }
 
-function membership(view: NodeView): { inRoster: boolean; members: number; connected: number } {
+function membership(view: NodeView): { inRoster: boolean; chainNodes: number; members: number; connected: number } {
 	const others = view.peers.filter(({ node }) => node !== view.self);
 	return {
 		inRoster: others.length < view.peers.length,
+		chainNodes: view.peers.filter(({ roles }) => roles.includes('chain')).length,
 		members: others.length,
 		connected: others.filter(({ connected }) => connected).length,
 	};
