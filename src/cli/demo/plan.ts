@@ -28,6 +28,8 @@ export const SECTORS = { storage1: [0, 1, 2, 3, 4], storage2: [3, 4, 5, 6, 7], c
 export const PARTITIONS = 4;
 
 export const BOOTSTRAP = 'bootstrap-1';
+/** A relay cannot verify proofs, so its page would not show them. A killed storage node is restarted. */
+export const DASHBOARD_NODE = 'storage-2';
 /** Each chain node has its own full node. The demo itself uses full node 0. */
 export const FULL_NODES: Readonly<Record<string, number>> = { 'chain-1': 1, 'chain-2': 2 };
 
@@ -65,9 +67,9 @@ export function demoMesh(root: string, chain: ChainStarted, sectors: DemoSectors
 		name,
 		example: 'prover',
 		roles: ['prover'],
-		// The roster's slots limit a prover's leases. With fewer, a takeover would wait for a running proof to finish.
+		// Either prover can run the whole deadline. A prover without a free slot delays its takeovers.
 		slots: PARTITIONS,
-		config: { prover: { slots: 2 } },
+		config: { prover: { slots: PARTITIONS } },
 	});
 	const chainNode = (name: string, wallet: string, permission: string): MemberPlan => ({
 		name,

@@ -25,6 +25,7 @@ import {
 	CHALLENGE,
 	CLOSE,
 	CONTROL_MINER,
+	DASHBOARD_NODE,
 	DEADLINE,
 	demoGenesis,
 	demoMesh,
@@ -178,6 +179,8 @@ class DemoRun {
 		const others = names.filter((name) => name !== BOOTSTRAP);
 		await cluster.startNodes(others, cluster.node(BOOTSTRAP).addresses);
 		await cluster.untilConnected(names, limits.demoConnectMs);
+		const { url } = await cluster.node(DASHBOARD_NODE).get<{ url: string }>('/dashboard');
+		screen.note(`Dashboard: ${url}`);
 	}
 
 	/** Submits the control miner's tampered proof. */
