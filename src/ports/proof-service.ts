@@ -42,7 +42,9 @@ export interface ProofService {
 	 * The slots in service, busy or idle, on reachable provers that accept such requests. Without a miner, it counts
 	 * those of any miner. It is cheap enough to poll every second.
 	 */
-	slots(kind: 'window' | 'winning', miner?: ActorId): number;
+	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
+	/** False if requests for this miner must supply vanilla proofs. */
+	hasStorage(miner: ActorId): boolean;
 	/** The miners for which this node accepts requests. */
 	miners(): readonly ActorId[];
 }

@@ -31,6 +31,7 @@ export async function fakeLotusMiner() {
 	const methods = {
 		Session: () => miner.session,
 		ActorAddress: () => 'f01002',
+		ActorSectorSize: (_address) => 2048,
 		AuthVerify: (token) => {
 			assert.ok([ADMIN_TOKEN, CALLBACK_TOKEN, READ_TOKEN].includes(token), 'JWT Verification failed');
 			return JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).Allow;

@@ -17,7 +17,13 @@ export function compatPorts() {
 		return raceSignal(call.promise, signal);
 	};
 	return {
-		service: { proveWindow: prove, proveWinning: prove, slots: (kind) => slots[kind], miners: () => [MINER] },
+		service: {
+			proveWindow: prove,
+			proveWinning: prove,
+			slots: (kind, _miner, proofType = 0) => ([0, 10].includes(proofType) ? slots[kind] : 0),
+			hasStorage: () => true,
+			miners: () => [MINER],
+		},
 		clock,
 		log: memoryLog(),
 		report: (subject, problem) => (problem === undefined ? alarms.delete(subject) : alarms.set(subject, problem)),

@@ -8,10 +8,11 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ManifestSector } from '../../domain/manifest.ts';
+import { proofShape } from '../../domain/proof.ts';
 import type { SectorChallenge } from '../../domain/vanilla.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
-import { minerField, parseRequest } from '../input.ts';
+import { invalidRequest, minerField, parseRequest } from '../input.ts';
 import type { CompatPorts } from '../ports.ts';
 import type { RemoteReader } from '../storage/remote-reader.ts';
 import { challengedSector } from './wire.ts';
@@ -36,7 +37,7 @@ const WINNING = z.tuple([z.int(), minerField, SECTORS, RANDOMNESS]);
 
 export async function generateWindow(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
 	const [proofType, miner, sectors, , randomness] = parseRequest(WINDOW, params);
-	checkMiner(context, miner);
+	checkRequest(context, 'window', { proofType, miner }, sectors.length);
 	const { proof, skipped } = await proveWindow(context, { proofType, miner, randomness }, sectors, signal);
 	if (proof !== null && skipped.length === 0) return { PoStProofs: encodeProof(proofType, proof), Skipped: null };
 	// An error would hide the list. Lotus repeats the call without these sectors.
@@ -54,10 +55,9 @@ async function proveWindow(
 	signal: AbortSignal,
 ): Promise<WindowProof> {
 	const request = { source: 'lotus', ...challenge };
-	const result = await service.proveWindow({ ...request, sectors }, signal).catch((error: unknown) => {
-		if (!isPosterError(error, 'request-no-storage')) throw error;
-		return { proof: null, skipped: sectors.map(({ number }) => number) };
-	});
+	const result = service.hasStorage(challenge.miner)
+		? await service.proveWindow({ ...request, sectors }, signal)
+		: { proof: null, skipped: sectors.map(({ number }) => number) };
 	if (result.skipped.length === 0) return result;
 	const missing = new Set(result.skipped);
 	const { lacking = [], held = [] } = Object.groupBy(sectors, ({ number }) =>
@@ -65,8 +65,12 @@ async function proveWindow(
 	);
 	const vanilla: Uint8Array[] = [];
 	for (const group of [lacking, held]) {
-		const { proofs, skipped } = await readSectors(reader, challenge, group, signal);
-		if (skipped.length > 0) return { proof: null, skipped };
+		const { proofs, failures } = await readSectors(reader, challenge, group, signal);
+		if (failures.length > 0) {
+			const first = failures.slice(0, limits.sectorsNamed);
+			log.warn({ miner: challenge.miner, skipped: failures.length, first }, 'reporting skipped sectors to lotus-miner');
+			return { proof: null, skipped: failures.map(({ sector }) => sector) };
+		}
 		vanilla.push(...proofs);
 	}
 	log.info({ miner: challenge.miner, sectors: missing.size }, 'read sectors through lotus-miner that the mesh lacks');
@@ -75,15 +79,23 @@ async function proveWindow(
 
 export async function generateWinning(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
 	const [proofType, miner, sectors, randomness] = parseRequest(WINNING, params);
-	checkMiner(context, miner);
+	checkRequest(context, 'winning', { proofType, miner }, sectors.length);
 	const { service, reader } = context;
 	const request = { source: 'lotus', proofType, miner, randomness };
-	const proof = await service.proveWinning({ ...request, sectors }, signal).catch(async (error: unknown) => {
-		if (!isPosterError(error, 'winning-no-holder', 'request-no-storage')) throw error;
-		const { proofs } = await readSectors(reader, request, sectors, signal);
-		if (proofs.length === 0) throw error;
-		return service.proveWinning({ ...request, vanilla: proofs }, signal);
-	});
+	try {
+		if (service.hasStorage(miner))
+			return [encodeProof(proofType, await service.proveWinning({ ...request, sectors }, signal))];
+	} catch (error) {
+		if (!isPosterError(error, 'winning-no-holder')) throw error;
+	}
+	const { proofs, failures } = await readSectors(reader, request, sectors, signal);
+	const [failure] = failures;
+	if (failure !== undefined) {
+		throw new PosterError('winning-no-holder', `cannot read sector ${failure.sector}: ${failure.detail}`, {
+			advice: 'Check its files with `lotus-miner storage find`.',
+		});
+	}
+	const proof = await service.proveWinning({ ...request, vanilla: proofs }, signal);
 	return [encodeProof(proofType, proof)];
 }
 
@@ -92,7 +104,7 @@ async function readSectors(
 	challenge: SectorChallenge,
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
-): Promise<{ proofs: Uint8Array[]; skipped: SectorNumber[] }> {
+): Promise<{ proofs: Uint8Array[]; failures: { sector: SectorNumber; detail: string }[] }> {
 	const permits = new Semaphore(limits.remoteReads);
 	setMaxListeners(0, signal);
 	const results = await Promise.all(
@@ -103,11 +115,21 @@ async function readSectors(
 	);
 	return {
 		proofs: results.flatMap((result) => ('proof' in result ? [result.proof] : [])),
-		skipped: results.flatMap((result) => ('proof' in result ? [] : [result.sector])),
+		failures: results.filter((result) => 'failure' in result),
 	};
 }
 
-function checkMiner(context: ProveContext, miner: ActorId): void {
+/** The service checks this too, but only after the sectors have been read through the miner. */
+function checkRequest(
+	context: ProveContext,
+	kind: string,
+	{ proofType, miner }: Omit<SectorChallenge, 'randomness'>,
+	sectors: number,
+): void {
+	const shape = proofShape(proofType);
+	if (shape.kind !== kind) throw invalidRequest(`proof type ${proofType} is not a ${kind} PoSt type`);
+	if (sectors > shape.partitionSectors)
+		throw invalidRequest(`one proof covers at most ${shape.partitionSectors} sectors`);
 	if (miner === context.miner) return;
 	throw new PosterError('request-unknown-miner', `this worker is not registered for f0${miner}`, {
 		advice: 'Add that miner to the roster and to lotus_worker.api_info.',

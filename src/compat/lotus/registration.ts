@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { type PoStProofType, proofTypeOf } from '../../domain/proof.ts';
 import type { CompatPorts } from '../ports.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import type { WorkerKind } from './worker-info.ts';
@@ -26,6 +27,7 @@ export class Registration {
 	enabled = true;
 	readonly #ports: CompatPorts;
 	#minerSession = '';
+	#proofType: PoStProofType | undefined;
 	#calls = 0;
 	#service = new AbortController();
 	#heartbeatMs = 0;
@@ -64,7 +66,8 @@ export class Registration {
 	async update(urlOf: (session: string) => string, signal: AbortSignal): Promise<void> {
 		const { service, clock } = this.#ports;
 		const miner = await this.#identify(signal);
-		const slots = this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner) : 0;
+		const slots =
+			this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
 		if (slots > 0) this.#hadProverMs = now;
 		if (slots >= this.slots) this.#hadAllSlotsMs = now;
@@ -82,7 +85,10 @@ export class Registration {
 	async #identify(signal: AbortSignal): Promise<ActorId> {
 		const session = await this.rpc.call('Session', [], z.string(), signal);
 		if (session === this.#minerSession && this.miner !== undefined) return this.miner;
-		this.miner = actorId(Number((await this.rpc.call('ActorAddress', [], MINER_ADDRESS, signal)).slice(2)));
+		const address = await this.rpc.call('ActorAddress', [], MINER_ADDRESS, signal);
+		// Provers for another sector size must not displace the miner's built-in prover.
+		this.#proofType = proofTypeOf(this.kind, await this.rpc.call('ActorSectorSize', [address], z.int(), signal));
+		this.miner = actorId(Number(address.slice(2)));
 		this.#minerSession = session;
 		this.session = CLOSED_SESSION;
 		return this.miner;
@@ -124,12 +130,13 @@ export class Registration {
 		}
 		if (!this.#ports.service.miners().includes(miner)) {
 			return new PosterError('request-unknown-miner', `the roster does not assign f0${miner} to this node`, {
-				advice: 'Check `poster-node roster show`, and add the miner.',
+				advice:
+					'Add it with `poster-node roster miner add`, and check the miners of this node in `poster-node roster show`.',
 			});
 		}
 		const proof = this.kind === 'window' ? 'WindowPoSt' : 'WinningPoSt';
 		return new PosterError('request-no-prover', `no ${proof} prover is in service for f0${miner}`, {
-			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning]'}. Until then, lotus-miner uses its other workers or its built-in prover.`,
+			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning]'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`). Until then, lotus-miner uses its other workers or its built-in prover.`,
 		});
 	}
 }

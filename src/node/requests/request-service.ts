@@ -55,9 +55,14 @@ export class RequestService implements ProofService {
 		return proof;
 	}
 
-	slots(kind: Kind, miner?: ActorId): number {
+	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {
 		const { slots, winning, verifiable } = this.#parts;
-		return kind === 'winning' && winning === undefined ? 0 : slots.count(kind, verifiable, miner);
+		const types = verifiable.filter((type) => type === (proofType ?? type));
+		return kind === 'winning' && winning === undefined ? 0 : slots.count(kind, types, miner);
+	}
+
+	hasStorage(miner: ActorId): boolean {
+		return this.#parts.hasStorage(miner);
 	}
 
 	miners(): readonly ActorId[] {

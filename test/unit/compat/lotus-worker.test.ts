@@ -84,11 +84,13 @@ test('a sector that only lotus-miner can read is proven, not skipped', async (t)
 	const { ports, replay } = await setUp(t);
 	for (const [exchange, fail, result, count] of [
 		[WINDOW, (call) => call.resolve({ proof: null, skipped: [3] }), PROVEN, 2],
-		[WINDOW, (call) => call.reject(new PosterError('request-no-storage', '')), PROVEN, 2],
+		[WINDOW, undefined, PROVEN, 2],
+		[WINNING, undefined, BLOCK_PROOF, 1],
 		[WINNING, (call) => call.reject(new PosterError('winning-no-holder', '')), BLOCK_PROOF, 1],
 	]) {
+		ports.service.hasStorage = () => fail !== undefined;
 		const replayed = replay(exchange);
-		fail(await ports.nextCall());
+		fail?.(await ports.nextCall());
 		const call = await ports.nextCall();
 		assert.equal(call.request.vanilla.length, count);
 		call.resolve(result);
@@ -181,6 +183,7 @@ test('bad callers and bad requests get JSON-RPC errors and start no proof', asyn
 		[' '.repeat(limits.compatMessageBytes + 1), /bigger than maximum/],
 		[{ ...json, method: 'Filecoin.constructor' }, /not found/],
 		[{ ...json, params: [] }, /request-invalid/],
+		[changed(0, 0), /not a window PoSt type/],
 		[changed(1, 9), /not registered for f09/],
 		[changed(2, []), /request-invalid/],
 		[changed(2, [{ SectorNumber: 1, SealedCID: { '/': 'x' } }]), /not a CID/],
@@ -198,9 +201,11 @@ test('each setup mistake raises an alarm that names its fix', async (t) => {
 		[(miner) => void Object.assign(miner.methods, { ActorAddress: undefined }), /not the full node's/],
 		[(miner) => void Object.assign(miner.methods, { ActorAddress: () => 't07' }), /roster/],
 		[(miner) => ({ announce: new URL(miner.target.href).host }), /lotus_worker.announce/],
+		[(miner) => void Object.assign(miner.methods, { ActorSectorSize: (_address) => 2 ** 35 }), /sector size/],
 		[(miner) => miner.close(), /is running/],
 	]) {
-		const { miner, ports } = await setUp(t, mistake);
+		const { miner, ports, tick } = await setUp(t, mistake);
+		await tick(limits.compatStartMs);
 		assert.equal(miner.workers.size, 0);
 		assert.match([...ports.alarms.values()][0].advice, advice);
 	}
