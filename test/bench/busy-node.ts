@@ -67,6 +67,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		queries,
 		values: { list: () => profiles },
 		health: { summaries: () => summaries },
+		modes: { of: () => ({ mode: 'active' }) },
 		keeper: { current: { roster } },
 		hub: { subscribe: () => () => undefined },
 		alarms: { list: () => [] },

@@ -58,7 +58,17 @@ export function minerWith(minerId: number, partitions: Readonly<Record<number, n
 export function situationOf(summaries: readonly MinerSummary[], others: readonly Member[], epoch = 0): Situation {
 	const members = [member('chain', ['chain', 'submitter']), member('store', ['storage']), ...others];
 	const miners = summaries.map(({ minerId }) => actorId(minerId));
-	return { epoch, epochMs: 30_000, wallMs: 0, members, miners, summaries, gatherMs: 0, proofsMade: () => 0 };
+	return {
+		epoch,
+		epochMs: 30_000,
+		wallMs: 0,
+		members,
+		miners,
+		shadowed: [],
+		summaries,
+		gatherMs: 0,
+		proofsMade: () => 0,
+	};
 }
 
 export function historyRow(index: number, change: Partial<HistoryRow> = {}): HistoryRow {

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { StatusReport } from '../../node/control/api.ts';
+import type { ControlEvent, StatusReport } from '../../node/control/api.ts';
 import { homePaths } from '../../node/home/home.ts';
 import { lockHolder } from '../../node/home/lock.ts';
 import type { MaintenanceReport } from '../../node/planning/maintenance.ts';
@@ -29,13 +29,35 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 		return;
 	}
 	await warnIfNeeded(node, id);
+	const ending = new AbortController();
+	const unproven = watchFailures(await node.events(ending.signal));
 	const { proofs } = await node.post<{ proofs: number }>('/drain', {});
 	if (proofs > 0 && !json) {
 		printRemark(`Waiting for ${countOf(proofs, 'running proof')}. To stop at once, run \`poster-node stop\`.`);
 	}
 	while ((await lockHolder(homePaths(home).lock))?.pid === pid) await sleep(limits.watchMs);
-	if (json) printJson({ stopping: true, pid, drained: proofs });
+	ending.abort();
+	const failed = await unproven;
+	if (json) printJson({ stopping: true, pid, proofs, failed });
 	else printText(`The node (process ${pid}) has stopped.`);
+}
+
+/** Counts the proofs that end without a result. */
+async function watchFailures(events: AsyncIterable<ControlEvent>): Promise<number> {
+	let failed = 0;
+	try {
+		for await (const {
+			type,
+			facts: { reason, work, cause },
+		} of events) {
+			if (type !== 'release' || (reason !== 'failed' && reason !== 'unverified')) continue;
+			failed++;
+			printRemark(`The proof of ${String(work).slice(0, 8)} failed (${cause}). Another prover must repeat it.`);
+		}
+	} catch {
+		// The node breaks the stream when it stops.
+	}
+	return failed;
 }
 
 async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {

@@ -11,7 +11,7 @@ import { type Column, renderTable } from './table.ts';
 
 const PROBLEMS: Readonly<Record<Problem, { readonly text: string; readonly fix: string }>> = {
 	'too-slow': { text: 'too slow', fix: 'Add proving slots or faster provers.' },
-	'no-prover': { text: 'no measured prover', fix: 'Add a prover, or wait until a new one has timed its first proof.' },
+	'no-prover': { text: 'no prover', fix: 'Add a prover. A new one counts once it has timed a proof.' },
 	'no-chain': { text: 'no chain node', fix: 'Give another member the chain role.' },
 	'no-submitter': { text: 'no submitter', fix: 'Give another member the submitter role.' },
 	'sectors-lost': { text: 'sectors unavailable', fix: 'Let another storage node serve the same sectors.' },
@@ -56,7 +56,7 @@ function whyNot({ problems, lostSectors }: PlannedDeadline): string {
 }
 
 export function renderMaintenance(report: MaintenanceReport): string {
-	const { node, minutes, interval, longest, problems, soleSectors } = report;
+	const { node, minutes, interval, longest, problems, soleSectors, down } = report;
 	const lines: string[] = [];
 	if (interval === null) {
 		lines.push(`${node} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
@@ -70,6 +70,7 @@ export function renderMaintenance(report: MaintenanceReport): string {
 				: `Then deadline ${endedBy.deadline} of ${endedBy.miner} needs it.`,
 		);
 	}
+	if (down.length > 0) lines.push(`Already down or draining: ${down.join(', ')}.`);
 	if (problems.length > 0) lines.push(`Without it: ${problemList(report)}.`);
 	if (soleSectors > 0)
 		lines.push(`Only it serves ${countOf(soleSectors, 'sector')}, so a block won during the downtime may be lost.`);

@@ -86,7 +86,7 @@ export function yieldLeases(state: LeasesContext): void {
 		const partition = state.partitions.get(id);
 		const job = state.jobs.get(id);
 		if (partition === undefined || job === undefined) continue;
-		if (partition.item.kind === 'request' && isRejected(state, partition)) {
+		if (partition.item.kind !== 'post' && isRejected(state, partition)) {
 			releaseJob(state, id, 'lost', 'caller-left');
 			continue;
 		}

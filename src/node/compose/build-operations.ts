@@ -100,7 +100,7 @@ function buildClaims(
 		};
 		return {
 			...report,
-			claims: report.claims.map(settled),
+			claims: report.claims.filter(({ phase }) => all || phase !== 'cancelled').map(settled),
 			next: nextDeadline({ ...core, summaries: context.health.summaries() }),
 		};
 	};
@@ -121,7 +121,7 @@ function buildClaims(
 }
 
 function situation(
-	{ services: { clock }, state, keeper, health }: Context,
+	{ services: { clock }, state, keeper, health, modes }: Context,
 	members: Members,
 	history: History,
 ): Situation {
@@ -133,6 +133,7 @@ function situation(
 		wallMs: clock.wallMs(),
 		members: members.list(),
 		miners: keeper.current.roster.miners.map(({ miner }) => miner),
+		shadowed: keeper.current.roster.miners.flatMap((entry) => (modes.of(entry).mode === 'shadow' ? entry.miner : [])),
 		summaries: health.summaries(),
 		gatherMs: percentile(gathers, 50),
 		proofsMade: (miner, close) => new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size,

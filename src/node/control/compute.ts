@@ -263,6 +263,7 @@ export class ComputeRuns {
 			}
 			if (!seen && run.wallMs - announcedMs > limits.computeSeenMs)
 				fail(run, 'this node never received the announced partitions');
+			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
 			// The core drops a job some time after its close.
 			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {

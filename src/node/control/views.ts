@@ -111,6 +111,6 @@ export function phaseOf(item: ItemView): string {
 	if (sent !== undefined && sent !== 'waiting' && sent !== 'preparing' && sent !== 'signing') return sent;
 	if (item.posted) return 'posted';
 	if (item.result !== null) return 'proven';
-	if (item.cancelled) return 'cancelled';
+	if (item.cancelled || (item.kind === 'request' && item.epochsLeft < 0)) return 'cancelled';
 	return item.holders[0]?.phase ?? (item.epochsLeft <= 0 ? 'missed' : 'open');
 }

@@ -15,6 +15,8 @@ export interface Situation {
 	readonly members: readonly Member[];
 	/** The roster's miners. */
 	readonly miners: readonly ActorId[];
+	/** The miners for which the mesh sends no messages. */
+	readonly shadowed: readonly ActorId[];
 	readonly summaries: readonly MinerSummary[];
 	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
 	readonly gatherMs: number;
@@ -93,15 +95,18 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 /** Ordered by close. Members that are down or draining count as lost too. */
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
 	const members = situation.members.filter((member) => member.state === 'up' && member !== lost);
+	const absent = situation.members.filter((member) => !members.includes(member));
 	return schedule(windows, slotsOf(members)).map((window) => {
 		const { miner, partitions, proofs, summary, closeMs, endMs } = window;
 		const spareMs = endMs === null || proofs === 0 ? null : closeMs - limits.marginEpochs * situation.epochMs - endMs;
-		const lostSectors = partitions === 0 ? 0 : summary.atRisk + soleSectors(summary, lost);
+		const lostSectors =
+			partitions === 0 ? 0 : absent.reduce((sum, member) => sum + soleSectors(summary, member), summary.atRisk);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
 		if ((spareMs ?? 0) < 0) problems.push('too-slow');
 		if (lostSectors > 0) problems.push('sectors-lost');
 		for (const role of ['chain', 'submitter'] as const) {
+			if (role === 'submitter' && situation.shadowed.includes(miner)) continue;
 			if (partitions > 0 && !members.some((member) => serves(member, role, miner))) problems.push(`no-${role}`);
 		}
 		return { ...window, spareMs, lostSectors, problems };
@@ -109,8 +114,8 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 }
 
 /** The number of sectors that no other member can serve. */
-export function soleSectors({ lostWith }: Pick<DeadlineSummary, 'lostWith'>, member: Member | undefined): number {
-	return member !== undefined && Object.hasOwn(lostWith, member.name) ? (lostWith[member.name] ?? 0) : 0;
+export function soleSectors({ lostWith }: Pick<DeadlineSummary, 'lostWith'>, member: Member): number {
+	return Object.hasOwn(lostWith, member.name) ? (lostWith[member.name] ?? 0) : 0;
 }
 
 /** A forecast that omits a miner would promise too much. */

@@ -34,6 +34,8 @@ export interface MaintenanceReport {
 	readonly problems: readonly Problem[];
 	/** Sectors that only this member serves. WinningPoSt can challenge them in any epoch. */
 	readonly soleSectors: number;
+	/** Other members that are down or draining. */
+	readonly down: readonly string[];
 }
 
 const MINUTE_MS = 60_000;
@@ -77,6 +79,7 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 		minutes,
 		interval,
 		longest,
+		down: situation.members.flatMap((other) => (other === member || other.state === 'up' ? [] : other.name)),
 		problems: [...new Set(needs.flatMap(({ problems }) => problems))],
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member), 0),
 	};

@@ -155,6 +155,8 @@ export class Proving {
 			const code = isPosterError(abort.signal.reason, HUNG) ? HUNG : error.code;
 			if (code === 'prover-cancelled') log.info({ work: work.id, slot: name }, 'a proof was cancelled');
 			else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
+			const { message } = code === HUNG && isPosterError(error.cause) ? error.cause : error;
+			if (code !== 'prover-cancelled') progressed.emit('proof-failed', { work: work.id, slot: name, code, message });
 			// Delete first: the core may answer the event with the slot's next job.
 			this.#running.delete(name);
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.

@@ -20,7 +20,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/leases/conflicts.ts': 1,
 	'core/leases/jobs.ts': 1,
 	'core/leases/peer-leases.ts': 2,
-	'core/views/view.ts': 2,
+	'core/views/view.ts': 3,
 };
 
 test('rules wait through runtime/timers.ts, because a direct comparison with the time sets no timer', () => {

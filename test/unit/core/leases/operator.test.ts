@@ -1,4 +1,4 @@
-/** `claims reset` and `stop --drain`. */
+/** `claims reset`, `claims remove` and `stop --drain`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { view } from '../../../../src/core/poster.ts';
@@ -8,9 +8,9 @@ import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 
 const item = itemOf(0);
 
-function startProof(bench: ClaimBench) {
-	if (!bench.state.jobs.has(item.id)) bench.msUntil('claim', 60_000);
-	bench.give({ type: 'gathered', work: item.id, peer: bench.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
+function startProof(bench: ClaimBench, { id } = item) {
+	if (!bench.state.jobs.has(id)) bench.msUntil('claim', 60_000);
+	bench.give({ type: 'gathered', work: id, peer: bench.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
 }
 
 test('a reset lifts the quarantine for good, and the next lease has a higher term', () => {
@@ -37,4 +37,15 @@ test('a draining node keeps its running proof, releases its queue and offers no 
 	bench.give({ type: 'slots', slots: ['slot0'] });
 	assert.equal(bench.msUntil('claim', 10_000), null);
 	assert.deepEqual([bench.state.jobs.keys(), bench.state.heartbeat.own?.envelope.body.slots], [[item.id], 0]);
+});
+
+test('a removed dry run frees its slot at once', () => {
+	const bench = new ClaimBench();
+	const dry = itemOf(0, { kind: 'dry', nonce: 1 });
+	bench.announce(dry);
+	startProof(bench, dry);
+	assert.equal(bench.state.jobs.get(dry.id)?.phase, 'prove');
+	bench.hear('a', { kind: 'tomb', body: { challenge: dry, reason: 'cancelled', works: [dry.id] } }, dry.challenge);
+	bench.second();
+	assert.deepEqual([bench.state.jobs.size, view(bench.state, bench.state.now).items[0]?.cancelled], [0, true]);
 });

@@ -52,6 +52,9 @@ test('losing a member shows what depends on it', () => {
 		['no-chain', 'no-submitter'],
 		[],
 	]);
+	assert.deepEqual(plan({ ...situation, shadowed: situation.miners }, { lose: 'chain' }).tightest?.problems, [
+		'no-chain',
+	]);
 	assert.throws(() => problems('nobody'), { code: 'member-unknown' });
 });
 
