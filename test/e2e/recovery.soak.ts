@@ -84,6 +84,15 @@ test('lost power returns with no human action, and no recovery is paid for twice
 	await expectFaults(PERIOD + 81, [2, 3], [2, 3]);
 	await rename(`${paths[2]}.lost`, paths[2]);
 
+	// Period 3: nothing fails, so the idle epochs after each deadline's proofs are mined at once.
+	for (const [accepted, epoch] of [
+		[7, 30],
+		[8, 70],
+		[9, PERIOD],
+	]) {
+		await bench.told(`${accepted} proofs`, async () => (await chain.stats()).acceptedPartitions >= accepted);
+		await chain.call('Devnet.Mine', [Math.max(0, START + 2 * PERIOD + epoch - (await chain.height())), 0]);
+	}
 	await expectFaults(3 * PERIOD + 1, [], []);
 	for (const miner of [A, B]) {
 		const { MinerPower } = await chain.call('Filecoin.StateMinerPower', [`f0${miner}`, null]);

@@ -132,6 +132,24 @@ test('a submitter that sees no extension statements loses no proof to a recovery
 	}
 });
 
+test('sectors that were checked before a switch to shadow mode are not declared', async (t) => {
+	const world = await SubmitWorld.start(t, { faulty: 2 });
+	world.nodes[0].core.state.chain.views.get(MINER).mode = { mode: 'shadow' };
+	await offer(world, 2);
+	assert.equal(world.count('sign'), 0);
+});
+
+test('a recovery queues behind the messages of a sender that is never idle', async (t) => {
+	const world = await SubmitWorld.start(t, { faulty: 2, partitions: 16, at: OPEN + 4 });
+	for (let partition = 0; partition < 16; partition++) {
+		await world.prove(partition);
+		if (partition === 0) await offer(world, 2);
+		await world.reach(world.height + 1);
+	}
+	world.assertLanded();
+	assertDeclared(world, 2, 1);
+});
+
 test('no recovery is signed while an unproven partition is near its close', async (t) => {
 	const world = await SubmitWorld.start(t, { faulty: 2, at: CLOSE - 12 });
 	await offer(world, 2);

@@ -7,7 +7,7 @@ import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { undeclared } from '../chain/recovery-batch.ts';
 import type { DeadlineSectors } from '../health/api.ts';
-import { checkFaults, isPastCutoff, type RecoveryPorts } from './check-faults.ts';
+import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 
 export class AutomaticRecovery {
 	readonly #ports: RecoveryPorts;
@@ -22,7 +22,7 @@ export class AutomaticRecovery {
 	/** Call at each head. Does nothing while the miner's previous run continues. */
 	async run(miner: ActorId, epoch: number, signal: AbortSignal): Promise<void> {
 		const state = this.#ports.health.state(miner);
-		if (state === undefined || this.#running.has(miner)) return;
+		if (state === undefined || this.#running.has(miner) || modeOf(this.#ports, miner) !== 'active') return;
 		const { challengeWindow } = state.current;
 		const near = state.deadlines
 			.filter(({ faultCutoff }) => faultCutoff - epoch <= limits.recoveryLeadWindows * challengeWindow)

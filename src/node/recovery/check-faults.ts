@@ -1,8 +1,10 @@
 /** Checks faulty sectors with random challenges, and passes the good ones to the core to be declared. */
+
 import type { Event } from '../../core/api.ts';
 import type { State } from '../../core/poster.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { PartitionState } from '../../domain/chain.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Chain } from '../../ports/chain.ts';
@@ -19,6 +21,11 @@ export interface RecoveryPorts {
 	/** Read only. */
 	readonly state: Pick<State, 'chain' | 'recoveries' | 'submissions' | 'messages' | 'alarms'>;
 	readonly enqueue: (event: Event) => void;
+}
+
+/** Only an `active` miner's sectors are declared. */
+export function modeOf({ state }: RecoveryPorts, miner: ActorId): string {
+	return state.chain.views.get(miner)?.mode?.mode ?? 'active';
 }
 
 /** True if a declaration can no longer land before the cutoff. */

@@ -43,7 +43,7 @@ export class FundsWatch {
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
 		const low = new Map<string, AlarmFacts>();
 		for (const view of miners.flatMap((miner) => this.#ports.state.chain.views.get(miner) ?? [])) {
-			const facts = this.#lowBalance(view);
+			const facts = view.mode?.mode === 'shadow' ? null : this.#lowBalance(view);
 			if (facts) low.set(minerAddress(view.miner), facts);
 		}
 		this.#low = low;

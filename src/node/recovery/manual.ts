@@ -9,7 +9,7 @@ import { type ActorId, actorId, deadlineIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
 import { undeclared, unionOf } from '../chain/recovery-batch.ts';
-import { checkFaults, isPastCutoff, type RecoveryPorts } from './check-faults.ts';
+import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 import { feeDebtFacts } from './funds-watch.ts';
 import type { DeadlineRecovery, RecoverReport, RecoverRequest } from './report.ts';
 
@@ -45,13 +45,19 @@ export class ManualRecovery {
 		this.#signal = signal;
 	}
 
-	/** Starts the run if it is new. Rejects with `recover-fee-debt`, `recover-sector` or `chain-…`. */
+	/** Starts the run if it is new. Rejects with `recover-…` or `chain-…`. */
 	async poll(request: RecoverRequest): Promise<RecoverReport> {
+		const miner = minerAddress(actorId(request.miner));
+		const mode = modeOf(this.#ports, actorId(request.miner));
+		if (mode !== 'active') {
+			throw new PosterError('recover-mode', `${miner} is in ${mode} mode, so the mesh declares no recoveries`, {
+				advice: `Declare them with your other proving software, or run \`poster-node mode ${miner} active\`.`,
+			});
+		}
 		const run = this.#runs.get(request.id) ?? this.#start(request);
 		run.polledAt = this.#ports.clock.now();
 		if (run.error !== undefined) throw run.error;
 		const { deadlines: found, problems } = run;
-		const miner = minerAddress(actorId(request.miner));
 		if (found === null) return { miner, state: 'running', deadlines: [], notFaulty: [], problems };
 		for (const deadline of found) await this.#reread(deadline);
 		const deadlines = found.map((deadline) => this.#describe(deadline));

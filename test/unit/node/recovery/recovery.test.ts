@@ -121,6 +121,16 @@ test('recover declares nothing for an unknown sector or a miner in debt', async 
 	assert.deepEqual(offered(), []);
 });
 
+test('a miner in shadow or standby mode is not checked, and recover says why', async () => {
+	for (const mode of ['shadow', 'standby']) {
+		const { world, ports, recover } = setup({ faulty: [20] });
+		world.view.mode = { mode };
+		await new AutomaticRecovery(ports).run(MINER, 0, signal);
+		await assert.rejects(recover(), { code: 'recover-mode' });
+		assert.deepEqual(world.checked, []);
+	}
+});
+
 test('recover moves on from a submitter that does not answer', async () => {
 	const queries = {
 		ask: async (id) => (id === 'new' ? 'report' : Promise.reject(new PosterError('stream-reset', 'reset'))),
