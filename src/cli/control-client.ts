@@ -1,10 +1,15 @@
 /** Client for a running node's control API. It reads the address and token from control.json in the home. */
+import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { parseJson } from '../codec/json-read.ts';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { ControlEvent } from '../node/control/api.ts';
 import { readSecretFile } from '../node/home/files.ts';
 import { homePaths } from '../node/home/home.ts';
+
+/** Both `fetch` and an import of node:http load undici, which is a large part of a short command's time. */
+const { request } = process.getBuiltinModule('node:http');
 
 const ControlFileShape = z.object({ url: z.url(), token: z.string().min(1), pid: z.int() });
 /** The pid in /status identifies the node that wrote control.json. */
@@ -18,6 +23,8 @@ export interface ControlClient {
 	access(path: string): { readonly url: string; readonly headers: Readonly<Record<string, string>> };
 	/** Returns the parsed response. Rejects with the API's error, or `node-not-running` if no node responds. */
 	get<T>(path: string): Promise<T>;
+	/** As `get`, but leaves the JSON unparsed. */
+	text(path: string): Promise<string>;
 	/** `timeoutMs` overrides the default for slow requests. */
 	post<T>(path: string, body: Uint8Array | object, timeoutMs?: number): Promise<T>;
 	delete(path: string): Promise<void>;
@@ -69,14 +76,16 @@ class HttpClient implements ControlClient {
 		);
 	}
 
+	text(path: string): Promise<string> {
+		return this.#text('GET', path);
+	}
+
 	async delete(path: string): Promise<void> {
 		await this.#request('DELETE', path);
 	}
 
 	async events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>> {
-		const response = await this.#fetch('GET', '/events', undefined, signal);
-		if (!response.ok || response.body === null) throw this.#controlError(await this.#json(response));
-		return serverSentEvents(response.body);
+		return serverSentEvents(await this.#send('GET', '/events', undefined, signal));
 	}
 
 	async isAlive(): Promise<boolean> {
@@ -90,23 +99,26 @@ class HttpClient implements ControlClient {
 		}
 	}
 
-	async #request<T>(
-		method: string,
-		path: string,
-		body?: string | Buffer<ArrayBuffer>,
-		timeoutMs: number = limits.controlAnswerMs,
-	): Promise<T> {
-		const response = await this.#fetch(method, path, body, AbortSignal.timeout(timeoutMs));
-		const answer = await this.#json(response);
-		if (response.ok) return answer as T;
-		throw this.#controlError(answer);
+	async #request<T>(method: string, path: string, body?: string | Buffer, timeoutMs?: number): Promise<T> {
+		const answer = parseJson(await this.#text(method, path, body, timeoutMs));
+		// A server that does not return JSON is not our node.
+		if (answer === undefined) throw notRunning(this.#home);
+		return answer as T;
 	}
 
-	async #json(response: Response): Promise<unknown> {
+	async #text(
+		method: string,
+		path: string,
+		body?: string | Buffer,
+		timeoutMs: number = limits.controlAnswerMs,
+	): Promise<string> {
+		return this.#read(await this.#send(method, path, body, AbortSignal.timeout(timeoutMs)));
+	}
+
+	async #read(response: IncomingMessage): Promise<string> {
 		try {
-			return await response.json();
+			return Buffer.concat(await response.toArray()).toString();
 		} catch (error) {
-			// A server that does not return JSON in time is not our node.
 			throw notRunning(this.#home, error);
 		}
 	}
@@ -118,28 +130,26 @@ class HttpClient implements ControlClient {
 		return new PosterError(code, message, advice === null ? {} : { advice });
 	}
 
-	async #fetch(
+	async #send(
 		method: string,
 		path: string,
-		body?: string | Buffer<ArrayBuffer>,
-		signal = AbortSignal.timeout(limits.controlAnswerMs),
-	): Promise<Response> {
-		try {
-			return await fetch(`${this.#file.url}${path}`, {
-				method,
-				headers: { authorization: `Bearer ${this.#file.token}` },
-				signal,
-				...(body !== undefined && { body }),
-			});
-		} catch (error) {
+		body: string | Buffer | undefined,
+		signal: AbortSignal,
+	): Promise<IncomingMessage> {
+		const { url, headers } = this.access(path);
+		const response = await new Promise<IncomingMessage>((resolve, reject) => {
+			request(url, { method, headers, signal }, resolve).on('error', reject).end(body);
+		}).catch((error: unknown) => {
 			throw notRunning(this.#home, error);
-		}
+		});
+		if ((response.statusCode ?? 0) < 300) return response;
+		throw this.#controlError(parseJson(await this.#read(response)));
 	}
 }
 
 const EVENT_DATA = 'data: ';
 
-async function* serverSentEvents(body: ReadableStream<Uint8Array>): AsyncGenerator<ControlEvent> {
+async function* serverSentEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<ControlEvent> {
 	let rest = '';
 	const decoder = new TextDecoder();
 	for await (const chunk of body) {

@@ -6,7 +6,7 @@ import type { HistoryReport } from '../../node/history/row.ts';
 import type { NodesReport } from '../../node/inventory/report.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
-import { printJson, printText } from '../output.ts';
+import { printText } from '../output.ts';
 import { historyCsv, renderHistory } from '../render/history.ts';
 import { renderNodes } from '../render/nodes.ts';
 import { renderMaintenance, renderPlan } from '../render/plan.ts';
@@ -64,7 +64,6 @@ async function show<Report>(
 	const search = new URLSearchParams();
 	for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, String(value));
 	const node = await connectControl(home);
-	const report = await node.get<Report>(`${path}?${search.toString()}`);
-	if (json) printJson(report);
-	else printText(render(report));
+	const url = `${path}?${search.toString()}`;
+	printText(json ? await node.text(url) : render(await node.get<Report>(url)));
 }
