@@ -6,8 +6,8 @@ import { METRICS } from '../src/ports/metric-catalogue.ts';
 const repository = join(import.meta.dirname, '..');
 const HEAD = `# Metrics
 
-Each node serves Prometheus metrics at \`GET /metrics\`, on loopback and without a token.
-See [Metrics and alerts](../bootstrap/README.md#metrics-and-alerts) for scraping, and [Alarms](alarms.md) for alarm codes.
+Each node serves Prometheus metrics at \`GET /metrics\`, without a token.
+See [Monitoring](monitoring.md#prometheus) for scraping, and [Alarms](alarms.md) for alarm codes.
 
 Counters reset on restart and are absent until their first increment. A label that peers control keeps at most 2,000 values, and
 further values count as \`other\`.

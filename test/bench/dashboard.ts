@@ -10,11 +10,13 @@ const [LOADS, OPEN_MS] = [3, 30_000];
 
 await using stack = new AsyncDisposableStack();
 const { home, source, summaries } = await startBusyNode(stack);
+/** Each load skips ahead, so that it finds no cached response. */
+let skippedMs = 0;
 const { operations, alerts } = source;
 const { url } = stack.use(
 	await startDashboard({
 		file: join(home, 'dashboard.json'),
-		clock: { now: () => performance.now(), wallMs: Date.now },
+		clock: { now: () => performance.now() + skippedMs, wallMs: Date.now },
 		log,
 		reports: () => ({
 			claims: operations.claims(),
@@ -34,6 +36,7 @@ const devtools = await page.context().newCDPSession(page);
 const cpuMs = ({ user, system }) => Math.round((user + system) / 1000);
 for (let load = 0; load < LOADS; load++) {
 	await page.goto('about:blank');
+	skippedMs += 3_600_000;
 	await devtools.send('Performance.enable', { timeDomain: 'threadTicks' });
 	const cpu = process.cpuUsage();
 	await page.goto(url);

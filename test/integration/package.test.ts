@@ -63,6 +63,10 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	assert.equal(JSON.parse(String(line)).event, 'started', String(line));
 	const status = JSON.parse(await cli('status', '--home', home, '--json')) as { roles: readonly string[] };
 	assert.deepEqual(status.roles, ['storage']);
+	const page = (await cli('dashboard', '--home', home)).trim();
+	for (const file of ['/', '/main.js', '/base.css', '/uplot.js']) {
+		assert.equal((await fetch(new URL(file, page))).status, 200, file);
+	}
 	const ended = once(node, 'close');
 	await cli('stop', '--home', home);
 	assert.deepEqual(await ended, [0, null]);

@@ -36,8 +36,11 @@ export const monitoringLimits = {
 	alertTestMs: 120_000,
 	/** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
 	alertReceiptMs: 600_000,
-	/** All open dashboards share a snapshot for this long. */
+	/** Open dashboards share a snapshot for at least this long. */
 	dashboardSnapshotMs: 900,
+	/** A large response is reused for longer, by this much per partition or history row. That bounds the CPU share. */
+	dashboardMsPerPartition: 6,
+	dashboardMsPerRow: 0.5,
 	/** The dashboard does not call power safe if a miner's state is older than this. */
 	dashboardStaleEpochs: 20,
 	/** Points per series in a dashboard plot. */

@@ -15,8 +15,9 @@ import { serve } from '../control/listener.ts';
 import type { HistoryReport } from '../history/row.ts';
 import { readSecretFile, writeFileAtomic } from '../home/files.ts';
 import { loadAssets } from './assets.ts';
-import { type Reports, type Snapshot, snapshotOf } from './snapshot.ts';
+import { type Snapshot, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
+import type { Reports } from './verdict.ts';
 
 export interface DashboardOptions {
 	/** Undefined for the loopback port of the previous run, or else a free one. */
@@ -64,7 +65,6 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
 
 function dashboardApp({ clock, log, reports, history }: DashboardOptions, token: string): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
-	let latest: { readonly atMs: number; readonly snapshot: Snapshot } | undefined;
 	const app = new Hono();
 	app.onError((error, context) => {
 		if ('getResponse' in error) return error.getResponse();
@@ -77,15 +77,28 @@ function dashboardApp({ clock, log, reports, history }: DashboardOptions, token:
 		return next();
 	});
 	app.use('/api/*', bearerAuth({ token }));
-	app.get('/api/snapshot', (context) => {
-		if (latest === undefined || clock.now() - latest.atMs >= limits.dashboardSnapshotMs) {
-			latest = { atMs: clock.now(), snapshot: snapshotOf(reports(), clock.wallMs(), latest?.snapshot) };
-		}
-		return context.json(latest.snapshot);
-	});
-	app.get('/api/trend/:days{[0-9]{1,3}}', (context) =>
-		context.json(trendOf(history(clock.wallMs() - Number(context.req.param('days')) * DAY_MS))),
+	const serveCached = <T>(path: string, build: (previous?: T) => T, lifetimeMs: (value: T) => number): void => {
+		let cached: { readonly value: T; readonly json: string; readonly untilMs: number } | undefined;
+		app.get(path, (context) => {
+			if (cached === undefined || clock.now() >= cached.untilMs) {
+				const value = build(cached?.value);
+				cached = { value, json: JSON.stringify(value), untilMs: clock.now() + lifetimeMs(value) };
+			}
+			return context.body(cached.json, 200, { 'content-type': 'application/json' });
+		});
+	};
+	serveCached<Snapshot>(
+		'/api/snapshot',
+		(previous) => snapshotOf(reports(), clock.wallMs(), previous),
+		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * limits.dashboardMsPerPartition),
 	);
+	for (const days of [1, 7, 90]) {
+		serveCached(
+			`/api/trend/${days}`,
+			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
+			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * limits.dashboardMsPerRow,
+		);
+	}
 	app.get('/:name?', async (context) => {
 		assets ??= await loadAssets();
 		const asset = assets.get(context.req.param('name') ?? 'index.html');

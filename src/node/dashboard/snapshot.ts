@@ -2,18 +2,7 @@
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport } from '../alerts/alerts.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
-import type { MinerSummary } from '../health/api.ts';
-import type { NodeRow } from '../inventory/report.ts';
-import { type Verdict, verdictOf } from './verdict.ts';
-
-export interface Reports {
-	readonly claims: ClaimsReport;
-	readonly alerts: AlertsReport;
-	readonly miners: readonly MinerSummary[];
-	/** The addresses of the miners in the roster. */
-	readonly rosterMiners: readonly string[];
-	readonly nodes: readonly NodeRow[];
-}
+import { type Reports, type Verdict, verdictOf } from './verdict.ts';
 
 export interface PartitionBar
 	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
@@ -37,12 +26,12 @@ export interface Snapshot
 
 /** A lease names the holder that it replaces only while it lasts, so takeovers are carried over from `previous`. */
 export function snapshotOf(reports: Reports, wallMs: number, previous: Snapshot | undefined): Snapshot {
-	const { claims, alerts, miners, rosterMiners, nodes } = reports;
+	const { claims, alerts, miners, nodes } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
 	const takeovers = new Map(previous?.partitions.map(({ work, takenFrom }) => [work, takenFrom]));
 	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
-	const verdict = verdictOf(claims, incidents, miners, rosterMiners);
+	const verdict = verdictOf(reports);
 	return { node, network, epoch, epochMs, wallMs, verdict, incidents, notifiers, miners, nodes, partitions };
 }
 

@@ -1,8 +1,10 @@
 /** The answer to "is my power safe?". It is never yes on missing or old data. */
 import { limits } from '../../domain/limits.ts';
-import { headline, type Incident } from '../alerts/incident.ts';
+import type { AlertsReport } from '../alerts/alerts.ts';
+import { headline } from '../alerts/incident.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import type { MinerSummary } from '../health/api.ts';
+import type { NodeRow } from '../inventory/report.ts';
 
 export interface Verdict {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
@@ -14,18 +16,17 @@ const atRisk = (reason: string): Verdict => ({ level: 'critical', title: 'Your p
 const unknown = (reason: string): Verdict => ({ level: 'unknown', title: 'This node cannot tell yet', reason });
 const sectors = (count: number): string => (count === 1 ? '1 sector is' : `${count.toLocaleString('en')} sectors are`);
 
-export function verdictOf(
-	{
-		synced,
-		inRoster,
-		connected,
-		members,
-		epoch,
-	}: Pick<ClaimsReport, 'synced' | 'inRoster' | 'connected' | 'members' | 'epoch'>,
-	incidents: readonly Incident[],
-	miners: readonly Pick<MinerSummary, 'miner' | 'epoch' | 'live' | 'faulty' | 'atRisk'>[],
-	rosterMiners: readonly string[],
-): Verdict {
+export interface Reports {
+	readonly claims: ClaimsReport;
+	readonly alerts: AlertsReport;
+	readonly miners: readonly MinerSummary[];
+	/** The addresses of the miners in the roster. */
+	readonly rosterMiners: readonly string[];
+	readonly nodes: readonly NodeRow[];
+}
+
+export function verdictOf({ claims, alerts: { incidents }, miners, rosterMiners, nodes }: Reports): Verdict {
+	const { synced, inRoster, epoch } = claims;
 	if (!inRoster) return unknown('It is not in the roster, so the other members ignore it.');
 	const critical = incidents.find(({ severity }) => severity === 'critical');
 	if (critical !== undefined) return atRisk(`${headline(critical)}.`);
@@ -39,8 +40,20 @@ export function verdictOf(
 			reason: `${sectors(total('faulty'))} faulty on chain.`,
 		};
 	}
-	// Once the absent members are reported as down, their incidents decide.
-	if (connected === 0 && members > 0 && incidents.length === 0) return unknown('It is connected to no other member.');
+	// Once an absent member is reported as down, the severity of that incident decides.
+	const reported = incidents.filter(({ code }) => code === 'member-down').map(({ subject }) => subject);
+	const absent = nodes.find(({ name, state }) => state === 'down' && !reported.includes(name));
+	if (absent !== undefined) {
+		return {
+			level: 'warning',
+			title: `${absent.name} is not responding`,
+			reason: 'An alarm follows unless it returns shortly.',
+		};
+	}
+	if (!nodes.some(({ roles }) => roles.includes('chain'))) {
+		const reason = 'The mesh has no chain node, so check your power in the system that requests the proofs.';
+		return { level: incidents.length > 0 ? 'warning' : 'ok', title: 'Proving on request', reason };
+	}
 	const fresh = miners.filter((miner) => epoch - miner.epoch <= limits.dashboardStaleEpochs).map(({ miner }) => miner);
 	const unread = rosterMiners.find((miner) => !fresh.includes(miner));
 	if (unread !== undefined) return unknown(`No chain node has reported the current state of ${unread}.`);

@@ -33,11 +33,11 @@ function phaseOf({ kind, phase, permille }: PartitionBar): Phase {
 }
 
 function priority(bar: PartitionBar): number {
-	const [, , tone] = phaseOf(bar);
+	const [, stages, tone] = phaseOf(bar);
 	if (tone === 'critical' || bar.isSilent) return 0;
 	if (tone === 'ok') return 4;
 	if (bar.takenFrom !== null) return 1;
-	return bar.node === null ? 3 : 2;
+	return stages > 0 && stages < 2 ? 2 : 3;
 }
 
 export function Partitions({ partitions }: Snapshot): VNode {

@@ -8,7 +8,7 @@ import { duration, number } from './format.ts';
 import { card, empty } from './parts.ts';
 import { usePoll } from './poll.ts';
 
-const REFRESH_MS = 10_000;
+const REFRESH_MS = 5_000;
 const HEIGHT = 190;
 const RANGES = { 1: '24 hours', 7: '7 days', 90: '90 days' };
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
@@ -70,14 +70,16 @@ function Plot({ measure, points, theme }: { measure: Measure; points: readonly T
 	}, [points, theme]);
 	const known = values.filter((value) => value !== null);
 	const range =
-		known.length === 0 ? 'no data' : `${measure.format(Math.min(...known))} to ${measure.format(Math.max(...known))}`;
+		known.length === 0
+			? 'no data'
+			: [...new Set([Math.min(...known), Math.max(...known)].map(measure.format))].join(' to ');
 	return html`<div><h3>${measure.title} <small>${range}</small></h3><div class="plot" ref=${box} aria-hidden="true" /></div>`;
 }
 
 function optionsOf({ label, format, axis }: Measure, element: HTMLElement): uPlot.Options {
 	// A canvas cannot use CSS variables, so `.plot` resolves them into these properties.
 	const { color, borderTopColor, accentColor } = getComputedStyle(element);
-	const style = { stroke: color, grid: { stroke: borderTopColor, width: 1 }, ticks: { show: false } };
+	const style = { stroke: color, grid: { stroke: borderTopColor, width: 1 }, ticks: { show: false }, gap: 10 };
 	return {
 		width: element.clientWidth,
 		height: HEIGHT,

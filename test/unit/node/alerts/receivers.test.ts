@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { ALARMS } from '../../../../src/node/alerts/catalogue.ts';
 import { incidentsOf } from '../../../../src/node/alerts/incident.ts';
 import { httpReceiver } from '../../../../src/node/alerts/receivers.ts';
 import { parseConfig } from '../../../../src/node/config/config.ts';
 import { alertReceiver } from '../../../fakes/alert-receiver.ts';
+import { unionOf } from '../../docs/source.ts';
 
 const options = { network: 'testing', wallMs: () => 5000, signal: new AbortController().signal };
 const alarm = { code: 'storage-unavailable', subject: '/mnt/1', facts: { reason: 'not mounted', advice: 'Mount it.' } };
@@ -47,4 +50,11 @@ test('an error or a redirect is a failure, and no message shows the secret part 
 		() => parseConfig('[alerts]\nwebhook = "hooks.example.net/hunter2"', 'config.toml'),
 		({ message }) => /alerts\.webhook.*expected a URL/.test(message) && !message.includes('hunter2'),
 	);
+});
+
+test('the Prometheus rules treat the same alarms as critical as the notifications do', () => {
+	const rules = readFileSync(new URL('../../../../bootstrap/alerts.yaml', import.meta.url), 'utf8');
+	const derived = unionOf('DerivedAlarmCode');
+	const critical = Object.keys(ALARMS).filter((code) => ALARMS[code][0] === 'critical' && !derived.includes(code));
+	assert.deepEqual(rules.match(/(?<=code[=!]~")[^"]+/g), Array(2).fill(critical.sort().join('|')));
 });

@@ -19,24 +19,25 @@ async function optionsFor(t) {
 		file: join(folder, 'dashboard.json'),
 		clock: new ManualClock(),
 		log: silentLog,
-		history: () => ({ rows: [] }),
+		history: () => ({ totals: { landed: 0 }, rows: [] }),
 	};
 }
 
 test('power is called safe only with current data, readable sectors and no critical alarm', () => {
 	const level = (node, miner, ...severities) =>
-		verdictOf(
-			{ synced: true, inRoster: true, connected: 1, members: 1, epoch: 100, ...node },
-			severities.map((severity) => ({ severity })),
-			[{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
-			['f01000'],
-		).level;
+		verdictOf({
+			claims: { synced: true, inRoster: true, epoch: 100, ...node },
+			alerts: { incidents: severities.map((severity) => ({ severity })) },
+			miners: [{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
+			rosterMiners: ['f01000'],
+			nodes: [{ roles: ['chain'], state: 'up', ...node }],
+		}).level;
+	assert.equal(level({ state: 'down' }), 'warning');
 	assert.equal(level(), 'ok');
 	assert.equal(level({}, {}, 'warning'), 'warning');
 	assert.equal(level({}, {}, 'warning', 'critical'), 'critical');
 	for (const miner of [{ atRisk: 1 }, { faulty: 1 }]) assert.equal(level({}, miner), 'critical');
-	for (const node of [{ synced: false }, { inRoster: false }, { connected: 0 }, { epoch: 1000 }])
-		assert.equal(level(node), 'unknown');
+	for (const node of [{ synced: false }, { inRoster: false }, { epoch: 1000 }]) assert.equal(level(node), 'unknown');
 	assert.equal(level({}, { miner: 'f02000' }), 'unknown');
 });
 
