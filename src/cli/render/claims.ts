@@ -35,6 +35,7 @@ export const WHY: Readonly<Record<string, string>> = {
 	'mass-loss': 'waiting: many peers vanished at once',
 	incomplete: 'sectors are missing',
 	'nothing-left-to-prove': 'nothing left to prove',
+	'requests-first': 'requested proofs go first',
 	'failed-recently': 'failed here recently',
 	'past-close': 'deadline is closed',
 };

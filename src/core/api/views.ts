@@ -45,6 +45,7 @@ export type WaitReason =
 	| 'incomplete'
 	| 'nothing-left-to-prove'
 	| 'failed-recently'
+	| 'requests-first'
 	| 'past-close';
 
 /** `waiting` means that this node has nothing to send, and comes with a reason. */

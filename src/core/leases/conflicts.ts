@@ -11,6 +11,7 @@ import { isReached, logDecision } from '../runtime/index.ts';
 import { pastNoReturn } from '../slots/index.ts';
 import { isSlow, liveLeases } from './expiry.ts';
 import { isQueued, noteUnfinishedProof, releaseJob } from './jobs.ts';
+import { yieldsToRequests } from './requests.ts';
 import { historyOf, type LeasesContext, type Uses } from './state.ts';
 
 /** A lease with less proving time than this counts as just started. */
@@ -97,6 +98,10 @@ export function yieldLeases(state: LeasesContext): void {
 		}
 		if (isQueued(job) && isRejected(state, partition)) {
 			releaseJob(state, id, 'withdrawn', 'not-due');
+			continue;
+		}
+		if (isQueued(job) && yieldsToRequests(state, partition)) {
+			releaseJob(state, id, 'withdrawn', 'requests-first');
 			continue;
 		}
 		// Past the point of no return, every copy keeps running.

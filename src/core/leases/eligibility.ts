@@ -13,6 +13,7 @@ import { canProve, whyNoSlot } from './capacity.ts';
 import { isLatestStart, isTight, type Load } from './load.ts';
 import { hasReleased, servesMiner } from './peer-leases.ts';
 import { isQuarantined } from './quarantine.ts';
+import { yieldsToRequests } from './requests.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** Why this node cannot take the partition, regardless of other leases. Null if it can. */
@@ -33,6 +34,7 @@ export function whyNotClaim(state: LeasesContext, partition: Partition, load: Lo
 	const blocker = whyNotDue(state, partition) ?? whyNodeNotReady(state);
 	if (blocker !== null) return blocker;
 	if (manifestOf(state, partition) === null) return 'no-manifest';
+	if (yieldsToRequests(state, partition)) return 'requests-first';
 	const noSlot = whyNoSlot(state, partition);
 	if (noSlot !== null) return noSlot;
 	if (isQuarantined(state, partition)) return 'quarantined';

@@ -10,7 +10,7 @@ import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { manifestOf, type Partition, requestsIn, suppliersOf } from '../deadlines/index.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';
-import { isPresent, isReachable, membersWith } from '../membership/index.ts';
+import { isPresent, isReachable, membersWith, sendsFor } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { derived, isReached } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
@@ -19,6 +19,16 @@ import { releaseJob } from './jobs.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 export type RequestOutcome = { readonly proof: Uint8Array } | { readonly unreadable: Bitfield };
+
+/**
+ * True for a shadow proof that would delay a request. The proofs of a miner without a sender never reach the chain. They
+ * wait while any request is open, and between the batches in which a caller requests the same deadline.
+ */
+export function yieldsToRequests(state: Uses<'roster' | 'partitions'>, { item }: Partition): boolean {
+	const requests = requestsIn(state.partitions);
+	if (requests.length === 0 || item.kind !== 'post' || sendsFor(state, item.miner)) return false;
+	return requests.some((request) => request.announcers.size > 0 || request.item.randomness === item.randomness);
+}
 
 /** Streams the missing vanilla proofs from one requester at a time. */
 export function gatherSupplied(state: LeasesContext, job: Job, partition: Partition, missing: Bitfield): void {

@@ -4,6 +4,7 @@ import { decodeUnreadable, encodeOpenRequests, requestItem, UNREADABLE_KEY } fro
 import { resultHash } from '../../../../src/codec/work-id.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
+import { withoutSender } from '../../../../src/domain/roster.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER, published } from '../../../support/core.ts';
 import { of } from '../../../support/submit-bench.ts';
@@ -122,6 +123,17 @@ test('a request displaces a dry run', () => {
 	bench.announce(itemOf(0, { kind: 'dry', nonce: 1 }));
 	assert.equal(bench.state.jobs.size, 1);
 	list(bench, 'a', [REQUEST]);
+	assert.deepEqual(bench.state.jobs.keys(), [work]);
+});
+
+test('a request goes before an earlier deadline only if the mesh cannot send that proof', () => {
+	const bench = new ClaimBench();
+	bench.announce(itemOf(0));
+	list(bench, 'a', [REQUEST]);
+	assert.ok(bench.state.jobs.has(itemOf(0).id));
+	const roster = { ...bench.state.roster.roster, version: 2, miners: [withoutSender(MINER)] };
+	bench.give({ type: 'roster', roster, hash: '12'.repeat(32) });
+	bench.second();
 	assert.deepEqual(bench.state.jobs.keys(), [work]);
 });
 
