@@ -76,7 +76,8 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 		);
 	};
 	await Promise.all(['gateway', 'machine'].map(start));
-	await Promise.all(PROVERS.map(start));
+	const revive = () => Promise.all(PROVERS.filter((name) => !nodes.get(name).running).map(start));
+	await revive();
 	await eventually('the worker announces both slots', () => miner.worker('window')?.info.Resources.CPUs === 2);
 
 	const mesh = {
@@ -96,6 +97,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 				.map(({ proof }) => proof),
 		/** Runs a WinningPoSt request. It is repeated if a busy machine or a cold prover misses the time limit of a block. */
 		inTime: async (request) => {
+			await revive();
 			for (let attempt = 1; ; attempt++) {
 				await eventually('a WinningPoSt prover is in service', () => miner.worker('winning') !== undefined);
 				try {
@@ -109,7 +111,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 		/** Runs a WindowPoSt request and kills a prover that is working on it. Proofs are withheld until then. */
 		withKill: async (request) => {
 			if (short && mesh.kills > 0) return request();
-			await Promise.all(PROVERS.filter((name) => !nodes.get(name).running).map(start));
+			await revive();
 			await writeFile(hold, '');
 			const answer = request();
 			const kill = async () => {
@@ -122,9 +124,11 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 				await nodes.get(victim.name).kill();
 				mesh.kills++;
 			};
-			await Promise.race([kill(), answer.then(() => assert.fail('the request ended before the kill'))]).finally(() =>
-				rm(hold),
-			);
+			try {
+				await Promise.race([kill(), answer.then(() => assert.fail('the request ended before the kill'))]);
+			} finally {
+				await rm(hold);
+			}
 			return answer;
 		},
 	};
@@ -155,7 +159,7 @@ async function makeHomes(root: string, { params, worker, ports, manager, winning
 		example: 'prover',
 		roles: ['prover'],
 		slots: 1,
-		config: { prover: { slots: [{ kind: 'cpu', worker }] }, winning },
+		config: { prover: { slots: [{ kind: 'cpu', worker }] }, winning: name === 'prover-1' ? winning : null },
 	}));
 	const machine = storage('machine', { storage: { lotus_storage: [root] }, remote_vanilla: listen(ports.vanilla) });
 	const found = (members) =>
