@@ -9,10 +9,14 @@ import { limits } from '../../domain/limits.ts';
 /** Returns a check to poll. It is true once the last proof has ended and a peer has stored it, or had time to. */
 export function watchDrain(state: State): (now: number) => boolean {
 	let idleSince: number | undefined;
+	let handedOverAt: number | undefined;
 	return (now) => {
 		if (!state.slots.draining || state.jobs.size > 0) return false;
 		idleSince ??= now;
-		return now - idleSince >= limits.drainHandoverMs || !inspect(state, now, () => holdsOnlyCopy(state));
+		if (now - idleSince >= limits.drainHandoverMs || !inspect(state, now, () => holdsOnlyCopy(state)))
+			handedOverAt ??= now;
+		// Peers fetch the last proof's step times at their next poll.
+		return handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs;
 	};
 }
 

@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import { History } from '../history/history.ts';
 import { OutcomeObserver } from '../history/observer.ts';
 import { fetchChanges, HISTORY_CHANGES, historySources } from '../history/replication.ts';
-import type { Members } from '../inventory/members.ts';
+import type { Member, Members } from '../inventory/members.ts';
 import { fetchStepTimes, type StepMs } from '../runtime/step-times.ts';
 import type { Context } from './context.ts';
 
@@ -28,17 +28,19 @@ export function buildHistory(context: Context, members: Members): BuiltHistory {
 	const loaded = history.load().catch(warn);
 	const shutdown = new AbortController();
 	const { signal } = shutdown;
+	const sourcesAmong = (candidates: readonly Member[]): ReadonlySet<NodeId> =>
+		historySources(
+			candidates,
+			keeper.current.roster.miners.map(({ miner }) => miner),
+		);
+	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
+		if (prover === self) return times.get(work);
+		// The other members get the times from the sources.
+		return !signal.aborted && sourcesAmong(members.list()).has(self) ? fetchStepTimes(net.streams, prover, work) : {};
+	};
 	const exchange = async (): Promise<void> => {
-		const miners = keeper.current.roster.miners.map(({ miner }) => miner);
-		const all = members.list();
-		const isSource = historySources(all, miners).has(self);
-		const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
-			if (prover === self) return times.get(work);
-			return isSource && !signal.aborted ? fetchStepTimes(net.streams, prover, work) : {};
-		};
-		const others = all.filter(({ id }) => id !== self);
-		const fetches = [...historySources(others, miners)].map((id) => fetchChanges(history, queries, id, signal));
-		await Promise.all([observer.addTimes(timesOf), ...fetches]);
+		const sources = sourcesAmong(members.list().filter(({ id }) => id !== self));
+		await Promise.all([...sources].map((id) => fetchChanges(history, queries, id, signal)));
 	};
 	const save = (): Promise<void> => {
 		observer.record();
@@ -55,6 +57,7 @@ export function buildHistory(context: Context, members: Members): BuiltHistory {
 	queries.handle(HISTORY_CHANGES, (cursor) => loaded.then(() => history.changesAfter(cursor)));
 	repeat(() => observer.watchChain(), limits.operationsPollMs).catch(fatal);
 	// Separate loops, so that a slow peer delays neither saving nor shutdown.
+	repeat(() => observer.addTimes(timesOf), limits.operationsPollMs).catch(fatal);
 	repeat(exchange).catch(fatal);
 	const saved = repeat(save).then(save).catch(fatal);
 	stack.defer(() => {
