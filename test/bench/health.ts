@@ -1,6 +1,4 @@
 /** The cost of watching 1.3 million sectors, scattered over 48 deadlines and 20 storage nodes with 10 paths each. */
-import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { healthWorld, partition } from '../support/health-world.ts';
 
 const SECTORS = 1_300_000;
@@ -19,19 +17,28 @@ for (let node = 0; node < 20; node++) {
 	);
 }
 
+function cpuMs() {
+	const { user, system } = process.threadCpuUsage();
+	return (user + system) / 1000;
+}
+
 async function measure(what: string, epochs: number) {
-	const delay = monitorEventLoopDelay({ resolution: 1 });
-	delay.enable();
-	await sleep(5);
-	const before = process.cpuUsage();
+	const before = cpuMs();
+	let [last, longest] = [before, 0];
+	const sample = () => {
+		longest = Math.max(longest, cpuMs() - last);
+		last = cpuMs();
+		sampler = setImmediate(sample);
+	};
+	let sampler = setImmediate(sample);
 	world.script.partitionCalls = 0;
 	await world.pass(epochs);
-	const { user, system } = process.cpuUsage(before);
-	delay.disable();
+	await new Promise(setImmediate);
+	clearImmediate(sampler);
 	const row = {
 		what,
-		cpuMsPerEpoch: Math.round((user + system) / 1000 / epochs),
-		longestPauseMs: Math.round(delay.max / 1e6),
+		cpuMsPerEpoch: Math.round((last - before) / epochs),
+		longestTurnCpuMs: Math.round(longest),
 		partitionCallsPerEpoch: world.script.partitionCalls / epochs,
 		atRisk: world.onProver.summaries()[0]?.atRisk,
 	};

@@ -16,13 +16,18 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 	await cluster.chain.call('Devnet.Mine', [epochsOf(1).close + SETTLE_EPOCHS - (await cluster.chain.height()), 0]);
 	await bench.found(
 		bench.mesh([
-			{ name: 'chain-1', example: 'chain-submitter', roles: ['chain'], config: bench.chainConfig() },
+			{
+				name: 'chain-1',
+				example: 'chain-submitter',
+				roles: ['chain'],
+				config: { ...bench.chainConfig(), epoch_ms: 1000 },
+			},
 			{
 				name: 'store-1',
 				example: 'prover',
 				slots: 1,
 				roles: ['storage', 'prover'],
-				config: { storage: { paths: [a, b] } },
+				config: { storage: { paths: [a, b] }, epoch_ms: 1000 },
 			},
 		]),
 	);
@@ -89,6 +94,11 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 		assert.partialDeepStrictEqual(sectors[0].problems, [{ sector: 2, node: 'store-1', path: a, cause: 'failed' }]);
 		await writeFile(replica, healthy);
 		await atRisk(undefined);
+	});
+
+	await bench.rule(t, 'the paused chain shows as stalled', async () => {
+		await bench.told('the alarm', async () => (await alarm('chain-stalled')) !== undefined);
+		assert.match((await run('status')).stdout, /State +the chain head is stalled/);
 	});
 	bench.finish();
 });

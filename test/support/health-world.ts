@@ -76,13 +76,16 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		sectors: async (_: number, numbers: Bitfield) => [...numbers].map((number) => ({ number, commR: '11'.repeat(32) })),
 	} as unknown as Chain;
 	const handlers = new Map<string, Parameters<Streams['onCall']>[2]>();
+	let turn: Promise<unknown> = Promise.resolve();
 	const stores = new Map<string, { reachable: boolean; listed: Bitfield }>();
 	const member = (name: string) => {
 		const self = nodeId(name);
 		const streams = {
 			onCall: (_protocol, _max, handler) => void handlers.set(name, handler),
 			call: async (peer, _protocol, bytes) => {
-				await new Promise(setImmediate);
+				// One call per turn of the event loop, because each member would have its own.
+				turn = turn.then(() => new Promise(setImmediate));
+				await turn;
 				return handlers.get(peer)?.(self, bytes, signal) ?? Promise.reject(new PosterError('stream-reset', 'reset'));
 			},
 		} as Streams;

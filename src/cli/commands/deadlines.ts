@@ -19,6 +19,7 @@ export async function connectAndRead({ home, miner }: MinerOptions): Promise<[Co
 	const node = await connectControl(home);
 	const report = await node.post<MinersReport>('/miners', { miner }, limits.computeStartMs);
 	for (const error of report.errors) printRemark(`Cannot read ${error.miner}: ${safeText(error.message)}`);
+	if (report.chainStalled) printRemark('The full node is stalled, so this state may be outdated.');
 	if (report.errors.length > 0) process.exitCode = EXIT.failed;
 	else if (report.miners.length === 0) printRemark('The roster has no miners.');
 	return [node, report];

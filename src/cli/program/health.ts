@@ -41,8 +41,8 @@ export function addHealthCommands(root: Command): void {
 		'sectors --no-holder',
 		'sectors --lose storage-2',
 	)
-		.argument('[number...]', 'sectors to locate', (text, before: readonly number[] = []) => [
-			...before,
+		.argument('[number...]', 'sectors to locate', (text, before: readonly number[] | undefined) => [
+			...(before ?? []),
 			...text.split(',').map(sector),
 		])
 		.option('--no-holder', 'list live sectors without a usable copy')

@@ -72,7 +72,8 @@ export function renderDeadline(
 		[
 			`Partition ${row.partition}${isCurrent ? (row.proven ? ': proven' : ': not proven') : ''}`,
 			...(['all', 'live', 'active', 'faulty', 'recovering'] as const).map(
-				(set) => `  ${set.padEnd(10)} ${String(row[set].length).padStart(5)}  ${rangesText(row[set])}`,
+				(set) =>
+					`  ${set.padEnd(10)} ${String(row[set].length).padStart(5)}${row[set].length > 0 ? `  [${rangesText(row[set])}]` : ''}`,
 			),
 		].join('\n'),
 	);

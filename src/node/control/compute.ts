@@ -94,7 +94,9 @@ export class ComputeRuns {
 		const run = this.#runs.get(id);
 		if (run === undefined) return false;
 		if (run.state === 'running') run.state = 'cancelled';
-		run.diagnosis.abort.abort(new PosterError('compute-cancelled', 'the run was cancelled'));
+		run.diagnosis.abort.abort(
+			new PosterError('compute-cancelled', 'the run was cancelled', { advice: 'Run `poster-node compute` again.' }),
+		);
 		return true;
 	}
 

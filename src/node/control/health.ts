@@ -75,7 +75,13 @@ function streamCheck(
 	context.header('content-type', 'application/x-ndjson');
 	return stream(context, async (output) => {
 		const left = new AbortController();
-		output.onAbort(() => left.abort(new PosterError('check-cancelled', 'the client disconnected')));
+		output.onAbort(() =>
+			left.abort(
+				new PosterError('check-cancelled', 'the client disconnected', {
+					advice: 'Keep the connection open until the report.',
+				}),
+			),
+		);
 		const send = (line: CheckLine): Promise<unknown> => output.writeln(JSON.stringify(line));
 		const report = await checkDeadline(health, {
 			miner,

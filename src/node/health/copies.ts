@@ -110,7 +110,9 @@ export function storageKey({ id, node, path }: Copy): string {
 function failureOf({ failed }: Inventory, sector: number): string | null {
 	const group = failed.find(({ sectors }) => sectors.has(sector));
 	if (group === undefined) return null;
-	return group.sectors.bounds[0] === sector ? `a check failed: ${group.detail}` : 'a check failed';
+	return group.sectors.bounds[0] === sector
+		? `a check failed: ${group.detail}`
+		: 'a check failed; `poster-node check` names the cause';
 }
 
 function failedIn({ failed }: Inventory, page: number): ReadonlySet<number> {

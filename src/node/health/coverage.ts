@@ -51,7 +51,8 @@ export async function measureCoverage(state: MinerState, copies: Copies): Promis
 			return;
 		}
 		tally.noHolder++;
-		if (faulty.has(sector) && !recovering.has(sector)) return;
+		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
+		if (inventories.length === 0 || (faulty.has(sector) && !recovering.has(sector))) return;
 		tally.atRisk++;
 		noteRisk(sector, deadline);
 	});
@@ -132,9 +133,12 @@ async function forEachLive({ deadlines }: MinerState, copies: Copies, visit: Vis
 		const { node, storage } = copies.page(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {
-			for (const sector of partition.live.intersect(range)) {
-				const offset = sector - page * PAGE_SECTORS;
-				visit(sector, deadline, node[offset] as number, storage[offset] as number, partition);
+			const { bounds } = partition.live.intersect(range);
+			for (let i = 0; i < bounds.length; i += 2) {
+				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
+					const offset = sector - page * PAGE_SECTORS;
+					visit(sector, deadline, node[offset] as number, storage[offset] as number, partition);
+				}
 			}
 		}
 	}

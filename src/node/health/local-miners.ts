@@ -21,7 +21,7 @@ export class LocalMiners {
 		const { queries } = ports;
 		queries.handle(MINER, async ({ miner, fresh }) => {
 			const { summary, alarms } = (fresh ? undefined : this.report(miner)) ?? (await this.#readNow(miner));
-			return { summary, alarms: [...alarms, ...this.fullNodeAlarms()] };
+			return { summary, epochMs: ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
 		});
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
 		queries.handle(COMMITMENTS, (request) => this.commitments(request));

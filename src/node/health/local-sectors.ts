@@ -23,6 +23,9 @@ export interface LocalPorts {
 	readonly clock: Clock;
 }
 
+/** How rust-fil-proofs reports a Merkle path that does not lead to the root. */
+const INVALID_PATH = /generate_single_vanilla_proof: vanilla_proof failed: .* is invalid$/;
+
 type Failure = Omit<SectorProblem, 'node' | 'sector'>;
 
 interface Stored {
@@ -139,7 +142,11 @@ export class LocalSectors {
 		const paths = holdings?.paths ?? [];
 		const named = paths.find(({ path }) => outcome.detail.startsWith(`${path}/`));
 		const path = (named ?? paths[this.#ports.source.folderOf(challenge.miner, sector.number) ?? -1])?.path ?? null;
-		const failure = { path, cause: outcome.failure, detail: safeText(outcome.detail) };
+		const failure = {
+			path,
+			cause: outcome.failure,
+			detail: safeText(outcome.detail.replace(INVALID_PATH, 'the replica or its tree is corrupt')),
+		};
 		failed?.delete(sector.number);
 		if (failed !== undefined && holdings?.pages.get(pageOf(sector.number))?.has(sector.number)) {
 			setBounded(failed, sector.number, { challenge, sector, failure }, limits.failedSectors);
@@ -153,7 +160,10 @@ function copiesIn({ pages, paths, copies }: Holdings, page: number): Uint16Array
 	const placed = (paths && copies?.get(page)) ?? new Uint16Array(0);
 	const isPlaced = new Uint8Array(PAGE_SECTORS);
 	forEachRun(placed, (first, last) => isPlaced.fill(1, first, last + 1));
-	const others = Iterator.from(pages.get(page) ?? []).filter((sector) => isPlaced[sector % PAGE_SECTORS] === 0);
+	const others: number[] = [];
+	forEachRun(runsOf(pages.get(page) ?? Bitfield.empty, 0), (first, last) => {
+		for (let offset = first; offset <= last; offset++) if (isPlaced[offset] === 0) others.push(offset);
+	});
 	const unplaced = runsOf(Bitfield.of(others), paths?.length ?? 0);
 	const runs = new Uint16Array(placed.length + unplaced.length);
 	runs.set(placed);

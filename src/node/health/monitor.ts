@@ -37,7 +37,7 @@ export class HealthMonitor implements Health {
 	local: LocalMiners | undefined;
 	/** Set on a storage node. */
 	storage: LocalSectors | undefined;
-	readonly #reports = new Map<ActorId, ResponseOf<typeof MINER>>();
+	readonly #reports = new Map<ActorId, Omit<ResponseOf<typeof MINER>, 'epochMs'>>();
 
 	constructor(ports: MonitorPorts) {
 		this.ports = ports;

@@ -7,10 +7,13 @@ import type { ActorId, DeadlineIndex } from '../../domain/ids.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import { expected } from './members.ts';
 import type { HealthMonitor } from './monitor.ts';
-import { type LOCATE, PARTITIONS, type RequestOf, type ResponseOf, type SELECT } from './wire.ts';
+import { type LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, type SELECT } from './wire.ts';
 
 export interface MinersReport {
+	/** As the chain node measures it. */
 	readonly epochMs: number;
+	/** The state comes from a stalled full node. */
+	readonly chainStalled: boolean;
 	readonly miners: readonly MinerSummary[];
 	/** Miners that no chain node could read. */
 	readonly errors: readonly { readonly miner: string; readonly message: string }[];
@@ -76,17 +79,18 @@ export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefin
 /** Reads one miner or all at the head. Rejects only if none can be read. */
 export async function readMiners(health: HealthMonitor, wanted: ActorId | undefined): Promise<MinersReport> {
 	const { members } = health.ports;
-	const miners: MinerSummary[] = [];
+	const reads: ResponseOf<typeof MINER>[] = [];
 	const failures: [ActorId, PosterError][] = [];
 	for (const miner of wanted === undefined ? members.miners() : [chooseMiner(members.miners(), wanted)]) {
-		const read = await health.refresh(miner).catch(expected);
+		const read = await health.ask(MINER, { miner, fresh: true }).catch(expected);
 		if (read instanceof PosterError) failures.push([miner, read]);
-		else miners.push(read);
+		else reads.push(read);
 	}
-	if (miners.length === 0 && failures[0] !== undefined) throw failures[0][1];
+	if (reads.length === 0 && failures[0] !== undefined) throw failures[0][1];
 	return {
-		epochMs: members.epochMs(),
-		miners,
+		epochMs: reads[0]?.epochMs ?? members.epochMs(),
+		chainStalled: reads.some(({ alarms }) => alarms.some(({ code }) => code === 'chain-stalled')),
+		miners: reads.map(({ summary }) => summary),
 		errors: failures.map(([miner, { message }]) => ({ miner: minerAddress(miner), message })),
 	};
 }

@@ -41,7 +41,7 @@ export function riskAlarm(
 		subject: place === null ? miner : `${miner} ${placeText(place)}`,
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
-			reason: `${sectorsText(count)} of ${miner} (${sectors}) cannot be proven: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${timeText(epochsLeft * epochMs)}.`,
+			reason: `${sectorsText(count)} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${timeText(epochsLeft * epochMs)}.`,
 			advice: `Restore the node, mount or files, then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
 			miner,
 			sectors,

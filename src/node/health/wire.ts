@@ -109,7 +109,7 @@ const facts = z.object({ reason: z.string(), advice: z.string() }).catchall(z.un
 export const MINER = query(
 	'miner',
 	z.object({ miner, fresh: z.boolean() }),
-	z.object({ summary, alarms: list(z.object({ code: z.string(), subject: z.string(), facts })) }),
+	z.object({ summary, epochMs: z.number(), alarms: list(z.object({ code: z.string(), subject: z.string(), facts })) }),
 );
 
 /** Whether the chain node can pre-check the miner. */

@@ -125,3 +125,7 @@ test('an unknown network version raises a warning', async () => {
 	world.script.version = 99;
 	assert.partialDeepStrictEqual(await world.pass(1), [{ code: 'network-version-unknown', facts: { version: 99 } }]);
 });
+
+test('a miner whose sectors another system reads is not at risk', async () => {
+	assert.deepEqual(await healthWorld(layout()).pass(5), []);
+});
