@@ -143,7 +143,7 @@ test('a recovery queues behind the messages of a sender that is never idle', asy
 	const world = await SubmitWorld.start(t, { faulty: 2, partitions: 16, at: OPEN + 4 });
 	for (let partition = 0; partition < 16; partition++) {
 		await world.prove(partition);
-		if (partition === 0) await offer(world, 2);
+		await (partition === 0 ? offer(world, 2) : world.pass(1));
 		await world.reach(world.height + 1);
 	}
 	world.assertLanded();
