@@ -57,7 +57,7 @@ test('five commands after init give a three-node mesh that lands a proof', async
 		(await shell(`${devnet} --port 0 --paused --json --test-parameters '${parameters}'`)).stdout,
 	);
 	const port = await freePort();
-	await shell(`${init.replace('poster-node init …', started.init)} --listen 127.0.0.1:${port}`);
+	await shell(`${init.replace('poster-node init --full-node …', started.init)} --listen 127.0.0.1:${port}`);
 	const results = [];
 	for (const command of commands) results.push(await shell(command.replace('/tcp/4101', `/tcp/${port}`)));
 	assert.match(results.at(-1).stderr, /Fetching window 2KiB parameters +\[#+\] +100 %.*parameters from member/s);

@@ -5,7 +5,7 @@ import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ClaimsReport } from '../../node/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { renderClaims } from '../render/claims.ts';
 
 export interface ClaimsOptions {
@@ -57,7 +57,7 @@ async function refresh(
 function liveTable(): (report: ClaimsReport) => void {
 	if (!process.stdout.isTTY) return (report) => printText(`${renderClaims(report)}\n`);
 	const update = createLogUpdate(process.stdout);
-	return (report) => update(renderClaims(report, process.stdout.columns));
+	return (report) => update(safeScreen(renderClaims(report, process.stdout.columns)));
 }
 
 function ignoreAbort(error: unknown): void {

@@ -10,8 +10,8 @@ import { encodeTicket } from '../../node/join/ticket.ts';
 import { requireInviteTarget, writeInvite } from '../../node/membership/invite.ts';
 import { requireSignerIsMember } from '../../node/membership/roster-changes.ts';
 import { usageError } from '../exit.ts';
-import { shellWord } from '../home-flag.ts';
 import { printJson, printRemark, printText } from '../output.ts';
+import { shellCommand } from '../render/shell.ts';
 import { type Known, known } from './roster.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {
@@ -42,7 +42,7 @@ export async function rosterInvite(options: InviteOptions): Promise<void> {
 	await writeInvite(out, mesh.home, mesh.newest, addresses);
 	if (json) return printJson({ file: out, rosterVersion: mesh.newest.roster.version, addresses });
 	printText(`Wrote ${out}. It contains the mesh key, so transfer it securely and delete it after use.`);
-	printText(`On the new machine: poster-node init --join ${shellWord(out)} --roles prover`);
+	printText(`On the new machine: poster-node init --join ${shellCommand([out])} --roles prover`);
 	printText(
 		'Adjust the roles, and add --storage DIR or --gpus all as needed. It writes the config and prints a `roster add` command to run here.',
 	);
@@ -79,7 +79,7 @@ async function inviteMember(
 	// Only the ticket goes to stdout, so that a script can capture it.
 	if (out === undefined) printText(ticket);
 	const flags = roles.map((role) => ROLE_FLAGS[role] ?? '').join('');
-	const invite = out === undefined ? 'INVITATION' : shellWord(basename(out));
+	const invite = out === undefined ? 'INVITATION' : shellCommand([basename(out)]);
 	(out === undefined ? printRemark : printText)(
 		[
 			`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,

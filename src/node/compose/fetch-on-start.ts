@@ -86,7 +86,8 @@ async function askMembers(
 	return findMemberSources({ mesh, streams, clock }, members, files, signal);
 }
 
-function testFile({ head: _, ...file }: ParameterFile, listed: readonly ListedFile[]): ParameterFile {
+function testFile(published: ParameterFile, listed: readonly ListedFile[]): ParameterFile {
+	const { head: _, ...file } = published;
 	const digest = listed.find(({ name }) => name === file.name)?.digest;
 	if (digest !== undefined) return { ...file, digest };
 	throw new PosterError(

@@ -84,8 +84,8 @@ for (const [name, { flag, config, good, bad }] of Object.entries(kinds)) {
 	test(`${name} mean the same in a flag and in the config`, () => {
 		for (const [expected, ...forms] of good) {
 			for (const form of forms) {
-				assert.deepEqual(flag(String(form)), expected, `flag ${form}`);
-				assert.deepEqual(config(JSON.stringify(form)), expected, `config ${form}`);
+				assert.deepEqual(flag(String(form)), expected, `flag ${String(form)}`);
+				assert.deepEqual(config(JSON.stringify(form)), expected, `config ${String(form)}`);
 			}
 		}
 		for (const [form, cause] of Object.entries(bad)) {

@@ -27,7 +27,7 @@ const answers = {
 	'/rpc/v0 Filecoin.ActorSectorSize': 2048,
 	'/rpc/v0 Filecoin.StorageLocal': { a: at('disk'), b: at('elsewhere') },
 };
-const server = createServer(async (request, response) => {
+async function respond(request, response) {
 	if (request.url === '/down') return void request.socket.destroy();
 	if (request.headers.authorization !== `Bearer ${TOKEN}`) return void response.writeHead(401).end();
 	const { id, method, params } = await json(request);
@@ -36,7 +36,8 @@ const server = createServer(async (request, response) => {
 			? { error: { code: 1, message: `\u001b[2J${TOKEN} not found` } }
 			: { result: answers[`${request.url} ${method}`] };
 	response.end(JSON.stringify({ jsonrpc: '2.0', id, ...answer }));
-}).listen(0, '127.0.0.1');
+}
+const server = createServer((request, response) => void respond(request, response)).listen(0, '127.0.0.1');
 await once(server, 'listening');
 const API = `/ip4/127.0.0.1/tcp/${server.address().port}/http`;
 const DOWN = `http://127.0.0.1:${server.address().port}/down`;
