@@ -15,7 +15,7 @@ const START = 10 * PERIOD;
 
 test('lost power returns with no human action, and no recovery is paid for twice', async (t) => {
 	const miners = [
-		{ id: A, deadlines: { 0: [0, 1], 2: [2, 3] } },
+		{ id: A, deadlines: { 0: [0, 1], 1: [2, 3] } },
 		{ id: B, deadlines: { 0: [0, 1], 1: [2, 3] } },
 	];
 	const bench = await MeshBench.start(t, miners, 800, { policy, startEpoch: START - 24 });
@@ -56,9 +56,15 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		await chain.until(START + epoch);
 		assert.deepEqual([await bench.faults(A), await bench.faults(B)], expected, `faults at epoch ${epoch}`);
 	};
+	const reach = (proofs, recoveries) =>
+		bench.told(`${proofs} proofs and ${recoveries} recoveries`, async () => {
+			const stats = await chain.stats();
+			return stats.acceptedPartitions >= proofs && stats.recoveries.declared >= recoveries;
+		});
+	const mineTo = async (epoch) => chain.call('Devnet.Mine', [Math.max(0, START + epoch - (await chain.height())), 0]);
 	await startMesh();
 
-	// Period 1: an overwritten replica, a lost disk, a submitter killed as it declares, and an outage of the whole mesh.
+	// Period 1: an overwritten replica, a lost disk, and a submitter killed as it declares.
 	const replica = join(paths[0], 'sealed', `s-t0${A}-0`);
 	const original = await readFile(replica);
 	await writeFile(replica, Buffer.alloc(original.length, 1));
@@ -72,27 +78,23 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		({ type, facts }) => type === 'sign' && facts.reason === 'recovery',
 	);
 	await cluster.node(signed.node).kill();
-	await chain.until(START + 80);
+	await reach(3, 2);
+	await mineTo(PERIOD - 15);
+
+	// Period 2: the power returns. Then the whole mesh is down across a deadline, and restarts without a disk.
+	await reach(5, 2);
 	await chain.call('Devnet.Pause');
 	for (const node of cluster.nodes.values()) if (node.running) await node.kill();
-	await chain.call('Devnet.Mine', [START + PERIOD + 1 - (await chain.height()), 0]);
-	await expectFaults(PERIOD, [0, 2, 3], [0, 1]);
-
-	// Period 2: the mesh restarts without another disk.
+	await mineTo(PERIOD + 81);
+	await expectFaults(PERIOD + 81, [2, 3], [2, 3]);
 	await rename(paths[2], `${paths[2]}.lost`);
 	await startMesh();
-	await expectFaults(PERIOD + 81, [2, 3], [2, 3]);
+	await reach(5, 3);
 	await rename(`${paths[2]}.lost`, paths[2]);
 
-	// Period 3: nothing fails, so the idle epochs after each deadline's proofs are mined at once.
-	for (const [accepted, epoch] of [
-		[7, 30],
-		[8, 70],
-		[9, PERIOD],
-	]) {
-		await bench.told(`${accepted} proofs`, async () => (await chain.stats()).acceptedPartitions >= accepted);
-		await chain.call('Devnet.Mine', [Math.max(0, START + 2 * PERIOD + epoch - (await chain.height())), 0]);
-	}
+	// Period 3: nothing fails.
+	await reach(9, 4);
+	await mineTo(3 * PERIOD);
 	await expectFaults(3 * PERIOD + 1, [], []);
 	for (const miner of [A, B]) {
 		const { MinerPower } = await chain.call('Filecoin.StateMinerPower', [`f0${miner}`, null]);

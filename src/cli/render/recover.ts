@@ -5,7 +5,7 @@ import { type Column, renderTable } from './table.ts';
 const COLUMNS: readonly Column<DeadlineRecovery>[] = [
 	{ title: 'DEADLINE', align: 'right', cell: ({ deadline }) => String(deadline) },
 	{ title: 'FAULTY', align: 'right', cell: ({ faulty }) => String(faulty) },
-	{ title: 'BAD', align: 'right', cell: ({ bad }) => String(bad) },
+	{ title: 'BAD', align: 'right', cell: ({ good, bad }) => (good + bad === 0 ? '-' : String(bad)) },
 	{ title: 'RECOVERING', align: 'right', cell: ({ recovering }) => String(recovering) },
 	{ title: 'RESULT', align: 'left', cell: resultOf },
 ];
@@ -41,7 +41,9 @@ export function renderRecover(report: RecoverReport): string {
 		renderTable(COLUMNS, deadlines),
 		...deadlines.flatMap(({ deadline, messages }) => messages.map((cid) => `Message for deadline ${deadline}: ${cid}`)),
 		...problems.map(({ sector, node, path, cause, detail }) =>
-			safeText(`Sector ${sector}${node ? ` on ${node}` : ''}${path ? ` in ${path}` : ''}: ${cause} (${detail})`),
+			safeText(
+				`Sector ${sector}${node ? ` on ${node}` : ''}${path && !detail.includes(path) ? ` in ${path}` : ''}: ${cause} (${detail})`,
+			),
 		),
 		...(unlisted > 0 ? [`${unlisted} more are bad. See \`poster-node check --deadline N --faulty --only-bad\`.`] : []),
 		...healthy,

@@ -67,7 +67,12 @@ export async function openContext(
 		{ network: roster.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
 		roster.roster,
 	);
-	const hub = new EventHub(clock, log, metrics, (work) => state.partitions.get(work)?.item);
+	const hub = new EventHub(
+		clock,
+		log,
+		metrics,
+		(work) => (state.partitions.get(work) ?? state.recoveries.get(work))?.item,
+	);
 	const alarms = new NodeAlarms(hub);
 	const rosterListeners = new Set<() => void>();
 	const changed = (newest: Roster): void => {

@@ -3,6 +3,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { Decision } from '../../core/api.ts';
 import type { WorkId } from '../../domain/ids.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -20,10 +21,10 @@ export class EventHub implements AlarmListener {
 	readonly #clock: Clock;
 	readonly #log: Log;
 	readonly #metrics: Metrics;
-	readonly #itemOf: (work: WorkId) => WorkItem | undefined;
+	readonly #itemOf: (work: WorkId) => WorkItem | RecoveryItem | undefined;
 	readonly #listeners = new Set<(event: ControlEvent) => void>();
 
-	constructor(clock: Clock, log: Log, metrics: Metrics, itemOf: (work: WorkId) => WorkItem | undefined) {
+	constructor(clock: Clock, log: Log, metrics: Metrics, itemOf: (work: WorkId) => WorkItem | RecoveryItem | undefined) {
 		this.#clock = clock;
 		this.#log = log;
 		this.#metrics = metrics;
@@ -55,8 +56,8 @@ export class EventHub implements AlarmListener {
 	#partitionOf(work: WorkId | undefined): object {
 		const item = work === undefined ? undefined : this.#itemOf(work);
 		if (item === undefined) return {};
-		const { kind, miner, deadline, partition } = item;
-		return { kind, miner: minerAddress(miner), deadline, partition };
+		const { kind, miner, deadline } = item;
+		return { kind, miner: minerAddress(miner), deadline, ...('partition' in item && { partition: item.partition }) };
 	}
 
 	alarm({ code, subject, facts }: AnyAlarm): void {
