@@ -41,7 +41,12 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 				roles: ['chain', 'submitter'],
 				config: { ...bench.chainConfig(), metrics },
 			},
-			{ name: 'storage-1', example: 'storage', roles: ['storage'], config: { storage: { paths } } },
+			{
+				name: 'storage-1',
+				example: 'storage',
+				roles: ['storage'],
+				config: { storage: { paths }, alerts: { member_down_ms: '5s' } },
+			},
 			prover('prover-1'),
 			prover('prover-2'),
 		]),
@@ -88,7 +93,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	});
 	await bench.storage(MARKUP, { [MINER]: [0, 1] });
 	await cluster.startNodes(['storage-1'], cluster.node('chain-1').addresses);
-	await inBrowser('the page reconnects after a restart', () => verdict(/^Your power is safe/));
+	await inBrowser('the page reconnects after a restart', () => page.getByText('Live', { exact: true }).waitFor());
 	await bench.rule(t, '`alerts test` reports each receiver', async () => {
 		const { code, stdout } = await tested;
 		assert.equal(code, 1);
@@ -146,6 +151,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	});
 	await inBrowser('the page plots the history, and works by keyboard, in the dark and on a phone', async () => {
 		await section('History').locator('canvas').nth(1).waitFor();
+		await verdict('Your power is safe for now');
 		await screenshot(page, 'light');
 		const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
 		const light = await background();

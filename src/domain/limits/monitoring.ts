@@ -18,6 +18,8 @@ export const monitoringLimits = {
 	alertFireMs: 3_000,
 	/** An incident must be gone for this long before it is resolved, which damps flapping. */
 	alertResolveMs: 10_000,
+	/** The longest time for which a restarted node's incidents stay open while its checks run again. */
+	alertStartMs: 45_000,
 	/** Timeout of one request to a receiver. */
 	alertRequestMs: 8_000,
 	/** Nodes that try to reach one receiver. The others stand by until one of these is down. */

@@ -47,6 +47,8 @@ export interface MeshStatus {
 	readonly down: ReadonlySet<NodeId>;
 	/** The names of the members that started recently. */
 	readonly starting: ReadonlySet<string>;
+	/** The names of the members that have shown no sign of life since this node started. */
+	readonly unseen: ReadonlySet<string>;
 	/** The names of the running members that have a receiver. */
 	readonly notifiers: readonly string[];
 }
@@ -79,7 +81,8 @@ export class MeshAlarms {
 			})),
 		);
 		this.#sinceWallMs = new Map(own.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
-		const report = { starting: clock.now() - this.#startedMs <= downAfterMs, notifies, incidents: own };
+		const uptimeMs = clock.now() - this.#startedMs;
+		const report = { starting: uptimeMs <= Math.min(downAfterMs, limits.alertStartMs), notifies, incidents: own };
 		this.#publish(report);
 
 		const reports = [{ author: self, value: report }, ...values.list(REPORT).filter(({ author }) => author !== self)];
@@ -95,6 +98,11 @@ export class MeshAlarms {
 			incidents: mergeIncidents(escalateChainLoss(incidents, up)),
 			down,
 			starting: new Set(namesWith('starting')),
+			unseen: new Set(
+				peers
+					.filter(({ connected, silentMs, node }) => node !== self && !connected && (silentMs ?? uptimeMs) >= uptimeMs)
+					.map(({ node }) => nameOf(node)),
+			),
 			notifiers: namesWith('notifies').sort(),
 		};
 	}
@@ -133,7 +141,7 @@ function memberDown(member: RosterPeer, up: readonly RosterPeer[], { miners }: R
 		const reason = `${minerAddress(miner)} has no running ${lost.join(' or ')} node`;
 		if (lost.length > 0) return { ...alarm, severity: 'critical', facts: { reason } };
 	}
-	return { ...alarm, facts: { reason: `no connection and no heartbeat; its roles are ${member.roles.join(', ')}` } };
+	return { ...alarm, facts: { reason: `no heartbeat arrives from this ${member.roles.join(' and ')} node` } };
 }
 
 /** A lost full node is critical once no running submitter has one. */

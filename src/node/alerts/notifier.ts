@@ -76,7 +76,10 @@ export class Notifier {
 		for (const [id, { status, incident, author }] of newest) {
 			// The sender of a notification resolves it while it runs. Otherwise nodes that disagree would alternate forever.
 			const isOurs = author === this.#self || !running.includes(author);
-			const isKnown = !incident.nodes.some((name) => mesh.starting.has(name));
+			const isKnown =
+				incident.code === 'member-down'
+					? !mesh.unseen.has(incident.subject)
+					: !incident.nodes.some((name) => mesh.starting.has(name));
 			if (status === 'firing' && isOurs && isKnown) changes.set(id, { status: 'resolved', incident });
 		}
 		for (const incident of mesh.incidents) {

@@ -28,6 +28,15 @@ export interface ReceiverOptions {
 	readonly signal: AbortSignal;
 }
 
+/** Receivers that share a host are numbered in config order, so that each has its own label. */
+export function httpReceivers(kind: ReceiverKind, addresses: readonly string[], options: ReceiverOptions): Receiver[] {
+	const all = addresses.map((address) => httpReceiver(kind, address, options));
+	return all.map((receiver, index) => {
+		const isAmbiguous = all.some((other) => other !== receiver && other.label === receiver.label);
+		return isAmbiguous ? { ...receiver, label: `${receiver.label} #${index + 1}` } : receiver;
+	});
+}
+
 export function httpReceiver(kind: ReceiverKind, address: string, options: ReceiverOptions): Receiver {
 	const url = new URL(address);
 	const headers: Record<string, string> = { 'content-type': 'application/json', 'user-agent': 'poster-node' };

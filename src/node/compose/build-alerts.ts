@@ -2,7 +2,7 @@
 import { view } from '../../core/poster.ts';
 import { Alerts, type Observation } from '../alerts/alerts.ts';
 import { closingSoon, withDerivedAlarms } from '../alerts/derived.ts';
-import { httpReceiver } from '../alerts/receivers.ts';
+import { httpReceivers } from '../alerts/receivers.ts';
 import type { ChainParts, Context } from './context.ts';
 
 export function buildAlerts(context: Context, chain: ChainParts | undefined): Alerts {
@@ -14,7 +14,7 @@ export function buildAlerts(context: Context, chain: ChainParts | undefined): Al
 	stack.defer(() => stopping.abort());
 	const http = { network, wallMs: () => clock.wallMs(), signal: stopping.signal };
 	const receivers = (['webhook', 'alertmanager', 'heartbeat'] as const).flatMap((kind) =>
-		[config[kind] ?? []].flat().map((url) => httpReceiver(kind, url, http)),
+		httpReceivers(kind, [config[kind] ?? []].flat(), http),
 	);
 	const observe = (): Observation => {
 		const { items, peers, alarms, synced } = view(

@@ -15,7 +15,7 @@ import { serve } from '../control/listener.ts';
 import type { HistoryReport } from '../history/row.ts';
 import { readSecretFile, writeFileAtomic } from '../home/files.ts';
 import { loadAssets } from './assets.ts';
-import { type Snapshot, snapshotOf } from './snapshot.ts';
+import { snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 import type { Reports } from './verdict.ts';
 
@@ -77,19 +77,19 @@ function dashboardApp({ clock, log, reports, history }: DashboardOptions, token:
 		return next();
 	});
 	app.use('/api/*', bearerAuth({ token }));
-	const serveCached = <T>(path: string, build: (previous?: T) => T, lifetimeMs: (value: T) => number): void => {
-		let cached: { readonly value: T; readonly json: string; readonly untilMs: number } | undefined;
+	const serveCached = <T>(path: string, build: () => T, lifetimeMs: (value: T) => number): void => {
+		let cached: { readonly json: string; readonly untilMs: number } | undefined;
 		app.get(path, (context) => {
 			if (cached === undefined || clock.now() >= cached.untilMs) {
-				const value = build(cached?.value);
-				cached = { value, json: JSON.stringify(value), untilMs: clock.now() + lifetimeMs(value) };
+				const value = build();
+				cached = { json: JSON.stringify(value), untilMs: clock.now() + lifetimeMs(value) };
 			}
 			return context.body(cached.json, 200, { 'content-type': 'application/json' });
 		});
 	};
-	serveCached<Snapshot>(
+	serveCached(
 		'/api/snapshot',
-		(previous) => snapshotOf(reports(), clock.wallMs(), previous),
+		() => snapshotOf(reports(), clock.wallMs()),
 		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * limits.dashboardMsPerPartition),
 	);
 	for (const days of [1, 7, 90]) {

@@ -24,12 +24,10 @@ export interface Snapshot
 	readonly partitions: readonly PartitionBar[];
 }
 
-/** A lease names the holder that it replaces only while it lasts, so takeovers are carried over from `previous`. */
-export function snapshotOf(reports: Reports, wallMs: number, previous: Snapshot | undefined): Snapshot {
-	const { claims, alerts, miners, nodes } = reports;
+export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
+	const { claims, alerts, miners, nodes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
-	const takeovers = new Map(previous?.partitions.map(({ work, takenFrom }) => [work, takenFrom]));
 	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
 	const verdict = verdictOf(reports);
 	return { node, network, epoch, epochMs, wallMs, verdict, incidents, notifiers, miners, nodes, partitions };
@@ -48,7 +46,7 @@ function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {
 		leftMs,
 		node: result?.prover ?? holder?.name ?? null,
 		backup: backup?.name ?? null,
-		takenFrom: holder?.replaces ?? takenFrom,
+		takenFrom,
 		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
 		permille: holder?.permille ?? 0,
 		skipped: result?.skipped ?? 0,

@@ -5,6 +5,7 @@ import { headline } from '../alerts/incident.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import type { MinerSummary } from '../health/api.ts';
 import type { NodeRow } from '../inventory/report.ts';
+import type { ModeRow } from '../modes/miner-modes.ts';
 
 export interface Verdict {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
@@ -20,12 +21,14 @@ export interface Reports {
 	readonly claims: ClaimsReport;
 	readonly alerts: AlertsReport;
 	readonly miners: readonly MinerSummary[];
-	/** The addresses of the miners in the roster. */
-	readonly rosterMiners: readonly string[];
+	/** One for each miner in the roster. */
+	readonly modes: readonly ModeRow[];
+	/** The name of the replaced holder, by work id. */
+	readonly takeovers: ReadonlyMap<string, string>;
 	readonly nodes: readonly NodeRow[];
 }
 
-export function verdictOf({ claims, alerts: { incidents }, miners, rosterMiners, nodes }: Reports): Verdict {
+export function verdictOf({ claims, alerts: { incidents }, miners, modes, nodes }: Reports): Verdict {
 	const { synced, inRoster, epoch } = claims;
 	if (!inRoster) return unknown('It is not in the roster, so the other members ignore it.');
 	const critical = incidents.find(({ severity }) => severity === 'critical');
@@ -55,9 +58,14 @@ export function verdictOf({ claims, alerts: { incidents }, miners, rosterMiners,
 		return { level: incidents.length > 0 ? 'warning' : 'ok', title: 'Proving on request', reason };
 	}
 	const fresh = miners.filter((miner) => epoch - miner.epoch <= limits.dashboardStaleEpochs).map(({ miner }) => miner);
-	const unread = rosterMiners.find((miner) => !fresh.includes(miner));
-	if (unread !== undefined) return unknown(`No chain node has reported the current state of ${unread}.`);
+	const unread = modes.find(({ miner }) => !fresh.includes(miner));
+	if (unread !== undefined) return unknown(`No chain node has reported the current state of ${unread.miner}.`);
 	if (total('live') === 0) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
+	const shadowed = modes.find(({ mode }) => mode === 'shadow');
+	if (shadowed !== undefined) {
+		const reason = `No sector is faulty or at risk, but this mesh submits no proofs for ${shadowed.miner}.`;
+		return { level: incidents.length > 0 ? 'warning' : 'ok', title: 'Safe while your other system submits', reason };
+	}
 	if (incidents.length > 0) {
 		const warnings = incidents.length === 1 ? '1 warning needs' : `${incidents.length} warnings need`;
 		return { level: 'warning', title: 'Your power is safe for now', reason: `${warnings} your attention.` };

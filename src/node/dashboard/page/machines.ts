@@ -47,11 +47,11 @@ export function Storage({ miners }: Snapshot): VNode {
 		return card('Storage coverage', null, empty('Coverage appears when a chain node has read a miner.'));
 	const rows = table('Storage paths', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
-		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', problem)),
+		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', 'unavailable')),
 		Miner: ({ miner }) => miner,
 		Path: ({ path }) => path,
 		Sectors: ({ sectors }) => number(sectors),
-		'Only on this node': ({ node, lostWith }) => number(Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0),
+		'Lost if the node fails': ({ node, lostWith }) => number(Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0),
 	});
 	return card('Storage coverage', null, [
 		miners.map(copies),

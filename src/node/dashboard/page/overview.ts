@@ -43,12 +43,23 @@ export function Alarms({ incidents, wallMs }: Snapshot): VNode | null {
 	const [shown, more] = useFirst(incidents, 3);
 	if (incidents.length === 0) return null;
 	const rows = shown.map(
-		({ id, severity, summary, subject, detail, fix, code, nodes, sinceWallMs }) => html`<li key=${id} class="alarm">
+		({
+			id,
+			severity,
+			summary,
+			subject,
+			detail,
+			fix,
+			code,
+			scope,
+			nodes,
+			sinceWallMs,
+		}) => html`<li key=${id} class="alarm">
 			${tag(severity, severity)}
 			<div>
-				<h3>${summary}: ${subject}</h3>
+				<h3>${summary}: ${subject}${scope === 'node' && nodes[0] !== subject && ` on ${nodes[0]}`}</h3>
 				<p class="muted">${withCode(detail)}</p>
-				<p><b>Fix</b> ${withCode(fix)}</p>
+				<p><b>Fix:</b> ${withCode(fix)}</p>
 			</div>
 			<small>${code} · ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
 		</li>`,

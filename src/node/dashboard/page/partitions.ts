@@ -40,13 +40,14 @@ function priority(bar: PartitionBar): number {
 	return stages > 0 && stages < 2 ? 2 : 3;
 }
 
-export function Partitions({ partitions }: Snapshot): VNode {
+export function Partitions({ partitions, epoch }: Snapshot): VNode {
 	const [first, more] = useFirst(
 		partitions.toSorted((a, b) => priority(a) - priority(b)),
 		10,
 	);
 	if (partitions.length === 0) {
-		return card('Open partitions', null, empty('Nothing is due. Proving starts 20 epochs before a deadline opens.'));
+		const idle = 'Nothing is due. Proving starts 20 epochs before a deadline opens.';
+		return card('Open partitions', null, empty(epoch < 0 ? 'This node knows of no partition.' : idle));
 	}
 	const byLabel = Map.groupBy(
 		partitions.map(phaseOf).sort((a, b) => a[1] - b[1]),

@@ -67,7 +67,7 @@ function Plot({ measure, points, theme }: { measure: Measure; points: readonly T
 			observer.disconnect();
 			plot.destroy();
 		};
-	}, [points, theme]);
+	}, [JSON.stringify(points), theme]);
 	const known = values.filter((value) => value !== null);
 	const range =
 		known.length === 0
@@ -83,14 +83,15 @@ function optionsOf({ label, format, axis }: Measure, element: HTMLElement): uPlo
 	return {
 		width: element.clientWidth,
 		height: HEIGHT,
+		padding: [10, 32, 0, 0],
 		cursor: { y: false, drag: { x: false } },
 		scales: {
 			x: { range: (plot) => [(plot.data[0][0] ?? 0) - 120, (plot.data[0].at(-1) ?? 0) + 120] },
 			y: { range: (_plot, _min, max) => [0, Math.max(1000, max * 1.15)] },
 		},
 		axes: [
-			{ ...style, grid: { show: false }, space: 90 },
-			{ ...style, ...axis, size: 56, values: (_plot, ticks) => ticks.map(format) },
+			{ ...style, grid: { show: false }, space: 70 },
+			{ ...style, ...axis, size: 64, values: (_plot, ticks) => ticks.map(format) },
 		],
 		series: [
 			{},

@@ -223,3 +223,15 @@ test('a partition is at risk until it is posted or reported as missed, if the no
 	assert.deepEqual(codes({ alarms: [missed(0)] }), ['deadline-missed']);
 	assert.deepEqual(codes({ isChainLost: true, storeStalledMs: 30_000 }), ['store-stalled', 'chain-lost']);
 });
+
+test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {
+	const mesh = new Mesh();
+	mesh.alarms.a = [unmounted];
+	mesh.kill('c');
+	await mesh.run(60);
+	mesh.kill('a');
+	mesh.alarms.a = [];
+	mesh.config.memberDownMs = 3_600_000;
+	mesh.start('a');
+	assert.deepEqual(await mesh.run(70), ['a: resolved /mnt/1']);
+});

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { ALARMS } from '../../../../src/node/alerts/catalogue.ts';
 import { incidentsOf } from '../../../../src/node/alerts/incident.ts';
-import { httpReceiver } from '../../../../src/node/alerts/receivers.ts';
+import { httpReceiver, httpReceivers } from '../../../../src/node/alerts/receivers.ts';
 import { parseConfig } from '../../../../src/node/config/config.ts';
 import { alertReceiver } from '../../../fakes/alert-receiver.ts';
 import { unionOf } from '../../docs/source.ts';
@@ -57,4 +57,12 @@ test('the Prometheus rules treat the same alarms as critical as the notification
 	const derived = unionOf('DerivedAlarmCode');
 	const critical = Object.keys(ALARMS).filter((code) => ALARMS[code][0] === 'critical' && !derived.includes(code));
 	assert.deepEqual(rules.match(/(?<=code[=!]~")[^"]+/g), Array(2).fill(critical.sort().join('|')));
+});
+
+test('two webhooks on one host have different labels', () => {
+	const receivers = httpReceivers('webhook', ['https://hooks.example/a', 'https://hooks.example/b'], options);
+	assert.deepEqual(
+		receivers.map(({ label }) => label),
+		['webhook hooks.example #1', 'webhook hooks.example #2'],
+	);
 });

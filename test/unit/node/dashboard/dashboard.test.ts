@@ -29,7 +29,7 @@ test('power is called safe only with current data, readable sectors and no criti
 			claims: { synced: true, inRoster: true, epoch: 100, ...node },
 			alerts: { incidents: severities.map((severity) => ({ severity })) },
 			miners: [{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
-			rosterMiners: ['f01000'],
+			modes: [{ miner: 'f01000', mode: 'active' }],
 			nodes: [{ roles: ['chain'], state: 'up', ...node }],
 		}).level;
 	assert.equal(level({ state: 'down' }), 'warning');
