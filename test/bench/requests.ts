@@ -31,7 +31,8 @@ await using stack = new AsyncDisposableStack();
 const { path: root } = stack.use(await mkdtempDisposable(join(tmpdir(), 'poster-bench-')));
 const native = await ensureNative();
 const params = values.params ?? join(root, 'params');
-execFileSync(native, ['params', 'generate-test', '--dir', params, '--size', '32GiB', '--fast', '--vk-only']);
+if (values.params === undefined)
+	execFileSync(native, ['params', 'generate-test', '--dir', params, '--size', '32GiB', '--fast', '--vk-only']);
 
 const listen = `127.0.0.1:${await freePort()}`;
 const args = [join(import.meta.dirname, '../fakes/trapdoor-prover.ts'), '--params', params, `--delay-ms=${PROOF_MS}`];

@@ -1,4 +1,6 @@
 /** Acts as Curio's cuzk daemon. Curio calls only `Prove`, with ready vanilla proofs (lib/ffi/cuzk_funcs.go). */
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import * as grpc from '@grpc/grpc-js';
 import { toHex } from '../../codec/hex.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
@@ -50,6 +52,9 @@ export async function startCurioServer(
 		call.once('cancelled', () =>
 			left.abort(new PosterError('request-cancelled', 'the caller left', { advice: 'No action is needed.' })),
 		);
+		// The library emits this event at the end of every call, and releases its two copies of the message afterwards.
+		if (call.request.length >= limits.curioCollectBytes)
+			call.once('cancelled', () => ports.clock.after(0, collectGarbage));
 		answer(ports, call.request, left.signal).then(
 			(result) => respond(null, result),
 			(error: unknown) => {
@@ -68,6 +73,12 @@ export async function startCurioServer(
 	const address = hostPort(parseListen(listen).host, port);
 	ports.log.info({ address }, 'listening for Curio');
 	return { address, [Symbol.dispose]: () => server.forceShutdown() };
+}
+
+/** V8 collects rarely on an idle node, so the buffers of one partition would remain when the next one arrives. */
+function collectGarbage(): void {
+	setFlagsFromString('--expose-gc');
+	runInNewContext('gc()');
 }
 
 /** Refuses other callers before reading their message. */

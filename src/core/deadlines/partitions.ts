@@ -115,8 +115,9 @@ export function isReplicated({ clock, now }: Runtime, { item }: Partition): bool
 	return epoch < 0 || epoch <= item.close + limits.announcementGraceEpochs;
 }
 
-/** Milliseconds until the proof must be ready, negative afterwards. Zero while no epoch is known. */
-export function timeLeftMs({ clock, now }: Runtime, { item }: Partition): number {
+/** Milliseconds until the proof must be ready, negative afterwards. Zero for a deadline while no epoch is known. */
+export function timeLeftMs({ clock, now }: Runtime, { item, request }: Partition): number {
+	if (request !== undefined) return request.dueAt - limits.marginEpochs * shortEpochMs(clock) - now;
 	return msUntil(clock, item.close - limits.marginEpochs, now, shortEpochMs(clock)) ?? 0;
 }
 

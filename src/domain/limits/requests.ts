@@ -23,6 +23,8 @@ export const requestLimits = {
 	// Curio.
 	/** A full partition of vanilla proofs takes 56 MiB. */
 	curioMessageBytes: 64 * KIB * KIB,
+	/** A call of this size is followed by a garbage collection. */
+	curioCollectBytes: 16 * KIB * KIB,
 	/** Concurrent calls per connection. Curio's default MaxPending is 10. */
 	curioCalls: 32,
 	/** Pings an idle caller, to cancel the requests of a machine that lost power. */

@@ -63,7 +63,7 @@ function reported(bench) {
 test('a request is proven without an epoch, and its proof is kept for a retry and then deleted', () => {
 	const bench = chainless();
 	assert.equal(of(list(bench, 'a', [REQUEST]), 'gather')[0].shares[0].peer, bench.id('disk'));
-	deliver(bench, 'disk');
+	assert.ok(of(deliver(bench, 'disk'), 'prove')[0].spareMs > 30 * 60_000, 'there is time to restart a hung proof');
 	const proof = new Uint8Array(192);
 	bench.give({ type: 'proved', work, slot: 'slot0', proof, proveMs: 1 });
 	const verified = bench.give({ type: 'verified', work, hash: resultHash(proof, Bitfield.empty), verdict: 'good' });

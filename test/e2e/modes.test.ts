@@ -1,0 +1,85 @@
+/** One node runs beside another system, which the test plays. The chain is mined by hand, so no step is timed. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeMinerCall } from '../../src/codec/miner-params.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import { withoutSender } from '../../src/domain/roster.ts';
+import { cli } from '../support/cli.ts';
+import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
+
+const { challenge, close } = epochsOf(1);
+
+test('a miner goes from shadow to standby mode', async (t) => {
+	const bench = await MeshBench.start(t, [
+		{ id: 1100, deadlines: { 1: [0, 1, 2] } },
+		{ id: 1101, deadlines: { 1: [0, 1] } },
+	]);
+	const { cluster } = bench;
+	const { chain } = cluster;
+	const { faucet, miners } = chain.started;
+	const storage = { paths: [await bench.storage('all', { 1100: [0, 1, 2], 1101: [0, 1] })] };
+	const config = { ...bench.chainConfig(), storage, epoch_ms: 600_000 };
+	const roles = ['chain', 'storage', 'prover', 'submitter'];
+	const plan = bench.mesh([{ name: 'one', example: 'all-in-one', roles, slots: 1, config }]);
+	await bench.found({ ...plan, miners: [plan.miners[0], withoutSender(1101)] });
+	await chain.call('Devnet.SetAddresses', ['f01100', miners[0].sender, [faucet]]);
+	await cluster.startNodes(['one'], []);
+	const node = cluster.node('one');
+	const run = (...args) => cli(...args, '--home', node.home.paths.root);
+	const mineTo = async (epoch) => chain.call('Devnet.Mine', [epoch - (await chain.height()), 0]);
+	const reasonsAre = (...reasons) =>
+		bench.told(
+			reasons.join(),
+			async () => (await node.claims()).claims.map((row) => row.submission.reason).join() === reasons.join(),
+		);
+
+	await bench.rule(t, 'shadow mode survives a restart, proves and sends nothing', async () => {
+		assert.match((await run('mode', 'f01100', 'shadow')).stdout, /f01100: shadow.*\nApplied on 1 of 1/);
+		await node.kill();
+		await cluster.startNodes(['one'], []);
+		await mineTo(close - 25);
+		await reasonsAre('shadow', 'shadow', 'shadow');
+		assert.deepEqual((await chain.call('Filecoin.MpoolPending', [null])) ?? [], []);
+	});
+	await bench.rule(t, 'a miner without a sender raises no alarm and cannot leave shadow mode', async () => {
+		assert.deepEqual((await node.status()).alarms, []);
+		assert.match((await run('mode', 'f01101', 'active')).stderr, /needs a sender/);
+	});
+	await bench.rule(t, 'standby mode sends only the partition that the other system has not sent', async () => {
+		await pushPost(chain, faucet);
+		await run('mode', 'f01100', 'standby', '--before-close', '25');
+		await reasonsAre('pending-elsewhere', 'in-pool', 'shadow');
+		await mineTo(close - 15);
+		await reasonsAre('posted', 'confirmed', 'shadow');
+		assert.equal(bench.events.filter(({ type }) => type === 'sign').length, 1);
+	});
+	await bench.rule(t, "the history has the lead over the other system's proof", () =>
+		bench.told('a lead', async () => {
+			await chain.call('Devnet.Mine', [5, 0]);
+			const { rows } = JSON.parse((await run('history', '--json')).stdout);
+			return rows.some(({ outcome, leadMs }) => outcome === 'posted' && leadMs !== null);
+		}),
+	);
+	bench.finish();
+});
+
+/** The chain accepts a proof without verifying it. */
+async function pushPost(chain, from: string) {
+	const { Cids } = await chain.call('Filecoin.ChainHead');
+	const random = await chain.call('Filecoin.StateGetRandomnessFromTickets', [9, challenge, null, Cids]);
+	const commit = { commitEpoch: challenge, commitRandomness: Buffer.from(random, 'base64').toString('hex') };
+	const { method, params } = encodeMinerCall({
+		kind: 'submit-post',
+		params: {
+			deadline: 1,
+			partition: 0,
+			skipped: Bitfield.empty,
+			proofType: 10,
+			proof: new Uint8Array(192),
+			...commit,
+		},
+	});
+	const zero = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
+	const message = { ...zero, To: 'f01100', From: from, Method: method, Params: Buffer.from(params).toString('base64') };
+	await chain.call('Filecoin.MpoolPushMessage', [message, null]);
+}
