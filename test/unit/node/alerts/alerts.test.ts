@@ -5,6 +5,7 @@ import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { Alerts } from '../../../../src/node/alerts/alerts.ts';
 import { withDerivedAlarms } from '../../../../src/node/alerts/derived.ts';
+import type { Notification } from '../../../../src/node/alerts/receivers.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { silentLog } from '../../../support/silent-log.ts';
 import { item } from '../../../support/views.ts';
@@ -31,9 +32,9 @@ class Mesh {
 	nodes = new Map();
 	statements = new Map();
 	alarms = {};
-	received = [];
+	received: (Notification & { name: string })[] = [];
 	/** Returns the failure of a request, or null. */
-	answer = (_sender, _notifications) => null;
+	answer = (_sender, _notifications): string | null | Promise<null> => null;
 
 	constructor(kind = 'webhook', minSeverity = 'warning') {
 		this.kind = kind;
