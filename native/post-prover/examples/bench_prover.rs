@@ -1,9 +1,10 @@
 //! Compares bellperson, our resident prover and our streaming prover, taking turns in one process. Run it with `npm run bench:prover`.
 //!
-//! The circuits are 2 KiB WindowPoSt partitions with `--sectors` sectors. Parameters are cached in `POSTER_TEST_PARAMS`. Above two
-//! sectors they are arbitrary points: all provers must still agree, but the proof does not verify.
+//! The circuits are WindowPoSt partitions with `--sectors` sectors of `--shape 2KiB` or `32GiB`. Parameters are cached in
+//! `POSTER_TEST_PARAMS`. Large ones are arbitrary points: all provers must still agree, but the proof does not verify.
 //!
 //! - `own` has its points resident. `--multiples BYTES` adds precomputed multiples, which `peakMb` leaves out.
+//! - `tenthFull` is `own` with nine tenths padding. Its ratios are relative to bellperson's full partition, which has as many terms.
 //! - `streaming` starts each proof with a cold page cache. Its ratios are relative to `own`.
 //! - `peakMb` is measured in a child process. `--no-memory` skips it.
 //! - `occupancy` is CPU time / (wall time · cores). `runnable` also counts time spent waiting for a core, so it holds on a busy machine.
@@ -11,19 +12,19 @@
 
 #[path = "../tests/common/mod.rs"]
 mod common;
+mod stopwatch;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::Instant;
 
 use common::{comparable, mapped, shape, Sample};
-use post_prover::{Arithmetic, Circuit, Phase, Prover};
-use rustix::time::{clock_gettime, ClockId};
+use post_prover::{Arithmetic, Circuit, Padding, Phase, Prover};
+use stopwatch::{cores, cpu_ms, median, Cost, Stopwatch};
 
 fn main() {
     let options = Options::parse();
     if let Some(which) = &options.child {
-        return child(which, options.sectors[0]);
+        return child(which, &sample(options.sectors[0], &options.shape));
     }
     for &sectors in &options.sectors {
         let report = compare(sectors, &options);
@@ -37,6 +38,7 @@ fn main() {
 
 struct Options {
     sectors: Vec<usize>,
+    shape: String,
     repetitions: Option<usize>,
     json: bool,
     memory: bool,
@@ -50,7 +52,8 @@ struct Options {
 impl Options {
     fn parse() -> Self {
         let mut options = Self {
-            sectors: vec![2, 47, 191],
+            sectors: Vec::new(),
+            shape: "2KiB".to_string(),
             repetitions: None,
             json: false,
             memory: true,
@@ -66,6 +69,7 @@ impl Options {
                     options.sectors = value().split(',').map(|n| n.parse().unwrap()).collect();
                 }
                 "--repetitions" => options.repetitions = Some(value().parse().unwrap()),
+                "--shape" => options.shape = value(),
                 "--json" => options.json = true,
                 "--no-memory" => options.memory = false,
                 "--no-in-flight" => options.in_flight = false,
@@ -74,22 +78,33 @@ impl Options {
                 other => panic!("unknown option {other}"),
             }
         }
+        if options.sectors.is_empty() {
+            options.sectors = if options.shape == "2KiB" {
+                vec![2, 47, 191]
+            } else {
+                vec![9]
+            };
+        }
         options
     }
 }
 
-fn sample(sectors: usize) -> Sample {
+fn sample(sectors: usize, size: &str) -> Sample {
     let circuit = Circuit {
         blocks: sectors,
         challenges: 10,
-        shape: shape(2, false, false),
+        shape: match size {
+            "2KiB" => shape(2, false, false),
+            "32GiB" => shape(9, true, false),
+            _ => panic!("--shape is 2KiB or 32GiB"),
+        },
     };
     Sample::window(circuit, sectors)
 }
 
 /// A setup of the real size takes seconds; those of the enlarged ones take minutes of many cores, so they get points without one.
 fn parameters(sample: &Sample) -> PathBuf {
-    if sample.circuit.blocks <= 2 {
+    if sample.circuit.blocks <= 2 && !sample.circuit.shape.sub {
         sample.parameters()
     } else {
         sample.points_without_setup()
@@ -113,91 +128,6 @@ fn evict(path: &Path) {
     rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::DontNeed).unwrap();
 }
 
-#[derive(Clone, Copy, Default)]
-struct Cost {
-    wall_ms: f64,
-    cpu_ms: f64,
-    /// Threads were ready to run, and another process or the host of this machine had the core.
-    delayed_ms: f64,
-}
-
-impl Cost {
-    fn occupancy(&self) -> f64 {
-        self.cpu_ms / (self.wall_ms * cores())
-    }
-
-    fn runnable(&self) -> f64 {
-        (self.cpu_ms + self.delayed_ms) / (self.wall_ms * cores())
-    }
-}
-
-struct Stopwatch {
-    start: Instant,
-    cpu_ms: f64,
-    delayed_ms: f64,
-}
-
-impl Stopwatch {
-    fn start() -> Self {
-        Self {
-            start: Instant::now(),
-            cpu_ms: cpu_ms(),
-            delayed_ms: delayed_ms(),
-        }
-    }
-
-    fn stop(&self) -> Cost {
-        self.until(&Self::start())
-    }
-
-    fn until(&self, end: &Self) -> Cost {
-        Cost {
-            wall_ms: (end.start - self.start).as_secs_f64() * 1e3,
-            cpu_ms: end.cpu_ms - self.cpu_ms,
-            delayed_ms: end.delayed_ms - self.delayed_ms,
-        }
-    }
-}
-
-fn cores() -> f64 {
-    std::thread::available_parallelism().map_or(1.0, |cores| cores.get() as f64)
-}
-
-fn cpu_ms() -> f64 {
-    let time = clock_gettime(ClockId::ProcessCPUTime);
-    time.tv_sec as f64 * 1e3 + time.tv_nsec as f64 / 1e6
-}
-
-/// Time that the threads of this process have waited for a core, with all that the host took from this machine; 0 where the kernel does not
-/// tell.
-fn delayed_ms() -> f64 {
-    let Ok(tasks) = std::fs::read_dir("/proc/self/task") else {
-        return 0.0;
-    };
-    let delayed_ns = |task: std::fs::DirEntry| -> Option<f64> {
-        let text = std::fs::read_to_string(task.path().join("schedstat")).ok()?;
-        text.split_whitespace().nth(1)?.parse().ok()
-    };
-    tasks.flatten().filter_map(delayed_ns).sum::<f64>() / 1e6 + stolen_ms()
-}
-
-/// "steal" of proc_stat(5), in ticks of 10 ms.
-fn stolen_ms() -> f64 {
-    let text = std::fs::read_to_string("/proc/stat").unwrap_or_default();
-    let ticks = text.split_whitespace().nth(8);
-    10.0 * ticks.and_then(|ticks| ticks.parse().ok()).unwrap_or(0.0)
-}
-
-fn median(mut values: Vec<f64>) -> f64 {
-    values.sort_by(f64::total_cmp);
-    let middle = values.len() / 2;
-    if values.len() % 2 == 1 {
-        values[middle]
-    } else {
-        (values[middle - 1] + values[middle]) / 2.0
-    }
-}
-
 /// One proof by our prover, timed as a whole and by phases.
 fn own_proof(sample: &Sample, prover: &Prover) -> Own {
     let watch = Stopwatch::start();
@@ -206,6 +136,7 @@ fn own_proof(sample: &Sample, prover: &Prover) -> Own {
         .with_blocks(|blocks| {
             prover.prove(
                 blocks,
+                Padding::Merge,
                 &comparable(),
                 &mut |_: Phase| marks.push(Stopwatch::start()),
                 &|_| {},
@@ -233,14 +164,20 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
     let repetitions = options
         .repetitions
         .unwrap_or(if sectors > 100 { 3 } else { 5 });
-    let sample = sample(sectors);
+    let sample = sample(sectors, &options.shape);
+    let padded = Sample::window(sample.circuit, sectors.div_ceil(10));
+    let mut tenth = Vec::new();
     let path = parameters(&sample);
     let arithmetic = Arithmetic::detect();
     let prover = open(&sample, true, options.multiples);
     let streamer = open(&sample, false, 0);
     let mut streaming = Vec::new();
     // The first proof makes the points resident.
-    own_proof(&sample, &prover);
+    let unmerged = padded
+        .with_blocks(|blocks| {
+            prover.prove(blocks, Padding::Keep, &comparable(), &mut |_| {}, &|_| {})
+        })
+        .unwrap();
     let mut stock = Vec::new();
     let mut own: Vec<Own> = Vec::new();
     let mut synthesis = Vec::new();
@@ -251,6 +188,9 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
         let expected = sample.stock(&stock_parameters, comparable().s);
         let stock_cost = watch.stop();
         let made = own_proof(&sample, &prover);
+        let merged = own_proof(&padded, &prover);
+        equal &= merged.proof == unmerged;
+        tenth.push(merged.cost);
         // Mapped pages cannot be evicted.
         drop(stock_parameters);
         evict(&path);
@@ -271,7 +211,11 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
     let throughput = options
         .in_flight
         .then(|| in_flight(&sample, &prover, repetitions.max(1)));
-    let peak = |which| options.memory.then(|| peak_mb(which, sectors));
+    let peak = |which| {
+        options
+            .memory
+            .then(|| peak_mb(which, sectors, &options.shape))
+    };
     let stock_peak = peak("stock");
     let own_peak = peak("own");
     let two_peak = peak("two").filter(|_| options.in_flight);
@@ -304,8 +248,11 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
         .collect();
     let [streaming_wall, streaming_cpu] = [|cost: &Cost| cost.wall_ms, |cost: &Cost| cost.cpu_ms]
         .map(|f| median(streaming.iter().map(f).collect()));
+    let [tenth_wall, tenth_cpu] = [|cost: &Cost| cost.wall_ms, |cost: &Cost| cost.cpu_ms]
+        .map(|f| median(tenth.iter().map(f).collect()));
     let json = serde_json::json!({
         "sectors": sectors,
+        "shape": options.shape,
         "constraints": sample.circuit.rows(),
         "stock": {
             "wallMs": round(stock_wall), "cpuMs": round(stock_cpu), "peakMb": stock_peak, "synthesisCpuMs": round(stock_synthesis_cpu),
@@ -314,6 +261,10 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
         "own": {
             "wallMs": round(own_wall), "cpuMs": round(own_cpu), "peakMb": own_peak, "synthesisCpuMs": round(synthesis_cpu),
             "occupancy": round(own_occupancy), "runnable": round(own_runnable), "phases": phases,
+        },
+        "tenthFull": {
+            "sectors": padded.sectors.len(), "wallMs": round(tenth_wall), "cpuMs": round(tenth_cpu),
+            "ratioWall": round(tenth_wall / stock_wall), "ratioCpu": round(tenth_cpu / stock_cpu), "target": 0.15,
         },
         "streaming": {
             "wallMs": round(streaming_wall), "cpuMs": round(streaming_cpu), "peakMb": peak("streaming"),
@@ -348,6 +299,7 @@ fn compare(sectors: usize, options: &Options) -> (serde_json::Value, String) {
     for (name, values) in &phases {
         text += &format!("  {name}: {values}\n");
     }
+    text += &format!("  a tenth full: {}\n", json["tenthFull"]);
     text += &format!("  streaming against resident: {}\n", json["streaming"]);
     text += &format!("  two in flight: {}", json["twoInFlight"]);
     (json, text)
@@ -374,9 +326,10 @@ fn both(sample: &Sample, prover: &Prover) {
     });
 }
 
-fn peak_mb(which: &str, sectors: usize) -> u64 {
+fn peak_mb(which: &str, sectors: usize, shape: &str) -> u64 {
     let output = Command::new(std::env::current_exe().unwrap())
         .args(["--child", which, "--sectors", &sectors.to_string()])
+        .args(["--shape", shape])
         .output()
         .unwrap();
     assert!(output.status.success(), "the memory child failed");
@@ -388,15 +341,14 @@ fn peak_mb(which: &str, sectors: usize) -> u64 {
 }
 
 /// One proof, or two at a time, then the highest resident memory of the process in MB.
-fn child(which: &str, sectors: usize) {
-    let sample = sample(sectors);
+fn child(which: &str, sample: &Sample) {
     if which == "stock" {
-        sample.stock(&mapped(parameters(&sample)), comparable().s);
+        sample.stock(&mapped(parameters(sample)), comparable().s);
     } else {
-        let prover = open(&sample, which != "streaming", 0);
-        own_proof(&sample, &prover);
+        let prover = open(sample, which != "streaming", 0);
+        own_proof(sample, &prover);
         if which == "two" {
-            both(&sample, &prover);
+            both(sample, &prover);
         }
     }
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();

@@ -1,7 +1,7 @@
 //! The witness of a statement: private variables, public inputs, and the values of A, B and C in each constraint (row).
 
 use blstrs::Scalar;
-use ff::{Field, PrimeField};
+use ff::Field;
 use rayon::prelude::*;
 
 use crate::circuit::assert_rounds;
@@ -9,48 +9,29 @@ use crate::synthesis::{synthesize, Block};
 use crate::trace::Trace;
 use crate::{Circuit, ProveError, Signed};
 
-/// The form in which a prover reads private variables.
-pub trait Variable: Copy + Default + Send + Sync {
-    /// Converts a field element.
-    fn of(value: &Scalar) -> Self;
-}
-
-/// For our MSMs.
-impl Variable for Signed {
-    #[inline]
-    fn of(value: &Scalar) -> Self {
-        Self::from(value)
-    }
-}
-
-/// Little-endian bytes, for bellperson's MSMs.
-impl Variable for [u8; 32] {
-    #[inline]
-    fn of(value: &Scalar) -> Self {
-        value.to_repr()
-    }
-}
-
 /// A complete witness, in buffers that are reused between proofs.
-pub struct Assignment<V> {
+pub struct Assignment {
     circuit: Circuit,
     /// Values of A, B and C in each row, padded with zeros to the FFT domain.
-    pub rows: [Vec<Scalar>; 3],
+    pub(crate) rows: [Vec<Scalar>; 3],
     /// Private variables.
-    pub aux: Vec<V>,
+    pub(crate) aux: Vec<Signed>,
     /// Public inputs, the constant one first.
-    pub inputs: Vec<Scalar>,
+    pub(crate) inputs: Vec<Scalar>,
+    /// Blocks before the padding.
+    pub(crate) given: usize,
 }
 
-impl<V: Variable> Assignment<V> {
+impl Assignment {
     /// Allocates 96 bytes per domain element and 32 per variable.
     pub fn new(circuit: Circuit) -> Self {
         let size = 1 << circuit.log_domain();
         Self {
             rows: std::array::from_fn(|_| vec![Scalar::ZERO; size]),
-            aux: vec![V::default(); circuit.aux()],
+            aux: vec![Signed::default(); circuit.aux()],
             inputs: vec![Scalar::ONE; circuit.inputs()],
             circuit,
+            given: 0,
         }
     }
 
@@ -59,11 +40,11 @@ impl<V: Variable> Assignment<V> {
         &self.circuit
     }
 
-    /// Overwrites the buffers with the witness of `blocks`. A caller that moved `rows` or `aux` out must first put back
-    /// vectors of the same length.
+    /// Overwrites the buffers with the witness of `blocks`.
     pub fn synthesize(&mut self, blocks: &[Block<'_>]) -> Result<(), ProveError> {
         let rows = self.rows.each_mut().map(Vec::as_mut_slice);
         self.inputs = synthesize_into(&self.circuit, blocks, rows, &mut self.aux)?;
+        self.given = blocks.len();
         Ok(())
     }
 }
@@ -71,11 +52,11 @@ impl<V: Variable> Assignment<V> {
 /// Synthesizes the blocks in parallel, pads them with the last one, and returns the public inputs.
 ///
 /// `rows` receives the values of A, B and C, and `aux` the private variables. Pass an empty slice for an output that is not needed.
-pub(crate) fn synthesize_into<V: Variable>(
+pub(crate) fn synthesize_into(
     circuit: &Circuit,
     blocks: &[Block<'_>],
     mut rows: [&mut [Scalar]; 3],
-    aux: &mut [V],
+    aux: &mut [Signed],
 ) -> Result<Vec<Scalar>, ProveError> {
     assert_rounds();
     check_shape(circuit, blocks)?;

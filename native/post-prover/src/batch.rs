@@ -6,6 +6,9 @@ use crate::lanes::Lanes;
 /// Additions per inversion. A larger batch amortizes the inversion better but needs more cache.
 pub(crate) const BATCH: usize = 1024;
 
+/// How far ahead points are prefetched.
+const PREFETCH_GROUPS: usize = 6;
+
 /// `target += source`, or `-= source`. Targets of one batch are distinct, and no source is one of them.
 #[derive(Clone, Copy)]
 pub(crate) struct Addition<P> {
@@ -48,33 +51,21 @@ impl<L: Lanes> Batch<L> {
         if self.additions.is_empty() {
             return;
         }
-        let mut index = 0;
-        while index < self.additions.len() {
-            let addition = self.additions[index];
-            if (*addition.target).x() == (*addition.source).x() {
-                self.add_alone(&addition);
-                self.additions.swap_remove(index);
-            } else {
-                index += 1;
-            }
+        let room = self.additions.len().div_ceil(L::COUNT);
+        if self.differences.len() < room {
+            self.differences.resize(room, L::one());
+            self.products.resize(room + 1, L::one());
         }
-        if self.additions.is_empty() {
-            return;
-        }
-        self.fill_lanes();
-        let groups = self.additions.len() / L::COUNT;
-        if self.differences.len() < groups {
-            self.differences.resize(groups, L::one());
-            self.products.resize(groups + 1, L::one());
-        }
-        // products[i] is the product of the differences before i.
+        // products[i] is the product of the differences before group i.
         let products = self.products.as_mut_ptr();
         *products = L::one();
-        for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate() {
+        let mut groups = 0;
+        while let Some(group) = self.prepare_group(groups * L::COUNT) {
             let (targets, sources, _) = gather::<L>(group);
-            let difference = &mut self.differences[i];
+            let difference = &mut self.differences[groups];
             L::difference(difference, &targets[..L::COUNT], &sources[..L::COUNT]);
-            L::multiply(products.add(i + 1), products.add(i), difference);
+            L::multiply(products.add(groups + 1), products.add(groups), difference);
+            groups += 1;
         }
         let Some(mut inverse) = L::invert(&*products.add(groups)) else {
             // A difference was zero although the words differed: possible only where coordinates are not fully reduced.
@@ -99,6 +90,32 @@ impl<L: Lanes> Batch<L> {
             );
         }
         self.additions.clear();
+    }
+
+    /// Returns the additions for one group of lanes, after removing those of equal or opposite points. Later points are
+    /// prefetched here, so that their cache misses overlap with multiplications.
+    #[inline(always)]
+    unsafe fn prepare_group(&mut self, start: usize) -> Option<&[Addition<L::Point>]> {
+        let mut index = start;
+        while index < self.additions.len().min(start + L::COUNT) {
+            if let Some(later) = self.additions.get(index + PREFETCH_GROUPS * L::COUNT) {
+                prefetch(later.target);
+                prefetch(later.source);
+            }
+            let addition = self.additions[index];
+            let (target, source) = ((*addition.target).x(), (*addition.source).x());
+            // Comparing one word first avoids a call to memcmp.
+            if target[0] == source[0] && target == source {
+                self.add_alone(&addition);
+                self.additions.swap_remove(index);
+            } else {
+                index += 1;
+            }
+        }
+        if index == self.additions.len() {
+            self.fill_lanes();
+        }
+        self.additions.get(start..start + L::COUNT)
     }
 
     fn fill_lanes(&mut self) {
@@ -150,4 +167,20 @@ fn gather<L: Lanes>(
         negative |= u8::from(addition.negative) << lane;
     }
     (targets, sources, negative)
+}
+
+#[inline(always)]
+fn prefetch<T>(pointer: *const T) {
+    #[cfg(target_arch = "x86_64")]
+    // SAFETY: a hint that reads nothing.
+    unsafe {
+        use std::arch::x86_64::{_mm_prefetch, _MM_HINT_T0};
+        for line in 0..size_of::<T>().div_ceil(64) {
+            _mm_prefetch::<_MM_HINT_T0>(pointer.cast::<i8>().wrapping_add(64 * line));
+        }
+        // An unaligned point reaches into one more cache line.
+        _mm_prefetch::<_MM_HINT_T0>(pointer.wrapping_add(1).cast::<i8>().wrapping_sub(1));
+    }
+    #[cfg(not(target_arch = "x86_64"))]
+    let _ = pointer;
 }

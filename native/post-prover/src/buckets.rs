@@ -63,8 +63,7 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
             State::Filled => {
                 self.states[bucket] = State::Busy;
                 let target = &raw mut self.points[bucket];
-                prefetch(target);
-                prefetch(base);
+
                 self.batch.additions.push(Addition {
                     target,
                     source: base,
@@ -238,18 +237,4 @@ impl<P: Affine> Segments<P> {
             P::add_point(sum, &point);
         }
     }
-}
-
-#[inline(always)]
-fn prefetch<T>(pointer: *const T) {
-    #[cfg(target_arch = "x86_64")]
-    // SAFETY: a hint that reads nothing.
-    unsafe {
-        use std::arch::x86_64::{_mm_prefetch, _MM_HINT_T0};
-        for line in 0..size_of::<T>().div_ceil(64) {
-            _mm_prefetch::<_MM_HINT_T0>(pointer.cast::<i8>().wrapping_add(64 * line));
-        }
-    }
-    #[cfg(not(target_arch = "x86_64"))]
-    let _ = pointer;
 }

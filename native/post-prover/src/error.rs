@@ -13,6 +13,8 @@ pub enum ProveError {
     Parameters(String),
     /// An allocation of this many bytes failed.
     Memory(usize),
+    /// A GPU kernel failed.
+    Device(String),
 }
 
 impl From<io::Error> for ProveError {
@@ -29,7 +31,7 @@ impl fmt::Display for ProveError {
         match self {
             Self::Blocks => f.write_str("the sectors do not fit the circuit"),
             Self::NonCanonical => f.write_str("a word of a vanilla proof is not a field element"),
-            Self::Parameters(reason) => f.write_str(reason),
+            Self::Parameters(reason) | Self::Device(reason) => f.write_str(reason),
             Self::Memory(bytes) => write!(f, "cannot allocate {bytes} bytes of memory"),
         }
     }

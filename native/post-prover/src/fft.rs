@@ -4,6 +4,7 @@
 //! can be subtracted at the end. Inverse FFTs produce bit-reversed order and forward FFTs consume it, so only the
 //! result is permuted. Each pass does two layers (radix 4), and the recursion is depth first to stay in the cache.
 
+use blst::{blst_fr, blst_fr_add, blst_fr_mul, blst_fr_sub};
 use blstrs::Scalar;
 use ff::{Field, PrimeField};
 use rayon::prelude::*;
@@ -198,12 +199,10 @@ impl<'a> Domain<'a> {
         // SAFETY: each (block, i) addresses four elements that no other step of this pass touches.
         unsafe {
             let [p0, p1, p2, p3] = places(values, block + i, quarter);
-            let (y0, y2) = (*p0 + *p2, (*p2 - *p0) * w0);
-            let (y1, y3) = (*p1 + *p3, (*p3 - *p1) * w1);
-            *p0 = y0 + y1;
-            *p1 = (y1 - y0) * w2;
-            *p2 = y2 + y3;
-            *p3 = (y3 - y2) * w2;
+            inverse_butterfly(p0, p2, (i > 0).then_some(w0));
+            inverse_butterfly(p1, p3, Some(w1));
+            inverse_butterfly(p0, p1, (i > 0).then_some(w2));
+            inverse_butterfly(p2, p3, (i > 0).then_some(w2));
         }
     }
 
@@ -219,13 +218,10 @@ impl<'a> Domain<'a> {
         // SAFETY: as in `inverse_step`.
         unsafe {
             let [p0, p1, p2, p3] = places(values, block + i, quarter);
-            let (t1, t3) = (*p1 * w2, *p3 * w2);
-            let (y0, y1) = (*p0 + t1, *p0 - t1);
-            let (y2, y3) = ((*p2 + t3) * w0, (*p2 - t3) * w1);
-            *p0 = y0 + y2;
-            *p2 = y0 - y2;
-            *p1 = y1 + y3;
-            *p3 = y1 - y3;
+            butterfly(p0, p1, (i > 0).then_some(w2));
+            butterfly(p2, p3, (i > 0).then_some(w2));
+            butterfly(p0, p2, (i > 0).then_some(w0));
+            butterfly(p1, p3, Some(w1));
         }
     }
 
@@ -248,6 +244,32 @@ impl<'a> Domain<'a> {
     }
 }
 
+/// `(x, y) = (x + w·y, x - w·y)`. `None` is the twiddle factor 1. blstrs's operators would copy each result, which stalls the CPU.
+#[inline(always)]
+unsafe fn butterfly(x: *mut Scalar, y: *mut Scalar, w: Option<&Scalar>) {
+    let (x, y) = (x.cast::<blst_fr>(), y.cast::<blst_fr>());
+    let mut product = blst_fr::default();
+    match w {
+        Some(w) => blst_fr_mul(&mut product, y, std::ptr::from_ref(w).cast()),
+        None => product = *y,
+    }
+    blst_fr_sub(y, x, &product);
+    blst_fr_add(x, x, &product);
+}
+
+/// `(x, y) = (x + y, w·(y - x))`. `None` is the twiddle factor -1.
+#[inline(always)]
+unsafe fn inverse_butterfly(x: *mut Scalar, y: *mut Scalar, w: Option<&Scalar>) {
+    let Some(w) = w else {
+        return butterfly(x, y, None);
+    };
+    let (x, y) = (x.cast::<blst_fr>(), y.cast::<blst_fr>());
+    let mut difference = blst_fr::default();
+    blst_fr_sub(&mut difference, y, x);
+    blst_fr_add(x, x, y);
+    blst_fr_mul(y, &difference, std::ptr::from_ref(w).cast());
+}
+
 unsafe fn places(values: &SharedSlice<'_, Scalar>, at: usize, quarter: usize) -> [*mut Scalar; 4] {
     [
         values.at(at),
@@ -265,7 +287,7 @@ fn butterfly_of_two(values: &SharedSlice<'_, Scalar>, block: usize) {
 }
 
 /// Primitive root of unity of order 2^level.
-fn root(level: u32) -> Scalar {
+pub(crate) fn root(level: u32) -> Scalar {
     let mut root = Scalar::ROOT_OF_UNITY;
     for _ in level..Scalar::S {
         root = root.square();

@@ -1,5 +1,6 @@
 //! The field arithmetic behind batched point additions, and the choice between its implementations.
 
+use crate::buffer::Pod;
 use crate::group::{Affine, G1, G2};
 use crate::ifma::{self, IfmaG1, IfmaG2};
 use crate::plain::{PlainG1, PlainG2};
@@ -55,7 +56,7 @@ pub(crate) trait Kernel<P> {
 }
 
 /// A group with its implementation for each arithmetic.
-pub(crate) trait Curve: Affine {
+pub(crate) trait Curve: Affine + Pod {
     type Plain: Lanes<Point = Self>;
     type Ifma: Lanes<Point = Self>;
 }
@@ -89,7 +90,7 @@ pub(crate) trait Lanes: 'static {
     unsafe fn multiply(out: *mut Self::Value, a: *const Self::Value, b: *const Self::Value);
     /// Inverse of each lane; `None` if one is zero.
     unsafe fn invert(a: &Self::Value) -> Option<Self::Value>;
-    /// Each source's x minus its target's x.
+    /// Each source's x minus its target's x, or the norm of that difference.
     unsafe fn difference(
         out: &mut Self::Value,
         targets: &[*mut Self::Point],

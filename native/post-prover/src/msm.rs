@@ -3,21 +3,71 @@
 //! A task is one round over a range of the terms, so tasks are independent. A round is one window. With precomputed multiples of
 //! the bases, several windows share a round and its bucket reduction.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
 use std::ops::Range;
 
+use blst::{blst_p1, blst_p2};
 use rayon::prelude::*;
 
 use crate::buckets::Buckets;
 use crate::lanes::{Arithmetic, Curve, Kernel, Lanes};
 use crate::windows::Windows;
-use crate::{Affine, Signed};
+use crate::{Affine, Signed, G1, G2};
 
 /// Bases and their scalars.
-pub(crate) struct Terms<'a, P> {
+pub(crate) struct Terms<'a, P: Clone> {
     /// Each base is followed by its multiples.
-    pub(crate) points: &'a [P],
-    pub(crate) scalars: &'a [Signed],
+    pub(crate) points: Cow<'a, [P]>,
+    pub(crate) scalars: Cow<'a, [Signed]>,
+}
+
+impl<'a, P: Clone> Terms<'a, P> {
+    pub(crate) fn borrowed(points: &'a [P], scalars: &'a [Signed]) -> Self {
+        Self {
+            points: points.into(),
+            scalars: scalars.into(),
+        }
+    }
+
+    pub(crate) fn owned((points, scalars): (Vec<P>, Vec<Signed>)) -> Self {
+        Self {
+            points: points.into(),
+            scalars: scalars.into(),
+        }
+    }
+
+    /// The number of terms that cost additions.
+    pub(crate) fn non_zero(&self) -> usize {
+        self.scalars
+            .iter()
+            .filter(|scalar| !scalar.is_zero())
+            .count()
+    }
+}
+
+/// One MSM in G1, as the prover computes it. The points are in blst's form.
+pub fn msm_g1(points: Vec<G1>, scalars: &[Signed]) -> blst_p1 {
+    standalone(points, scalars)
+}
+
+/// The same in G2.
+pub fn msm_g2(points: Vec<G2>, scalars: &[Signed]) -> blst_p2 {
+    standalone(points, scalars)
+}
+
+fn standalone<P: Curve>(mut points: Vec<P>, scalars: &[Signed]) -> P::Sum {
+    let arithmetic = Arithmetic::detect();
+    points
+        .par_iter_mut()
+        .for_each(|point| arithmetic.import(point));
+    let windows = Windows::without_multiples(points.len());
+    msm(
+        arithmetic,
+        &windows,
+        &[Terms::borrowed(&points, scalars)],
+        &|| {},
+    )
 }
 
 /// Sums all terms, whose points must be in the form of `arithmetic`. Calls `on_task` after each task.
@@ -51,7 +101,7 @@ pub(crate) fn msm<P: Curve>(
 }
 
 /// Σ digit · base for one round and a range of the terms.
-struct Round<'a, P> {
+struct Round<'a, P: Clone> {
     windows: &'a Windows,
     terms: &'a [Terms<'a, P>],
     round: usize,
@@ -122,7 +172,7 @@ fn group_equal(scalars: &[Signed]) -> (Vec<i32>, Vec<Signed>) {
     let mut repeated = Vec::new();
     for (index, scalar) in scalars.iter().enumerate() {
         let first = *first_seen.entry(scalar).or_insert(index);
-        if first == index || *scalar == Signed::default() {
+        if first == index || scalar.is_zero() {
             continue;
         }
         if groups[first] == 0 {
@@ -140,7 +190,6 @@ mod tests {
     use ff::{Field, PrimeField};
 
     use super::*;
-    use crate::G1;
 
     fn times_generator(scalar: Scalar) -> Option<G1> {
         let mut generator = G1::infinity();
@@ -170,7 +219,7 @@ mod tests {
             false => Default::default(),
         };
         let all = [(&points, &scalars), (&merged.0, &merged.1)];
-        let all = all.map(|(points, scalars)| Terms { points, scalars });
+        let all = all.map(|(points, scalars)| Terms::borrowed(points, scalars));
         let sum = msm(arithmetic, &windows, &all, &|| {});
         let expected = terms.iter().map(|(base, scalar)| base * scalar).sum();
         assert_eq!(

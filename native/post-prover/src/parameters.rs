@@ -64,6 +64,16 @@ pub(crate) struct Chunk {
     resident: OnceLock<Buffer>,
 }
 
+impl Chunk {
+    /// The error for a point that is not on the curve.
+    pub(crate) fn damaged(&self) -> ProveError {
+        let Self { query, points, .. } = self;
+        bad_parameters(format!(
+            "one of the points {points:?} of query {query:?} is not on the curve"
+        ))
+    }
+}
+
 /// The parameters of one circuit.
 pub(crate) struct Parameters {
     path: PathBuf,

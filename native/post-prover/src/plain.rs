@@ -6,34 +6,34 @@ use crate::group::{G1, G2};
 use crate::lanes::Lanes;
 
 macro_rules! plain {
-    ($(#[$doc:meta])* $name:ident, $point:ty, $affine:ident, $field:ident, $mul:ident, $sqr:ident, $sub:ident, $cneg:ident, $inverse:ident, $one:expr) => {
+    ($(#[$doc:meta])* $name:ident, $point:ty, $affine:ident, $field:ident, $mul:ident, $sqr:ident, $sub:ident, $cneg:ident, $difference:ident, $divide:ident) => {
         $(#[$doc])*
         pub(crate) struct $name;
 
         impl Lanes for $name {
             type Point = $point;
             const COUNT: usize = 1;
-            type Value = $field;
+            type Value = blst_fp;
 
             #[inline(always)]
-            unsafe fn one() -> $field {
-                $one
+            unsafe fn one() -> blst_fp {
+                ONE
             }
 
             #[inline(always)]
-            unsafe fn multiply(out: *mut $field, a: *const $field, b: *const $field) {
-                $mul(out, a, b);
+            unsafe fn multiply(out: *mut blst_fp, a: *const blst_fp, b: *const blst_fp) {
+                blst_fp_mul(out, a, b);
             }
 
             #[inline(always)]
-            unsafe fn difference(out: &mut $field, targets: &[*mut $point], sources: &[*const $point]) {
+            unsafe fn difference(out: &mut blst_fp, targets: &[*mut $point], sources: &[*const $point]) {
                 let target = targets[0].cast::<$affine>();
                 let source = sources[0].cast::<$affine>();
-                $sub(out, &(*source).x, &(*target).x);
+                $difference(out, &(*source).x, &(*target).x);
             }
 
             #[inline(always)]
-            unsafe fn add(targets: &[*mut $point], sources: &[*const $point], negative: u8, inverse: &$field) {
+            unsafe fn add(targets: &[*mut $point], sources: &[*const $point], negative: u8, inverse: &blst_fp) {
                 let source = &*sources[0].cast::<$affine>();
                 let $affine { x, y } = &mut *targets[0].cast::<$affine>();
                 let (mut slope, mut run) = ($field::default(), *x);
@@ -41,7 +41,7 @@ macro_rules! plain {
                 let slope = &raw mut slope;
                 $cneg(slope, &source.y, negative != 0);
                 $sub(slope, slope, y);
-                $mul(slope, slope, inverse);
+                $divide(slope, &source.x, x, inverse);
                 // x3 = slope^2 - x1 - x2
                 $sqr(x, slope);
                 $sub(x, x, &run);
@@ -53,12 +53,12 @@ macro_rules! plain {
                 $sub(y, slope, y);
             }
 
-            unsafe fn invert(a: &$field) -> Option<$field> {
-                if *a == $field::default() {
+            unsafe fn invert(a: &blst_fp) -> Option<blst_fp> {
+                if *a == blst_fp::default() {
                     return None;
                 }
-                let mut out = $field::default();
-                $inverse(&mut out, a);
+                let mut out = blst_fp::default();
+                blst_fp_inverse(&mut out, a);
                 Some(out)
             }
 
@@ -83,10 +83,39 @@ pub(crate) const ONE: blst_fp = blst_fp {
 
 plain!(
     /// Coordinates of G1.
-    PlainG1, G1, blst_p1_affine, blst_fp, blst_fp_mul, blst_fp_sqr, blst_fp_sub, blst_fp_cneg, blst_fp_inverse, ONE
+    PlainG1, G1, blst_p1_affine, blst_fp, blst_fp_mul, blst_fp_sqr, blst_fp_sub, blst_fp_cneg, blst_fp_sub, divide_fp
 );
 plain!(
     /// Coordinates of G2.
-    PlainG2, G2, blst_p2_affine, blst_fp2, blst_fp2_mul, blst_fp2_sqr, blst_fp2_sub, blst_fp2_cneg, blst_fp2_inverse,
-    blst_fp2 { fp: [ONE, blst_fp { l: [0; 6] }] }
+    PlainG2, G2, blst_p2_affine, blst_fp2, blst_fp2_mul, blst_fp2_sqr, blst_fp2_sub, blst_fp2_cneg, difference_norm, divide_fp2
 );
+
+/// `value /= a - b`, given the inverse of `a - b`.
+#[inline(always)]
+unsafe fn divide_fp(value: *mut blst_fp, _a: &blst_fp, _b: &blst_fp, inverse: &blst_fp) {
+    blst_fp_mul(value, value, inverse);
+}
+
+/// The norm of `a - b`. Inverting a batch of norms in the base field is cheaper than inverting the differences.
+#[inline(always)]
+unsafe fn difference_norm(norm: &mut blst_fp, a: &blst_fp2, b: &blst_fp2) {
+    let mut part = blst_fp::default();
+    let parts = [&raw mut *norm, &raw mut part];
+    for (i, part) in parts.into_iter().enumerate() {
+        blst_fp_sub(part, &a.fp[i], &b.fp[i]);
+        blst_fp_sqr(part, part);
+    }
+    blst_fp_add(parts[0], parts[0], parts[1]);
+}
+
+/// `value /= a - b`, given the inverse of the norm of `a - b`. An element's inverse is its conjugate divided by its norm.
+#[inline(always)]
+unsafe fn divide_fp2(value: *mut blst_fp2, a: &blst_fp2, b: &blst_fp2, norm_inverse: &blst_fp) {
+    let mut inverse = blst_fp2::default();
+    let [real, imaginary] = inverse.fp.each_mut().map(std::ptr::from_mut);
+    blst_fp_sub(real, &a.fp[0], &b.fp[0]);
+    blst_fp_sub(imaginary, &b.fp[1], &a.fp[1]);
+    blst_fp_mul(real, real, norm_inverse);
+    blst_fp_mul(imaginary, imaginary, norm_inverse);
+    blst_fp2_mul(value, value, &inverse);
+}

@@ -11,7 +11,6 @@ use ff::Field;
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use neptune::poseidon::{Arity, PoseidonConstants};
 
-use crate::assignment::Variable;
 use crate::trace::Trace;
 
 /// Constants of one width (arity + 1), flat.
@@ -66,8 +65,8 @@ fn fifth_power(value: Scalar) -> Scalar {
 }
 
 /// Hashes `W` - 1 elements and writes the trace.
-pub(crate) fn hash<V: Variable, const W: usize>(
-    trace: &mut Trace<'_, V>,
+pub(crate) fn hash<const W: usize>(
+    trace: &mut Trace<'_>,
     preimage: &[Scalar],
     constants: &Constants<W>,
 ) -> Scalar {
@@ -108,8 +107,8 @@ pub(crate) fn hash<V: Variable, const W: usize>(
 }
 
 /// The last round adds no round constants, so `keys` is exhausted by then.
-fn full_round<'k, V: Variable, const W: usize>(
-    trace: &mut Trace<'_, V>,
+fn full_round<'k, const W: usize>(
+    trace: &mut Trace<'_>,
     state: &mut [Scalar; W],
     keys: &mut impl Iterator<Item = &'k Scalar>,
 ) {
@@ -119,18 +118,14 @@ fn full_round<'k, V: Variable, const W: usize>(
 }
 
 /// An S-box whose input becomes a variable first.
-fn allocated_s_box<V: Variable>(
-    trace: &mut Trace<'_, V>,
-    input: &Scalar,
-    key: Option<&Scalar>,
-) -> Scalar {
+fn allocated_s_box(trace: &mut Trace<'_>, input: &Scalar, key: Option<&Scalar>) -> Scalar {
     trace.alloc(input);
     trace.row(input, &Scalar::ONE, input);
     s_box(trace, input, key)
 }
 
 /// Second, fourth and fifth power; the key of the next round is added to the last.
-fn s_box<V: Variable>(trace: &mut Trace<'_, V>, input: &Scalar, key: Option<&Scalar>) -> Scalar {
+fn s_box(trace: &mut Trace<'_>, input: &Scalar, key: Option<&Scalar>) -> Scalar {
     let second = input.square();
     trace.alloc(&second);
     trace.row(input, input, &second);

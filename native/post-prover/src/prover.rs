@@ -16,10 +16,12 @@ use crate::error::{bad_parameters, ProveError};
 use crate::fft::Domain;
 use crate::group::{Affine, G1, G2};
 use crate::lanes::Curve;
-use crate::msm::{msm, MergeEqual, Terms};
+use crate::msm::{msm, Terms};
 use crate::parameters::{multiples_bytes, Chunk, Options, Parameters, Scalars};
 use crate::params_file::Query;
 use crate::proof::{assemble, Randomisers, PROOF_BYTES};
+use crate::terms::Blocks;
+use crate::windows::Windows;
 use crate::{Block, Circuit, Density, Signed};
 
 /// The phases of a proof.
@@ -33,11 +35,30 @@ pub enum Phase {
     Msm,
 }
 
+/// How to treat the copies of the last sector that fill a partition. The proof is the same either way.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Padding {
+    /// Sum the copies' points before the MSMs, which is faster.
+    Merge,
+    /// Treat the copies like other sectors, so that the proof takes as long as that of a full partition.
+    Keep,
+}
+
+impl Padding {
+    /// The number of blocks that remain.
+    pub(crate) fn distinct(self, given: usize, circuit: &Circuit) -> usize {
+        match self {
+            Self::Merge => given,
+            Self::Keep => circuit.blocks,
+        }
+    }
+}
+
 /// Proves one circuit. Between proofs it holds only resident points.
 pub struct Prover {
     circuit: Circuit,
     density: Density,
-    parameters: Parameters,
+    pub(crate) parameters: Parameters,
 }
 
 impl Prover {
@@ -67,6 +88,7 @@ impl Prover {
     pub fn prove(
         &self,
         blocks: &[Block<'_>],
+        padding: Padding,
         randomisers: &Randomisers,
         on_phase: &mut dyn FnMut(Phase),
         on_progress: &(dyn Fn(usize) + Sync),
@@ -87,8 +109,7 @@ impl Prover {
         on_phase(Phase::Synthesis);
         let size = 1 << circuit.log_domain();
         let (mut a, mut b) = (Buffer::new::<Scalar>(size)?, Buffer::new::<Scalar>(size)?);
-        let write_rows =
-            |rows: [&mut [Scalar]; 3]| synthesize_into::<Signed>(circuit, blocks, rows, &mut []);
+        let write_rows = |rows: [&mut [Scalar]; 3]| synthesize_into(circuit, blocks, rows, &mut []);
         let inputs = write_rows([a.view_mut(), b.view_mut(), &mut []])?;
         let inputs: Vec<Signed> = inputs.iter().map(Signed::from).collect();
 
@@ -98,20 +119,25 @@ impl Prover {
 
         on_phase(Phase::Msm);
         let (mut a, mut b, mut c) = (G1::infinity(), G2::infinity(), G1::infinity());
+        let distinct = padding.distinct(blocks.len(), circuit);
         parameters.for_each_chunk(file, &|| advance(0), |chunk, points| {
             if chunk.query == Query::L && chunk.points.start == 0 {
                 // The h query is done, so the private variables replace its coefficients.
                 values = Buffer::new::<Signed>(circuit.aux())?;
-                synthesize_into::<Signed>(circuit, blocks, Default::default(), values.view_mut())?;
+                synthesize_into(circuit, blocks, Default::default(), values.view_mut())?;
             }
             let values = match chunk.scalars {
                 Scalars::Inputs => &inputs,
                 _ => values.view(),
             };
             match chunk.query {
-                Query::A => self.add_chunk::<G1>(&mut a, chunk, points.view(), values, &advance),
-                Query::BG2 => self.add_chunk::<G2>(&mut b, chunk, points.view(), values, &advance),
-                _ => self.add_chunk::<G1>(&mut c, chunk, points.view(), values, &advance),
+                Query::A => {
+                    self.add_chunk::<G1>(&mut a, chunk, points.view(), values, distinct, &advance)
+                }
+                Query::BG2 => {
+                    self.add_chunk::<G2>(&mut b, chunk, points.view(), values, distinct, &advance)
+                }
+                _ => self.add_chunk::<G1>(&mut c, chunk, points.view(), values, distinct, &advance),
             }
         })?;
         assemble(&parameters.key, a, b, c, randomisers)
@@ -125,83 +151,57 @@ impl Prover {
         chunk: &Chunk,
         points: &[P],
         values: &[Signed],
+        distinct: usize,
         advance: &(dyn Fn(usize) + Sync),
     ) -> Result<(), ProveError> {
-        let blocks;
-        let terms = if let Scalars::Blocks(range) = &chunk.scalars {
-            blocks = self.block_terms(chunk, range, points, values);
-            blocks.iter().flat_map(BlockTerms::terms).collect()
-        } else {
-            let scalars = &values[chunk.points.clone()];
-            vec![Terms { points, scalars }]
+        let mut windows = chunk.windows;
+        let terms = match &chunk.scalars {
+            Scalars::Blocks(range) if windows.multiples() == 1 => {
+                let terms = self.block_terms(chunk, range, points, values, Some(distinct));
+                windows = Windows::without_multiples(terms.par_iter().map(Terms::non_zero).sum());
+                terms
+            }
+            Scalars::Blocks(range) => self.block_terms(chunk, range, points, values, None),
+            _ => vec![Terms::borrowed(points, &values[chunk.points.clone()])],
         };
-        let windows = &chunk.windows;
         let on_task = || advance(work(chunk) / (windows.rounds * windows.parts));
-        let sum = msm(self.options().arithmetic, windows, &terms, &on_task);
+        let sum = msm(self.options().arithmetic, &windows, &terms, &on_task);
         // A damaged point takes the sum off the curve, so one check covers the whole chunk.
         if P::to_affine(&sum).is_some_and(|sum| !sum.is_on_curve()) {
-            let Chunk { query, points, .. } = chunk;
-            return Err(bad_parameters(format!(
-                "one of the points {points:?} of query {query:?} is not on the curve"
-            )));
+            return Err(chunk.damaged());
         }
         P::add(total, &sum);
         Ok(())
     }
 
-    /// Selects each block's scalars and merges the equal ones: a sector's paths share their upper hashes, and selections copy values.
-    ///
-    /// Padding blocks are deliberately not merged with each other. The scheduler assumes that all partitions take equally long.
-    fn block_terms<'a, P: Curve>(
-        &self,
+    /// The terms of a chunk's sector blocks. With `distinct`, the number of blocks before the padding, equal scalars are merged.
+    pub(crate) fn block_terms<'a, P: Curve>(
+        &'a self,
         chunk: &Chunk,
-        blocks: &Range<usize>,
+        range: &Range<usize>,
         points: &'a [P],
-        variables: &[Signed],
-    ) -> Vec<BlockTerms<'a, P>> {
+        variables: &'a [Signed],
+        distinct: Option<usize>,
+    ) -> Vec<Terms<'a, P>> {
         let len = self.circuit.block_aux();
-        let variables = variables[blocks.start * len..blocks.end * len].par_chunks(len);
-        let block = |(variables, points): (&[Signed], &'a [P])| {
-            let select = |offsets: &[u32]| offsets.iter().map(|&i| variables[i as usize]).collect();
-            let mut scalars: Vec<Signed> = match chunk.query {
-                Query::A => select(&self.density.a),
-                Query::BG2 => select(&self.density.b),
-                _ => variables.to_vec(),
-            };
-            let merged = match chunk.windows.multiples() {
-                1 => self.options().arithmetic.run(MergeEqual {
-                    points,
-                    scalars: &mut scalars,
-                }),
-                _ => Default::default(),
-            };
-            BlockTerms {
-                points,
-                scalars,
-                merged,
-            }
+        let blocks = Blocks {
+            points,
+            variables: variables[range.start * len..range.end * len]
+                .chunks(len)
+                .collect(),
+            offsets: match chunk.query {
+                Query::A => Some(&self.density.a),
+                Query::BG2 => Some(&self.density.b),
+                _ => None,
+            },
         };
-        variables
-            .zip(points.par_chunks(points.len() / blocks.len()))
-            .map(block)
-            .collect()
-    }
-}
-
-/// The terms of one sector block.
-struct BlockTerms<'a, P> {
-    points: &'a [P],
-    scalars: Vec<Signed>,
-    merged: (Vec<P>, Vec<Signed>),
-}
-
-impl<P> BlockTerms<'_, P> {
-    fn terms(&self) -> [Terms<'_, P>; 2] {
-        [
-            (self.points, &self.scalars),
-            (&self.merged.0, &self.merged.1),
-        ]
-        .map(|(points, scalars)| Terms { points, scalars })
+        match distinct {
+            Some(count) => blocks.merged(
+                (count - 1).saturating_sub(range.start),
+                self.options().arithmetic,
+            ),
+            None => blocks.unmerged(),
+        }
     }
 }
 

@@ -5,12 +5,14 @@
 use blst::{blst_fr, blst_scalar, blst_scalar_from_fr};
 use blstrs::Scalar;
 
+use crate::Exponent;
+
 /// Magnitude at most (r - 1) / 2 in little-endian words; bit 255 is the sign.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 #[repr(transparent)]
 pub struct Signed(pub(crate) [u64; 4]);
 
-const MODULUS: [u64; 4] = [
+pub(crate) const MODULUS: [u64; 4] = [
     0xffff_ffff_0000_0001,
     0x53bd_a402_fffe_5bfe,
     0x3339_d808_09a1_d805,
@@ -32,20 +34,47 @@ impl From<&Scalar> for Signed {
     fn from(scalar: &Scalar) -> Self {
         let words = canonical(scalar);
         if above_half(&words) {
-            let mut magnitude = [0; 4];
-            let mut borrow = false;
-            for i in 0..4 {
-                let (difference, first) = MODULUS[i].overflowing_sub(words[i]);
-                let (difference, second) = difference.overflowing_sub(u64::from(borrow));
-                magnitude[i] = difference;
-                borrow = first | second;
-            }
+            let mut magnitude = subtract(&MODULUS, &words);
             magnitude[3] |= SIGN;
             Self(magnitude)
         } else {
             Self(words)
         }
     }
+}
+
+impl Signed {
+    #[inline]
+    pub(crate) fn is_zero(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The scalar without sign, as GPU kernels take it.
+    #[inline]
+    pub(crate) fn exponent(&self) -> Exponent {
+        let [w0, w1, w2, w3] = self.0;
+        let words = match w3 & SIGN {
+            0 => self.0,
+            _ => subtract(&MODULUS, &[w0, w1, w2, w3 & !SIGN]),
+        };
+        words
+            .map(u64::to_le_bytes)
+            .as_flattened()
+            .try_into()
+            .expect("four words")
+    }
+}
+
+/// `a - b`, for `a >= b`.
+#[inline]
+pub(crate) fn subtract(a: &[u64; 4], b: &[u64; 4]) -> [u64; 4] {
+    let mut borrow = false;
+    std::array::from_fn(|i| {
+        let (difference, first) = a[i].overflowing_sub(b[i]);
+        let (difference, second) = difference.overflowing_sub(u64::from(borrow));
+        borrow = first | second;
+        difference
+    })
 }
 
 #[inline]

@@ -8,7 +8,6 @@ use blstrs::Scalar;
 use ff::Field;
 use frames::{Inclusion, Level, Word};
 
-use crate::assignment::Variable;
 use crate::poseidon::{hash, BINARY, OCT};
 use crate::trace::Trace;
 use crate::ProveError;
@@ -26,10 +25,7 @@ pub struct Block<'a> {
     pub inclusions: &'a [Inclusion<'a>],
 }
 
-pub(crate) fn synthesize<V: Variable>(
-    block: &Block<'_>,
-    mut trace: Trace<'_, V>,
-) -> Result<(), ProveError> {
+pub(crate) fn synthesize(block: &Block<'_>, mut trace: Trace<'_>) -> Result<(), ProveError> {
     let comm_r = scalar(block.comm_r)?;
     let comm_c = scalar(block.comm_c)?;
     let comm_r_last = scalar(block.comm_r_last)?;
@@ -47,10 +43,10 @@ pub(crate) fn synthesize<V: Variable>(
     Ok(())
 }
 
-fn synthesize_path<V: Variable>(
+fn synthesize_path(
     inclusion: &Inclusion<'_>,
     root: &Scalar,
-    trace: &mut Trace<'_, V>,
+    trace: &mut Trace<'_>,
 ) -> Result<(), ProveError> {
     let mut node = scalar(inclusion.leaf)?;
     trace.alloc(&node);
@@ -71,10 +67,10 @@ fn synthesize_path<V: Variable>(
     Ok(())
 }
 
-fn binary_level<V: Variable>(
+fn binary_level(
     node: &Scalar,
     level: &Level<'_>,
-    trace: &mut Trace<'_, V>,
+    trace: &mut Trace<'_>,
 ) -> Result<Scalar, ProveError> {
     let right = bit(level.index & 1 == 1, trace);
     let sibling = scalar(level.siblings[0])?;
@@ -87,10 +83,10 @@ fn binary_level<V: Variable>(
 }
 
 /// The gadget `insert_8`: the node is put among its seven siblings by 20 picks instead of 56.
-fn oct_level<V: Variable>(
+fn oct_level(
     node: &Scalar,
     level: &Level<'_>,
-    trace: &mut Trace<'_, V>,
+    trace: &mut Trace<'_>,
 ) -> Result<Scalar, ProveError> {
     let b0 = bit(level.index & 1 != 0, trace);
     let b1 = bit(level.index & 2 != 0, trace);
@@ -150,19 +146,14 @@ fn condition(set: bool) -> Condition {
     }
 }
 
-fn bit<V: Variable>(set: bool, trace: &mut Trace<'_, V>) -> Condition {
+fn bit(set: bool, trace: &mut Trace<'_>) -> Condition {
     let bit = condition(set);
     trace.alloc(&bit.value);
     trace.row(&(Scalar::ONE - bit.value), &bit.value, &Scalar::ZERO);
     bit
 }
 
-fn pick<V: Variable>(
-    condition: &Condition,
-    set: &Scalar,
-    clear: &Scalar,
-    trace: &mut Trace<'_, V>,
-) -> Scalar {
+fn pick(condition: &Condition, set: &Scalar, clear: &Scalar, trace: &mut Trace<'_>) -> Scalar {
     let chosen = if condition.set { *set } else { *clear };
     trace.alloc(&chosen);
     trace.row(&(clear - set), &condition.value, &(clear - chosen));

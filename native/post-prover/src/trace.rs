@@ -2,26 +2,26 @@
 
 use blstrs::Scalar;
 
-use crate::assignment::Variable;
+use crate::Signed;
 
 /// One block's part of each output vector. Writes to an empty vector are skipped.
-pub(crate) struct Trace<'a, V> {
+pub(crate) struct Trace<'a> {
     a: &'a mut [Scalar],
     b: &'a mut [Scalar],
     c: &'a mut [Scalar],
-    aux: &'a mut [V],
+    aux: &'a mut [Signed],
     inputs: &'a mut [Scalar],
     row: usize,
     variable: usize,
     input: usize,
 }
 
-impl<'a, V: Variable> Trace<'a, V> {
+impl<'a> Trace<'a> {
     pub(crate) fn new(
         a: &'a mut [Scalar],
         b: &'a mut [Scalar],
         c: &'a mut [Scalar],
-        aux: &'a mut [V],
+        aux: &'a mut [Signed],
         inputs: &'a mut [Scalar],
     ) -> Self {
         Self {
@@ -39,7 +39,7 @@ impl<'a, V: Variable> Trace<'a, V> {
     #[inline]
     pub(crate) fn alloc(&mut self, value: &Scalar) {
         if !self.aux.is_empty() {
-            self.aux[self.variable] = V::of(value);
+            self.aux[self.variable] = value.into();
         }
         self.variable += 1;
     }

@@ -28,9 +28,10 @@ impl Windows {
     /// Chooses the fastest layout with at most `rounds` rounds.
     pub(crate) fn new(terms: usize, rounds: usize, threads: usize) -> Self {
         let time = |windows: &Self| {
-            // One addition per term and window, and about 2.5 per bucket and task.
+            // One addition per term and window, and about 1.5 per bucket and task: the reduction takes two, but a bucket's first
+            // term is free.
             let tasks = windows.rounds * windows.parts;
-            let task = 2 * windows.count * terms / tasks + 5 * windows.buckets();
+            let task = 2 * windows.count * terms / tasks + 3 * windows.buckets();
             // Threads finish about a quarter of a task apart.
             (4 * tasks.div_ceil(threads) + usize::from(threads > 1)) * task
         };
@@ -39,6 +40,11 @@ impl Windows {
             .flat_map(|windows| (1..=4 * threads).map(move |parts| Self { parts, ..windows }))
             .min_by_key(time)
             .expect("there is a width")
+    }
+
+    /// The fastest layout for plain bases on this process's threads.
+    pub(crate) fn without_multiples(terms: usize) -> Self {
+        Self::new(terms, Self::ROUNDS_MAX, rayon::current_num_threads())
     }
 
     pub(crate) fn of_width(bits: usize, rounds: usize) -> Self {

@@ -2,30 +2,14 @@
 
 mod common;
 
-use std::cell::Cell;
 use std::path::Path;
-use std::sync::Arc;
 
+use common::kernels::prove_on_reference;
 use common::{comparable, mapped, shape, Sample};
-use post_prover::{Arithmetic, Assignment, Circuit, Options, Prover, Randomisers};
-use proofs_core::{KernelProver, MappedParameters, Preemption};
+use post_prover::{Arithmetic, Circuit, Options, Padding, Prover, Randomisers};
 
 /// Circuits below this many constraints are also tested with multiples, which are slow to compute.
 const WITH_MULTIPLES: usize = 6_000;
-
-/// Requests a pause before every step, and counts the pauses.
-#[derive(Default)]
-struct Waits(Cell<usize>);
-
-impl Preemption for Waits {
-    fn is_wanted(&self) -> bool {
-        true
-    }
-
-    fn wait(&self) {
-        self.0.set(self.0.get() + 1);
-    }
-}
 
 /// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
@@ -71,19 +55,9 @@ fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
             assert_eq!(proof[..], expected[..], "{options:?}");
         }
     }
-    // Our synthesis with bellperson's kernels, which run on the CPU in this build.
-    let parameters = Arc::new(MappedParameters(mapped(path.to_path_buf())));
-    let kernels = KernelProver::new(&sample.circuit, parameters);
-    let mut assignment = Assignment::new(sample.circuit);
-    for _ in 0..2 {
-        sample
-            .with_blocks(|blocks| assignment.synthesize(blocks))
-            .unwrap();
-        let randomisers = comparable();
-        let waits = Waits::default();
-        let proof = kernels.prove(&mut assignment, &randomisers, &waits);
-        assert_eq!(proof.unwrap()[..], expected[..], "the library's kernels");
-        assert_eq!(waits.0.get(), 6, "between three FFT steps and four MSMs");
+    for merges in [true, false] {
+        let (proof, _) = prove_on_reference(sample, path, merges, Padding::Merge, &comparable());
+        assert_eq!(proof[..], expected[..], "the GPU path, merging: {merges}");
     }
     expected
 }
@@ -106,21 +80,17 @@ fn base_trees() {
 fn rerandomized_proofs_verify_and_share_no_point() {
     let sample = window(2, 2, shape(2, false, false), 2);
     let prover = Prover::open(&sample.parameters(), sample.circuit, Options::default()).unwrap();
-    let kernels = KernelProver::new(
-        &sample.circuit,
-        Arc::new(MappedParameters(mapped(sample.parameters()))),
-    );
     let [first, second] = [Randomisers::random(), Randomisers::random()].map(|randomisers| {
         let proof = sample.prove(&prover, &randomisers).unwrap();
         assert!(sample.verifies(&proof));
-        let mut assignment = Assignment::new(sample.circuit);
-        sample
-            .with_blocks(|blocks| assignment.synthesize(blocks))
-            .unwrap();
-        assert_eq!(
-            kernels.prove(&mut assignment, &randomisers, &()).unwrap(),
-            proof
+        let (on_kernels, _) = prove_on_reference(
+            &sample,
+            &sample.parameters(),
+            true,
+            Padding::Merge,
+            &randomisers,
         );
+        assert_eq!(on_kernels, proof);
         proof
     });
     for point in [0..48, 48..144, 144..192] {
@@ -136,6 +106,19 @@ fn full_32_gib_paths_in_chunks_of_several_sectors() {
 #[test]
 fn base_trees_padded() {
     is_bit_equal(&window(3, 1, shape(2, false, false), 1));
+}
+
+#[test]
+fn merging_the_padding_saves_terms_and_keeps_the_proof_at_every_fill() {
+    for sectors in 1..=5 {
+        let sample = window(5, 1, shape(2, false, false), sectors);
+        let [merged, kept] = [Padding::Merge, Padding::Keep].map(|padding| {
+            prove_on_reference(&sample, &sample.parameters(), true, padding, &comparable())
+        });
+        assert!(sample.verifies(&merged.0));
+        assert_eq!(merged.0, kept.0);
+        assert_eq!(merged.1 < kept.1, sectors < 5);
+    }
 }
 
 #[test]

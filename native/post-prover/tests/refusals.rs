@@ -6,7 +6,7 @@ use std::fs;
 use std::sync::Mutex;
 
 use common::{comparable, shape, Sample};
-use post_prover::{Circuit, Options, ProveError, Prover};
+use post_prover::{Circuit, Options, Padding, ProveError, Prover};
 
 fn sample() -> Sample {
     let circuit = Circuit {
@@ -77,9 +77,16 @@ fn truncation_fails_a_streaming_proof_before_any_work_and_spares_a_resident_one(
     });
     let expected = sample.prove(&resident, &comparable()).unwrap();
     sample.with_blocks(|blocks| {
-        let during = streaming.prove(blocks, &comparable(), &mut |_| truncate(), &|_| {});
+        let during = streaming.prove(
+            blocks,
+            Padding::Merge,
+            &comparable(),
+            &mut |_| truncate(),
+            &|_| {},
+        );
         let before = streaming.prove(
             blocks,
+            Padding::Merge,
             &comparable(),
             &mut |_| panic!("work began"),
             &|_| {},
@@ -105,7 +112,9 @@ fn progress_covers_the_whole_proof_in_small_steps() {
     let reports = Mutex::new(vec![0, 1000]);
     let report = |permille| reports.lock().unwrap().push(permille);
     sample
-        .with_blocks(|blocks| prover.prove(blocks, &comparable(), &mut |_| {}, &report))
+        .with_blocks(|blocks| {
+            prover.prove(blocks, Padding::Merge, &comparable(), &mut |_| {}, &report)
+        })
         .unwrap();
     let mut reports = reports.into_inner().unwrap();
     reports.sort_unstable();
@@ -119,7 +128,9 @@ fn blocks_must_fit_the_circuit() {
     let path = sample.points_without_setup();
     let prover = Prover::open(&path, sample.circuit, Options::default()).unwrap();
     sample.with_blocks(|blocks| {
-        let prove = |blocks: &[_]| prover.prove(blocks, &comparable(), &mut |_| {}, &|_| {});
+        let prove = |blocks: &[_]| {
+            prover.prove(blocks, Padding::Merge, &comparable(), &mut |_| {}, &|_| {})
+        };
         assert_eq!(prove(&[]), Err(ProveError::Blocks));
         assert_eq!(prove(&[blocks, blocks].concat()), Err(ProveError::Blocks));
         let mut short = blocks.to_vec();

@@ -11,7 +11,7 @@ use blstrs::{Bls12, G1Projective, G2Projective, Scalar};
 use common::{mapped, shape, Sample};
 use filecoin_proofs::SectorShapeBase;
 use group::Group;
-use post_prover::{Block, Circuit, Options, Prover, Randomisers};
+use post_prover::{Block, Circuit, Options, Padding, Prover, Randomisers};
 use storage_proofs_core::api_version::ApiVersion;
 use storage_proofs_core::compound_proof::CompoundProof;
 use storage_proofs_post::fallback::{FallbackPoStCompound, PublicParams};
@@ -36,7 +36,13 @@ fn prove(sample: &Sample, file: &NamedTempFile, blocks: &[Block<'_>]) -> [u8; 19
     };
     Prover::open(file.path(), sample.circuit, options)
         .unwrap()
-        .prove(blocks, &Randomisers::random(), &mut |_| {}, &|_| {})
+        .prove(
+            blocks,
+            Padding::Merge,
+            &Randomisers::random(),
+            &mut |_| {},
+            &|_| {},
+        )
         .unwrap()
 }
 

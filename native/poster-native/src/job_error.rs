@@ -40,7 +40,7 @@ pub enum Code {
     Panic,
     /// A GPU is required but none was found.
     NoGpu,
-    /// A GPU is required but bellperson fell back to the CPU.
+    /// A GPU is required but a kernel failed.
     GpuFallback,
 }
 
@@ -98,7 +98,7 @@ impl Code {
                 "the worker is still usable; report this if it happens again"
             }
             Self::NoGpu | Self::GpuFallback => {
-                "check the driver (nvidia-smi, kernel log) and other users of the GPU; the worker retries the GPU when it restarts"
+                "check the driver (nvidia-smi or clinfo, kernel log) and other users of the GPU; the worker retries the GPU when it restarts"
             }
         }
     }
@@ -142,6 +142,7 @@ impl From<ProveError> for JobError {
     fn from(error: ProveError) -> Self {
         let code = match error {
             ProveError::Parameters(_) => Code::BadParams,
+            ProveError::Device(_) => Code::GpuFallback,
             _ => Code::ProofFailed,
         };
         Self::new(code, error.to_string())

@@ -1,12 +1,11 @@
-//! The own engine on a GPU: our synthesis with bellperson's kernels. Synthesis is a separate step, so that it can run
-//! for the next job while the GPU is busy.
+//! The own engine on a GPU: the choice of kernels, and the witness buffers. Synthesis is a separate step, so that it can run for the
+//! next job while the GPU is busy.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use frames::ProofType;
-use post_prover::{Assignment, Circuit, Randomisers, PROOF_BYTES};
-use proofs_core::{KernelProver, MappedParameters, Preemption};
+use post_prover::{Assignment, Circuit, Kernels};
+use proofs_core::{bellperson_kernels, Gpu};
+use serde::{Deserialize, Serialize};
 
 use crate::job_error::JobError;
 use crate::own_engine::{with_blocks, Partition};
@@ -14,105 +13,79 @@ use crate::own_engine::{with_blocks, Partition};
 /// Witness buffers to keep: one for the running proof and one for the next.
 const SPARE_MAX: usize = 2;
 
-/// The GPU provers of one process and their reusable witness buffers.
+/// Whose FFTs and MSMs run on the GPU.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
+#[serde(rename_all = "lowercase")]
+pub enum KernelSet {
+    /// CUDA or OpenCL.
+    #[default]
+    Bellperson,
+    /// CUDA only.
+    Sppark,
+}
+
+impl KernelSet {
+    /// The sets that this build can run on these GPUs.
+    pub fn available(gpus: &[Gpu]) -> &'static [Self] {
+        match gpus.first() {
+            None => &[],
+            Some(gpu) if gpu.has_cuda => &[Self::Bellperson, Self::Sppark],
+            Some(_) => &[Self::Bellperson],
+        }
+    }
+
+    /// The kernels for one proof. The set must be available.
+    pub fn load(self) -> Box<dyn Kernels> {
+        #[cfg(feature = "cuda")]
+        if self == Self::Sppark {
+            return Box::new(sppark_kernels::Sppark);
+        }
+        bellperson_kernels()
+    }
+}
+
+/// The idle witness buffers of one process.
 #[derive(Default)]
-pub struct KernelEngine {
-    state: Mutex<State>,
-}
+pub struct Witnesses(Mutex<Vec<Assignment>>);
 
-#[derive(Default)]
-struct State {
-    provers: BTreeMap<u64, Arc<KernelProver>>,
-    spare: Vec<Assignment<[u8; 32]>>,
-}
-
-/// A synthesized witness, ready for the kernels.
-pub struct Assigned {
-    prover: Arc<KernelProver>,
-    assignment: Assignment<[u8; 32]>,
-}
-
-impl KernelEngine {
+impl Witnesses {
     /// Synthesizes the witness. Calls `on_synthesis` once the vanilla proofs are parsed.
     pub fn assign(
         &self,
         partition: &Partition<'_>,
-        parameters: &Arc<MappedParameters>,
         on_synthesis: impl FnOnce(),
-    ) -> Result<Assigned, JobError> {
+    ) -> Result<Assignment, JobError> {
         let circuit = Circuit::of(partition.proof_type);
-        let prover = self.prover(partition.proof_type, &circuit, parameters);
-        let mut assignment = self.take_spare(&circuit);
+        // Hold buffers for one circuit only: a 32 GiB partition takes 17 GB.
+        self.spare().retain(|spare| *spare.circuit() == circuit);
+        let spare = self.spare().pop_if(|spare| *spare.circuit() == circuit);
+        let mut assignment = spare.unwrap_or_else(|| Assignment::new(circuit));
         with_blocks(partition, &circuit, |blocks| {
             on_synthesis();
             assignment.synthesize(blocks)
         })?;
-        Ok(Assigned { prover, assignment })
-    }
-
-    /// Runs the FFTs and MSMs. The proof can be paused between them.
-    pub fn prove(
-        &self,
-        mut assigned: Assigned,
-        randomisers: &Randomisers,
-        preemption: &dyn Preemption,
-    ) -> Result<[u8; PROOF_BYTES], JobError> {
-        let proof = assigned
-            .prover
-            .prove(&mut assigned.assignment, randomisers, preemption)?;
-        // Buffers are reused only after success, because a failure leaves them in an unknown state.
-        self.keep(assigned);
-        Ok(proof)
+        Ok(assignment)
     }
 
     /// Keeps a witness's buffers for reuse.
-    pub fn keep(&self, assigned: Assigned) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        if state.spare.len() == SPARE_MAX {
-            state.spare.remove(0);
-        }
-        state.spare.push(assigned.assignment);
+    pub fn keep(&self, assignment: Assignment) {
+        let mut spare = self.spare();
+        spare.truncate(SPARE_MAX - 1);
+        spare.push(assignment);
     }
 
     /// Frees the idle buffers.
     pub fn release(&self) {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.spare.clear();
+        self.spare().clear();
     }
 
     /// Whether any idle buffers are held.
     #[cfg(test)]
     pub fn has_spare(&self) -> bool {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        !state.spare.is_empty()
+        !self.spare().is_empty()
     }
 
-    fn prover(
-        &self,
-        proof_type: ProofType,
-        circuit: &Circuit,
-        parameters: &Arc<MappedParameters>,
-    ) -> Arc<KernelProver> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        let make = || Arc::new(KernelProver::new(circuit, Arc::clone(parameters)));
-        let prover = state
-            .provers
-            .entry(proof_type.number())
-            .or_insert_with(make);
-        Arc::clone(prover)
-    }
-
-    fn take_spare(&self, circuit: &Circuit) -> Assignment<[u8; 32]> {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        let fits = |spare: &Assignment<[u8; 32]>| spare.circuit() == circuit;
-        match state.spare.iter().position(fits) {
-            Some(index) => state.spare.remove(index),
-            None => {
-                // Hold buffers for one circuit only: a 32 GiB partition takes 17 GB.
-                state.spare.clear();
-                drop(state);
-                Assignment::new(*circuit)
-            }
-        }
+    fn spare(&self) -> MutexGuard<'_, Vec<Assignment>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -5,11 +5,13 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use log::{LevelFilter, Log, Metadata, Record};
 
-/// Events parsed from bellperson 0.27's log. The tests in `tests/gpu.rs` pin the wording.
+/// Events parsed from bellperson 0.27's log. The tests in `test/gpu` pin the wording.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum LibraryLine {
     /// Synthesis has ended, and the FFTs begin.
     SynthesisEnd,
+    /// The FFTs or an MSM are about to start, and no kernel is running.
+    BeforeKernel,
     /// An FFT kernel was loaded on the GPU.
     FftKernel,
     /// An MSM kernel was loaded on the GPU.
@@ -35,8 +37,8 @@ pub fn install() {
         _ => LevelFilter::Warn,
     };
     if log::set_boxed_logger(Box::new(Logger { level })).is_ok() {
-        // The events are logged at level info, so they must reach the logger even when that level is not printed.
-        log::set_max_level(level.max(LevelFilter::Info));
+        // The events are logged down to level debug, so they must reach the logger even when that level is not printed.
+        log::set_max_level(LevelFilter::Debug);
     }
 }
 
@@ -48,6 +50,9 @@ pub fn on_library_line(listener: Option<Listener>) {
 /// Parses a log record into an event.
 fn recognise(target: &str, text: &str) -> Option<LibraryLine> {
     if target.starts_with("bellperson::groth16::prover") {
+        if text.starts_with("multiexp ") {
+            return Some(LibraryLine::BeforeKernel);
+        }
         return text
             .starts_with("synthesis time")
             .then_some(LibraryLine::SynthesisEnd);
@@ -56,6 +61,7 @@ fn recognise(target: &str, text: &str) -> Option<LibraryLine> {
         return None;
     }
     match text {
+        "GPU is available for FFT!" => Some(LibraryLine::BeforeKernel),
         "GPU FFT kernel instantiated!" => Some(LibraryLine::FftKernel),
         "GPU Multiexp kernel instantiated!" => Some(LibraryLine::MsmKernel),
         _ if text.starts_with("Cannot instantiate GPU") || text.contains("Falling back to CPU") => {
@@ -113,7 +119,12 @@ mod tests {
                 "GPU Multiexp kernel instantiated!",
                 Some(LibraryLine::MsmKernel),
             ),
-            (gpu, "GPU is available for FFT!", None),
+            (
+                gpu,
+                "GPU is available for FFT!",
+                Some(LibraryLine::BeforeKernel),
+            ),
+            (gpu, "GPU is available for Multiexp!", None),
             ("elsewhere", "synthesis time: 1s", None),
         ] {
             assert_eq!(recognise(target, text), expected);

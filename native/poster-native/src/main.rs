@@ -5,6 +5,7 @@
 mod arguments;
 mod commands;
 mod error;
+mod gpu_lock;
 mod job_error;
 mod kernel_engine;
 mod key_folder;

@@ -1,4 +1,4 @@
-//! Engine selection, and the own engine on the CPU.
+//! Engine selection, and the own engine's open provers.
 //!
 //! `auto` uses the own engine for a proof type after `self-test` has matched bellperson's proof bit for bit. A record
 //! file stores that result for this machine, version and arithmetic. A later failure removes the record.
@@ -6,17 +6,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::ErrorKind;
-use std::panic::{catch_unwind, AssertUnwindSafe};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use frames::{challenges, parse_vanilla, Expected, PostKind, ProofType, Randomness, Sector};
-use post_prover::{
-    Arithmetic, Block, Circuit, Options, Phase, ProveError, Prover, Randomisers, PROOF_BYTES,
-};
-use proofs_core::{parameter_stem, Gpu};
+use post_prover::{Arithmetic, Block, Circuit, Options, ProveError, Prover};
+use proofs_core::{guarded, parameter_stem, Gpu};
 use serde_json::{json, Map, Value};
 
 use crate::job_error::{Code, JobError};
+use crate::kernel_engine::KernelSet;
 use crate::key_folder::KeyFolder;
 
 /// Which prover makes the proofs.
@@ -60,6 +59,22 @@ pub struct Partition<'a> {
     pub vanilla: &'a [Vec<u8>],
 }
 
+/// A prover with the path of its parameters.
+pub struct OpenProver {
+    prover: Prover,
+    path: PathBuf,
+}
+
+impl OpenProver {
+    /// Runs a proof. A panic becomes an error, and an error about parameters names the file.
+    pub fn run<T>(
+        &self,
+        prove: impl FnOnce(&Prover) -> Result<T, JobError>,
+    ) -> Result<T, JobError> {
+        guarded(|| Ok(prove(&self.prover)))?.map_err(|error| with_path(error, &self.path))
+    }
+}
+
 /// The open provers of one process and their self-test records.
 pub struct OwnEngine {
     engine: Engine,
@@ -69,7 +84,7 @@ pub struct OwnEngine {
     multiples: u64,
     /// Each set of GPUs has its own self-test record.
     gpus: Vec<Gpu>,
-    provers: BTreeMap<u64, (Prover, PathBuf)>,
+    provers: BTreeMap<u64, Arc<OpenProver>>,
     disabled: BTreeSet<u64>,
 }
 
@@ -91,9 +106,17 @@ impl OwnEngine {
         let trusted = match self.engine {
             Engine::Stock => false,
             Engine::Own => true,
-            Engine::Auto => self.is_recorded(proof_type),
+            Engine::Auto => self.recorded(proof_type).is_some(),
         };
         trusted && !self.disabled.contains(&proof_type.number())
+    }
+
+    /// The kernels that were fastest in the self-test, or else bellperson's.
+    pub fn kernels(&self, proof_type: ProofType) -> KernelSet {
+        let available = KernelSet::available(&self.gpus);
+        self.recorded(proof_type)
+            .filter(|set| available.contains(set))
+            .unwrap_or_default()
     }
 
     /// Opens the parameter file, unless a prover with the same options is already open.
@@ -102,41 +125,26 @@ impl OwnEngine {
         proof_type: ProofType,
         keys: &KeyFolder,
         resident: bool,
-    ) -> Result<(), JobError> {
-        let options = Options {
+    ) -> Result<Arc<OpenProver>, JobError> {
+        let mut options = Options {
             resident,
-            multiples_bytes: self.multiples,
             ..Options::default()
         };
+        if self.gpus.is_empty() {
+            options.multiples_bytes = self.multiples;
+        } else {
+            options.arithmetic = Arithmetic::Plain;
+        }
         let open = self.provers.get(&proof_type.number());
-        if open.is_some_and(|(prover, _)| prover.options() == options) {
-            return Ok(());
+        if let Some(open) = open.filter(|open| open.prover.options() == options) {
+            return Ok(Arc::clone(open));
         }
         let path = keys.parameters_path(proof_type)?;
         let prover = Prover::open(&path, Circuit::of(proof_type), options)
-            .map_err(|error| with_path(error, &path))?;
-        self.provers.insert(proof_type.number(), (prover, path));
-        Ok(())
-    }
-
-    /// Makes a proof. Call [`Self::load`] first. The callbacks are those of [`Prover::prove`].
-    pub fn prove(
-        &self,
-        partition: &Partition<'_>,
-        randomisers: &Randomisers,
-        on_phase: &mut dyn FnMut(Phase),
-        on_progress: &(dyn Fn(usize) + Sync),
-    ) -> Result<[u8; PROOF_BYTES], JobError> {
-        let (prover, path) = &self.provers[&partition.proof_type.number()];
-        let prove = || {
-            with_blocks(partition, &Circuit::of(partition.proof_type), |blocks| {
-                prover
-                    .prove(blocks, randomisers, on_phase, on_progress)
-                    .map_err(|error| with_path(error, path))
-            })
-        };
-        catch_unwind(AssertUnwindSafe(prove))
-            .unwrap_or_else(|_| Err(JobError::new(Code::Panic, "the prover panicked")))
+            .map_err(|error| with_path(error.into(), &path))?;
+        let open = Arc::new(OpenProver { prover, path });
+        self.provers.insert(proof_type.number(), Arc::clone(&open));
+        Ok(open)
     }
 
     /// Frees resident points. The next proof reopens the parameters.
@@ -165,14 +173,17 @@ impl OwnEngine {
         }
     }
 
-    /// Records that the self-test of a proof type was passed.
-    pub fn record(&self, proof_type: ProofType) -> Result<(), String> {
+    /// Records that the self-test of a proof type was passed, and which kernels were fastest.
+    pub fn record(&self, proof_type: ProofType, kernels: KernelSet) -> Result<(), String> {
         let path = self
             .record_file(proof_type)
             .ok_or("no folder for the record")?;
         self.make_folder()?;
-        fs::write(&path, self.conditions().to_string())
-            .map_err(|error| format!("{}: {error}", path.display()))
+        let mut record = self.conditions();
+        if kernels != KernelSet::default() {
+            record["kernels"] = json!(kernels);
+        }
+        fs::write(&path, record.to_string()).map_err(|error| format!("{}: {error}", path.display()))
     }
 
     fn make_folder(&self) -> Result<(), String> {
@@ -182,15 +193,16 @@ impl OwnEngine {
         fs::create_dir_all(folder).map_err(|error| format!("{}: {error}", folder.display()))
     }
 
-    fn is_recorded(&self, proof_type: ProofType) -> bool {
-        self.record_file(proof_type)
-            .and_then(|path| fs::read_to_string(path).ok())
-            .and_then(|text| serde_json::from_str::<Map<String, Value>>(&text).ok())
-            .is_some_and(|mut record| {
-                // Release 0.1 also recorded the layout of its multiples.
-                record.remove("rounds");
-                Value::Object(record) == self.conditions()
-            })
+    /// The kernels of a valid record.
+    fn recorded(&self, proof_type: ProofType) -> Option<KernelSet> {
+        let text = fs::read_to_string(self.record_file(proof_type)?).ok()?;
+        let mut record: Map<String, Value> = serde_json::from_str(&text).ok()?;
+        // Release 0.1 also recorded the layout of its multiples.
+        record.remove("rounds");
+        let kernels = record
+            .remove("kernels")
+            .and_then(|name| serde_json::from_value(name).ok());
+        (Value::Object(record) == self.conditions()).then(|| kernels.unwrap_or_default())
     }
 
     fn record_file(&self, proof_type: ProofType) -> Option<PathBuf> {
@@ -233,13 +245,11 @@ fn conditions() -> Value {
 }
 
 /// Adds the file's name to an error about parameters.
-fn with_path(error: ProveError, path: &Path) -> ProveError {
-    match error {
-        ProveError::Parameters(reason) => {
-            ProveError::Parameters(format!("{}: {reason}", path.display()))
-        }
-        other => other,
+fn with_path(mut error: JobError, path: &Path) -> JobError {
+    if error.code == Code::BadParams {
+        error.reason = format!("{}: {}", path.display(), error.reason);
     }
+    error
 }
 
 /// Parses the vanilla proofs into the blocks of a circuit.
@@ -286,6 +296,7 @@ mod tests {
         Gpu {
             name: "a model".to_string(),
             id: id.to_string(),
+            ..Gpu::default()
         }
     }
 
@@ -297,7 +308,7 @@ mod tests {
             let gpus: Vec<Gpu> = gpus.iter().map(|id| gpu(id)).collect();
             OwnEngine::new(Engine::Auto, Some(folder.path().to_path_buf()), 0, &gpus)
         };
-        engine(&["a"]).record(window).unwrap();
+        engine(&["a"]).record(window, KernelSet::default()).unwrap();
         assert!(engine(&["a"]).is_chosen(window));
         assert!(!engine(&["a"]).is_chosen(winning));
         // Not valid for another GPU of the same model, for both together, or for the CPU.
@@ -305,7 +316,7 @@ mod tests {
             assert!(!engine(others).is_chosen(window), "{others:?}");
         }
         // Disabling one GPU does not affect the other.
-        engine(&["b"]).record(window).unwrap();
+        engine(&["b"]).record(window, KernelSet::default()).unwrap();
         engine(&["a"]).disable(window).unwrap();
         assert!(!engine(&["a"]).is_chosen(window));
         assert!(engine(&["b"]).is_chosen(window));

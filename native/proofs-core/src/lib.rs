@@ -6,6 +6,7 @@
 
 mod device;
 mod error;
+#[cfg(feature = "gpu")]
 mod kernels;
 mod library;
 mod parameters;
@@ -20,9 +21,8 @@ mod tree_reader;
 mod vanilla;
 mod verify;
 
-pub use device::{gpus, Gpu, HAS_GPU_CODE};
+pub use device::{bellperson_kernels, gpus, Gpu, HAS_GPU_CODE};
 pub use error::CoreError;
-pub use kernels::{KernelProver, Preemption};
 pub use library::{guarded, CRATES};
 pub use parameters::{
     generate_parameters, parameter_stem, parameters_len, verifying_key_len, MappedParameters,

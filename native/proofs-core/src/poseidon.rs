@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use ff::{Field, PrimeField};
-use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
 use frames::{Sector, Vanilla, Word};
-use neptune::Poseidon;
+use post_prover::hash_children;
 
 use blstrs::Scalar;
 
@@ -32,21 +31,17 @@ impl MerkleError {
 /// Computes the constants of both widths, about 25 ms, so that the first check is as fast as the others.
 pub fn warm_up() {
     let zero = [Scalar::ZERO; 8];
-    Poseidon::new_with_preimage(&zero[..2], &POSEIDON_CONSTANTS_2).hash();
-    Poseidon::new_with_preimage(&zero, &POSEIDON_CONSTANTS_8).hash();
+    hash_children(&zero[..2]);
+    hash_children(&zero);
 }
 
 /// comm_r = Poseidon(comm_c, comm_r_last). Returns `None` if an input is not a field element.
 pub fn comm_r(comm_c: &Word, comm_r_last: &Word) -> Option<Word> {
     let preimage = [scalar(comm_c)?, scalar(comm_r_last)?];
-    Some(
-        Poseidon::new_with_preimage(&preimage, &POSEIDON_CONSTANTS_2)
-            .hash()
-            .to_repr(),
-    )
+    Some(hash_children(&preimage).to_repr())
 }
 
-/// Checks everything about a well-formed proof that needs hashing: about 0.4 ms per challenge at 32 GiB.
+/// Checks everything about a well-formed proof that needs hashing.
 pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), MerkleError> {
     if comm_r(vanilla.comm_c, vanilla.comm_r_last) != Some(sector.comm_r) {
         return Err(MerkleError::CommR);
@@ -65,7 +60,7 @@ pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), Merkle
             let index = above.iter().fold(0, |index, up| index * 8 + up.index);
             let (children, parent) = hashed.entry((height, index)).or_default();
             if *children != row {
-                *parent = hash_row(&row);
+                *parent = hash_children(&row);
                 *children = row;
             }
             node = *parent;
@@ -75,14 +70,6 @@ pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), Merkle
         }
     }
     Ok(())
-}
-
-pub(crate) fn hash_row(row: &[Scalar]) -> Scalar {
-    match row.len() {
-        2 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_2).hash(),
-        8 => Poseidon::new_with_preimage(row, &POSEIDON_CONSTANTS_8).hash(),
-        arity => unreachable!("the parser makes rows of 2 and 8, not {arity}"),
-    }
 }
 
 pub(crate) fn scalar(word: &Word) -> Option<Scalar> {

@@ -9,9 +9,10 @@ use std::path::Path;
 use anyhow::Context;
 use blstrs::Scalar;
 use ff::PrimeField;
+use post_prover::hash_children;
 use rayon::prelude::*;
 
-use crate::poseidon::{hash_row, scalar};
+use crate::poseidon::scalar;
 use crate::sample::encode_vanilla;
 use crate::vanilla::{tree_files, VanillaRequest};
 
@@ -43,7 +44,7 @@ pub(crate) fn read_vanilla(
             if level > discarded {
                 nodes = stored(level, first, 8)?;
             } else if level > 0 {
-                nodes = nodes.par_chunks(8).map(hash_row).collect();
+                nodes = nodes.par_chunks(8).map(hash_children).collect();
             }
             let siblings = &nodes[first as usize % nodes.len()..][..8];
             row.extend((first..).zip(siblings.iter().copied()));
@@ -55,7 +56,7 @@ pub(crate) fn read_vanilla(
     }
     while nodes.len() > 1 {
         rows.push((0..).zip(nodes.iter().copied()).collect());
-        nodes = nodes.chunks(8).map(hash_row).collect();
+        nodes = nodes.chunks(8).map(hash_children).collect();
     }
     rows.push(BTreeMap::from([(0, nodes[0])]));
     let comm_c = read_nodes(&request.cache.join("p_aux"), 0, 1)?[0].to_repr();

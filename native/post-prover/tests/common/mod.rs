@@ -21,7 +21,7 @@ use filecoin_proofs::{
 };
 use frames::{parse_vanilla, Expected, Layout, Sector, Shape, Vanilla, Word};
 use neptune::Poseidon;
-use post_prover::{Block, Circuit, ProveError, Prover, Randomisers};
+use post_prover::{Block, Circuit, Padding, ProveError, Prover, Randomisers};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
 use storage_proofs_core::api_version::ApiVersion;
@@ -32,6 +32,7 @@ use storage_proofs_post::fallback::{
 };
 
 pub mod assignment;
+pub mod kernels;
 pub mod points;
 use assignment::Assignment;
 
@@ -93,7 +94,9 @@ impl Sample {
         prover: &Prover,
         randomisers: &Randomisers,
     ) -> Result<[u8; 192], ProveError> {
-        self.with_blocks(|blocks| prover.prove(blocks, randomisers, &mut |_| {}, &|_| {}))
+        self.with_blocks(|blocks| {
+            prover.prove(blocks, Padding::Merge, randomisers, &mut |_| {}, &|_| {})
+        })
     }
 
     pub fn parsed(&self) -> Vec<(&Sector, Vanilla<'_>)> {

@@ -21,10 +21,14 @@ pub fn run(words: &[String], command: fn(&[String]) -> Result<(), Failure>) -> E
     match command(words) {
         Ok(()) => ExitCode::SUCCESS,
         Err(failure) => {
-            print(&json!({"error": failure.to_json()}));
+            report(&failure);
             ExitCode::from(1)
         }
     }
+}
+
+fn report(failure: &Failure) {
+    print(&json!({"error": failure.to_json()}));
 }
 
 /// One line on stdout.

@@ -1,34 +1,37 @@
 //! `self-test` proves one statement with both engines and matching randomisers. If the proofs are equal, `--engine
-//! auto` uses the own engine for that proof type on this machine.
+//! auto` uses the own engine for that proof type on this machine. On a CUDA device it also tries sppark's kernels, and selects them if
+//! their proof is equal too and takes less time.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
-use frames::{PostKind, ProofType, Randomness};
-use post_prover::Randomisers;
+use frames::{ProofType, Randomness};
+use post_prover::{Circuit, Padding, Randomisers, PROOF_BYTES};
 use proofs_core::{gpus, sample_vanilla, PartitionCircuit};
+use rayon::prelude::*;
 use serde_json::json;
 
 use super::print;
 use crate::error::Failure;
-use crate::job_error::Code;
-use crate::kernel_engine::KernelEngine;
+use crate::gpu_lock::{take_over_locking, GpuLock};
+use crate::job_error::{Code, JobError};
+use crate::kernel_engine::{KernelSet, Witnesses};
 use crate::key_folder::KeyFolder;
-use crate::logger::on_library_line;
+use crate::logger::{on_library_line, LibraryLine};
 use crate::modes::prove::device::Seen;
-use crate::own_engine::{Engine, OwnEngine, Partition};
+use crate::own_engine::{with_blocks, Engine, OpenProver, OwnEngine, Partition};
 use crate::resident::prepare;
 
 const RANDOMNESS: [u8; 32] = [0x35; 32];
 const MINER: u64 = 1000;
 
-/// Sectors of the statement, unless a partition has fewer; the rest is padding.
-const SECTORS: usize = 4;
+type Proof = [u8; PROOF_BYTES];
 
 /// `--params DIR [--test-params] --own-dir DIR --proof-type N [--threads N] [--multiples BYTES] [--gpu]`. With `--gpu`,
 /// both proofs must run on a GPU.
 pub fn run(words: &[String]) -> Result<(), Failure> {
+    take_over_locking()?;
     let (arguments, threads) = prepare(
         words,
         &["params", "own-dir", "proof-type", "multiples"],
@@ -45,73 +48,46 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     let on_gpu = arguments.has("gpu");
     let devices = if on_gpu { gpus() } else { Vec::new() };
     if on_gpu && devices.is_empty() {
-        return Err(failure(
+        return Err(failure(JobError::new(
             Code::NoGpu,
             "the driver shows no GPU to this process",
-        ));
+        )));
     }
     let multiples = arguments.number("multiples").map_err(Failure::arguments)?;
     let multiples = multiples.unwrap_or(0);
     let mut own = OwnEngine::new(Engine::Own, Some(folder), multiples, &devices);
     // Remove the old record first, because this test may fail.
     own.disable(proof_type).map_err(Failure::io)?;
-    if !on_gpu {
-        own.load(proof_type, &keys, multiples > 0)
-            .map_err(|error| Failure::library(error.reason))?;
-    }
+    let open = own
+        .load(proof_type, &keys, !on_gpu && multiples > 0)
+        .map_err(failure)?;
 
     let randomness = Randomness::from_bytes(RANDOMNESS).expect("the constant is masked");
-    let count = match proof_type.kind {
-        PostKind::Window => proof_type.sectors_max().min(SECTORS),
-        PostKind::Winning => 1,
-    };
+    // A nearly full partition gives realistic timings and still tests the padding.
+    let count = proof_type.sectors_max() - proof_type.sectors_max() / 100;
     let (sectors, vanilla): (Vec<_>, Vec<_>) = (1..=count as u64)
+        .into_par_iter()
         .map(|number| sample_vanilla(proof_type, &randomness, number))
         .unzip();
     let (randomisers, stock_randomisers) = Randomisers::comparable();
 
-    let slices: Vec<&[u8]> = vanilla.iter().map(Vec::as_slice).collect();
-    let library = |error: &dyn std::fmt::Display| Failure::library(error.to_string());
-    let parameters = keys
-        .parameters(proof_type)
-        .map_err(|error| library(&error.reason))?;
-    let parameters = Arc::new(parameters);
-    let stock_device = watch();
-    let start = Instant::now();
-    let stock = PartitionCircuit::build(proof_type, MINER, &randomness, &slices)
-        .and_then(|circuit| circuit.prove_with(&parameters, &stock_randomisers))
-        .map_err(|error| library(&error))?;
-    let stock_ms = start.elapsed().as_millis() as u64;
     let partition = Partition {
         proof_type,
         randomness: &randomness,
         sectors: &sectors,
         vanilla: &vanilla,
     };
-    let own_device = watch();
-    let start = Instant::now();
-    let proof = if on_gpu {
-        let kernels = KernelEngine::default();
-        kernels
-            .assign(&partition, &parameters, || {})
-            .and_then(|assigned| kernels.prove(assigned, &randomisers, &()))
-    } else {
-        own.prove(&partition, &randomisers, &mut |_| {}, &|_| {})
-    };
-    let proof = proof.map_err(|error| Failure::library(error.reason))?;
-    let own_ms = start.elapsed().as_millis() as u64;
-    on_library_line(None);
-    let was_on_gpu = |seen: &Mutex<Seen>| {
-        let seen = seen.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.was_on_gpu()
-    };
-    if on_gpu && !(was_on_gpu(&stock_device) && was_on_gpu(&own_device)) {
-        return Err(failure(
-            Code::GpuFallback,
-            "bellperson fell back from the GPU to the CPU",
-        ));
-    }
+    let (stock, stock_ms) =
+        timed(|| prove_stock(&partition, &keys, &stock_randomisers, on_gpu)).map_err(failure)?;
+    let prove = |kernels| timed(|| prove_own(&partition, &open, &randomisers, kernels));
+    let (proof, own_ms) = prove(on_gpu.then_some(KernelSet::Bellperson)).map_err(failure)?;
     let equal = proof == stock;
+    let has_sppark = KernelSet::available(&devices).contains(&KernelSet::Sppark);
+    if equal {
+        // Record it now, because a fault in sppark may end the process.
+        own.record(proof_type, KernelSet::Bellperson)
+            .map_err(Failure::io)?;
+    }
     print(&json!({
         "proofType": number, "bitEqual": equal, "stockMs": stock_ms, "ownMs": own_ms, "threads": threads,
     }));
@@ -122,24 +98,104 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
             advice: "keep the engine stock on this machine, and report the models of the processor and of the GPU",
         });
     }
-    own.record(proof_type).map_err(Failure::io)
+    if !has_sppark {
+        return Ok(());
+    }
+    let sppark = match prove(Some(KernelSet::Sppark)) {
+        Ok((proof, ms)) if proof == stock => json!({"selected": ms < own_ms, "ms": ms}),
+        Ok(_) => json!({"selected": false, "error": "its proof differs from that of bellperson"}),
+        Err(error) => json!({"selected": false, "error": error.reason}),
+    };
+    if sppark["selected"] == true {
+        own.record(proof_type, KernelSet::Sppark)
+            .map_err(Failure::io)?;
+    }
+    print(&json!({ "sppark": sppark }));
+    Ok(())
 }
 
-/// Collects bellperson's GPU events from now on.
-fn watch() -> Arc<Mutex<Seen>> {
-    let seen = Arc::new(Mutex::new(Seen::default()));
+fn timed(prove: impl FnOnce() -> Result<Proof, JobError>) -> Result<(Proof, u64), JobError> {
+    let start = Instant::now();
+    Ok((prove()?, start.elapsed().as_millis() as u64))
+}
+
+fn prove_stock(
+    partition: &Partition<'_>,
+    keys: &KeyFolder,
+    randomisers: &[[u8; 32]; 2],
+    on_gpu: bool,
+) -> Result<Proof, JobError> {
+    let parameters = keys.parameters(partition.proof_type)?;
+    let slices: Vec<&[u8]> = partition.vanilla.iter().map(Vec::as_slice).collect();
+    let circuit =
+        PartitionCircuit::build(partition.proof_type, MINER, partition.randomness, &slices)?;
+    if !on_gpu {
+        return Ok(circuit.prove_with(&parameters, randomisers)?);
+    }
+    let (seen, gpu) = (Arc::new(Mutex::new(Seen::default())), GpuLock::default());
     let listener = Arc::clone(&seen);
     on_library_line(Some(Arc::new(move |line| {
-        let mut seen = listener.lock().unwrap_or_else(PoisonError::into_inner);
-        seen.take(&line);
+        if line == LibraryLine::BeforeKernel {
+            gpu.acquire();
+        }
+        if let Some(reason) = listener
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .take(&line)
+        {
+            // Exiting is the only way to interrupt bellperson, which would go on for hours on the CPU.
+            super::report(&failure(JobError::new(Code::GpuFallback, reason)));
+            std::process::exit(1);
+        }
     })));
-    seen
+    let proof = circuit.prove_with(&parameters, randomisers)?;
+    on_library_line(None);
+    if !seen
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .was_on_gpu()
+    {
+        return Err(JobError::new(
+            Code::GpuFallback,
+            "bellperson fell back from the GPU to the CPU",
+        ));
+    }
+    Ok(proof)
 }
 
-fn failure(code: Code, reason: &str) -> Failure {
-    Failure {
-        code: code.text(),
-        reason: reason.to_string(),
-        advice: code.advice(),
+/// Proves on the CPU if there are no `kernels`.
+fn prove_own(
+    partition: &Partition<'_>,
+    open: &OpenProver,
+    randomisers: &Randomisers,
+    kernels: Option<KernelSet>,
+) -> Result<Proof, JobError> {
+    open.run(|prover| {
+        let Some(kernels) = kernels else {
+            return with_blocks(partition, &Circuit::of(partition.proof_type), |blocks| {
+                prover.prove(blocks, Padding::Merge, randomisers, &mut |_| {}, &|_| {})
+            });
+        };
+        let mut assignment = Witnesses::default().assign(partition, || {})?;
+        let gpu = GpuLock::default();
+        Ok(prover.prove_on(
+            &mut *kernels.load(),
+            &mut assignment,
+            Padding::Merge,
+            randomisers,
+            &mut |_| gpu.acquire(),
+            &|| {},
+        )?)
+    })
+}
+
+fn failure(JobError { code, reason }: JobError) -> Failure {
+    match code {
+        Code::NoGpu | Code::GpuFallback => Failure {
+            code: code.text(),
+            reason,
+            advice: code.advice(),
+        },
+        _ => Failure::library(reason),
     }
 }

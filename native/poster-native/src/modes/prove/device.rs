@@ -74,7 +74,7 @@ impl Seen {
     /// Records an event. Returns the reason if the proof has fallen back to the CPU.
     pub fn take(&mut self, line: &LibraryLine) -> Option<&str> {
         match line {
-            LibraryLine::SynthesisEnd => {}
+            LibraryLine::SynthesisEnd | LibraryLine::BeforeKernel => {}
             LibraryLine::FftKernel => self.fft_kernels += 1,
             LibraryLine::MsmKernel => self.msm_kernels += 1,
             LibraryLine::Fallback(reason) => {
@@ -99,9 +99,16 @@ impl Watch {
     /// Records an event. After a fallback under `--gpu`, fails the job and exits.
     pub fn take(&self, line: &LibraryLine) {
         let mut seen = self.seen.lock().unwrap_or_else(PoisonError::into_inner);
-        if let (true, Some(reason)) = (self.required, seen.take(line)) {
-            let error = JobError::new(Code::GpuFallback, reason);
-            self.output.failed(self.job, &error);
+        if let Some(reason) = seen.take(line) {
+            self.on_gpu_failure(reason);
+        }
+    }
+
+    /// Under `--gpu`, fails the job and exits. A new process also gets a new driver context.
+    pub fn on_gpu_failure(&self, reason: &str) {
+        if self.required {
+            self.output
+                .failed(self.job, &JobError::new(Code::GpuFallback, reason));
             process::exit(EXIT_FALLBACK);
         }
     }

@@ -5,17 +5,21 @@ mod pause;
 mod phases;
 mod prover;
 mod queue;
+mod spool;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use frames::limits::PAUSE_MAX;
+use post_prover::Padding;
 use proofs_core::start_prover_threads;
 use serde::Deserialize;
 use serde_json::{json, Map};
 
 use crate::error::Failure;
+use crate::gpu_lock::take_over_locking;
 use crate::job_error::{Code, JobError};
+use crate::kernel_engine::KernelSet;
 use crate::key_folder::KeyFolder;
 use crate::output::Output;
 use crate::own_engine::{Engine, OwnEngine};
@@ -47,10 +51,14 @@ struct ProveFields {
     memory: Memory,
     #[serde(default)]
     progress: bool,
+    #[serde(default)]
+    merge_padding: bool,
+    kernels: Option<KernelSet>,
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--own-dir DIR] [--multiples BYTES] [--gpu]`.
 pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure> {
+    take_over_locking()?;
     let (arguments, threads) = prepare(
         words,
         &["params", "engine", "own-dir", "multiples"],
@@ -72,10 +80,16 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
         devices.gpus(),
     );
     let names: Vec<_> = devices.gpus().iter().map(|gpu| &gpu.name).collect();
+    let memory = devices.gpus().iter().map(|gpu| gpu.memory).min();
     let ready = Map::from_iter([
         ("engine".to_string(), json!(engine.name())),
         ("testParams".to_string(), json!(folder.is_test())),
         ("gpus".to_string(), json!(names)),
+        ("gpuMemory".to_string(), json!(memory)),
+        (
+            "kernels".to_string(),
+            json!(KernelSet::available(devices.gpus())),
+        ),
         ("pauses".to_string(), json!(true)),
     ]);
     let queue = Arc::new(Queue::default());
@@ -128,5 +142,11 @@ fn job(request: &Request, phases: Phases) -> Result<Job, JobError> {
         sectors,
         stock: fields.stock,
         memory: fields.memory,
+        padding: if fields.merge_padding {
+            Padding::Merge
+        } else {
+            Padding::Keep
+        },
+        kernels: fields.kernels,
     })
 }

@@ -4,7 +4,7 @@
 use std::sync::{Condvar, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
-use proofs_core::Preemption;
+use crate::gpu_lock::GpuLock;
 
 /// The pause state of the process.
 #[derive(Default)]
@@ -31,14 +31,22 @@ impl Pause {
             .lock()
             .expect("no thread panics while it holds the pause")
     }
-}
 
-impl Preemption for Pause {
+    /// Returns once the proof may start its next kernel. The GPU is free during a pause.
+    pub fn wait_for_gpu(&self, gpu: &GpuLock) {
+        if self.is_wanted() {
+            gpu.release();
+            self.wait();
+        }
+        gpu.acquire();
+    }
+
     fn is_wanted(&self) -> bool {
         left(*self.lock()).is_some()
     }
 
-    fn wait(&self) {
+    /// Blocks until the pause ends.
+    pub fn wait(&self) {
         let mut until = self.lock();
         while let Some(left) = left(*until) {
             until = self

@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use proofs_core::Preemption;
 use serde_json::{json, Map, Value};
 
 use super::pause::Pause;

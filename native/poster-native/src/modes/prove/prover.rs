@@ -7,27 +7,26 @@
 mod tests;
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::sync::mpsc::sync_channel;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use frames::ProofType;
-use frames::{challenges, parse_vanilla, Expected};
-use post_prover::{Phase, Randomisers};
-use proofs_core::{verify_proof, MappedParameters, PartitionCircuit, Preemption, PROOF_BYTES};
+use post_prover::{Assignment, Circuit, Phase, Randomisers};
+use proofs_core::{verify_proof, MappedParameters, PartitionCircuit, HAS_GPU_CODE, PROOF_BYTES};
 use serde_json::json;
 
 use super::device::{Devices, Watch};
 use super::phases::millis;
 use super::queue::{Job, Memory, Queue};
+use super::spool::read_vanilla;
+use crate::gpu_lock::GpuLock;
 use crate::job_error::{Code, JobError};
-use crate::kernel_engine::{Assigned, KernelEngine};
+use crate::kernel_engine::{KernelSet, Witnesses};
 use crate::key_folder::KeyFolder;
 use crate::logger::{on_library_line, LibraryLine};
 use crate::output::Output;
-use crate::own_engine::{Engine, OwnEngine, Partition};
+use crate::own_engine::{with_blocks, Engine, OpenProver, OwnEngine, Partition};
 use crate::system::{peak_rss_mib, spawn_essential};
 
 /// Makes one proof after another.
@@ -35,7 +34,7 @@ pub struct Prover {
     output: Arc<Output>,
     folder: Mutex<KeyFolder>,
     own: Mutex<OwnEngine>,
-    kernels: KernelEngine,
+    witnesses: Witnesses,
     devices: Devices,
     parameters: Mutex<BTreeMap<u64, Arc<MappedParameters>>>,
 }
@@ -54,8 +53,8 @@ enum Plan {
     Stock(Option<String>),
     /// The own engine on the CPU.
     Own,
-    /// bellperson's kernels on our witness.
-    Kernels(Assigned),
+    /// The own engine on a GPU.
+    Kernels(Assignment),
 }
 
 struct Proven {
@@ -63,6 +62,7 @@ struct Proven {
     engine: Engine,
     /// The whole proof was made on a GPU.
     gpu: bool,
+    kernels: Option<KernelSet>,
     /// Why the own engine was disabled.
     alarm: Option<String>,
 }
@@ -74,7 +74,7 @@ impl Prover {
             output,
             folder: Mutex::new(folder),
             own: Mutex::new(own),
-            kernels: KernelEngine::default(),
+            witnesses: Witnesses::default(),
             devices,
             parameters: Mutex::default(),
         }
@@ -132,7 +132,15 @@ impl Prover {
         self.devices.check()?;
         job.phases.start("read");
         let vanilla = read_vanilla(job)?;
-        let plan = if job.memory == Memory::Low {
+        let plan = if let Some(kernels) = job.kernels {
+            if !KernelSet::available(self.devices.gpus()).contains(&kernels) {
+                return Err(JobError::new(
+                    Code::BadRequest,
+                    "these kernels are not available",
+                ));
+            }
+            Plan::Kernels(self.assign(job, &vanilla)?)
+        } else if job.memory == Memory::Low {
             Plan::Own
         } else if job.stock || !lock(&self.own).is_chosen(job.proof_type) {
             Plan::Stock(None)
@@ -158,7 +166,7 @@ impl Prover {
         } = prepared;
         if !queue.run(&job) {
             if let Plan::Kernels(assigned) = plan {
-                self.kernels.keep(assigned);
+                self.witnesses.keep(assigned);
             }
             return;
         }
@@ -172,6 +180,7 @@ impl Prover {
                     "type": "proof", "job": job.id, "proofType": job.proof_type.number(),
                     "phases": job.phases.times(), "ms": ms, "peakRssMb": peak_rss_mib(),
                     "engine": proven.engine.name(), "gpu": proven.gpu, "alarm": proven.alarm,
+                    "kernels": proven.kernels,
                 }),
                 &proven.proof,
             ),
@@ -180,17 +189,22 @@ impl Prover {
     }
 
     fn prove(&self, job: &Job, vanilla: Vec<Vec<u8>>, plan: Plan) -> Result<Proven, JobError> {
-        let device = self.devices.watch(job.id, &self.output);
-        let ours = match plan {
+        let (ours, kernels) = match plan {
             Plan::Stock(alarm) => return self.prove_stock(job, vanilla, alarm),
-            Plan::Own => self.prove_own(job, &vanilla),
-            Plan::Kernels(assigned) => self.prove_assigned(job, assigned, &device),
+            Plan::Own => (self.prove_own(job, &vanilla), None),
+            Plan::Kernels(assigned) => {
+                let kernels = job
+                    .kernels
+                    .unwrap_or_else(|| lock(&self.own).kernels(job.proof_type));
+                (self.prove_assigned(job, assigned, kernels), Some(kernels))
+            }
         };
         match ours.and_then(|proof| self.verified(job, proof)) {
             Ok(proof) => Ok(Proven {
                 proof,
                 engine: Engine::Own,
-                gpu: device.was_on_gpu(),
+                gpu: kernels.is_some(),
+                kernels,
                 alarm: None,
             }),
             Err(error) => {
@@ -208,7 +222,7 @@ impl Prover {
     ) -> Result<Proven, JobError> {
         // The slot's memory budget may not cover our buffers in addition to the stock engine.
         lock(&self.own).release();
-        self.kernels.release();
+        self.witnesses.release();
         job.phases.set_engine(Engine::Stock);
         job.phases.start("params");
         let parameters = self.parameters(job.proof_type)?;
@@ -223,58 +237,86 @@ impl Prover {
             proof,
             engine: Engine::Stock,
             gpu: device.was_on_gpu(),
+            kernels: device.was_on_gpu().then_some(KernelSet::Bellperson),
             alarm,
         })
+    }
+
+    fn open_own(&self, job: &Job) -> Result<Arc<OpenProver>, JobError> {
+        // The key verifies the proof at the end. A missing key must fail now.
+        lock(&self.folder).key(job.proof_type)?;
+        lock(&self.own).load(
+            job.proof_type,
+            &lock(&self.folder),
+            job.memory == Memory::Resident,
+        )
     }
 
     fn prove_own(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<[u8; PROOF_BYTES], JobError> {
         job.phases.set_engine(Engine::Own);
         job.phases.start("params");
-        // The key verifies the proof at the end. A missing key must fail now.
-        lock(&self.folder).key(job.proof_type)?;
-        let mut own = lock(&self.own);
-        own.load(
-            job.proof_type,
-            &lock(&self.folder),
-            job.memory == Memory::Resident,
-        )?;
+        let open = self.open_own(job)?;
         job.phases.start("circuit");
-        own.prove(
-            &partition(job, vanilla),
-            &Randomisers::random(),
-            &mut |phase| match phase {
-                Phase::Synthesis => job.phases.start("synthesis"),
-                Phase::Fft => job.phases.start("prove"),
-                Phase::Msm => {}
-            },
-            &|permille| {
-                job.phases.pause().wait();
-                job.phases.progress(permille);
-            },
-        )
+        let on_phase = &mut |phase| match phase {
+            Phase::Synthesis => job.phases.start("synthesis"),
+            Phase::Fft => job.phases.start("prove"),
+            Phase::Msm => {}
+        };
+        let on_progress = &|permille| {
+            job.phases.pause().wait();
+            job.phases.progress(permille);
+        };
+        let (circuit, randomisers) = (Circuit::of(job.proof_type), Randomisers::random());
+        open.run(|prover| {
+            with_blocks(&partition(job, vanilla), &circuit, |blocks| {
+                prover.prove(blocks, job.padding, &randomisers, on_phase, on_progress)
+            })
+        })
     }
 
-    fn assign(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Assigned, JobError> {
+    fn assign(&self, job: &Job, vanilla: &[Vec<u8>]) -> Result<Assignment, JobError> {
         job.phases.set_engine(Engine::Own);
         job.phases.start("params");
-        let parameters = self.parameters(job.proof_type)?;
+        self.open_own(job)?;
         job.phases.start("circuit");
-        self.kernels
-            .assign(&partition(job, vanilla), &parameters, || {
-                job.phases.start("synthesis");
-            })
+        self.witnesses
+            .assign(&partition(job, vanilla), || job.phases.start("synthesis"))
     }
 
     fn prove_assigned(
         &self,
         job: &Job,
-        assigned: Assigned,
-        device: &Arc<Watch>,
+        mut assignment: Assignment,
+        kernels: KernelSet,
     ) -> Result<[u8; PROOF_BYTES], JobError> {
         job.phases.start("prove");
-        watched(job, device, || {
-            self.kernels
-                .prove(assigned, &Randomisers::random(), job.phases.pause())
+        let gpu = GpuLock::default();
+        let before_step = &mut |permille| {
+            job.phases.pause().wait_for_gpu(&gpu);
+            job.phases.progress(permille);
+        };
+        let result = self.open_own(job)?.run(|prover| {
+            Ok(prover.prove_on(
+                &mut *kernels.load(),
+                &mut assignment,
+                job.padding,
+                &Randomisers::random(),
+                before_step,
+                &|| job.phases.progress(0),
+            )?)
+        });
+        self.witnesses.keep(assignment);
+        result.map_err(|error| {
+            if error.code != Code::GpuFallback {
+                return error;
+            }
+            // The stock engine can replace sppark, but it would run bellperson's kernels again.
+            if kernels == KernelSet::Bellperson {
+                self.devices
+                    .watch(job.id, &self.output)
+                    .on_gpu_failure(&error.reason);
+            }
+            JobError::new(Code::ProofFailed, error.reason)
         })
     }
 
@@ -300,7 +342,7 @@ impl Prover {
             error.code,
             Code::NoParams | Code::BadParams | Code::KeyRefused
         );
-        if is_bad_file || job.memory == Memory::Low {
+        if is_bad_file || job.memory == Memory::Low || job.kernels.is_some() {
             return Err(error);
         }
         let proof_type = job.proof_type;
@@ -345,8 +387,10 @@ fn partition<'a>(job: &'a Job, vanilla: &'a [Vec<u8>]) -> Partition<'a> {
 /// Runs a bellperson call, and turns its log events and disk reads into frames.
 fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
     let (phases, device) = (Arc::clone(&job.phases), Arc::clone(device));
+    let gpu = GpuLock::default();
     on_library_line(Some(Arc::new(move |line| match line {
         LibraryLine::SynthesisEnd => phases.start("prove"),
+        LibraryLine::BeforeKernel if HAS_GPU_CODE => phases.pause().wait_for_gpu(&gpu),
         line => {
             device.take(&line);
         }
@@ -354,32 +398,4 @@ fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
     let result = job.phases.report_paging(call);
     on_library_line(None);
     result
-}
-
-/// Reads and parses the vanilla proofs. Mode `check` verified their Merkle paths before it spooled them.
-fn read_vanilla(job: &Job) -> Result<Vec<Vec<u8>>, JobError> {
-    let layout = job.proof_type.layout();
-    let file = File::open(&job.spool)
-        .map_err(|error| JobError::spool(&format!("opening {}", job.spool.display()), &error))?;
-    let mut proofs = Vec::with_capacity(job.sectors.len());
-    for (sector, slot) in job.sectors.iter().zip(&job.slots) {
-        let offset = slot
-            .checked_mul(layout.vanilla_len() as u64)
-            .ok_or_else(|| JobError::new(Code::BadRequest, format!("slot {slot} is too large")))?;
-        let mut bytes = vec![0; layout.vanilla_len()];
-        file.read_exact_at(&mut bytes, offset)
-            .map_err(|error| JobError::spool(&format!("reading slot {slot}"), &error))?;
-        let challenges = challenges(job.proof_type, &job.randomness, sector.number);
-        let expected = Expected {
-            layout,
-            sector: *sector,
-            challenges: &challenges,
-        };
-        parse_vanilla(&expected, &bytes).map_err(|error| {
-            let reason = format!("slot {slot}, sector {}: {error}", sector.number);
-            JobError::new(Code::BadVanilla, reason)
-        })?;
-        proofs.push(bytes);
-    }
-    Ok(proofs)
 }

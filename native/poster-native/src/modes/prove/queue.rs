@@ -7,13 +7,15 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
 use frames::limits::PROVE_QUEUE_MAX;
 use frames::{ProofType, Randomness, Sector};
+use post_prover::Padding;
 use serde_json::json;
 
 use super::phases::Phases;
 use crate::job_error::{Code, JobError};
+use crate::kernel_engine::KernelSet;
 use crate::output::Output;
 
-/// How much memory a proof on the CPU may use. The node chooses, because only it knows all slots of the machine.
+/// How much memory a proof may use. The node chooses, because only it knows all slots of the machine.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Memory {
@@ -48,6 +50,10 @@ pub struct Job {
     pub stock: bool,
     /// How much memory the proof may use.
     pub memory: Memory,
+    /// Whether the own engine merges the padding.
+    pub padding: Padding,
+    /// Use the own engine with these kernels and without fallback, for a benchmark.
+    pub kernels: Option<KernelSet>,
 }
 
 /// A short queue. Scheduling is the node's job.
@@ -210,6 +216,8 @@ mod tests {
             slots: Vec::new(),
             sectors: Vec::new(),
             stock: false,
+            padding: Padding::Keep,
+            kernels: None,
             memory: Memory::default(),
         }
     }

@@ -1,0 +1,78 @@
+//! Runs the GPU path with CPU code in place of the kernels.
+
+use std::path::Path;
+
+use blst::{blst_p1, blst_p2};
+use blstrs::{G1Affine, G2Affine, Scalar};
+use ec_gpu_gen::fft_cpu::serial_fft;
+use post_prover::*;
+
+use super::Sample;
+
+struct Reference {
+    merges: bool,
+    terms: usize,
+}
+
+impl Reference {
+    fn read(&mut self, scalars: &[Exponent]) -> Vec<Signed> {
+        self.terms += scalars.len();
+        scalars
+            .iter()
+            .map(|bytes| (&Scalar::from_bytes_le(bytes).unwrap()).into())
+            .collect()
+    }
+}
+
+impl Kernels for Reference {
+    fn wants_merged_terms(&self) -> bool {
+        self.merges
+    }
+
+    fn fft(&mut self, values: &mut [Scalar], fft: Fft) -> Result<(), String> {
+        fft.run(values, |values, root| {
+            serial_fft(values, &root, values.len().ilog2());
+            Ok(())
+        })
+    }
+
+    fn msm_g1(&mut self, points: &[G1Affine], scalars: Vec<Exponent>) -> Result<blst_p1, String> {
+        let points = points.iter().map(|point| G1::from(*point.as_ref()));
+        Ok(msm_g1(points.collect(), &self.read(&scalars)))
+    }
+
+    fn msm_g2(&mut self, points: &[G2Affine], scalars: Vec<Exponent>) -> Result<blst_p2, String> {
+        let points = points.iter().map(|point| G2::from(*point.as_ref()));
+        Ok(msm_g2(points.collect(), &self.read(&scalars)))
+    }
+}
+
+/// Returns the proof and the number of MSM terms. A G1 chunk holds three sector blocks.
+pub fn prove_on_reference(
+    sample: &Sample,
+    path: &Path,
+    merges: bool,
+    padding: Padding,
+    randomisers: &Randomisers,
+) -> ([u8; PROOF_BYTES], usize) {
+    let options = Options {
+        arithmetic: Arithmetic::Plain,
+        chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
+        ..Options::default()
+    };
+    let prover = Prover::open(path, sample.circuit, options).unwrap();
+    let mut assignment = Assignment::new(sample.circuit);
+    sample
+        .with_blocks(|blocks| assignment.synthesize(blocks))
+        .unwrap();
+    let mut kernels = Reference { merges, terms: 0 };
+    let proof = prover.prove_on(
+        &mut kernels,
+        &mut assignment,
+        padding,
+        randomisers,
+        &mut |_| {},
+        &|| {},
+    );
+    (proof.unwrap(), kernels.terms)
+}

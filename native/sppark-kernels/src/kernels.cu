@@ -1,0 +1,41 @@
+// C entry points for sppark's templates. This file defines no kernel of its own.
+
+#include <ff/bls12-381-fp2.hpp>
+
+#include <ec/jacobian_t.hpp>
+#include <ec/xyzz_t.hpp>
+
+#define SPPARK_DONT_INSTANTIATE_TEMPLATES
+#include <msm/pippenger.cuh>
+#include <ntt/ntt.cuh>
+
+// An exception must not unwind into Rust. Selecting the GPU also restores the CUDA context, which bellperson replaces.
+template <class Call> static RustError on_gpu(Call call) {
+    try {
+        return call(select_gpu(0));
+    } catch (const std::exception& error) {
+        return RustError{-1, error.what()};
+    }
+}
+
+template <class field_t>
+static RustError msm(jacobian_t<field_t>* sum, const Affine_t<field_t>* points, const fr_t* scalars, size_t count) {
+    return on_gpu([&](const gpu_t&) {
+        return mult_pippenger<xyzz_t<field_t>>(sum, points, count, scalars, /* Montgomery scalars: */ false);
+    });
+}
+
+extern "C" RustError::by_value poster_msm_g1(jacobian_t<fp_t>* sum, const Affine_t<fp_t>* points, const fr_t* scalars, size_t count) {
+    return msm(sum, points, scalars, count);
+}
+
+extern "C" RustError::by_value poster_msm_g2(jacobian_t<fp2_t>* sum, const Affine_t<fp2_t>* points, const fr_t* scalars, size_t count) {
+    return msm(sum, points, scalars, count);
+}
+
+extern "C" RustError::by_value poster_fft(fr_t* values, uint32_t log_size, bool inverse, bool coset) {
+    return on_gpu([&](const gpu_t& gpu) {
+        return NTT::Base(gpu, values, log_size, NTT::InputOutputOrder::NN, inverse ? NTT::Direction::inverse : NTT::Direction::forward,
+                         coset ? NTT::Type::coset : NTT::Type::standard);
+    });
+}
