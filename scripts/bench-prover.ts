@@ -1,6 +1,6 @@
 /**
- * Our prover against the proving library's, alternating on the same cores: `npm run bench:prover -- --json`. Options go to the bench:
- * --sectors 2,47,191, --repetitions 5, --multiples BYTES, --no-memory, --no-in-flight.
+ * Runs a benchmark of native/post-prover/examples, whose source describes its options: the whole proof against bellperson, or with
+ * `msm` as the first argument, the MSMs against blst and gnark-crypto. The latter needs Go.
  */
 import { spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
@@ -17,13 +17,18 @@ const options = {
 	},
 	stdio: 'inherit',
 } as const;
-// The whole workspace: for this package alone cargo would choose other features, and build the proving library once more.
-const build = ['build', '--quiet', '--release', '--locked', '--workspace', '--features', 'post-prover/bench'];
-const steps = [
-	['cargo', ...build, '--example', 'bench_prover'],
-	[join(target, 'release/examples/bench_prover'), ...process.argv.slice(2)],
-] as const;
-for (const [command, ...args] of steps) {
-	const { status } = spawnSync(command, args, options);
+// All default members: for one package alone, cargo would choose other features and build rust-fil-proofs again.
+const build = ['build', '--quiet', '--release', '--locked', '--features', 'post-prover/bench'];
+const isMsm = process.argv[2] === 'msm';
+const example = isMsm ? 'bench_msm' : 'bench_prover';
+const gnark = join(target, 'gnark-msm');
+
+function run(command: string, ...args: string[]): void {
+	const { status, error } = spawnSync(command, args, options);
+	if (error !== undefined) process.stderr.write(`cannot run ${command}: ${error.message}\n`);
 	if (status !== 0) process.exit(status ?? 1);
 }
+
+if (isMsm) run('go', 'build', '-C', '../test/bench/gnark', '-buildvcs=false', '-o', gnark);
+run('cargo', ...build, '--example', example);
+run(join(target, 'release/examples', example), ...(isMsm ? [gnark, ...process.argv.slice(3)] : process.argv.slice(2)));

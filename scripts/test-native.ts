@@ -24,7 +24,7 @@ function features(selection: readonly string[]): Set<string> {
 	return new Set(lines.filter((line) => line !== '' && !line.includes(native)));
 }
 
-const ofTests = features(['--workspace', '--edges', 'normal,build,dev', '--features', 'post-prover/bench']);
+const ofTests = features(['--edges', 'normal,build,dev', '--features', 'post-prover/bench']);
 const others = [...features(['--package', 'poster-native', '--edges', 'normal,build'])].filter(
 	(line) => !ofTests.has(line),
 );

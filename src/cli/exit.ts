@@ -28,7 +28,10 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 		EXIT.refused,
 	],
 	[/^(config|home|key|roster|store|file|invite)-/, EXIT.home],
-	[/^(mesh-cloned|prover-(memory|cores)|node-open-files|native-(missing|refused|no-cargo|no-nvcc))$/, EXIT.home],
+	[
+		/^(mesh-cloned|prover-(memory|gpu-memory|cores)|node-open-files|native-(missing|refused|no-cargo|no-nvcc))$/,
+		EXIT.home,
+	],
 ];
 
 /** Disk errors that can clear without any change to the node. */

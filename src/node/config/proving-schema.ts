@@ -58,7 +58,7 @@ const slot = z.strictObject({
 	...jobFilter,
 });
 
-/** bellperson holds `bellman.priority.lock` for the whole GPU part of a proof. */
+/** A slot holds `bellman.gpu.lock` for the whole GPU part of a proof. */
 function haveOwnLocks(slots: number | readonly z.infer<typeof slot>[]): boolean {
 	if (typeof slots === 'number') return true;
 	const users = Map.groupBy(
@@ -199,7 +199,7 @@ export const proofs = z
 			what: 'SNARK engine of the built-in slots: own (post-prover, see docs/proving.md) or stock (bellperson).',
 			unit: 'auto, stock or own',
 			trade:
-				'auto uses the own engine for a sector size after `poster-node bench prove --self-test` has passed on this machine or GPU, and falls back to stock if it fails. own skips the self-test. If stock does not fit into memory, CPU slots use the own engine without self-test or fallback. Every proof is verified. On a GPU the own engine uses the kernels of bellperson.',
+				'auto uses the own engine for a sector size after `poster-node bench prove --self-test` has passed on this machine or GPU, and falls back to stock if it fails. own skips the self-test. If stock does not fit into memory, CPU slots use the own engine without self-test or fallback. Every proof is verified. On a GPU the own engine uses the kernels of bellperson, or those of sppark if they were faster in the self-test.',
 		}),
 		decoded: path.optional().register(optionDocs, {
 			what: 'Directory for the self-test results of the own engine.',
@@ -233,10 +233,16 @@ export const native = z
 			trade: 'Use it for a binary that was built on another machine.',
 			example: '["/opt/poster-native"]',
 		}),
+		gpu_backend: z.enum(['cuda', 'opencl']).default('cuda').register(optionDocs, {
+			what: 'Which GPU worker to use if gpu_worker is not set.',
+			unit: 'cuda or opencl',
+			trade:
+				'cuda includes the kernels of sppark, and building it needs the CUDA toolkit. opencl also supports AMD cards.',
+		}),
 		gpu_worker: command.optional().register(optionDocs, {
-			what: 'The CUDA build of the native worker, for GPU slots.',
-			unit: 'command and arguments (default: POSTER_NATIVE_CUDA, or built from this package)',
-			trade: 'Building it needs the CUDA toolkit. Running it needs only the driver.',
+			what: 'The CUDA or OpenCL build of the native worker, for GPU slots.',
+			unit: 'command and arguments (default: POSTER_NATIVE_CUDA or POSTER_NATIVE_OPENCL, or built from this package)',
+			trade: 'A ready binary needs only the driver.',
 			example: '["/opt/poster-native-cuda"]',
 		}),
 		nice: z.int().min(0).max(19).default(10).register(optionDocs, {

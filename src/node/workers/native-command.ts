@@ -34,7 +34,7 @@ export async function gpuCommand(
 ): Promise<readonly string[] | undefined> {
 	const slots = config.prover?.slots ?? [];
 	if (!slots.some(({ kind, worker }) => kind === 'gpu' && worker === undefined)) return undefined;
-	return config.native.gpuWorker ?? [await built('cuda', log, signal)];
+	return config.native.gpuWorker ?? [await built(config.native.gpuBackend, log, signal)];
 }
 
 async function built(gpu: GpuBackend | undefined, log: Log, signal: AbortSignal): Promise<string> {

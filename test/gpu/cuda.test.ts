@@ -1,0 +1,97 @@
+/** The CUDA worker on the emulated driver: device faults, the choice of kernels, and two jobs in flight. */
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { test } from 'node:test';
+import { EmulatedGpu, eventually } from './emulated-gpu.ts';
+
+const gpu = new EmulatedGpu('cuda');
+const hasRecord = () => readdirSync(gpu.folder).some((name) => name.endsWith('.json'));
+
+test('a missing device fails the start and the self-test', async (t) => {
+	const none = new EmulatedGpu('none');
+	await assert.rejects(none.start(t), { code: 'prover-no-gpu' });
+	await assert.rejects(none.selfTest(), /no GPU/);
+});
+
+test('the node learns the device’s memory and kernels at start', async (t) => {
+	t.after(gpu.set('small'));
+	assert.deepEqual((await gpu.start(t)).first.gpu, { memoryBytes: 2 ** 20, kernels: ['bellperson', 'sppark'] });
+});
+
+for (const [fault, reason] of Object.entries({
+	load: /no kernel image/,
+	memory: /out of memory/,
+	launch: /launch failure/,
+})) {
+	test(`a ${fault} failure costs one attempt with either engine, and reports the driver’s reason`, async (t) => {
+		t.after(gpu.set(`fail-${fault}`));
+		const { prove } = await gpu.start(t, 'own');
+		for (const stock of [false, true]) {
+			await assert.rejects(
+				prove({ stock }),
+				(error) => error.meta.code === 'gpu-fallback' && reason.test(error.message),
+			);
+		}
+	});
+}
+
+test('a device fault fails the self-test', async (t) => {
+	t.after(gpu.set('fail-memory'));
+	await assert.rejects(gpu.selfTest(), { code: 'self-test-failed', message: /out of memory/ });
+	assert.ok(!hasRecord());
+});
+
+test('the self-test gets equal proofs from all engines, and auto uses the faster kernels', async (t) => {
+	const { ownMs, sppark } = await gpu.selfTest();
+	assert.deepEqual(sppark, { ms: sppark.ms, selected: sppark.ms < ownMs });
+	const { spare, prove } = await gpu.start(t);
+	const inService: boolean[] = [];
+	spare.watch((is) => inService.push(is));
+	assert.equal((await prove()).kernels, sppark.selected ? 'sppark' : 'bellperson');
+	assert.deepEqual(inService, [false, true]);
+});
+
+test('the next job is synthesized during a proof, and either job survives the other’s cancel', async (t) => {
+	const { spare, steps, prove } = await gpu.start(t);
+	for (const victim of [1, 0]) {
+		steps.length = 0;
+		const stops = [new AbortController(), new AbortController()];
+		const { release, result } = await gpu.hold(() => prove({ signal: stops[0].signal }));
+		const jobs = [result, prove({ slot: spare, signal: stops[1].signal })];
+		await eventually('the next job is prepared', () => steps.includes('gpu-0-ahead synthesis end'));
+		assert.ok(!steps.includes('gpu-0-ahead prove start'), 'the device is busy');
+		stops[victim].abort();
+		await assert.rejects(jobs[victim], { code: 'prover-cancelled' });
+		release();
+		assert.equal((await jobs[1 - victim]).engine, 'own');
+		assert.equal(
+			steps.some((step) => step.endsWith('worker waits')),
+			victim === 0,
+			'only a running job ends the process',
+		);
+	}
+	steps.length = 0;
+	await Promise.all([prove(), prove({ slot: spare })]);
+	assert.ok(steps.indexOf('gpu-0-ahead prove start') > steps.indexOf('gpu-0 prove end'), steps.join());
+});
+
+test('a benchmark of failing kernels reports the reason and keeps the self-test record', async (t) => {
+	t.after(gpu.set('sppark-throws'));
+	await assert.rejects((await gpu.start(t)).prove({ kernels: 'sppark' }), /sppark: out of memory/);
+	assert.ok(hasRecord());
+});
+
+test('the stock engine redoes a wrong proof of sppark, and also yields to a PoSt of Lotus', async (t) => {
+	t.after(gpu.set('sppark-miscalculates'));
+	const result = (await gpu.start(t)).prove();
+	await eventually('the own engine is disabled', () => !hasRecord());
+	const { release } = await gpu.hold(() => undefined);
+	assert.deepEqual([gpu.isLocked('gpu'), gpu.isLocked('priority')], [true, false]);
+	const lotus = await gpu.lotusPost(t);
+	release();
+	await lotus.hasGpu;
+	(await gpu.hold(lotus.end)).release();
+	const { engine, device, alarm } = await result;
+	assert.deepEqual([engine, device], ['stock', 'emulated GPU']);
+	assert.match(alarm, /does not verify/);
+});

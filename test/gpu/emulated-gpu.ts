@@ -1,0 +1,124 @@
+/** One emulated GPU with a node's workers on it. `npm run test:gpu` builds what it needs. */
+import assert from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { selfTest } from '../../src/adapters/native/self-test.ts';
+import { prepareParameters } from '../../src/cli/demo/preparation.ts';
+import { parseConfig } from '../../src/node/config/config.ts';
+import { checkGpuLocks } from '../../src/node/workers/gpu-locks.ts';
+import { startWorkers } from '../../src/node/workers/workers.ts';
+import { memoryLog } from '../support/memory-log.ts';
+import { PATIENCE_MS } from '../support/mesh-bench.ts';
+import { ensureNative } from '../support/native-fixtures.ts';
+import { systemClock } from '../support/system-clock.ts';
+import { until } from '../support/until.ts';
+import { BUILD, LIBRARIES, WORKER } from './build.ts';
+
+const WINDOW_2KIB = 10;
+const never = new AbortController().signal;
+const { POSTER_GPU_RUN: RUN = '' } = process.env;
+assert.ok(RUN, 'run these tests with `npm run test:gpu`');
+const native = await ensureNative();
+const parameters = await prepareParameters(native, () => undefined);
+
+export const eventually = (what, holds) => until(what, holds, PATIENCE_MS, 50);
+
+/** Adds a line to the input of the run's summary. */
+export function report(facts: object) {
+	appendFileSync(join(RUN, 'report'), `${JSON.stringify(facts)}\n`);
+}
+
+export class EmulatedGpu {
+	/** Holds the control files, the lock files and the self-test record. */
+	readonly folder = mkdtempSync(join(RUN, 'gpu-'));
+	readonly command: string[];
+
+	constructor(backend: string) {
+		const device = {
+			opencl: [`LD_PRELOAD=${join(LIBRARIES, 'pocl-as-gpu.so')}`, 'OCL_ICD_VENDORS=pocl.icd'],
+			cuda: ['EMULATED_GPUS=1'],
+		}[backend];
+		// HOME keeps the compiled OpenCL program. The folder has no vendor file, which hides real OpenCL devices.
+		const common = [
+			`HOME=${BUILD}`,
+			`LD_LIBRARY_PATH=${LIBRARIES}`,
+			`OCL_ICD_VENDORS=${this.folder}`,
+			'OMP_WAIT_POLICY=passive',
+		];
+		this.command = ['env', `EMULATION_CONTROL=${this.folder}`, ...common, ...(device ?? []), WORKER];
+		this.set('launches');
+	}
+
+	get launches() {
+		return readFileSync(join(this.folder, 'launches'), 'utf8').split('\n').length - 1;
+	}
+
+	/** Sets a flag of the emulators, and returns a function that clears it. */
+	set(flag: string) {
+		writeFileSync(join(this.folder, flag), '');
+		return () => rmSync(join(this.folder, flag));
+	}
+
+	/** Calls `start`, and resolves when its first kernel is running. That kernel ends only after `release`. */
+	async hold<T>(start: () => T) {
+		const [release, before] = [this.set('hold'), this.launches];
+		const result = start();
+		await eventually('a kernel runs', () => this.launches > before);
+		return { release, result };
+	}
+
+	isLocked(lock: 'gpu' | 'priority') {
+		return spawnSync('flock', ['-n', `bellman.${lock}.lock`, 'true'], { cwd: this.folder }).status !== 0;
+	}
+
+	/** Takes both locks as a PoSt of Lotus does. Resolves when it has the priority lock. */
+	async lotusPost(t: TestContext) {
+		const script = 'echo; flock bellman.gpu.lock sh -c "echo >&2; cat"';
+		const child = spawn('flock', ['bellman.priority.lock', 'sh', '-c', script], { cwd: this.folder });
+		const end = () => void child.stdin.end();
+		t.after(end);
+		const hasGpu = once(child.stderr, 'data');
+		await once(child.stdout, 'data');
+		return { hasGpu, end };
+	}
+
+	selfTest() {
+		const { command, folder } = this;
+		const keys = ['--params', parameters, '--test-params'];
+		return selfTest(
+			{ command, keys, decoded: folder, proofType: WINDOW_2KIB, gpu: true, env: {}, scratch: folder },
+			never,
+		);
+	}
+
+	async start(t: TestContext, engine = 'auto') {
+		const { folder } = this;
+		const proofs = `[proofs]\nengine = "${engine}"\ntest_parameters = ${JSON.stringify(parameters)}`;
+		const config = parseConfig(
+			`[prover]\nslots = [{ kind = "gpu", lock_dir = "." }]\n${proofs}`,
+			join(folder, 'config.toml'),
+		);
+		await checkGpuLocks(config);
+		const workers = startWorkers(
+			{ clock: systemClock, log: memoryLog() },
+			{ config, command: [native], gpuCommand: this.command, scratch: join(folder, 'scratch'), decoded: folder },
+		);
+		t.after(() => workers.close());
+		await workers.requireProvers();
+		const [first, spare] = workers.slots;
+		const job = await workers.sample(WINDOW_2KIB, never);
+		const steps: string[] = [];
+		/** Proves a half-full partition and verifies the proof. */
+		const prove = async ({ slot = first, signal = never, ...fields } = {}) => {
+			const onPhase = ({ phase, state }) => steps.push(`${slot.name} ${phase} ${state}`);
+			const made = await slot.prove({ ...job, mergePadding: true, ...fields }, onPhase, signal);
+			report({ device: made.device });
+			assert.deepEqual(await workers.verifier.verifyPost(job.statement, made.proof), { ok: true });
+			return made;
+		};
+		return { first, spare, steps, prove };
+	}
+}

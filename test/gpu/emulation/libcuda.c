@@ -1,0 +1,147 @@
+/*
+ * Emulates NVIDIA's driver with EMULATED_GPUS devices (default 0). A module is the path of a shared library that ./nvcc compiled from
+ * bellperson's kernel source. Device memory is host memory.
+ */
+#include <dlfcn.h>
+
+#include "control.h"
+
+enum { SUCCESS = 0, OUT_OF_MEMORY = 2, NO_DEVICE = 100, NO_BINARY_FOR_GPU = 209, NOT_FOUND = 500, LAUNCH_FAILED = 719, UNKNOWN = 999 };
+
+typedef int Result;
+
+static int gpus(void) {
+	const char *count = getenv("EMULATED_GPUS");
+	return count == NULL ? 0 : atoi(count);
+}
+
+Result cuInit(unsigned flags) {
+	(void)flags;
+	return gpus() > 0 ? SUCCESS : NO_DEVICE;
+}
+
+Result cuDeviceGetCount(int *count) {
+	*count = gpus();
+	return SUCCESS;
+}
+
+Result cuDeviceGet(int *device, int ordinal) {
+	*device = ordinal;
+	return SUCCESS;
+}
+
+Result cuDeviceGetName(char *name, int len, int device) {
+	(void)device;
+	strncpy(name, "emulated GPU", (size_t)len);
+	return SUCCESS;
+}
+
+Result cuDeviceGetUuid(unsigned char *uuid, int device) {
+	memset(uuid, device + 1, 16);
+	return SUCCESS;
+}
+
+Result cuDeviceTotalMem_v2(size_t *bytes, int device) {
+	(void)device;
+	*bytes = (size_t)1 << (is_set("small") ? 20 : 33);
+	return SUCCESS;
+}
+
+/* 16: multiprocessors, 33 and 34: place on the bus, 75 and 76: compute capability. */
+Result cuDeviceGetAttribute(int *value, int attribute, int device) {
+	switch (attribute) {
+	case 16: *value = 1; return SUCCESS;
+	case 33: *value = 1 + device; return SUCCESS;
+	case 34: *value = 0; return SUCCESS;
+	case 75: *value = 9; return SUCCESS;
+	case 76: *value = 0; return SUCCESS;
+	default: return UNKNOWN;
+	}
+}
+
+static char handle;
+static void (*set_thread)(unsigned);
+
+Result cuCtxCreate_v2(void **context, unsigned flags, int device) {
+	(void)flags, (void)device;
+	*context = &handle;
+	return SUCCESS;
+}
+
+Result cuCtxPopCurrent_v2(void **context) {
+	*context = &handle;
+	return SUCCESS;
+}
+
+Result cuModuleLoadData(void **module, const void *image) {
+	*module = is_set("fail-load") ? NULL : dlopen(image, RTLD_NOW);
+	return *module == NULL ? NO_BINARY_FOR_GPU : SUCCESS;
+}
+
+Result cuModuleGetFunction(void **function, void *module, const char *name) {
+	*function = dlsym(module, name);
+	*(void **)&set_thread = dlsym(module, "set_thread");
+	return *function == NULL ? NOT_FOUND : SUCCESS;
+}
+
+typedef void Fft(void *, void *, void *, void *, void *, unsigned, unsigned, unsigned, unsigned);
+typedef void Msm(void *, void *, void *, void *, unsigned, unsigned, unsigned, unsigned);
+#define BUFFER(index) (*(void **)args[index])
+#define NUMBER(index) (*(unsigned *)args[index])
+
+/* Only the FFT uses shared memory. Each of its blocks runs as one thread, which needs no barrier. */
+Result cuLaunchKernel(void *kernel, unsigned blocks, unsigned blocks_y, unsigned blocks_z, unsigned threads, unsigned threads_y,
+		unsigned threads_z, unsigned shared_bytes, void *stream, void **args) {
+	(void)blocks_y, (void)blocks_z, (void)threads_y, (void)threads_z, (void)stream;
+	if (is_set("fail-launch")) return LAUNCH_FAILED;
+	on_launch("cuda");
+#pragma omp parallel for schedule(dynamic)
+	for (unsigned id = 0; id < (shared_bytes > 0 ? blocks : blocks * threads); id++) {
+		long shared[shared_bytes / sizeof(long) + 1];
+		set_thread(id);
+		if (shared_bytes > 0) ((Fft *)kernel)(BUFFER(0), BUFFER(1), BUFFER(2), BUFFER(3), shared, NUMBER(5), NUMBER(6), NUMBER(7), NUMBER(8));
+		else ((Msm *)kernel)(BUFFER(0), BUFFER(1), BUFFER(2), BUFFER(3), NUMBER(4), NUMBER(5), NUMBER(6), NUMBER(7));
+	}
+	return SUCCESS;
+}
+
+Result cuStreamCreateWithPriority(void **stream, unsigned flags, int priority) {
+	(void)flags, (void)priority;
+	*stream = &handle;
+	return SUCCESS;
+}
+
+Result cuMemAlloc_v2(void **pointer, size_t bytes) {
+	*pointer = is_set("fail-memory") ? NULL : calloc(bytes, 1);
+	return *pointer == NULL ? OUT_OF_MEMORY : SUCCESS;
+}
+
+Result cuMemFree_v2(void *pointer) {
+	free(pointer);
+	return SUCCESS;
+}
+
+Result cuMemcpyHtoDAsync_v2(void *to, const void *from, size_t bytes) {
+	memcpy(to, from, bytes);
+	return SUCCESS;
+}
+
+Result cuMemcpyDtoHAsync_v2(void *to, const void *from, size_t bytes) {
+	return cuMemcpyHtoDAsync_v2(to, from, bytes);
+}
+
+Result cuGetErrorString(int error, const char **text) {
+	*text = error == OUT_OF_MEMORY ? "out of memory" : error == NO_BINARY_FOR_GPU ? "no kernel image" : "launch failure";
+	return SUCCESS;
+}
+
+/* Called on the way, with nothing to do. */
+#define DOES_NOTHING(name) Result name(void) { return SUCCESS; }
+DOES_NOTHING(cuCtxDestroy_v2)
+DOES_NOTHING(cuCtxSetCurrent)
+DOES_NOTHING(cuModuleUnload)
+DOES_NOTHING(cuStreamDestroy_v2)
+DOES_NOTHING(cuStreamSynchronize)
+
+/* Linked but never called. */
+Result cuModuleLoad(void) { return UNKNOWN; }

@@ -1,0 +1,79 @@
+/** A GPU slot from its self-test to a proof on chain, on the back end POSTER_GPU_BACKEND. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { WindowPause } from '../../src/node/winning/window-pause.ts';
+import { ManualClock } from '../support/manual-clock.ts';
+import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
+import { until } from '../support/until.ts';
+import { EmulatedGpu, eventually, report } from './emulated-gpu.ts';
+
+const MINER = 1100;
+const DEADLINE = 1;
+const gpu = new EmulatedGpu(process.env['POSTER_GPU_BACKEND'] ?? 'opencl');
+let proofMs = 0;
+
+test('the self-test passes on bellperson’s kernels, even if sppark’s are wrong', async () => {
+	gpu.set('sppark-miscalculates');
+	const { ownMs, sppark } = await gpu.selfTest();
+	proofMs = ownMs;
+	assert.notEqual(sppark?.selected, true);
+	assert.ok(gpu.launches > 0);
+});
+
+test('a cancel ends a running kernel, and the next proof yields to our WinningPoSt and to that of Lotus', async (t) => {
+	const { first, prove, steps } = await gpu.start(t);
+	const stop = new AbortController();
+	const cancelled = await gpu.hold(() => prove({ signal: stop.signal }));
+	stop.abort();
+	await assert.rejects(cancelled.result, { code: 'prover-cancelled' });
+	assert.ok(!gpu.isLocked('gpu'));
+
+	const { release, result } = await gpu.hold(prove);
+	assert.deepEqual([gpu.isLocked('gpu'), gpu.isLocked('priority')], [true, false]);
+	const resume = new WindowPause(new ManualClock(), [first], () => undefined).begin();
+	release();
+	await eventually('the paused proof releases the GPU', () => !gpu.isLocked('gpu'));
+
+	// The proof was unfinished if resuming it starts another kernel.
+	const resumed = await gpu.hold(resume);
+	const lotus = await gpu.lotusPost(t);
+	resumed.release();
+	await lotus.hasGpu;
+	(await gpu.hold(lotus.end)).release();
+	const { engine, kernels, alarm } = await result;
+	assert.deepEqual([engine, kernels, alarm], ['own', 'bellperson', undefined]);
+	assert.ok(steps.includes('gpu-0 prove progress'));
+});
+
+test('a node proves a deadline in its GPU slot, and the proof survives a dispute', async (t) => {
+	// The 80 epochs from challenge to close leave time for eight proofs.
+	const bench = await MeshBench.start(
+		t,
+		[{ id: MINER, deadlines: { [DEADLINE]: [0, 1] } }],
+		Math.max(800, Math.ceil(proofMs / 10)),
+	);
+	const { cluster } = bench;
+	const config = {
+		...bench.chainConfig(),
+		storage: { paths: [await bench.storage('node', { [MINER]: [0, 1] })] },
+		prover: { slots: [{ kind: 'gpu' }] },
+		proofs: { decoded: gpu.folder },
+		native: { gpu_worker: gpu.command },
+	};
+	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
+	await bench.found(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
+	// The start-up benchmark stays in its first kernel until the real partition cancels it.
+	await (await gpu.hold(() => cluster.startNodes(['node'], []))).result;
+	(await gpu.hold(() => cluster.chain.call('Devnet.Resume'))).release();
+	const { open, close } = epochsOf(DEADLINE);
+	const isProven = () => bench.events.some(({ type }) => type === 'result-stored');
+	await until('the proof', async () => isProven() || (await cluster.chain.height()) >= close, Infinity, 500);
+	await cluster.chain.call('Devnet.Mine', [Math.max(0, open - (await cluster.chain.height())), 0]);
+	await bench.closed('node', DEADLINE, 1);
+	await bench.assertProven(MINER, DEADLINE, 1);
+	assert.deepEqual(await bench.faults(MINER), []);
+	const [{ slot, engine, device }] = (await cluster.node('node').status()).proofTimes;
+	report({ device, verified: true });
+	assert.deepEqual([slot, engine], ['gpu-0', 'own']);
+	bench.finish();
+});
