@@ -1,6 +1,7 @@
 /**
  * `npm run bench:recovery`: one node process checks and declares 100,000 faulty sectors of one deadline. They have every
- * second number, and are links to one sealed 2 KiB sector.
+ * second number, and are links to one sealed 2 KiB sector. The challenge reads are faked unless `--read` is given,
+ * because they run in the worker and take over half an hour.
  */
 import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
@@ -10,10 +11,11 @@ import { bitfieldFromJson } from '../../src/codec/rle-plus.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 import { until } from '../support/until.ts';
 
+const READS = process.argv.includes('--read');
 const MINER = 1100;
 const SECTORS = 100_000;
 const DEADLINE = 6;
-const EPOCH_MS = 3_000;
+const EPOCH_MS = READS ? 30_000 : 1_000;
 /** ext4 allows 65,000 links to one inode. */
 const LINKS_PER_INODE = 50_000;
 
@@ -43,6 +45,7 @@ test('100,000 faulty sectors are declared', async (t) => {
 		bench.mesh([{ name: 'node', example: 'chain-submitter', roles: ['chain', 'storage', 'submitter'], config }]),
 	);
 	const { cluster } = bench;
+	if (!READS) process.env.NODE_OPTIONS = `--import=${import.meta.resolve('../fakes/instant-checks.ts')}`;
 	await cluster.startNodes(['node'], []);
 	await bench.told('the sectors are indexed', async () => (await cluster.node('node').status()).sectors >= SECTORS);
 	await cluster.chain.call('Devnet.Resume');

@@ -10,6 +10,7 @@ import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const [A, B] = [1100, 1101];
 const policy = { periodDeadlines: 3, challengeWindow: 40, faultDeclarationCutoff: 30, disputeWindow: 60 };
+const EPOCH_MS = 1_000;
 const PERIOD = 120;
 const START = 10 * PERIOD;
 
@@ -18,7 +19,7 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		{ id: A, deadlines: { 0: [0, 1], 1: [2, 3] } },
 		{ id: B, deadlines: { 0: [0, 1], 1: [2, 3] } },
 	];
-	const bench = await MeshBench.start(t, miners, 800, { policy, startEpoch: START - 24 });
+	const bench = await MeshBench.start(t, miners, EPOCH_MS, { policy, startEpoch: START - 24 });
 	const { cluster } = bench;
 	const { chain } = cluster;
 	const paths = [
@@ -45,7 +46,9 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		submitter('chain-2'),
 	];
 	const names = members.map(({ name }) => name);
-	await bench.found(bench.mesh(members));
+	const plan = bench.mesh(members);
+	// Pauses and mined epochs would distort a measured epoch duration.
+	await bench.found({ ...plan, config: { ...plan.config, epoch_ms: EPOCH_MS } });
 	const startMesh = async () => {
 		await cluster.startNodes(['storage'], []);
 		await cluster.startNodes(names.slice(1), cluster.node('storage').addresses);
@@ -93,6 +96,8 @@ test('lost power returns with no human action, and no recovery is paid for twice
 	await rename(`${paths[2]}.lost`, paths[2]);
 
 	// Period 3: nothing fails.
+	await reach(7, 4);
+	await mineTo(2 * PERIOD + 20);
 	await reach(9, 4);
 	await mineTo(3 * PERIOD);
 	await expectFaults(3 * PERIOD + 1, [], []);

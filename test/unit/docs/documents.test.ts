@@ -167,7 +167,9 @@ function complaint(root: Command, words: readonly string[]): string | undefined 
 	const needed = command.registeredArguments.filter(({ required }) => required).length;
 	const given = words.slice(at).findIndex((word) => word.startsWith('-'));
 	const args = given === -1 ? words.length - at : given;
-	if (at < words.length && args > command.registeredArguments.length) return `${command.name()} takes no ${words[at]}`;
+	const isVariadic = command.registeredArguments.at(-1)?.variadic;
+	if (!isVariadic && at < words.length && args > command.registeredArguments.length)
+		return `${command.name()} takes no ${words[at]}`;
 	if (words.length > at && given !== 0 && args < needed) return `${command.name()} needs an argument`;
 	const known = [...command.options, ...root.options].flatMap(({ long }) => long ?? []);
 	return words.slice(at).find((word) => word.startsWith('--') && word.length > 2 && !known.includes(word));

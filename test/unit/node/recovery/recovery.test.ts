@@ -75,7 +75,7 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 	const offered = () => [...Bitfield.of(core.state.recoveries.values().flatMap(({ sectors }) => [...sectors]))];
 	const manual = new ManualRecovery(ports, signal);
 	const recover = async (...sectors) => {
-		const request = { id: `run ${sectors}`, miner: MINER, sectors };
+		const request = { id: `run ${sectors.join()}`, miner: MINER, sectors };
 		await manual.poll(request);
 		await settle();
 		return manual.poll(request);
