@@ -18,19 +18,19 @@ template <class Call> static RustError on_gpu(Call call) {
     }
 }
 
-template <class field_t>
-static RustError msm(jacobian_t<field_t>* sum, const Affine_t<field_t>* points, const fr_t* scalars, size_t count) {
+template <class bucket_t, class point_t, class affine_t>
+static RustError msm(point_t* sum, const affine_t* points, const fr_t* scalars, size_t count) {
     return on_gpu([&](const gpu_t&) {
-        return mult_pippenger<xyzz_t<field_t>>(sum, points, count, scalars, /* Montgomery scalars: */ false);
+        return mult_pippenger<bucket_t>(sum, points, count, scalars, /* Montgomery scalars: */ false);
     });
 }
 
 extern "C" RustError::by_value poster_msm_g1(jacobian_t<fp_t>* sum, const Affine_t<fp_t>* points, const fr_t* scalars, size_t count) {
-    return msm(sum, points, scalars, count);
+    return msm<xyzz_t<fp_t>>(sum, points, scalars, count);
 }
 
 extern "C" RustError::by_value poster_msm_g2(jacobian_t<fp2_t>* sum, const Affine_t<fp2_t>* points, const fr_t* scalars, size_t count) {
-    return msm(sum, points, scalars, count);
+    return msm<xyzz_t<fp2_t>>(sum, points, scalars, count);
 }
 
 extern "C" RustError::by_value poster_fft(fr_t* values, uint32_t log_size, bool inverse, bool coset) {
