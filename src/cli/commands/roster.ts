@@ -64,7 +64,7 @@ export async function rosterShow(options: Common): Promise<void> {
 	const invited = invitations.map(
 		({ name, roles, expiresAt }) => `Invited: ${name} (${roles.join(', ')}) until ${expiresAt}`,
 	);
-	if (options.json) printJson({ ...newest.roster, hash: newest.hash, invitations });
+	if (options.json) printJson({ ...newest.roster, hash: newest.hash, ...(invitations.length > 0 && { invitations }) });
 	else printText([renderRoster(newest.roster), ...invited].join('\n'));
 }
 
