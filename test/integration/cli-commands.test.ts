@@ -257,7 +257,7 @@ test('claims and status ask the running node, and treat a refused token or a dea
 	const table = await cli('claims', '--home', home);
 	assert.match(
 		table.stdout,
-		/^prover-1 on testing, epoch 120, 1 of 1 other members connected\n\nMiner .*\nf01000 +7 +0 +2349 +prover-2/,
+		/^prover-1 on testing, epoch 120, 1 of 1 other members connected\n\nID +Miner .*\nabababab +f01000 +7 +0 +2349 +prover-2/,
 	);
 	const report = JSON.parse((await cli('claims', '--home', home, '--json')).stdout);
 	assert.equal(report.claims[0].holders[0].name, 'prover-2');
