@@ -53,7 +53,7 @@ export async function lotusWorker(mesh: InteropMesh, tally: Tally) {
 	});
 	await tally.step('without provers the worker disconnects', async () => {
 		await Promise.all(PROVERS.map((name) => mesh.nodes.get(name).stop()));
-		await eventually('the miner has no workers', () => miner.workers.size === 0);
+		await eventually('the miner has removed it', () => miner.workers.values().every(({ kind }) => kind !== 'window'));
 		await Promise.all(PROVERS.map(mesh.start));
 		await proveWindow(mesh, tally, statement('window', 5));
 	});

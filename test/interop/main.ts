@@ -11,7 +11,7 @@ const options = new Command('npm run interop --')
 	.opts();
 const print = (json: object, text: string) => process.stdout.write(`${options.json ? JSON.stringify(json) : text}\n`);
 
-process.stderr.write('Starting four nodes. The first run also builds the worker and the test parameters.\n');
+process.stderr.write('Starting the nodes. The first run also builds the worker and the test parameters.\n');
 const { ok, totals, kills } = await runInterop(options, (row) =>
 	print(
 		row,

@@ -69,7 +69,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 	const gateway = nodes.get('gateway');
 	const start = async (name: string) => {
 		const node = nodes.get(name);
-		const peers = PROVERS.includes(name) ? gateway.addresses.flatMap((address) => ['--bootstrap', address]) : [];
+		const peers = name.startsWith('prover') ? gateway.addresses.flatMap((address) => ['--bootstrap', address]) : [];
 		const command = ownCommand('start', '--json', '--home', node.home.paths.root, ...peers);
 		await node.runs(
 			await processes.start(name, command, { ...process.env, POSTER_NATIVE: native, MINER_API_INFO: miner.apiInfo }),
@@ -77,7 +77,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 	};
 	await Promise.all(['gateway', 'machine'].map(start));
 	const revive = () => Promise.all(PROVERS.filter((name) => !nodes.get(name).running).map(start));
-	await revive();
+	await Promise.all([revive(), short ? Promise.resolve() : start('prover-winning')]);
 	await eventually('the worker announces both slots', () => miner.worker('window')?.info.Resources.CPUs === 2);
 
 	const mesh = {
@@ -97,7 +97,6 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 				.map(({ proof }) => proof),
 		/** Runs a WinningPoSt request. It is repeated if a busy machine or a cold prover misses the time limit of a block. */
 		inTime: async (request) => {
-			await revive();
 			for (let attempt = 1; ; attempt++) {
 				await eventually('a WinningPoSt prover is in service', () => miner.worker('winning') !== undefined);
 				try {
@@ -159,8 +158,11 @@ async function makeHomes(root: string, { params, worker, ports, manager, winning
 		example: 'prover',
 		roles: ['prover'],
 		slots: 1,
-		config: { prover: { slots: [{ kind: 'cpu', worker }] }, winning: name === 'prover-1' ? winning : null },
+		config: { prover: { slots: [{ kind: 'cpu', worker }] } },
 	}));
+	// Its slot serves another miner, so it is never killed and warms up only once.
+	const winningOnly = { prover: { slots: [{ kind: 'cpu', miners: ['f099'] }] }, winning };
+	if (winning !== null) provers.push({ ...provers[0], name: 'prover-winning', config: winningOnly });
 	const machine = storage('machine', { storage: { lotus_storage: [root] }, remote_vanilla: listen(ports.vanilla) });
 	const found = (members) =>
 		makeMeshHomes({
