@@ -1,4 +1,6 @@
 /** Acts as Curio's cuzk daemon. Curio calls only `Prove`, with ready vanilla proofs (lib/ffi/cuzk_funcs.go). */
+import { subscribe } from 'node:diagnostics_channel';
+import type { ServerHttp2Stream } from 'node:http2';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as grpc from '@grpc/grpc-js';
@@ -32,6 +34,16 @@ export interface CurioServer extends Disposable {
 }
 
 const RANDOMNESS_BYTES = 32;
+const WINDOW_BYTES = 4 * 1024 * 1024;
+
+// With HTTP/2's default window of 64 KiB, a partition needs about a thousand round trips. The gRPC library has no server
+// option for it. This is the only HTTP/2 server in the process.
+subscribe('http2.server.stream.start', (message) => {
+	const { session } = (message as { readonly stream: ServerHttp2Stream }).stream;
+	if (session === undefined || session.state.effectiveLocalWindowSize === WINDOW_BYTES) return;
+	session.setLocalWindowSize(WINDOW_BYTES);
+	session.settings({ initialWindowSize: WINDOW_BYTES });
+});
 
 /** Disposing the server cancels its calls. Rejects `port-in-use` or `config-invalid`. */
 export async function startCurioServer(
