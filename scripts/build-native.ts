@@ -1,5 +1,6 @@
 /** Builds the Rust worker if it is missing (`--cuda` or `--opencl`: the one for GPUs), with progress, and prints its path as the last line. */
 import { resolve } from 'node:path';
+import { parseArgs } from 'node:util';
 import { type BuildProgress, binaryVariable, defaultCacheDir, ensureNative } from '../src/adapters/native/build.ts';
 
 function show({ done, total, leftMs }: BuildProgress): void {
@@ -9,7 +10,8 @@ function show({ done, total, leftMs }: BuildProgress): void {
 	else if (done % 25 === 0) process.stderr.write(`${line}\n`);
 }
 
-const gpu = (['cuda', 'opencl'] as const).find((name) => process.argv.includes(`--${name}`));
+const { values } = parseArgs({ options: { cuda: { type: 'boolean' }, opencl: { type: 'boolean' } } });
+const gpu = (['cuda', 'opencl'] as const).find((name) => values[name]);
 const path = await ensureNative({
 	sources: resolve(import.meta.dirname, '../native'),
 	cacheDir: defaultCacheDir(process.env),

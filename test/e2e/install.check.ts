@@ -38,7 +38,7 @@ for (const [name, args, bin] of [
 	['git', [`git+file://${repository}`], 'node_modules/.bin'],
 	['global-git', ['--global', `git+file://${repository}`], 'bin'],
 	['tarball', ['--global', join(root, `poster-node-${programVersion()}.tgz`)], 'bin'],
-]) {
+] as const) {
 	test(`a ${name} installation runs the demo`, async () => {
 		await run('npm', ['install', '--prefer-offline', '--prefix', join(root, name), ...args]);
 		await assertWorks(join(root, name, bin, 'poster-node'));

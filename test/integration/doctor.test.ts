@@ -113,7 +113,7 @@ const CASES = [
 	['a GPU slot without a GPU', { prover: { slots: [{ kind: 'gpu', device: 0 }] }, native: { gpu_worker: [native] } }, 'slots', /gpu/i],
 	['an external prover that exits', { prover: { external: [{ bin: '/bin/false' }] } }, 'slots', /exit/],
 	['a spool that is a file', { spool: { path: at('bad-token') } }, 'disk', /cannot write/],
-];
+] as const;
 
 test('a working node has no failure', async () => {
 	assert.deepEqual(await failuresOf((await makeHome({})).root), []);

@@ -173,12 +173,12 @@ test('alarms show a partition as miner, deadline and index', () => {
 });
 
 test('only a ready node reports that nothing is due', () => {
-	const whole = view([]);
+	const peers = view([]).peers.map((peer) => ({ ...peer, roles: ['chain'] as const }));
 	const cases: readonly (readonly [Partial<View>, string | null])[] = [
-		[{}, null],
+		[{ peers }, null],
 		[{ synced: false }, 'syncing'],
-		[{ epoch: epoch(-1) }, 'waiting for the current epoch'],
-		[{ peers: whole.peers.filter(({ node }) => node !== self) }, 'not in the roster'],
+		[{ peers, epoch: epoch(-1) }, 'waiting for the current epoch'],
+		[{ peers: peers.filter(({ node }) => node !== self) }, 'not in the roster'],
 	];
 	for (const [change, why] of cases) {
 		const [, , table] = lines(renderClaims(claimsReport(view([], change), 'n')));
