@@ -14,6 +14,17 @@ export interface NewHomeOptions extends SurveyFlags {
 	readonly roles?: readonly Role[];
 }
 
+const RELEASE_0_1_FLAGS = ['home', 'name', 'site', 'network', 'miner', 'sender', 'join', 'json'];
+
+/**
+ * Whether this is a complete `init` command of release 0.1. Its script replaces, edits or appends to the config
+ * afterwards, so the result must not depend on what the machine has.
+ */
+export function isManualSetup(options: NewHomeOptions): boolean {
+	const isComplete = 'join' in options || (options.miner !== undefined && options.sender !== undefined);
+	return isComplete && Object.keys(options).every((flag) => RELEASE_0_1_FLAGS.includes(flag));
+}
+
 /** A config that the operator has put into the home is never overwritten. */
 export function hasOwnConfig(file: string): boolean {
 	return existsSync(file);

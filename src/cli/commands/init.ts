@@ -12,7 +12,7 @@ import { saveRoster, signRoster } from '../../node/membership/roster-file.ts';
 import { missingParameters } from '../../node/params/required.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
-import { hasOwnConfig, hostName, type NewHomeOptions, writeConfig } from '../new-home.ts';
+import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { printJson, printText } from '../output.ts';
 import { renderChoices } from '../render/choices.ts';
 
@@ -35,7 +35,8 @@ export async function init(options: InitOptions): Promise<void> {
 
 async function createMesh(options: InitOptions): Promise<void> {
 	const { root, config: file, operatorKey } = homePaths(options.home);
-	const survey = await surveyMachine(options, process.env, file);
+	const discover = !isManualSetup(options);
+	const survey = await surveyMachine({ ...options, discover }, process.env, file);
 	await surveyMiner(survey);
 	await surveyChain(survey);
 	const miners = minersOf(survey);
@@ -55,6 +56,11 @@ async function createMesh(options: InitOptions): Promise<void> {
 		await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } }),
 		signed,
 	);
+	if (!discover && config !== undefined) {
+		notes.push(
+			'With --miner and --sender, init leaves the config to you. To take it from Lotus or Damocles, delete this new home and repeat the command with --discover.',
+		);
+	}
 	if (survey.findings.get('network') === undefined) {
 		notes.push('No full node named the network. If it is not mainnet, run `poster-node roster network NAME`.');
 	}

@@ -29,8 +29,10 @@ import { type Ticket, ticketDigest } from '../../node/join/ticket.ts';
 import type { Invite } from '../../node/membership/invite.ts';
 import { ownEntry, saveRoster } from '../../node/membership/roster-file.ts';
 import { usageError } from '../exit.ts';
-import { hasOwnConfig, hostName, type NewHomeOptions, writeConfig } from '../new-home.ts';
+import { homeFlag } from '../home-flag.ts';
+import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { type Choice, renderChoices } from '../render/choices.ts';
+import { shellCommand } from '../render/shell.ts';
 
 export interface JoinOptions extends NewHomeOptions {
 	readonly bootstrap?: readonly string[];
@@ -55,8 +57,12 @@ export interface JoinReport {
 export async function joinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<JoinReport> {
 	await requireNewHome(options.home);
 	const invitation = await readInviteArgument(fileOrText);
-	const survey = await surveyMachine(options, process.env, homePaths(options.home).config);
-	if (!('guestKey' in invitation)) return joinManually(options, invitation, survey);
+	const file = homePaths(options.home).config;
+	if (!('guestKey' in invitation)) {
+		const flags = { ...options, discover: !isManualSetup(options) };
+		return joinManually(options, invitation, await surveyMachine(flags, process.env, file));
+	}
+	const survey = await surveyMachine(options, process.env, file);
 	if (options.name !== undefined || options.roles !== undefined) {
 		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
 	}
@@ -159,16 +165,13 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	const paths = homePaths(options.home);
 	const { roster } = invite.roster;
 	addRoster(survey, roster);
-	const wanted = options.roles ?? (options.confDir === undefined ? flagRoles(options) : undefined);
+	const wanted = options.roles ?? (options.confDir === undefined && !options.discover ? flagRoles(options) : undefined);
 	const draft = await draftConfig(survey, { file: paths.config, roles: wanted, miners: roster.miners });
 	const configured = wanted ?? configuredRoles(draft.config);
 	const roles: readonly Role[] = configured.length === 0 ? ['prover'] : configured;
+	const needsRole = configured.length === 0 && !hasOwnConfig(paths.config);
 	const { chosen, notes } = await writeConfig(paths.config, draft, roster, survey);
-	if (configured.length === 0) {
-		notes.push(
-			`Give this node a role before it starts: enable [prover], [storage] or [chain] in ${paths.config}, or pass --slots 1, --gpus all or --storage DIR to \`poster-node start\`.`,
-		);
-	}
+	if (needsRole) notes.push(`This node has no role yet. A section in ${paths.config} enables each role.`);
 	const identity = Ed25519Identity.generate();
 	const { operator, meshKey } = invite;
 	await saveRoster(await createHome(paths.root, { identity, meshKey, operator: { id: operator } }), invite.roster);
@@ -178,8 +181,11 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 	const text = [
 		`Initialized ${paths.root} for a node that joins the mesh on ${roster.network}.`,
 		renderChoices(chosen, notes),
+		...(needsRole
+			? [`\nTo make it a CPU prover, run this here:\n\n  echo '[prover]' >> ${shellCommand([paths.config])}`]
+			: []),
 		`\nRun this on the operator's machine:\n\n  ${rosterAdd}\n`,
-		'If this machine lacks the proof parameters, run `poster-node params fetch`. The node works once the roster lists it.',
+		`If this machine lacks the proof parameters, run \`poster-node params fetch${homeFlag(paths.root)}\`. The node works once the roster lists it.`,
 	].join('\n');
 	return { home: paths.root, id: identity.id, operator, name, roles, rosterAdd, chosen, notes, text };
 }

@@ -24,6 +24,7 @@ import {
 
 const INIT_HELP = `
 Values without a flag come from --from, FULLNODE_API_INFO, MINER_API_INFO and the Lotus and Damocles repos.
+With both --miner and --sender, you write the config, unless you add --discover, --from, --roles or a machine flag.
 
 Examples:
   poster-node init --sender f3…
@@ -45,6 +46,7 @@ export function addHomeCommands(root: Command): void {
 		.option('--name <name>', 'name of this machine in the roster (default: its host name)', nameText)
 		.option('--site <name>', 'site or data center of this machine', nameText, 'main')
 		.option('--from <path>', 'Lotus or Damocles repo or config file to read (repeatable)', pathList)
+		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
 		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)
 		.option(

@@ -88,7 +88,7 @@ async function foundLayer(
 		flags.testParameters;
 	const cpuSlots = external.length === 0 ? 1 : 0;
 	return compact({
-		network: { listen: flags.listen ?? (await freeListenAddress()) },
+		network: { listen: flags.listen ?? (flags.discover === false ? undefined : await freeListenAddress()) },
 		chain,
 		storage,
 		prover: proves && { slots: slots.length === 0 ? cpuSlots : slots, ...(external.length > 0 && { external }) },

@@ -13,6 +13,8 @@ import { addSources } from './sources.ts';
 export const COMMAND_LINE = 'the command line';
 
 export interface SurveyFlags extends MachineFlags {
+	/** If false, only the flags count. */
+	readonly discover?: boolean;
 	readonly from?: readonly string[];
 	readonly network?: string;
 	readonly miner?: readonly ActorId[];
@@ -40,6 +42,7 @@ export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, 
 	});
 	const { table: shared } = await withBases({ extends: given['extends'] }, file);
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
+	if (flags.discover === false) return { flags, env, findings, shared };
 	await addSources(findings, flags.from ?? [], env);
 	const gpus = findings.get('prover') === undefined ? await findGpus(env) : [];
 	if (gpus.length > 0)

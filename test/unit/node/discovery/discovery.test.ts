@@ -1,13 +1,13 @@
 /** Discovery from repos on disk, and from a server with the recorded answers of Lotus. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
-import { withoutSender } from '../../../../src/domain/roster.ts';
+import { ROLES, withoutSender } from '../../../../src/domain/roster.ts';
 import { configuredRoles, loadConfig } from '../../../../src/node/config/config.ts';
 import { readToken } from '../../../../src/node/config/token-file.ts';
 import { draftConfig } from '../../../../src/node/discovery/draft.ts';
@@ -136,7 +136,23 @@ test('a contradiction or an unusable source stops init instead of being guessed'
 	await assert.rejects(discover({}, { FULLNODE_API_INFO: TOKEN }), /FULLNODE_API_INFO: expected a URL/);
 });
 
-test('the init command of release 0.1 works while the full node is down', async () => {
+test('a miner and a sender are enough while the full node is down', async () => {
 	const { notes } = await discover({ miner: [5], sender: [SENDER] }, { FULLNODE_API_INFO: DOWN });
 	assert.match(notes.join(), /Check the full node from FULLNODE_API_INFO/);
+});
+
+test('the init command of release 0.1 grants every role and configures none, whatever the machine has', async () => {
+	const env = { FULLNODE_API_INFO: `${TOKEN}:${API}`, LOTUS_MINER_PATH: at('miner') };
+	const init = ['init', '--network', 'calibrationnet', '--miner', 'f01000', '--sender', SENDER, '--json', '--home'];
+	const { code, stdout } = await cliWith({ ...env, MINER_API_INFO: '?' }, ...init, at('script'));
+	assert.deepEqual([code, JSON.parse(stdout).roles], [0, ROLES]);
+	await appendFile(at('script/config.toml'), '[prover]\n');
+	assert.deepEqual(configuredRoles(await loadConfig(at('script/config.toml'))), ['prover']);
+	await cliWith(env, ...init, at('asked'), '--discover');
+	assert.deepEqual(configuredRoles(await loadConfig(at('asked/config.toml'))), [
+		'chain',
+		'storage',
+		'prover',
+		'submitter',
+	]);
 });
