@@ -62,7 +62,9 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
 		const flags = { ...options, discover: !isManualSetup(options) };
 		return joinManually(options, invitation, await surveyMachine(flags, process.env, file));
 	}
-	const survey = await surveyMachine(options, process.env, file);
+	// One command line suits a whole fleet, whose other machines have no GPU.
+	const isUnused = options.gpus === 'all' && !invitation.roles.includes('prover');
+	const survey = await surveyMachine(isUnused ? { ...options, gpus: [] } : options, process.env, file);
 	if (options.name !== undefined || options.roles !== undefined) {
 		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
 	}

@@ -68,8 +68,34 @@ async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Pr
 	});
 }
 
-async function configOf(options: StartCommandOptions, { paths, identity }: Home, roster: Roster): Promise<Config> {
-	const overrides = { ...(await flagLayer(options, servedMiners(roster, identity.id), process.env)) };
+/** A GPU driver that is down must not stop the node's other roles. */
+export async function startConfig(
+	options: StartCommandOptions,
+	home: Home,
+	roster: Roster,
+	env: NodeJS.ProcessEnv,
+): Promise<Config> {
+	try {
+		return await configOf(options, home, roster, env);
+	} catch (error) {
+		if (!isPosterError(error, 'prover-no-gpu')) throw error;
+		const { gpus: _gpus, slots: _slots, ...others } = options;
+		const saved = await configOf(others, home, roster, env);
+		if (!roster.peers.find(({ id }) => id === home.identity.id)?.roles.includes('prover')) return saved;
+		if (saved.storage === undefined && saved.chain === undefined) throw error;
+		const hasGpu = saved.prover?.slots.some(({ kind }) => kind === 'gpu');
+		printRemark(`${error.message}. The node starts and waits for ${hasGpu ? 'the GPUs in its config' : 'GPU 0'}.`);
+		return hasGpu ? saved : configOf({ ...options, gpus: [0] }, home, roster, env);
+	}
+}
+
+async function configOf(
+	options: StartCommandOptions,
+	{ paths, identity }: Home,
+	roster: Roster,
+	env: NodeJS.ProcessEnv,
+): Promise<Config> {
+	const overrides = { ...(await flagLayer(options, servedMiners(roster, identity.id), env)) };
 	// An invitation decides the roles, so that one command line suits a whole fleet.
 	const granted = (options.invite && roster.peers.find(({ id }) => id === identity.id)?.roles) || ROLES;
 	for (const role of ROLES) if (!granted.includes(role)) delete overrides[role];
@@ -119,7 +145,7 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 async function prepare(options: StartCommandOptions, signal: AbortSignal): Promise<StartOptions> {
 	const home = await openHome(options.home);
 	const roster = await loadRoster(home);
-	const config = await configOf(options, home, roster.roster);
+	const config = await startConfig(options, home, roster.roster, process.env);
 	checkNetwork(config, roster.roster.network);
 	try {
 		remarkOnRoles(ownEntry(roster.roster, home.identity.id), config);

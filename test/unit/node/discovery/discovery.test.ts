@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
+import { startConfig } from '../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../src/domain/roster.ts';
 import { configuredRoles, loadConfig } from '../../../../src/node/config/config.ts';
 import { readToken } from '../../../../src/node/config/token-file.ts';
@@ -155,4 +156,19 @@ test('the init command of release 0.1 grants every role and configures none, wha
 		'prover',
 		'submitter',
 	]);
+});
+
+test('--gpus all without a driver stops only a node that has no other role', async () => {
+	const home = { paths: { config: at('driverless.toml') }, identity: { id: 'self' } };
+	const devices = async (roles, text) => {
+		await writeFile(home.paths.config, text);
+		const roster = { miners: [], peers: [{ id: 'self', roles, miners: [] }] };
+		const { prover } = await startConfig({ gpus: 'all' }, home, roster, { PATH: at('disk') });
+		return prover?.slots.map(({ device }) => device);
+	};
+	const [storage, prover] = ['storage.paths = "disk"\n', 'prover.slots = [{ kind = "gpu", device = 2 }]\n'];
+	assert.equal(await devices(['storage'], storage), undefined);
+	assert.deepEqual(await devices(['storage', 'prover'], storage + prover), [2]);
+	assert.deepEqual(await devices(['storage', 'prover'], storage), [0]);
+	await assert.rejects(devices(['prover'], prover), { code: 'prover-no-gpu' });
 });
