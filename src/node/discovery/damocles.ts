@@ -49,8 +49,12 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 	const { sealing, ...config } = await readForeignToml(file, DamoclesConfig);
 	// Damocles generates its files with every line commented out.
 	if (Object.keys(config).length === 0) return file.endsWith('.cfg') && existsSync(file) ? { origin: file } : undefined;
-	const { common, miners, wdpost, winpost, processors } = config;
-	if (winpost !== undefined) findings.notes.push(`WinPost in ${file} is not imported. See docs/winning-post.md.`);
+	const { common, miners, wdpost, winpost = [], processors } = config;
+	if (winpost.length > 0) {
+		findings.notes.push(
+			`WinPost in ${file} enables [winning] with the built-in CPU worker, not with its Bin or GPU. See docs/winning-post.md.`,
+		);
+	}
 	// An entry that calls this mesh must not become one of its provers.
 	const provers = (wdpost ?? processors?.window_post ?? []).filter(
 		({ bin = '', args }) => basename(bin) !== 'poster-node' && !args.includes('ext-prover'),
@@ -66,7 +70,8 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 				? workerStorage(config, dirname(file))
 				: { section: { damocles_config: file }, paths: stores },
 		prover: proverOf(provers, dirname(file)),
-		params: provers.map(({ envs }) => envs['FIL_PROOFS_PARAMETER_CACHE']).find(Boolean),
+		winning: winpost.length > 0 ? {} : undefined,
+		params: [...provers, ...winpost].map(({ envs }) => envs['FIL_PROOFS_PARAMETER_CACHE']).find(Boolean),
 	};
 }
 

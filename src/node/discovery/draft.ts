@@ -44,7 +44,8 @@ export async function draftConfig(
 	const { flags, shared, env, findings } = survey;
 	const notes = [...findings.notes];
 	const given = await flagLayer(flags, miners, env);
-	const found = overlay(defaults, await foundLayer(survey, miners, roles, notes));
+	const winning = findings.get('winning');
+	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));
 	const layer = { ...overlay(without(found, shared), given) };
 	const offered = flags.confDir === undefined ? layer : { ...shared, ...given };
 	for (const role of Object.keys(NEEDS) as (keyof typeof NEEDS)[]) {

@@ -26,6 +26,8 @@ export interface Facts {
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
 	readonly params: string;
 	readonly maxFee: string;
+	/** The [winning] section. */
+	readonly winning: Table;
 }
 
 export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {

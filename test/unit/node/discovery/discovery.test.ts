@@ -55,6 +55,7 @@ for (const [path, text] of Object.entries({
 	'miner/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
 	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
 	'damocles/ext-prover.cfg': `[[WdPost]]\n[WdPost.Envs]\nCUDA_VISIBLE_DEVICES = "3"\nTMPDIR = "${root}"\nFIL_PROOFS_PARAMETER_CACHE = "/params"\n[[WdPost]]\nBin = "${process.execPath}"\nArgs = ["a,b"]\nConcurrent = 2\nEnvs = { My_Key = "1" }`,
+	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
 	'worker.toml': '[sealing]\nallowed_miners = [1003]\nallowed_sizes = ["64GiB"]\n[[attached]]\nlocation = "./disk"',
 	'bin/nvidia-smi': '#!/bin/sh\necho "0, GPU-aa"; echo "1, GPU-bb"; echo "2, GPU-cc"',
 })) {
@@ -171,4 +172,10 @@ test('--gpus all without a driver stops only a node that has no other role', asy
 	assert.deepEqual(await devices(['storage', 'prover'], storage + prover), [2]);
 	assert.deepEqual(await devices(['storage', 'prover'], storage), [0]);
 	await assert.rejects(devices(['prover'], prover), { code: 'prover-no-gpu' });
+});
+
+test('only a WinPost entry enables WinningPoSt', async () => {
+	const { config } = await discover({ from: [at('winning')] });
+	assert.deepEqual([config.winning !== undefined, config.proofs.params], [true, '/winning']);
+	assert.equal((await discover({ from: [at('damocles')] })).config.winning, undefined);
 });
