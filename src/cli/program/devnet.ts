@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { VICTIM_KINDS } from '../demo/victim-kinds.ts';
-import { count, jsonOption, MAX_INDEX, nameText, pathText } from '../options.ts';
+import { count, jsonOption, MAX_INDEX, milliseconds, nameText, pathText } from '../options.ts';
 
 export function addDevnetCommands(root: Command): void {
 	root
@@ -28,7 +28,7 @@ export function addDevnetCommands(root: Command): void {
 			pathText,
 		)
 		.option('--network <name>', 'name that StateNetworkName returns', nameText, 'poster-devnet')
-		.option('--epoch-ms <ms>', 'epoch duration', count(50, 30_000), 1000)
+		.option('--epoch-ms <ms>', 'epoch duration', milliseconds(50, 30_000), 1000)
 		.option('--start-epoch <epoch>', 'height of the first tipset', count(0, 1_000_000_000), 0)
 		.option('--seed <text>', 'seed for the beacon, tickets and keys', 'poster-devnet')
 		.option('--host <address>', 'listen address', '127.0.0.1')

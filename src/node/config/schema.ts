@@ -119,6 +119,16 @@ const storage = z
 	})
 	.register(sectionDocs, { what: 'Storage role: generates vanilla proofs for the sectors on this machine.' });
 
+const signedMiner = z.strictObject(
+	{ miner, wallet },
+	{
+		error: ({ code }) =>
+			code === 'invalid_type'
+				? 'expected a miner with its wallet, such as { miner = "f01000", wallet = "node" }'
+				: undefined,
+	},
+);
+
 const submitter = z
 	.strictObject({
 		max_fee_fil: filAmount
@@ -130,7 +140,7 @@ const submitter = z
 				trade:
 					'The node never signs a more expensive message, so a low limit can miss a deadline when the base fee is high.',
 			}),
-		miners: z.array(z.strictObject({ miner, wallet })).min(1).max(1024).register(optionDocs, {
+		miners: z.array(signedMiner).min(1).max(1024).register(optionDocs, {
 			what: 'Miners to submit proofs for, each with its wallet.',
 			unit: '[{ miner = id, wallet = "node" or path of a Lotus key file }]',
 			trade:
