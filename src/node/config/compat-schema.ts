@@ -31,13 +31,13 @@ export const foreignStorage = {
 	lotus_storage: z.array(path).max(64).optional().register(optionDocs, {
 		what: 'storage.json files of Lotus or Curio, or their repos. Their storage paths are added to paths.',
 		unit: 'paths',
-		trade: 'The node reads them at startup. Restart it after attaching a storage path.',
+		trade: 'A running node picks up new paths. Restart it after detaching one.',
 		example: '["~/.lotusminer/storage.json"]',
 	}),
 	damocles_config: path.optional().register(optionDocs, {
 		what: 'sector-manager.cfg of Damocles. Its PersistStores and ScanPersistStores are added to paths.',
 		unit: 'path',
-		trade: 'The node reads it at startup. The stores must be mounted at the same paths as on the manager.',
+		trade: 'A running node picks up new stores. The stores must be mounted at the same paths as on the manager.',
 		example: '"~/.damocles-manager/sector-manager.cfg"',
 	}),
 	proxy: endpoints.optional().register(optionDocs, {

@@ -46,7 +46,8 @@ export async function resolveConfig(layer: Table, file: string, overrides: Table
 	return storage === undefined ? config : { ...config, storage: { ...storage, paths: await storagePaths(storage) } };
 }
 
-async function storagePaths({
+/** Adds the paths that the files of Lotus and Damocles list now. Rejects `config-path`. */
+export async function storagePaths({
 	paths,
 	lotusStorage = [],
 	damoclesConfig,

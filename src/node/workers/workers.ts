@@ -11,7 +11,8 @@ import type { Clock } from '../../ports/clock.ts';
 import type { MemoryMode, ProofJob, ProverSlot } from '../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../ports/vanilla.ts';
 import type { Verifier } from '../../ports/verifier.ts';
-import type { Config, ExternalProverConfig } from '../config/config.ts';
+import { type Config, type ExternalProverConfig, storagePaths } from '../config/config.ts';
+import { GrowingSource } from '../storage/growing-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
 import { externalSlots, type OpenChild } from './external-provers.ts';
 import { probeProvers, requireProvers } from './require-provers.ts';
@@ -56,7 +57,8 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const verifier = new NativeVerifier(open('verify', verifying, { isReplaceable: true }));
 	const own = ownProvers(components, options, open);
 	const entries = prover?.external ?? [];
-	const external = entries.map((entry, index) => externalSlots(entry, index, storage?.paths ?? [], open, clock));
+	const paths = [...(storage?.paths ?? [])];
+	const external = entries.map((entry, index) => externalSlots(entry, index, paths, open, clock));
 	const slots = byWeight(
 		own.flatMap((worker) => worker.slots),
 		external,
@@ -67,7 +69,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 	const checker = takesSectors
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;
-	const source = storage?.paths.length ? openSource(options, storage, open, clock) : undefined;
+	const source = storage?.paths.length ? openSource(options, storage, paths, open, components) : undefined;
 	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
 	return {
 		verifier,
@@ -125,18 +127,23 @@ function openWinning(
 
 function openSource(
 	{ command, sectorIndex }: WorkersOptions,
-	{ worker, paths, threads }: NonNullable<Config['storage']>,
+	storage: NonNullable<Config['storage']>,
+	paths: string[],
 	open: OpenChild,
-	clock: Clock,
-): NativeVanillaSource {
-	const folders = paths.flatMap((path) => ['--storage', path]);
-	const own = [...command, 'vanilla', ...folders, ...(threads === undefined ? [] : ['--threads', String(threads)])];
+	{ clock, log }: NativeComponents,
+): VanillaSource {
+	const { worker, threads, lotusStorage, damoclesConfig } = storage;
 	const place = { isForeign: worker !== undefined, isReplaceable: true };
-	return new NativeVanillaSource(
-		open('vanilla', worker ?? own, place),
-		clock,
-		place.isForeign ? undefined : sectorIndex,
-	);
+	if (worker !== undefined) return new NativeVanillaSource(open('vanilla', worker, place), clock);
+	const openOn = (current: readonly string[]): VanillaSource => {
+		const folders = current.flatMap((path) => ['--storage', path]);
+		const line = [...command, 'vanilla', ...folders, ...(threads === undefined ? [] : ['--threads', String(threads)])];
+		// A replaced worker removes its scratch folder, so its successor needs another name.
+		const name = current.length === storage.paths.length ? 'vanilla' : `vanilla-${current.length}`;
+		return new NativeVanillaSource(open(name, line, place), clock, sectorIndex);
+	};
+	if (lotusStorage === undefined && damoclesConfig === undefined) return openOn(paths);
+	return new GrowingSource({ listPaths: () => storagePaths(storage), open: openOn, log }, paths);
 }
 
 type Command = readonly [string, ...string[]];
