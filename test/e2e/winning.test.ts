@@ -61,7 +61,12 @@ test('the mesh computes the WinningPoSt of a block', { timeout: 600_000 }, async
 			proofs: { params: null, test_parameters: params, engine: 'own' },
 		},
 		members: [
-			{ name: 'asker', example: 'bootstrap', roles: ['bootstrap'], config: { winning: { per_epoch: PER_EPOCH } } },
+			{
+				name: 'asker',
+				example: 'bootstrap',
+				roles: ['bootstrap'],
+				config: { epoch_ms: 30_000, winning: { per_epoch: PER_EPOCH } },
+			},
 			{
 				name: 'holder',
 				example: 'storage',

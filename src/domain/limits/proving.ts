@@ -131,6 +131,8 @@ export const provingLimits = {
 	winningProofMs: 120_000,
 	/** Retry interval after a failed warm-up. */
 	winningWarmMs: 60_000,
+	/** The window of `per_epoch` while the epoch duration is unknown. Its default then stays within a peer's call quota. */
+	winningUnknownEpochMs: 2_500,
 
 	// GPUs.
 	/** Consecutive faults until a GPU is out of service. A single fault may be caused by another program. */

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { connectedPeers, membersWith } from '../../core/membership/index.ts';
 import type { State } from '../../core/poster.ts';
-import { inspect, shortEpochMs } from '../../core/runtime/index.ts';
+import { inspect } from '../../core/runtime/index.ts';
 import { holdersOf } from '../../core/sectors/index.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
@@ -10,7 +10,7 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import { servedMiners } from '../config/served-miners.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
 import { makeFolder } from '../home/files.ts';
-import { EpochBudget } from '../winning/epoch-budget.ts';
+import { budgetWindowMs, EpochBudget } from '../winning/epoch-budget.ts';
 import type { WindowPause } from '../winning/window-pause.ts';
 import { WinningProver } from '../winning/winning-prover.ts';
 import { WinningRequests } from '../winning/winning-requests.ts';
@@ -40,7 +40,7 @@ export async function buildWinning(context: Context, { local, pause }: WinningPa
 	const folder = join(config.spool.path ?? home.paths.spool, 'winning');
 	await makeFolder(folder);
 	const { miners, perEpoch } = config.winning;
-	const budget = (): EpochBudget => new EpochBudget(clock, perEpoch, () => shortEpochMs(state.clock));
+	const budget = (): EpochBudget => new EpochBudget(clock, perEpoch, () => budgetWindowMs(state.clock));
 	const prover =
 		workers.winning === undefined || winningTypes.provable.length === 0
 			? undefined

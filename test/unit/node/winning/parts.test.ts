@@ -2,9 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { createEpochClock } from '../../../../src/core/runtime/epoch-clock.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { PhaseWatch } from '../../../../src/node/prover/phase-watch.ts';
-import { EpochBudget } from '../../../../src/node/winning/epoch-budget.ts';
+import { budgetWindowMs, EpochBudget } from '../../../../src/node/winning/epoch-budget.ts';
 import { firstGood } from '../../../../src/node/winning/first-good.ts';
 import { WindowPause } from '../../../../src/node/winning/window-pause.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -175,4 +176,18 @@ test('a pause extends the phase timeout', () => {
 	assert.equal(hung, 0);
 	clock.advance(1);
 	assert.equal(hung, 1);
+});
+
+test('the rate limit admits a block every second unless epochs are known to be longer', () => {
+	const unknown = createEpochClock(null, 30_000);
+	const measured = { ...unknown, recentMs: 30_000, usualMs: 30_000 };
+	const admitted = [unknown, measured, createEpochClock(30_000, 30_000)].map((epochs) => {
+		const clock = new ManualClock();
+		const budget = new EpochBudget(clock, 4, () => budgetWindowMs(epochs));
+		return Array.from({ length: 20 }).filter(() => {
+			clock.advance(1_000);
+			return budget.take('miner');
+		}).length;
+	});
+	assert.deepEqual(admitted, [20, 4, 4]);
 });
