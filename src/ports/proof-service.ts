@@ -45,6 +45,8 @@ export interface ProofService {
 	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
 	/** False if requests for this miner must supply vanilla proofs. */
 	hasStorage(miner: ActorId): boolean;
+	/** Whether reachable storage nodes list all of the sectors. Otherwise a request may wait minutes for one. */
+	holds(miner: ActorId, sectors: readonly SectorNumber[]): boolean;
 	/** The miners for which this node accepts requests. */
 	miners(): readonly ActorId[];
 }

@@ -22,6 +22,7 @@ export function compatPorts() {
 			proveWinning: prove,
 			slots: (kind, _miner, proofType = 0) => ([0, 10].includes(proofType) ? slots[kind] : 0),
 			hasStorage: () => true,
+			holds: () => true,
 			miners: () => [MINER],
 		},
 		clock,

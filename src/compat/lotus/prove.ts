@@ -55,9 +55,15 @@ async function proveWindow(
 	signal: AbortSignal,
 ): Promise<WindowProof> {
 	const request = { source: 'lotus', ...challenge };
+	const numbers = sectors.map(({ number }) => number);
+	// Waiting for a storage node that is down would cost minutes for each of the deadline's messages.
+	if (service.hasStorage(challenge.miner) && !service.holds(challenge.miner, numbers)) {
+		const { proofs, failures } = await readSectors(reader, challenge, sectors, signal);
+		if (failures.length === 0) return service.proveWindow({ ...request, vanilla: proofs }, signal);
+	}
 	const result = service.hasStorage(challenge.miner)
 		? await service.proveWindow({ ...request, sectors }, signal)
-		: { proof: null, skipped: sectors.map(({ number }) => number) };
+		: { proof: null, skipped: numbers };
 	if (result.skipped.length === 0) return result;
 	const missing = new Set(result.skipped);
 	const { lacking = [], held = [] } = Object.groupBy(sectors, ({ number }) =>

@@ -1,6 +1,12 @@
 /** Builds the service for proofs that outside systems request. */
-import { membersWith } from '../../core/membership/index.ts';
+
+import { isReachable, membersWith } from '../../core/membership/index.ts';
+import type { State } from '../../core/poster.ts';
+import { inspect } from '../../core/runtime/index.ts';
+import { holdingsOf } from '../../core/sectors/index.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { servedMiners } from '../config/served-miners.ts';
 import type { LocalSectors } from '../gather/work-gather.ts';
@@ -47,6 +53,7 @@ export function buildRequests(context: Context, storage: LocalSectors | undefine
 			verifiable: verifies(options.config) ? (await workers.verifier.keys()).map(({ proofType }) => proofType) : [],
 			miners: () => servedMiners(keeper.current.roster, self).map(({ miner }) => miner),
 			hasStorage: (miner) => membersWith(state, 'storage', miner).some((id) => id !== self || storage !== undefined),
+			holds: (miner, sectors) => inspect(state, clock.now(), () => isHeld(state, miner, Bitfield.of(sectors))),
 			clock,
 			log,
 			metrics,
@@ -63,6 +70,13 @@ export function buildRequests(context: Context, storage: LocalSectors | undefine
 		stack.defer(hub.subscribe(({ type }) => type === 'result-stored' && window.check()));
 	};
 	return { vanilla, createService, start };
+}
+
+function isHeld(state: State, miner: ActorId, sectors: Bitfield): boolean {
+	const lacking = membersWith(state, 'storage', miner)
+		.filter((id) => isReachable(state, id))
+		.reduce((rest, id) => rest.subtract(holdingsOf(state, id, miner)?.intersect(rest) ?? Bitfield.empty), sectors);
+	return lacking.size === 0;
 }
 
 /** Starts the server of [curio]. Other nodes do not load the gRPC library. */

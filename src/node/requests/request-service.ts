@@ -1,7 +1,7 @@
 /** The entry point for proofs that outside systems request. It checks, bounds, logs and counts the calls. */
 import { minerAddress } from '../../codec/address.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
-import type { ActorId, WorkId } from '../../domain/ids.ts';
+import type { ActorId, SectorNumber, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
@@ -26,6 +26,7 @@ export interface RequestServiceParts {
 	readonly verifiable: readonly PoStProofType[];
 	readonly miners: () => readonly ActorId[];
 	readonly hasStorage: (miner: ActorId) => boolean;
+	readonly holds: ProofService['holds'];
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
@@ -63,6 +64,10 @@ export class RequestService implements ProofService {
 
 	hasStorage(miner: ActorId): boolean {
 		return this.#parts.hasStorage(miner);
+	}
+
+	holds(miner: ActorId, sectors: readonly SectorNumber[]): boolean {
+		return this.#parts.holds(miner, sectors);
 	}
 
 	miners(): readonly ActorId[] {

@@ -98,6 +98,19 @@ test('a sector that only lotus-miner can read is proven, not skipped', async (t)
 	}
 });
 
+test('a request waits for an absent storage node only if lotus-miner cannot read the sectors', async (t) => {
+	const { miner, ports, replay } = await setUp(t);
+	ports.service.holds = () => false;
+	for (const form of ['vanilla', 'sectors']) {
+		const replayed = replay(WINDOW);
+		const call = await ports.nextCall();
+		assert.equal(call.request[form].length, 2);
+		call.resolve(PROVEN);
+		await replayed;
+		miner.index = {};
+	}
+});
+
 test('Lotus sees one core per slot, and a replaced session finishes its proofs', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
 	const capacity = () => {
