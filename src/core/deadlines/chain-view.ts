@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import type { ChainView, ChallengeView, EventOf } from '../api.ts';
 import { selfHasRole } from '../membership/index.ts';
-import { clearAlarm, observeHead, raiseAlarm, SortedMap } from '../runtime/index.ts';
+import { clearAlarm, isReached, observeHead, raiseAlarm, SortedMap } from '../runtime/index.ts';
 import { publishTombstones, scheduleAnnouncement } from './announcer.ts';
 import { addPartition, itemsOf, raisePartitionAlarm } from './partitions.ts';
 import { evictFor } from './retention.ts';
@@ -91,9 +91,10 @@ function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
 	const { unread } = state.chain;
 	for (const { miner } of state.roster.roster.miners) {
 		if (!selfHasRole(state, 'chain', miner)) continue;
-		const heads = (unread.get(miner) ?? 0) + 1;
-		unread.set(miner, heads);
-		if (heads > limits.unreadHeads) raiseAlarm(state, 'miner-unread', minerAddress(miner));
+		const { heads, since } = unread.get(miner) ?? { heads: 0, since: state.now };
+		unread.set(miner, { heads: heads + 1, since });
+		if (heads >= limits.unreadHeads && isReached(state, since + limits.unreadMs))
+			raiseAlarm(state, 'miner-unread', minerAddress(miner));
 	}
 }
 

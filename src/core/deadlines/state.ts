@@ -52,8 +52,8 @@ export interface ManifestEntry {
 
 export interface ChainViews {
 	readonly views: SortedMap<ActorId, ChainView>;
-	/** Heads received since each miner's last complete view. */
-	readonly unread: SortedMap<ActorId, number>;
+	/** Heads received since each miner's last complete view, and when the first of them arrived. */
+	readonly unread: SortedMap<ActorId, { readonly heads: number; readonly since: number }>;
 	/** False from `chain-lost` until the next view. */
 	reachable: boolean;
 }

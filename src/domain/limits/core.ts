@@ -172,6 +172,8 @@ export const coreLimits = {
 	staleViewEpochs: 2,
 	/** Heads without a view before `miner-unread` is raised. Reading a large deadline takes several epochs. */
 	unreadHeads: 10,
+	/** Those heads must also span this time, because a full node that catches up sends them in a burst. */
+	unreadMs: 120_000,
 	/** Retry delay after the chain rejects a message, and the number of rejections that raises an alarm. */
 	refusedRetryEpochs: 2,
 	refusalsAlarming: 2,

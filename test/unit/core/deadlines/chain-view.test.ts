@@ -20,7 +20,12 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 			bench.give({ type: 'chain-view', view: told });
 		}
 	};
-	heads(limits.unreadHeads);
+	heads(5 * limits.unreadHeads);
+	assert.deepEqual(unread(), [], 'a burst of heads leaves no time for a read');
+	read();
+	heads(1);
+	for (let ms = 0; ms < limits.unreadMs; ms += 1_000) bench.second();
+	heads(limits.unreadHeads - 1);
 	assert.deepEqual(unread(), []);
 	heads(1);
 	assert.deepEqual(unread(), ['f01000', 'f02000']);
