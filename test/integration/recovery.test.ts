@@ -117,6 +117,43 @@ test('a proof takes the nonce of an underpriced recovery at once', async (t) => 
 	assertDeclared(world, 2, 1);
 });
 
+test('proofs behind a stuck recovery leave the funds to take its nonce', async (t) => {
+	const world = await SubmitWorld.start(t, { submitters: 2, partitions: 2, faulty: 2, at: OPEN + 5 });
+	await offer(world, 2);
+	await world.pass(10);
+	await world.prove();
+	await world.pass(5);
+	chainOf(world).pinBaseFee(HIGH_BASE_FEE);
+	chainOf(world).amend(setBalance(world.chain.sender, (8n * FIL) / 100n));
+	await world.reach(OPEN + 25);
+	world.assertLanded('filling the nonce may pay for one partition twice', 1);
+});
+
+test('a recovery that misses its cutoff in full blocks gives its nonce to the proof behind it', async (t) => {
+	const world = await SubmitWorld.start(t, { faulty: 2, at: CUTOFF - 3 });
+	await offer(world, 2);
+	await world.prove();
+	while (world.height < CUTOFF + 2) {
+		await world.crowd(3);
+		await world.reach(world.height + 1);
+	}
+	assert.equal(world.count('replace', 'fills-gap'), 1);
+});
+
+test('a recovery waits until the sender can pay for the verified proof', async (t) => {
+	const world = await SubmitWorld.start(t, { faulty: 2 });
+	chainOf(world).pinBaseFee(HIGH_BASE_FEE);
+	chainOf(world).amend(setBalance(world.chain.sender, (15n * FIL) / 100n));
+	await world.reach(OPEN + 2);
+	await offer(world, 2);
+	await world.reach(OPEN + 4);
+	assertDeclared(world, 0, 0);
+	assert.match(world.nodes[0].core.state.alarms.keys().join(), /submission-refused/);
+	chainOf(world).amend(setBalance(world.chain.sender, FIL));
+	await world.reach(OPEN + 8);
+	assertDeclared(world, 2, 1);
+});
+
 test('a submitter that sees no extension statements loses no proof to a recovery', async (t) => {
 	for (const declarer of [0, 1]) {
 		const world = await SubmitWorld.start(t, { submitters: 2, partitions: 2, faulty: 2, at: OPEN + 5 });

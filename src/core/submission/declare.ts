@@ -8,6 +8,7 @@ import type { ChainView, EventOf } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
 import { clearAlarm, emit, isEpochReached, logDecision, type Runtime } from '../runtime/index.ts';
 import { applyGasReserve, projectedBaseFee } from './fees.ts';
+import { affordsRecovery } from './funds.ts';
 import { currentMessages, markDead, messagesFrom } from './messages.ts';
 import { noteRejection } from './mpool.ts';
 import { nextNonce } from './nonces.ts';
@@ -97,6 +98,11 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	const { declarations, gas } = event.batch;
 	if (gas.feeCap < projectedBaseFee(view)) {
 		noteRejection(state, recovery, 'wallet-fee-cap', 'the base fee exceeds what submitter.max_fee_fil allows');
+		return;
+	}
+	if (!affordsRecovery(view, declarations.length, gas)) {
+		const detail = `${view.sender.address} cannot pay for the recovery and the verified proofs that follow it`;
+		noteRejection(state, recovery, 'not-enough-funds', detail);
 		return;
 	}
 	const call = { kind: 'declare-recovered', declarations } as const;

@@ -10,7 +10,7 @@ import type { ChainView } from '../api.ts';
 import { projectedBaseFee } from './fees.ts';
 import { currentMessages, liveMessageOf } from './messages.ts';
 import type { Message, Target, Uses } from './state.ts';
-import { isRecovery } from './targets.ts';
+import { carriesProof, isRecovery } from './targets.ts';
 
 /** The balance that other messages leave for the one at `nonce`. Null if the balance is unknown. */
 function availableFunds(state: Uses<'messages'>, { sender, baseFee }: ChainView, nonce: number): bigint | null {
@@ -43,9 +43,14 @@ export function fitToBalance(
 	const limit = BigInt(gas.limit);
 	const price = projectedBaseFee(view) + gas.premium;
 	const others = BigInt(countUnfunded(state, view, target));
-	const share = isRecovery(target)
+	let share = isRecovery(target)
 		? (funds - others * BigInt(limits.postGas) * price) / 2n
 		: max(funds / (others + 1n), min(funds, limit * price));
+	const recovery = currentMessages(state, view.sender.address).find(
+		(other) => !carriesProof(other) && other.nonce >= view.sender.nonce && other.nonce < nonce,
+	);
+	// If the recovery ahead gets stuck, a proof must take its nonce. That needs one more share.
+	if (recovery !== undefined) share = min(share, (funds + reservedBy(recovery)) / (others + 2n));
 	const feeCap = share / limit;
 	if (feeCap >= gas.feeCap) return gas;
 	if (feeCap <= view.baseFee) return null;
@@ -63,10 +68,23 @@ function countUnfunded(state: Uses<'roster' | 'partitions' | 'messages'>, view: 
 }
 
 /** True if the message reserves more than is left, for example after a withdrawal. No block can include it. */
-export function exceedsBalance(state: Uses<'messages'>, view: ChainView, { nonce, submission }: Message): boolean {
-	const funds = availableFunds(state, view, nonce);
+export function exceedsBalance(state: Uses<'messages'>, view: ChainView, message: Message): boolean {
+	const funds = availableFunds(state, view, message.nonce);
+	return funds !== null && reservedBy(message) > funds;
+}
+
+/**
+ * True if the balance pays for a recovery and for its partitions' next proofs, which the chain then verifies. If such a
+ * proof is unaffordable, the partition's healthy sectors become faulty too.
+ */
+export function affordsRecovery({ sender, baseFee }: ChainView, partitions: number, gas: Gas): boolean {
+	const cost = BigInt(gas.limit + partitions * limits.verifiedPostGas) * (baseFee + gas.premium);
+	return sender.actor === undefined || sender.actor.balance >= cost;
+}
+
+function reservedBy({ submission }: Message): bigint {
 	const { gasFeeCap, gasLimit } = submission.signed.message;
-	return funds !== null && gasFeeCap * BigInt(gasLimit) > funds;
+	return gasFeeCap * BigInt(gasLimit);
 }
 
 function min(a: bigint, b: bigint): bigint {

@@ -38,7 +38,8 @@ export function fillGap(state: SubmissionContext, view: ChainView, sender: Sende
 	);
 	const { close } = target.item;
 	const urgentFrom = close - limits.hurryEpochs;
-	const timeout = late?.inMpool === true ? limits.stuckEpochs : limits.fallbackEpochs;
+	// A fault cutoff is 10 epochs before the open deadline's close, which leaves no time to wait for a late recovery.
+	const timeout = late?.inMpool === true && carriesProof(late) ? limits.stuckEpochs : limits.fallbackEpochs;
 	// An external message may still land. Near the close it is replaced, because it can be resent later and a proof
 	// cannot.
 	const due = gap.isOccupied ? Math.max(gap.epoch + timeout, urgentFrom) : gap.epoch + timeout;

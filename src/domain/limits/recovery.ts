@@ -24,6 +24,8 @@ export const recoveryLimits = {
 	/** Assumed gas limit and premium (attoFIL) of a proof that has no estimate yet: 19 M measured on Lotus, plus 25%. */
 	postGas: 24_000_000,
 	postPremium: 100_000n,
+	/** Assumed gas limit of a proof with recovering sectors: 145 M measured on Lotus, plus 25%. */
+	verifiedPostGas: 182_000_000,
 	/** `low-balance` is raised below this many proving periods of fees, and cleared at `fundedPeriods`. */
 	lowBalancePeriods: 7,
 	fundedPeriods: 10,
