@@ -14,8 +14,8 @@ export const monitoringLimits = {
 	atRiskEpochs: 20,
 	/** Store writes must fail for this long to raise `store-stalled`. */
 	storeAlarmMs: 30_000,
-	/** An incident is notified after this delay, so that the reports of all nodes are merged first. */
-	alertFireMs: 3_000,
+	/** An incident must last this long to be notified, so that a brief alarm pages nobody. */
+	alertFireMs: 10_000,
 	/** An incident must be gone for this long before it is resolved, which damps flapping. */
 	alertResolveMs: 10_000,
 	/** The longest time for which a restarted node's incidents stay open while its checks run again. */
@@ -45,6 +45,8 @@ export const monitoringLimits = {
 	dashboardMsPerRow: 0.5,
 	/** The dashboard does not call power safe if a miner's state is older than this. */
 	dashboardStaleEpochs: 20,
+	/** How long the dashboard reuses a plan of the coming deadlines. */
+	dashboardPlanMs: 10_000,
 	/** Points per series in a dashboard plot. */
 	dashboardPoints: 400,
 } as const;

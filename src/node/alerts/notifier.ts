@@ -58,7 +58,7 @@ export class Notifier {
 		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
 		const next = due[this.#failures % due.length];
 		if (next !== undefined) {
-			if (!(await this.#send([next], rank))) return;
+			if (!(await this.#send([...this.#superseded(next, newest), next], rank))) return;
 			this.#pending.delete(next.incident.id);
 			this.#receipts.add(next, this.#clock.wallMs());
 		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
@@ -83,7 +83,9 @@ export class Notifier {
 			if (status === 'firing' && isOurs && isKnown) changes.set(id, { status: 'resolved', incident });
 		}
 		for (const incident of mesh.incidents) {
-			if (newest.get(incident.id)?.status === 'firing') changes.delete(incident.id);
+			const told = newest.get(incident.id);
+			const isWorse = told?.incident.severity === 'warning' && incident.severity === 'critical';
+			if (told?.status === 'firing' && !isWorse) changes.delete(incident.id);
 			else changes.set(incident.id, { status: 'firing', incident });
 		}
 		return changes;
@@ -101,9 +103,17 @@ export class Notifier {
 		for (const [id, change] of changes) {
 			const known = this.#pending.get(id);
 			if (known === undefined && this.#pending.size >= limits.incidents) continue;
-			const dueMs = known?.dueMs ?? now + (change.status === 'firing' ? limits.alertFireMs : limits.alertResolveMs);
+			const delayMs = change.status === 'firing' ? limits.alertFireMs : limits.alertResolveMs;
+			const dueMs = known?.status === change.status ? known.dueMs : now + delayMs;
 			this.#pending.set(id, { ...change, dueMs, follows: newest.get(id)?.wallMs });
 		}
+	}
+
+	/** The severity is a label, so Alertmanager would keep a warning firing beside the critical alert that replaces it. */
+	#superseded({ status, incident }: Notification, newest: ReadonlyMap<string, Receipt>): Notification[] {
+		const told = newest.get(incident.id);
+		if (this.#receiver.kind !== 'alertmanager' || status !== 'firing' || told?.status !== 'firing') return [];
+		return [{ status: 'resolved', incident: told.incident }];
 	}
 
 	/** Alertmanager expects firing alerts to be repeated, and merges those with equal labels. */

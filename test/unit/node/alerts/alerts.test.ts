@@ -132,7 +132,7 @@ test('a sender that just died, fails or hangs delays a notification by one turn'
 		await mesh.run(5);
 		disable(mesh);
 		mesh.alarms.disks = [unmounted];
-		assert.deepEqual(await mesh.run(20), ['b: firing /mnt/1']);
+		assert.deepEqual(await mesh.run((limits.alertFireMs + limits.alertTurnMs) / 1000 + 5), ['b: firing /mnt/1']);
 	}
 });
 
@@ -235,4 +235,29 @@ test('a restarted sender with a long member_down_ms resolves what is fixed, but 
 	mesh.config.memberDownMs = 3_600_000;
 	mesh.start('a');
 	assert.deepEqual(await mesh.run(70), ['a: resolved /mnt/1']);
+});
+
+test('a critical alarm that lasts a few seconds is not sent', async () => {
+	const mesh = new Mesh();
+	mesh.alarms.disks = [unmounted];
+	assert.deepEqual(await mesh.run(8), []);
+	mesh.alarms.disks = [];
+	assert.deepEqual(await mesh.run(), []);
+});
+
+test('a warning that turns critical is sent again, and Alertmanager drops the warning', async () => {
+	for (const kind of ['webhook', 'alertmanager']) {
+		const mesh = new Mesh(kind);
+		const told = [];
+		mesh.answer = (_, all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
+		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
+			mesh.alarms.disks = severities.map((severity) => ({ ...unmounted, severity }));
+			await mesh.run(60);
+		}
+		if (kind === 'webhook') assert.deepEqual(told, ['firing warning', 'firing critical', 'resolved critical']);
+		else {
+			const changes = told.filter((line, i) => line !== told[i - 1]);
+			assert.deepEqual(changes, ['firing warning', 'resolved warning', 'firing critical', 'resolved critical']);
+		}
+	}
 });
