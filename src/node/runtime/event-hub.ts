@@ -72,9 +72,9 @@ export class EventHub implements AlarmListener {
 	}
 }
 
-/** Whether a partition was proven, had sectors skipped, was submitted or landed. Excludes repeats after a restart. */
+/** Whether a partition was taken over, proven, submitted or landed, or had skips. Excludes repeats after a restart. */
 function isMilestone(name: Decision['name'], reason: string): boolean {
 	if (name === 'result-stored') return reason !== 'recovered';
 	if (name === 'push') return reason === 'signed';
-	return name === 'skip' || name === 'included' || name === 'done';
+	return name === 'takeover' || name === 'skip' || name === 'included' || name === 'done';
 }
