@@ -75,7 +75,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		fatal: (error: unknown) => Promise.reject(error),
 	};
 	const loadStart = performance.now();
-	const operations = await buildOperations(context as never, {} as never);
+	const operations = await buildOperations(context as never, {} as never, () => []);
 	await operations.historyLoaded;
 	console.log(`history loaded in ${Math.round(performance.now() - loadStart)} ms`);
 	const source = new FakeControlSource(view(state, state.now), { roster } as never, Ed25519Identity.generate());

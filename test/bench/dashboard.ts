@@ -1,6 +1,7 @@
 /** Times the dashboard of a busy node in Chromium, and measures what an open page costs the node. */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { cachedTightest } from '../../src/node/compose/open-dashboard.ts';
 import { startDashboard } from '../../src/node/dashboard/server.ts';
 import { launchBrowser, screenshot } from '../support/browser.ts';
 import { silentLog as log } from '../support/silent-log.ts';
@@ -13,6 +14,7 @@ const { home, source, summaries } = await startBusyNode(stack);
 /** Each load skips ahead, so that it finds no cached response. */
 let skippedMs = 0;
 const { operations, alerts } = source;
+const tightest = cachedTightest(operations, { now: () => performance.now() + skippedMs });
 const { url } = stack.use(
 	await startDashboard({
 		file: join(home, 'dashboard.json'),
@@ -24,6 +26,7 @@ const { url } = stack.use(
 			alerts: alerts.report(),
 			miners: summaries,
 			modes: [],
+			tightest,
 			takeovers: new Map(),
 		}),
 		history: () => operations.history({}),

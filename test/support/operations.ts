@@ -65,6 +65,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		members,
 		miners,
 		shadowed: [],
+		incidents: [],
 		summaries,
 		gatherMs: 0,
 		proofsMade: () => 0,

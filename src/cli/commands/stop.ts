@@ -66,5 +66,6 @@ async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {
 		if (warning !== null) printRemark(warning);
 	} catch (error) {
 		if (!isPosterError(error, 'plan-no-deadlines', 'member-unknown')) throw error;
+		printRemark('This node cannot tell whether a deadline needs it.');
 	}
 }

@@ -32,7 +32,7 @@ const columns: readonly Column<PlannedDeadline>[] = [
 	},
 ];
 
-export function renderPlan({ lose, add, down, tightest, deadlines }: PlanReport): string {
+export function renderPlan({ lose, add, down, alarms, tightest, deadlines }: PlanReport): string {
 	if (tightest === null) return 'No deadline has a partition to prove.';
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
 	const failing = due.filter(({ fits }) => !fits);
@@ -47,7 +47,13 @@ export function renderPlan({ lose, add, down, tightest, deadlines }: PlanReport)
 		`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
 	);
 	lines.push(...new Set(failing.flatMap(({ problems }) => problems.map((problem) => PROBLEMS[problem].fix))));
+	lines.push(...alarmLines(alarms));
 	return [renderTable(columns, due), '', ...lines.map(safeText)].join('\n');
+}
+
+function alarmLines(alarms: readonly string[]): readonly string[] {
+	if (alarms.length === 0) return [];
+	return ['Fix these alarms first (see `poster-node alerts`):', ...alarms.map((alarm) => `- ${alarm}`)];
 }
 
 function whyNot({ problems, lostSectors }: PlannedDeadline): string {
@@ -74,6 +80,7 @@ export function renderMaintenance(report: MaintenanceReport): string {
 	if (problems.length > 0) lines.push(`Without it: ${problemList(report)}.`);
 	if (soleSectors > 0)
 		lines.push(`Only it serves ${countOf(soleSectors, 'sector')}, so a block won during the downtime may be lost.`);
+	lines.push(...alarmLines(report.alarms));
 	if (interval === null) lines.push(...problems.map((problem) => PROBLEMS[problem].fix));
 	else if (interval.startInMs > 0)
 		lines.push('The start is an estimate. Run this command again before you stop the node.');

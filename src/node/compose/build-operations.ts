@@ -9,6 +9,7 @@ import { percentile } from '../../core/slots/index.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { type WorkId, workIdOf } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Incident } from '../alerts/incident.ts';
 import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
 import { watchDrain } from '../claims/drain.ts';
@@ -31,7 +32,11 @@ export interface OperationParts {
 	readonly stop: () => void;
 }
 
-export async function buildOperations(context: Context, parts: OperationParts): Promise<Operations> {
+export async function buildOperations(
+	context: Context,
+	parts: OperationParts,
+	incidents: () => readonly Incident[],
+): Promise<Operations> {
 	const { options, services, stack, state, values, queries, enqueue } = context;
 	const { clock, log, workers } = services;
 	const members = new Members(state, clock, values, queries);
@@ -52,8 +57,8 @@ export async function buildOperations(context: Context, parts: OperationParts): 
 		nodesWithClocks: () => members.reportWithClocks(),
 		history: (filter) => history.report(filter),
 		historyLoaded: loaded,
-		plan: (request) => plan(situation(context, members, history), request),
-		maintenance: (node, minutes) => maintenance(situation(context, members, history), node, minutes),
+		plan: (request) => plan(situation(context, members, history, incidents()), request),
+		maintenance: (node, minutes) => maintenance(situation(context, members, history, incidents()), node, minutes),
 		drain: () => {
 			if (!state.slots.draining) {
 				log.info({ proofs: state.slots.busy.size }, 'draining');
@@ -124,6 +129,7 @@ function situation(
 	{ services: { clock }, state, keeper, health, modes }: Context,
 	members: Members,
 	history: History,
+	incidents: readonly Incident[],
 ): Situation {
 	const made = Map.groupBy(storedResults(state), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
 	const gathers = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
@@ -132,6 +138,7 @@ function situation(
 		epochMs: longEpochMs(state.clock),
 		wallMs: clock.wallMs(),
 		members: members.list(),
+		incidents,
 		miners: keeper.current.roster.miners.map(({ miner }) => miner),
 		shadowed: keeper.current.roster.miners.flatMap((entry) => (modes.of(entry).mode === 'shadow' ? entry.miner : [])),
 		summaries: health.summaries(),

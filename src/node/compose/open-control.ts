@@ -64,7 +64,7 @@ export async function openControl(
 	const startedWallMs = clock.wallMs();
 	const gauges = new ViewMetrics(metrics, (miner) => chain?.follower.follows(miner) ?? false);
 	const source: ControlSource = {
-		operations: await buildOperations(context, { requests, stop }),
+		operations: await buildOperations(context, { requests, stop }, () => source.alerts.report().incidents),
 		operator: context.operator,
 		view: withNodeAlarms,
 		facts: () => facts(context, chain, monitor, startedWallMs),

@@ -2,9 +2,11 @@
 import { join } from 'node:path';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ControlSource } from '../control/api.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { ControlSource, Operations } from '../control/api.ts';
 import { startDashboard } from '../dashboard/server.ts';
 import { noteTakeovers } from '../dashboard/takeovers.ts';
+import type { PlannedDeadline } from '../planning/plan.ts';
 import type { Context } from './context.ts';
 
 /** Returns the page's URL. */
@@ -19,6 +21,7 @@ export async function openDashboard(
 	};
 	let cancel = services.clock.after(0, watch);
 	stack.defer(() => cancel());
+	const tightest = cachedTightest(operations, services.clock);
 	const dashboard = await startDashboard({
 		address: options.config.dashboard.address,
 		file: join(options.home.paths.root, 'dashboard.json'),
@@ -31,8 +34,21 @@ export async function openDashboard(
 			miners: health.summaries(),
 			modes: modes(),
 			takeovers,
+			tightest,
 		}),
 		history: (sinceWallMs) => operations.history({ sinceWallMs }),
 	});
 	return stack.use(dashboard).url;
+}
+
+/** A plan reads the history, which costs too much for every snapshot. */
+export function cachedTightest(operations: Operations, clock: Pick<Clock, 'now'>): () => PlannedDeadline | null {
+	let tightest: PlannedDeadline | null = null;
+	let untilMs = -Infinity;
+	return () => {
+		if (clock.now() < untilMs) return tightest;
+		tightest = operations.plan({}).tightest;
+		untilMs = clock.now() + limits.dashboardPlanMs;
+		return tightest;
+	};
 }

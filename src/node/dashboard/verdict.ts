@@ -6,6 +6,7 @@ import type { ClaimsReport } from '../control/api.ts';
 import type { MinerSummary } from '../health/api.ts';
 import type { NodeRow } from '../inventory/report.ts';
 import type { ModeRow } from '../modes/miner-modes.ts';
+import type { PlannedDeadline } from '../planning/plan.ts';
 
 export interface Verdict {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
@@ -26,9 +27,11 @@ export interface Reports {
 	/** The name of the replaced holder, by work id. */
 	readonly takeovers: ReadonlyMap<string, string>;
 	readonly nodes: readonly NodeRow[];
+	/** Throws unless the epoch and the state of every miner are known. */
+	readonly tightest: () => PlannedDeadline | null;
 }
 
-export function verdictOf({ claims, alerts: { incidents }, miners, modes, nodes }: Reports): Verdict {
+export function verdictOf({ claims, alerts: { incidents }, miners, modes, nodes, tightest }: Reports): Verdict {
 	const { synced, inRoster, epoch } = claims;
 	if (!inRoster) return unknown('It is not in the roster, so the other members ignore it.');
 	const critical = incidents.find(({ severity }) => severity === 'critical');
@@ -58,9 +61,14 @@ export function verdictOf({ claims, alerts: { incidents }, miners, modes, nodes 
 		return { level: incidents.length > 0 ? 'warning' : 'ok', title: 'Proving on request', reason };
 	}
 	const fresh = miners.filter((miner) => epoch - miner.epoch <= limits.dashboardStaleEpochs).map(({ miner }) => miner);
-	const unread = modes.find(({ miner }) => !fresh.includes(miner));
+	const unread = modes.find(({ miner }) => epoch < 0 || !fresh.includes(miner));
 	if (unread !== undefined) return unknown(`No chain node has reported the current state of ${unread.miner}.`);
 	if (total('live') === 0) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
+	const worst = tightest();
+	if (worst?.fits === false) {
+		const reason = `Deadline ${worst.deadline} of ${worst.miner} does not fit the members that are up. Run poster-node plan for the cause.`;
+		return { level: 'warning', title: 'A coming deadline may be missed', reason };
+	}
 	const shadowed = modes.find(({ mode }) => mode === 'shadow');
 	if (shadowed !== undefined) {
 		const reason = `No sector is faulty or at risk, but this mesh submits no proofs for ${shadowed.miner}.`;

@@ -73,8 +73,10 @@ export class Members {
 
 	/** A stopped member stays present for several heartbeats. Count only those that arrive after its connection ended. */
 	#isUp(id: NodeId): boolean {
-		if (isReachable(this.#state, id)) return true;
 		const peer = this.#state.peers.get(id);
+		// A frozen process keeps its connections.
+		if (peer?.record && this.#clock.now() - peer.recordAt > limits.rankMs) return false;
+		if (isReachable(this.#state, id)) return true;
 		if (peer === undefined || !isPresent(this.#state, id)) return false;
 		return peer.recordAt > (this.#connectedAt.get(peer) ?? -Infinity) + 2 * limits.operationsPollMs;
 	}

@@ -3,8 +3,10 @@ import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Incident } from '../alerts/incident.ts';
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
+import { isImpaired } from './impairments.ts';
 import { type Demand, type Finish, schedule, slotsOf } from './schedule.ts';
 
 /** A snapshot of the mesh. */
@@ -13,6 +15,7 @@ export interface Situation {
 	readonly epochMs: number;
 	readonly wallMs: number;
 	readonly members: readonly Member[];
+	readonly incidents: readonly Incident[];
 	/** The roster's miners. */
 	readonly miners: readonly ActorId[];
 	/** The miners for which the mesh sends no messages. */
@@ -41,6 +44,8 @@ export interface Forecast extends Window, Finish {
 	/** The time between the last proof and the safety margin before the close. */
 	readonly spareMs: number | null;
 	readonly lostSectors: number;
+	/** Those of `lostSectors` that have several holders, of which one may remain. */
+	readonly doubtfulSectors: number;
 	readonly problems: readonly Problem[];
 }
 
@@ -96,21 +101,41 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
 	const members = situation.members.filter((member) => member.state === 'up' && member !== lost);
 	const absent = situation.members.filter((member) => !members.includes(member));
-	return schedule(windows, slotsOf(members)).map((window) => {
+	const { incidents, summaries } = situation;
+	const provers = members.filter(({ name }) => !isImpaired(incidents, name, 'prover'));
+	// A summary tells what the loss of one holder costs. It still counts holders that drain or have only just stopped.
+	const doubtful = summaries
+		.filter((summary) => absent.filter((member) => countsOn(summary, member)).length > 1)
+		.map(({ minerId }) => minerId);
+	return schedule(windows, slotsOf(provers)).map((window) => {
 		const { miner, partitions, proofs, summary, closeMs, endMs } = window;
 		const spareMs = endMs === null || proofs === 0 ? null : closeMs - limits.marginEpochs * situation.epochMs - endMs;
+		const doubtfulSectors = doubtful.includes(miner) ? sharedSectors(summary) : 0;
 		const lostSectors =
-			partitions === 0 ? 0 : absent.reduce((sum, member) => sum + soleSectors(summary, member), summary.atRisk);
+			partitions === 0
+				? 0
+				: absent.reduce((sum, member) => sum + soleSectors(summary, member), summary.atRisk + doubtfulSectors);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
 		if ((spareMs ?? 0) < 0) problems.push('too-slow');
 		if (lostSectors > 0) problems.push('sectors-lost');
 		for (const role of ['chain', 'submitter'] as const) {
 			if (role === 'submitter' && situation.shadowed.includes(miner)) continue;
-			if (partitions > 0 && !members.some((member) => serves(member, role, miner))) problems.push(`no-${role}`);
+			const isAble = (member: Member): boolean =>
+				serves(member, role, miner) && !isImpaired(incidents, member.name, role, miner);
+			if (partitions > 0 && !members.some(isAble)) problems.push(`no-${role}`);
 		}
-		return { ...window, spareMs, lostSectors, problems };
+		return { ...window, spareMs, lostSectors, doubtfulSectors, problems };
 	});
+}
+
+function countsOn({ paths }: MinerSummary, { name }: Member): boolean {
+	return paths.some(({ node, sectors, problem }) => node === name && sectors > 0 && problem === null);
+}
+
+/** The number of sectors that several members serve. */
+function sharedSectors({ live, noHolder, lostWith }: DeadlineSummary): number {
+	return Object.values(lostWith).reduce((rest, sole) => rest - sole, live - noHolder);
 }
 
 /** The number of sectors that no other member can serve. */

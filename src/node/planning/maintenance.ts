@@ -13,6 +13,7 @@ import {
 	soleSectors,
 	windowsOf,
 } from './forecast.ts';
+import { seriousAlarms } from './impairments.ts';
 
 export interface Interval {
 	/** Zero means now. */
@@ -36,6 +37,8 @@ export interface MaintenanceReport {
 	readonly soleSectors: number;
 	/** Other members that are down or draining. */
 	readonly down: readonly string[];
+	/** Alarms that are critical or that keep a member from being counted. */
+	readonly alarms: readonly string[];
 }
 
 const MINUTE_MS = 60_000;
@@ -80,6 +83,7 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 		interval,
 		longest,
 		down: situation.members.flatMap((other) => (other === member || other.state === 'up' ? [] : other.name)),
+		alarms: seriousAlarms(situation.incidents),
 		problems: [...new Set(needs.flatMap(({ problems }) => problems))],
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member), 0),
 	};
@@ -104,11 +108,11 @@ function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
 /** Leaves out the problems that the member could not solve anyway. */
 function problemsWithout(
 	member: Member,
-	{ problems, miner, summary }: Forecast,
+	{ problems, miner, summary, doubtfulSectors }: Forecast,
 	isBacklog: boolean,
 ): readonly Problem[] {
 	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
-	const hasSectors = member.state === 'down' || soleSectors(summary, member) > 0;
+	const hasSectors = member.state === 'down' || soleSectors(summary, member) + doubtfulSectors > 0;
 	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
 		(problem) => serves(member, ROLE_FOR[problem], miner) && (problem !== 'sectors-lost' || hasSectors),
 	);

@@ -11,6 +11,7 @@ import {
 	type Window,
 	windowsOf,
 } from './forecast.ts';
+import { seriousAlarms } from './impairments.ts';
 
 export interface PlanRequest {
 	/** A member's name or peer id. */
@@ -44,6 +45,8 @@ export interface PlanReport {
 	readonly add: { readonly miner: string; readonly bytes: number; readonly partitions: number } | null;
 	/** Members that are not counted because they are down or draining. */
 	readonly down: readonly string[];
+	/** Alarms that are critical or that keep a member from being counted. */
+	readonly alarms: readonly string[];
 	readonly tightest: PlannedDeadline | null;
 	/** The next challenge of every deadline, by close. */
 	readonly deadlines: readonly PlannedDeadline[];
@@ -79,7 +82,8 @@ export function plan(situation: Situation, { lose, addBytes, miner }: PlanReques
 		.filter(({ partitions }) => partitions > 0)
 		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
-	return { epoch, fits: tightest?.fits ?? true, lose: lost?.name ?? null, add, down, tightest, deadlines };
+	const alarms = seriousAlarms(situation.incidents);
+	return { epoch, fits: tightest?.fits ?? true, lose: lost?.name ?? null, add, down, alarms, tightest, deadlines };
 }
 
 function grow(

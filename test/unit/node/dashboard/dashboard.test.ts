@@ -31,13 +31,16 @@ test('power is called safe only with current data, readable sectors and no criti
 			miners: [{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
 			modes: [{ miner: 'f01000', mode: 'active' }],
 			nodes: [{ roles: ['chain'], state: 'up', ...node }],
+			tightest: () => ({ fits: true, ...miner }),
 		}).level;
+	assert.equal(level({}, { fits: false }), 'warning');
 	assert.equal(level({ state: 'down' }), 'warning');
 	assert.equal(level(), 'ok');
 	assert.equal(level({}, {}, 'warning'), 'warning');
 	assert.equal(level({}, {}, 'warning', 'critical'), 'critical');
 	for (const miner of [{ atRisk: 1 }, { faulty: 1 }]) assert.equal(level({}, miner), 'critical');
-	for (const node of [{ synced: false }, { inRoster: false }, { epoch: 1000 }]) assert.equal(level(node), 'unknown');
+	for (const node of [{ synced: false }, { inRoster: false }, { epoch: 1000 }, { epoch: -1 }])
+		assert.equal(level(node), 'unknown');
 	assert.equal(level({}, { miner: 'f02000' }), 'unknown');
 });
 

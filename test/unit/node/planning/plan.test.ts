@@ -111,3 +111,23 @@ test('a prover is needed from the first of the deadlines that form a backlog', (
 	const situation = situationOf([minerWith(1000, { 0: 3 }), minerWith(2000, { 0: 3 }, 130)], two);
 	assert.deepEqual(maintenance(situation, 'a', 10).interval?.endedBy, { miner: 'f01000', deadline: 0 });
 });
+
+test('a member whose full node, sender or store has failed is no substitute', () => {
+	const situation = situationOf([minerWith(1000, { 0: 1 })], [...two, member('spare', ['chain', 'submitter'])]);
+	const without = (node, code, subject, ...nodes) =>
+		maintenance({ ...situation, incidents: [{ code, subject, nodes }] }, node, 40).problems;
+	assert.deepEqual(without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
+	assert.deepEqual(without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
+	assert.deepEqual(without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);
+	assert.deepEqual(without('chain', 'sender-refused', 'f02000', 'spare'), []);
+	assert.deepEqual(without('a', 'store-stalled', 'b', 'b'), ['no-prover']);
+});
+
+test('a mirror that drains or has only just stopped is no substitute', () => {
+	const paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
+	const miner = { ...minerWith(1000, { 0: 1 }), paths };
+	for (const deadline of miner.deadlines) deadline.lostWith = {};
+	const problems = (state) =>
+		maintenance(situationOf([miner], [...two, member('mirror', ['storage'], { state })]), 'store', 40).problems;
+	assert.deepEqual(['up', 'draining', 'down'].map(problems), [[], ['sectors-lost'], ['sectors-lost']]);
+});
