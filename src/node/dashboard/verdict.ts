@@ -66,7 +66,7 @@ export function verdictOf({ claims, alerts: { incidents }, miners, modes, nodes,
 	if (total('live') === 0) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
 	const worst = tightest();
 	if (worst?.fits === false) {
-		const reason = `Deadline ${worst.deadline} of ${worst.miner} does not fit the members that are up. Run poster-node plan for the cause.`;
+		const reason = `Deadline ${worst.deadline} of ${worst.miner} does not fit the members that are up. Run \`poster-node plan\` for the cause.`;
 		return { level: 'warning', title: 'A coming deadline may be missed', reason };
 	}
 	const shadowed = modes.find(({ mode }) => mode === 'shadow');

@@ -20,9 +20,16 @@ export function Overview({ verdict, snapshot }: { verdict: Verdict; snapshot: Sn
 
 function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
 	const [next] = miners
-		.flatMap(({ miner, deadlines }) => deadlines.map((deadline) => ({ miner, deadline })))
-		.filter(({ deadline }) => deadline.duePartitions > deadline.provenPartitions && deadline.close > epoch)
-		.sort((a, b) => a.deadline.close - b.deadline.close);
+		.flatMap(({ miner, deadlines, provingPeriod }) =>
+			deadlines.map(({ index, close, duePartitions, provenPartitions }) => ({
+				miner,
+				index,
+				duePartitions,
+				close: duePartitions > provenPartitions && close > epoch ? close : close + provingPeriod,
+			})),
+		)
+		.filter(({ duePartitions, close }) => duePartitions > 0 && close > epoch)
+		.sort((a, b) => a.close - b.close);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
 	const sectors = count(
@@ -34,7 +41,7 @@ function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
 		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
 	return html`<dl>
 		${miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors)}
-		${figure('Next proof due in', next && duration((next.deadline.close - epoch) * epochMs), next && `${next.miner} deadline ${next.deadline.index}`)}
+		${figure('Next proof due in', next && duration((next.close - epoch) * epochMs), next && `${next.miner} deadline ${next.index}`)}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;
 }
