@@ -52,7 +52,7 @@ async function measure(worker: string) {
 		return { wallMs: Math.round(clock.now() - wall), cpuMs: cpuMs(pid) - cpu };
 	} finally {
 		await child.close();
-		await rm(scratch, { recursive: true });
+		await rm(scratch, { recursive: true, force: true });
 	}
 }
 
