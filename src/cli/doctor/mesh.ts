@@ -4,6 +4,7 @@ import { createServer } from 'node:net';
 import { minerAddress } from '../../codec/address.ts';
 import type { TipSet } from '../../domain/chain.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
+import { headline } from '../../node/alerts/incident.ts';
 import { missingRoles, ownRoles } from '../../node/config/roles.ts';
 import { unnamedMiners } from '../../node/config/served-miners.ts';
 import type { NodeRow } from '../../node/inventory/report.ts';
@@ -108,7 +109,7 @@ export function* checkAlarms({ running }: ExaminedNode): Findings {
 	// `checkPeers` reports members that are down.
 	const alarms = running?.status.meshAlarms?.filter(({ code }) => code !== 'member-down');
 	if (alarms?.length === 0) yield ok('no other alarm is active in the mesh');
-	for (const { code, severity, summary, fix } of alarms ?? []) {
-		yield (severity === 'critical' ? fail : warn)(`${code}: ${summary}`, fix);
+	for (const alarm of alarms ?? []) {
+		yield (alarm.severity === 'critical' ? fail : warn)(`${alarm.code}: ${headline(alarm)}`, alarm.fix);
 	}
 }
