@@ -1,11 +1,13 @@
 /** The CUDA worker on the emulated driver: device faults, the choice of kernels, and two jobs in flight. */
 import assert from 'node:assert/strict';
-import { readdirSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { EmulatedGpu, eventually } from './emulated-gpu.ts';
 
 const gpu = new EmulatedGpu('cuda');
-const hasRecord = () => readdirSync(gpu.folder).some((name) => name.endsWith('.json'));
+const recordName = () => readdirSync(gpu.folder).find((name) => name.endsWith('.json'));
+const hasRecord = () => recordName() !== undefined;
 
 test('a missing device fails the start and the self-test', async (t) => {
 	const none = new EmulatedGpu('none');
@@ -82,6 +84,9 @@ test('a benchmark of failing kernels reports the reason and keeps the self-test 
 });
 
 test('the stock engine redoes a wrong proof of sppark, and also yields to a PoSt of Lotus', async (t) => {
+	// Select sppark, whichever kernels were faster on this machine.
+	const record = join(gpu.folder, recordName());
+	writeFileSync(record, JSON.stringify({ ...JSON.parse(readFileSync(record, 'utf8')), kernels: 'sppark' }));
 	t.after(gpu.set('sppark-miscalculates'));
 	const result = (await gpu.start(t)).prove();
 	await eventually('the own engine is disabled', () => !hasRecord());

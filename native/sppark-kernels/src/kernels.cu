@@ -21,7 +21,11 @@ template <class Call> static RustError on_gpu(Call call) {
 template <class bucket_t, class point_t, class affine_t>
 static RustError msm(point_t* sum, const affine_t* points, const fr_t* scalars, size_t count) {
     return on_gpu([&](const gpu_t&) {
-        return mult_pippenger<bucket_t>(sum, points, count, scalars, /* Montgomery scalars: */ false);
+        // After a device fault, msm_t's destructor throws, which would abort the process. An exception leaks it instead.
+        auto* pippenger = new msm_t<bucket_t, point_t, affine_t, fr_t>{nullptr, count};
+        RustError result = pippenger->invoke(*sum, slice_t<affine_t>{points, count}, scalars, /* Montgomery scalars: */ false);
+        delete pippenger;
+        return result;
     });
 }
 

@@ -14,9 +14,12 @@ static gpu_t select_gpu(int) {
     return {};
 }
 
-template <class bucket_t, class point_t, class affine_t>
-static RustError mult_pippenger(point_t* sum, const affine_t points[], size_t count, const fr_t scalars[], bool montgomery) {
-    mult_pippenger<bucket_t>(*sum, points, count, scalars, montgomery, nullptr);
-    if (is_set("sppark-miscalculates")) sum->dbl();
-    return {};
-}
+template <class bucket_t, class point_t, class affine_t, class scalar_t> struct msm_t {
+    msm_t(const affine_t*, size_t) {}
+
+    RustError invoke(point_t& sum, slice_t<affine_t> points, const scalar_t* scalars, bool montgomery) {
+        mult_pippenger<bucket_t>(sum, points.data(), points.size(), scalars, montgomery, nullptr);
+        if (is_set("sppark-miscalculates")) sum.dbl();
+        return {};
+    }
+};
