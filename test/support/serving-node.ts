@@ -38,7 +38,12 @@ export async function startServingNode(home: Home, bootstrap: readonly string[] 
 		{ endpoints: [{ url: devnet.url, token: devnet.tokens.read }] },
 	);
 	stack.defer(() => chain.close());
-	const workers = { ...services.workers, source: new ZeroSectorSource(), checker: new FakeChecker() };
+	const workers = {
+		...services.workers,
+		source: new ZeroSectorSource(),
+		checker: new FakeChecker(),
+		verifier: new TagVerifier(),
+	};
 	const winningTypes = { provable: [], verifiable: [0] };
 	const node = await runNode(options, { ...services, workers, winningTypes, chain }, stack);
 	return { ...node, stop: () => end.abort(), id: home.identity.id, net: services.net, metrics };
