@@ -96,6 +96,8 @@ const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>>
 	'/poster/times/1': () => framed(encodeCbor(randomBytes(32))),
 	'/poster/dry-run/1': () => framed(dryRun()),
 	'/poster/query/1': () => framed(encodeCbor(['unknown', null])),
+	// Only guests may use it.
+	'/poster/join/1': null,
 	'/poster/vanilla/1': () =>
 		framed(
 			encodeVanillaRequest({
