@@ -31,10 +31,10 @@ const MIB = 1024 * 1024;
 
 /**
  * How a protocol is framed. `cbor` and `plain` have u32 lengths. `prefixed` is libp2p's varint-prefixed protobuf.
- * `echo` accepts any bytes up to a quota. `told` reads nothing.
+ * `echo` accepts any bytes up to a quota. `told` reads nothing. `closed` is not for members.
  */
 type Framed = 'cbor' | 'plain' | 'prefixed';
-type Form = Framed | 'echo' | 'told';
+type Form = Framed | 'echo' | 'told' | 'closed';
 
 const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/sync/1': 'cbor',
@@ -50,7 +50,7 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/params/1': 'cbor',
 	'/poster/winning/1': 'cbor',
 	// It resets a member's stream unread.
-	'/poster/join/1': 'told',
+	'/poster/join/1': 'closed',
 	'/poster/peers/1': 'plain',
 	'/poster/instance/1': 'plain',
 	'/poster/kad/1.0.0': 'prefixed',
@@ -210,6 +210,10 @@ test('malformed input on any protocol resets the stream, is counted and affects 
 					if (guest.connection.status !== 'open') guest = await hostile();
 					while (!(await refused(victim, guest, protocol, garbage))) guest = await hostile();
 				}
+			} else if (form === 'closed') {
+				// The reset may arrive before the write.
+				const stream = await guest.send(protocol, Buffer.of(0), true).catch(() => undefined);
+				await until('reset', () => stream === undefined || gone(guest, stream));
 			} else {
 				// This protocol accepts any bytes, so only the quota can be violated.
 				for (const bytes of [noise(4096), new Uint8Array(0)]) {
@@ -227,7 +231,7 @@ test('malformed input on any protocol resets the stream, is counted and affects 
 test('an endless trickle of bytes does not keep a stream open', async () => {
 	await withMesh(async ({ victim, friend, hostile, answers }) => {
 		const guest = await hostile();
-		const protocols = await guest.protocols();
+		const protocols = (await guest.protocols()).filter((protocol) => FORMS[protocol] !== 'closed');
 		const before = await counted(victim);
 		const streams = await Promise.all(
 			protocols.map(async (protocol) => {
