@@ -117,8 +117,10 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 				({ type: seen, node, facts }) =>
 					seen === type && by.includes(node) && facts['work'] === work && facts['peer'] === holder,
 			);
-		// Either the holder or the submitter that asked it may object first.
-		assert.ok(told('object', ['late', 'chain-1']), 'the holder’s sector is told of');
+		// Either the holder or the submitter that asked it may object first. The holder, which stores only this miner,
+		// can do so before the test has subscribed to its events.
+		const byHolder = await bench.metric('late', 'poster_decisions_total', /decision="object"/);
+		assert.ok(byHolder > 0 || told('object', ['chain-1']), 'an objection names the holder');
 		assert.ok(told('reopen', ['chain-1']), 'the item is open again');
 	});
 	await bench.rule(
