@@ -85,6 +85,8 @@ export function meshPlan({ folder, chain }: Cluster, paths: string[][], options:
 		miners: miners.map(({ sender }) => ({ miner: MINER, sender })),
 		config: {
 			epoch_ms: EPOCH_MS,
+			// The sectors that are not due are placeholders, which a pre-check would report as damaged.
+			precheck: { sectors_per_minute: 0 },
 			// The workers of all nodes share this machine, and together they would outweigh an event loop.
 			native: { nice: 19 },
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
