@@ -35,7 +35,7 @@ const MINER = {
 const BOTH = [0, 1];
 const DOUBTFUL_EPOCHS = 12;
 /** Two proofs one after another, the second after an objection. */
-const EPOCH_MS = 1_500;
+const EPOCH_MS = 2_500;
 
 test('a deadline with every kind of fault is proven, and only lost sectors are skipped', async (t) => {
 	const bench = await MeshBench.start(

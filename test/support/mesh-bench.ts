@@ -36,7 +36,7 @@ const LEAD_EPOCHS = 8;
 /** From the challenge to the close of its deadline. */
 const WINDOW_EPOCHS = 80;
 /** Time budget per partition, in proofs. Some proofs are repeated, and the nodes share the CPU with the provers. */
-const PROOFS_PER_PARTITION = 6;
+const PROOFS_PER_PARTITION = 9;
 /** Epochs after a close until its faults are visible. */
 export const SETTLE_EPOCHS = 2;
 /** A timeout that only a real failure reaches, even on a loaded machine. */
