@@ -29,6 +29,6 @@ function run(command: string, ...args: string[]): void {
 	if (status !== 0) process.exit(status ?? 1);
 }
 
-if (isMsm) run('go', 'build', '-C', '../test/bench/gnark', '-buildvcs=false', '-o', gnark);
+if (isMsm) run('go', 'build', '-C', '../test/long/bench/gnark', '-buildvcs=false', '-o', gnark);
 run('cargo', ...build, '--example', example);
 run(join(target, 'release/examples', example), ...(isMsm ? [gnark, ...process.argv.slice(3)] : process.argv.slice(2)));

@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { programVersion } from '../src/node/runtime/version.ts';
+import { programVersion } from '../src/node/base/runtime/version.ts';
 
 const repository = resolve(import.meta.dirname, '..');
 const { values } = parseArgs({

@@ -4,9 +4,9 @@ import { z } from 'zod';
 import { parseJson } from '../codec/json-read.ts';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import type { ControlEvent } from '../node/control/api.ts';
-import { readSecretFile } from '../node/home/files.ts';
-import { homePaths } from '../node/home/home.ts';
+import { readSecretFile } from '../node/base/home/files.ts';
+import { homePaths } from '../node/base/home/home.ts';
+import type { ControlEvent } from '../node/operations/control/api.ts';
 
 /** Both `fetch` and an import of node:http load undici, which is a large part of a short command's time. */
 const { request } = process.getBuiltinModule('node:http');

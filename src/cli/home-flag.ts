@@ -1,5 +1,5 @@
 /** For the commands that a message tells the operator to run. */
-import { defaultHome } from '../node/home/home.ts';
+import { defaultHome } from '../node/base/home/home.ts';
 import { shellCommand } from './render/shell.ts';
 
 /** The --home flag, or nothing for the default home. */

@@ -1,7 +1,7 @@
 /** Signs a mesh-wide command with the operator key and sends it through the running node. */
 import { isPosterError, PosterError } from '../domain/errors.ts';
-import { openHome, readOperatorKey } from '../node/home/home.ts';
-import { type Delivery, type OperatorCommand, signCommand } from '../node/membership/operator-commands.ts';
+import { openHome, readOperatorKey } from '../node/base/home/home.ts';
+import { type Delivery, type OperatorCommand, signCommand } from '../node/base/messaging/operator-commands.ts';
 import type { Identity } from '../ports/identity.ts';
 import { connectControl } from './control-client.ts';
 

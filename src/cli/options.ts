@@ -18,10 +18,10 @@ import {
 	parseSize,
 	unquote,
 } from '../domain/values.ts';
-import { parseParameterSource } from '../node/config/fields.ts';
-import { parsePath } from '../node/config/paths.ts';
-import { parseListenAddress, parsePeerAddress } from '../node/config/peer-address.ts';
-import { defaultHome } from '../node/home/home.ts';
+import { parseParameterSource } from '../node/base/config/fields.ts';
+import { parsePath } from '../node/base/config/paths.ts';
+import { parseListenAddress, parsePeerAddress } from '../node/base/config/peer-address.ts';
+import { defaultHome } from '../node/base/home/home.ts';
 
 /** Upper bound for deadline indexes, partition indexes and ports. */
 export const MAX_INDEX = 0xffff;

@@ -2,7 +2,7 @@
 
 import { Command } from 'commander';
 import { safeLines } from '../domain/safe-text.ts';
-import { programVersion } from '../node/runtime/version.ts';
+import { programVersion } from '../node/base/runtime/version.ts';
 import { homeOption, jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';

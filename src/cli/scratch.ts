@@ -6,8 +6,8 @@ import { lstat, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { limits } from '../domain/limits.ts';
-import { fileError, readSmallFile, unlessMissing } from '../node/home/files.ts';
-import { lockHolder, lockHome } from '../node/home/lock.ts';
+import { fileError, readSmallFile, unlessMissing } from '../node/base/home/files.ts';
+import { lockHolder, lockHome } from '../node/base/home/lock.ts';
 
 export interface Scratch {
 	readonly path: string;

@@ -1,7 +1,7 @@
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
-import { TagVerifier } from '../fakes/tag-verifier.ts';
+import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { systemClock } from '../support/system-clock.ts';

@@ -1,7 +1,7 @@
 /** Runs the libp2p compliance tests (test/integration/libp2p-compliance.test.ts) on the in-memory network. */
 import { nodeId } from '../../src/domain/ids.ts';
-import type { MemoryNode } from '../fakes/memory-mesh.ts';
-import { MemoryNetwork } from '../fakes/memory-mesh.ts';
+import type { MemoryNode } from '../support/fakes/memory-mesh.ts';
+import { MemoryNetwork } from '../support/fakes/memory-mesh.ts';
 import { until } from '../support/until.ts';
 import { directoryCompliance } from './directory.ts';
 import { meshCompliance } from './mesh.ts';

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import { nodeId } from '../../src/domain/ids.ts';
-import { MemoryStore } from '../fakes/memory-store.ts';
+import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { storeCompliance } from './store.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-store-'));

@@ -14,7 +14,7 @@ import { until } from '../support/until.ts';
 
 const MINER = 1200;
 const OTHER_MINER = 1201;
-const OLDER_WORKER = resolve(import.meta.dirname, '../fakes/older-worker.ts');
+const OLDER_WORKER = resolve(import.meta.dirname, '../support/fakes/older-worker.ts');
 const EXIT = { failed: 1, home: 3, refused: 5 };
 
 test('operator mistakes are reported with advice', async (t) => {

@@ -9,9 +9,9 @@ import { type TestContext, test } from 'node:test';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
-import { COMPUTE_STEPS, type ComputeState } from '../../src/node/control/api.ts';
-import { FullNodeProxy } from '../fakes/full-node-proxy.ts';
+import { COMPUTE_STEPS, type ComputeState } from '../../src/node/operations/control/api.ts';
 import { type CliResult, cli } from '../support/cli.ts';
+import { FullNodeProxy } from '../support/fakes/full-node-proxy.ts';
 import { epochsOf, MeshBench, SETTLE_EPOCHS, type SeenEvent } from '../support/mesh-bench.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 
@@ -24,7 +24,7 @@ const WINDOW_2KIB = 10;
 /** One sector per page: too large for a HOLD, and more pages than `limits.holdingsPages`. */
 const SCATTERED = { from: 1_002, step: 70_000, count: 10_000 };
 const PROVERS = ['prover-1', 'prover-2'];
-const HELD_PROVER = resolve(import.meta.dirname, '../fakes/held-prover.ts');
+const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
 /** The phase in which a proof spends most of its time. */
 const DEADLY_PHASE = 'synthesis';
 

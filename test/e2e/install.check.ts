@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
-import { programVersion } from '../../src/node/runtime/version.ts';
+import { programVersion } from '../../src/node/base/runtime/version.ts';
 
 const repository = resolve(import.meta.dirname, '../..');
 const root = await mkdtemp(join(tmpdir(), 'poster-install-'));

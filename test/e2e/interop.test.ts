@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runInterop } from '../interop/run.ts';
+import { runInterop } from '../long/interop/run.ts';
 
 test('every adapter delivers verified proofs, although a prover is killed', async () => {
 	const failures = [];

@@ -17,7 +17,7 @@ import { submissionOf } from '../../src/codec/submission.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex, type WorkId } from '../../src/domain/ids.ts';
 import { type PoStProofType, PROOF_BYTES } from '../../src/domain/proof.ts';
-import { EvilMember } from '../fakes/evil-member.ts';
+import { EvilMember } from '../support/fakes/evil-member.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { epochsOf, MeshBench, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { readRandomness } from '../support/post-randomness.ts';
@@ -26,7 +26,7 @@ import { systemClock } from '../support/system-clock.ts';
 
 const DEADLINE = 1;
 const WINDOW_2KIB = 10 as PoStProofType;
-const LYING_WORKER = resolve(import.meta.dirname, '../fakes/lying-worker.ts');
+const LYING_WORKER = resolve(import.meta.dirname, '../support/fakes/lying-worker.ts');
 /** One miner per fault, each with one partition of two sectors. */
 const MINER = {
 	...{ damaged: 1000, forged: 1001, down: 1002, gone: 1003, falseResult: 1004, needless: 1005, fake: 1006 },

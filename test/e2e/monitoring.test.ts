@@ -4,9 +4,9 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { dashboardUrl } from '../../src/cli/commands/dashboard.ts';
-import { alertReceiver } from '../fakes/alert-receiver.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 import { cli } from '../support/cli.ts';
+import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
 import { MeshBench } from '../support/mesh-bench.ts';
 
@@ -20,7 +20,12 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	const alerts = { webhook: [`${hook.url}/ok`, `${hook.url}/hang`], member_down_ms: '5s' };
 	const held = join(bench.folder, 'held');
 	await writeFile(held, '');
-	const worker = [process.execPath, resolve(import.meta.dirname, '../fakes/held-prover.ts'), held, bench.native];
+	const worker = [
+		process.execPath,
+		resolve(import.meta.dirname, '../support/fakes/held-prover.ts'),
+		held,
+		bench.native,
+	];
 	const paths = [
 		await bench.storage('disk-1', { [MINER]: [0, 1, 2, 3, 4, 5, 6, 7] }),
 		join(bench.folder, 'storage', MARKUP),

@@ -4,15 +4,15 @@ import { rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
-import type { HistoryReport } from '../../src/node/history/row.ts';
-import type { NodesReport } from '../../src/node/inventory/report.ts';
+import type { HistoryReport } from '../../src/node/monitoring/history/row.ts';
+import type { NodesReport } from '../../src/node/monitoring/inventory/report.ts';
 import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const MINER = 1100;
 /** The chain stays paused, and the test mines its tipsets. */
 const EPOCH_MS = 30_000;
-const HELD_PROVER = resolve(import.meta.dirname, '../fakes/held-prover.ts');
+const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
 
 test('the mesh can be seen from any node and steered by its operator', async (t) => {
 	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);

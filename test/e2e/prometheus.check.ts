@@ -6,8 +6,8 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { createMetrics } from '../../src/adapters/observe/metrics.ts';
 import { METRICS } from '../../src/ports/metric-catalogue.ts';
-import { alertReceiver } from '../fakes/alert-receiver.ts';
 import { cli } from '../support/cli.ts';
+import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
 import { MeshBench } from '../support/mesh-bench.ts';
 

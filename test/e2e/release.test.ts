@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { Cluster } from '../../src/cli/demo/cluster.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
-import { openHome } from '../../src/node/home/home.ts';
+import { openHome } from '../../src/node/base/home/home.ts';
 import { CLI_MAIN, cli } from '../support/cli.ts';
 import { SENDER, succeeds } from '../support/founder.ts';
 import { PATIENCE_MS } from '../support/mesh-bench.ts';
@@ -15,7 +15,7 @@ import { assertReleasedJson, RELEASE_DIR, released } from '../support/release.ts
 import { until } from '../support/until.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
-const TRUST_TEST_KEY = import.meta.resolve('../fakes/published-test-key.ts');
+const TRUST_TEST_KEY = import.meta.resolve('../support/fakes/published-test-key.ts');
 /** These need a whole demo, a benchmark or a ban. Their own tests call `assertReleasedJson`. */
 const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift'];
 

@@ -1,7 +1,7 @@
 /** A GPU slot from its self-test to a proof on chain, on the back end POSTER_GPU_BACKEND. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { WindowPause } from '../../src/node/winning/window-pause.ts';
+import { WindowPause } from '../../src/node/proving/winning/window-pause.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 import { until } from '../support/until.ts';

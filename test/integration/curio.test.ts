@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
 import { startCurioServer } from '../../src/compat/curio/server.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { parseConfig } from '../../src/node/config/config.ts';
+import { parseConfig } from '../../src/node/base/config/config.ts';
 import { callProve, proveRequest } from '../support/curio-client.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';

@@ -9,8 +9,8 @@ import { WebSocket } from 'ws';
 import { type Devnet, type DevnetOptions, startDevnet } from '../../src/devnet/devnet.ts';
 import type { StatisticsReport } from '../../src/devnet/statistics.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { TagVerifier } from '../fakes/tag-verifier.ts';
 import { BENCH_MINER, SHORT_POLICY } from '../support/devnet-bench.ts';
+import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
-import type { HostilePeer } from '../fakes/hostile-peer.ts';
+import type { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import { immediately, isOpen, many, pour, pourBelow, repeat, yamuxFrame } from '../support/flooding.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { field, gossipFrame, gossipMessage, varint } from '../support/protobuf.ts';

@@ -10,7 +10,7 @@ import { isPosterError } from '../../src/domain/errors.ts';
 import type { NodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
-import { HostilePeer } from '../fakes/hostile-peer.ts';
+import { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import { freePort } from '../support/free-port.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { connectAll, createNode, idOf, LOOPBACK, stopAll, withNodes } from '../support/libp2p-nodes.ts';
@@ -34,7 +34,7 @@ async function withProcess(
 	args: readonly string[],
 	work: (addresses: readonly string[], signal: (name: NodeJS.Signals) => void) => Promise<void>,
 ): Promise<void> {
-	const script = new URL('../fakes/libp2p-node.ts', import.meta.url).pathname;
+	const script = new URL('../support/fakes/libp2p-node.ts', import.meta.url).pathname;
 	const child = spawn(process.execPath, [script, ...args], { stdio: ['pipe', 'pipe', 'inherit'] });
 	try {
 		const [line] = (await once(child.stdout, 'data')) as [Buffer];

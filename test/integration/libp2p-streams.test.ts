@@ -7,7 +7,7 @@ import { runInNewContext } from 'node:vm';
 import { monoMs } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Clock } from '../../src/ports/clock.ts';
-import { HostilePeer } from '../fakes/hostile-peer.ts';
+import { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { connectAll, idOf, withNodes } from '../support/libp2p-nodes.ts';
 import type { LogEntry } from '../support/memory-log.ts';

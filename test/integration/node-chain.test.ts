@@ -6,12 +6,12 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
-import { ChainFollower } from '../../src/node/chain/follower.ts';
-import { checkMessage } from '../../src/node/chain/message-check.ts';
-import { EMPTY_POOL } from '../../src/node/chain/view-reader.ts';
-import { tagProof } from '../fakes/tag-verifier.ts';
+import { ChainFollower } from '../../src/node/proving/chain/follower.ts';
+import { checkMessage } from '../../src/node/proving/chain/message-check.ts';
+import { EMPTY_POOL } from '../../src/node/proving/chain/view-reader.ts';
 import { startChain } from '../support/chain-bench.ts';
 import { BENCH_MINER, FIRST_OPEN, MINER, SHORT_POLICY } from '../support/devnet-bench.ts';
+import { tagProof } from '../support/fakes/tag-verifier.ts';
 import { until } from '../support/until.ts';
 
 const NETWORK = 'bench';

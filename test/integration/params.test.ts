@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
-import { FileServer } from '../fakes/file-server.ts';
 import { cli } from '../support/cli.ts';
+import { FileServer } from '../support/fakes/file-server.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-params-cli-'));

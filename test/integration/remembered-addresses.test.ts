@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
-import { addressFile } from '../../src/node/home/address-file.ts';
+import { addressFile } from '../../src/node/base/home/address-file.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { createNode, idOf, stopAll } from '../support/libp2p-nodes.ts';

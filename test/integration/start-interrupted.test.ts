@@ -6,7 +6,7 @@ import { mkdtemp, rm, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { homePaths } from '../../src/node/home/home.ts';
+import { homePaths } from '../../src/node/base/home/home.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { alive } from '../support/descendants.ts';
 import { endlessProgram } from '../support/endless-program.ts';

@@ -8,9 +8,9 @@ import { after, test } from 'node:test';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
-import { parseConfig } from '../../src/node/config/config.ts';
-import { startWorkers } from '../../src/node/workers/workers.ts';
-import { forgeProof } from '../fakes/trapdoor.ts';
+import { parseConfig } from '../../src/node/base/config/config.ts';
+import { startWorkers } from '../../src/node/proving/workers/workers.ts';
+import { forgeProof } from '../support/fakes/trapdoor.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, nativeChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -77,7 +77,7 @@ test_parameters = "${dir}"
 slots = 0
 [[prover.external]]
 bin = "${process.execPath}"
-args = ["${resolve(import.meta.dirname, '../fakes/trapdoor-prover.ts')}", "--params", "${dir}"]
+args = ["${resolve(import.meta.dirname, '../support/fakes/trapdoor-prover.ts')}", "--params", "${dir}"]
 ready_timeout_ms = 60000`;
 	const config = parseConfig(text, join(root, 'config.toml'));
 	const workers = startWorkers(

@@ -4,7 +4,7 @@ import type { ChainView, PoolMessage } from '../../src/core/api.ts';
 import type { MessageLookup } from '../../src/domain/chain.ts';
 import { attoFil, type CidText, cidText, epoch } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';
-import { poolOf } from '../../src/node/chain/view-reader.ts';
+import { poolOf } from '../../src/node/proving/chain/view-reader.ts';
 import { receiptKey, type SimChain, type SimMiner, type Slot, type Tipset } from './chain.ts';
 import type { Heap } from './heap.ts';
 import { Pool } from './pool.ts';

@@ -5,7 +5,7 @@
 import { recoveryItem } from '../../src/codec/recovery.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { nextBatch, unionOf } from '../../src/node/chain/recovery-batch.ts';
+import { nextBatch, unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { cutoffOf, RECOVERY_AHEAD, type Receipt, type Slot, type Tipset } from './chain.ts';
 import type { SimNode } from './node.ts';
 import { couldDeclare } from './oracle.ts';

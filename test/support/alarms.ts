@@ -1,4 +1,4 @@
-import { NodeAlarms } from '../../src/node/runtime/alarms.ts';
+import { NodeAlarms } from '../../src/node/base/runtime/alarms.ts';
 
 /** Node alarms that record their changes as `+code subject` and `-code subject`. */
 export function recordedAlarms(): { alarms: NodeAlarms; changes: string[] } {

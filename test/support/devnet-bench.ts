@@ -34,7 +34,7 @@ import {
 } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';
 import type { PostStatement, Verifier } from '../../src/ports/verifier.ts';
-import { TagVerifier, tagProof } from '../fakes/tag-verifier.ts';
+import { TagVerifier, tagProof } from './fakes/tag-verifier.ts';
 import { memoryLog } from './memory-log.ts';
 
 export const MINER = actorId(1001);

@@ -1,5 +1,5 @@
 /** Helpers that flood a connection until it is closed. */
-import type { HostilePeer } from '../fakes/hostile-peer.ts';
+import type { HostilePeer } from './fakes/hostile-peer.ts';
 import { until } from './until.ts';
 
 export const isOpen = ({ connection }: HostilePeer): boolean => connection.status === 'open';

@@ -1,7 +1,7 @@
 /** Creates homes through the CLI, as an operator would. */
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
-import { homePaths } from '../../src/node/home/home.ts';
+import { homePaths } from '../../src/node/base/home/home.ts';
 import { cli } from './cli.ts';
 
 /** An arbitrary key address that never signs. */

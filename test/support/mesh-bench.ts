@@ -21,8 +21,8 @@ import {
 import type { PartitionStatistics } from '../../src/devnet/statistics.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, deadlineIndex } from '../../src/domain/ids.ts';
-import type { ControlEvent } from '../../src/node/control/api.ts';
-import { readSecretFile } from '../../src/node/home/files.ts';
+import { readSecretFile } from '../../src/node/base/home/files.ts';
+import type { ControlEvent } from '../../src/node/operations/control/api.ts';
 import { proofMs } from './proof-pace.ts';
 import { until } from './until.ts';
 

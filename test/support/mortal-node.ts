@@ -19,7 +19,7 @@ import { limits } from '../../src/domain/limits.ts';
 import type { Message } from '../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
 import type { Role } from '../../src/domain/roster.ts';
-import { Loop } from '../../src/node/runtime/loop.ts';
+import { Loop } from '../../src/node/base/runtime/loop.ts';
 import type { Store, Write } from '../../src/ports/store.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';
 import { memoryLog } from './memory-log.ts';

@@ -1,10 +1,10 @@
 /** Sample members, miners and history rows. */
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
-import type { MinerSummary } from '../../src/node/health/api.ts';
-import type { HistoryRow } from '../../src/node/history/row.ts';
-import type { Member } from '../../src/node/inventory/members.ts';
-import type { Situation } from '../../src/node/planning/forecast.ts';
+import type { MinerSummary } from '../../src/node/monitoring/health/api.ts';
+import type { HistoryRow } from '../../src/node/monitoring/history/row.ts';
+import type { Member } from '../../src/node/monitoring/inventory/members.ts';
+import type { Situation } from '../../src/node/monitoring/planning/forecast.ts';
 
 export const MINUTE = 60_000;
 const WINDOW_32GIB = 13;

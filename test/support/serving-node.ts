@@ -4,14 +4,14 @@
  */
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { loadConfig } from '../../src/node/base/config/config.ts';
+import type { Home } from '../../src/node/base/home/home.ts';
+import { loadRoster } from '../../src/node/base/membership/roster-file.ts';
 import { openServices } from '../../src/node/compose/services.ts';
 import { runNode } from '../../src/node/compose/start-node.ts';
-import { loadConfig } from '../../src/node/config/config.ts';
-import type { Home } from '../../src/node/home/home.ts';
-import { loadRoster } from '../../src/node/membership/roster-file.ts';
-import { FakeChecker } from '../fakes/fake-vanilla.ts';
-import { TagVerifier } from '../fakes/tag-verifier.ts';
 import { BENCH_MINER, SHORT_POLICY } from './devnet-bench.ts';
+import { FakeChecker } from './fakes/fake-vanilla.ts';
+import { TagVerifier } from './fakes/tag-verifier.ts';
 import { silentLog } from './silent-log.ts';
 import { ZeroSectorSource } from './zero-sectors.ts';
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
 import { exampleConfig } from '../../src/cli/demo/example-config.ts';
 import type { MeshPlan } from '../../src/cli/demo/mesh-homes.ts';
-import { writeFileAtomic } from '../../src/node/home/files.ts';
-import { createHome, type Home, readOperatorKey } from '../../src/node/home/home.ts';
-import { loadRoster, saveRoster, signRoster } from '../../src/node/membership/roster-file.ts';
+import { writeFileAtomic } from '../../src/node/base/home/files.ts';
+import { createHome, type Home, readOperatorKey } from '../../src/node/base/home/home.ts';
+import { loadRoster, saveRoster, signRoster } from '../../src/node/base/membership/roster-file.ts';
 
 /** The home has roster version 1, which lists only the operator. */
 export async function makeStrangerHome(

@@ -11,8 +11,8 @@ import { attoFil, type CidText, hex32 } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
 import type { Role } from '../../src/domain/roster.ts';
-import type { Submitter } from '../../src/node/chain/submitter.ts';
-import { readPool, type ViewReader } from '../../src/node/chain/view-reader.ts';
+import type { Submitter } from '../../src/node/proving/chain/submitter.ts';
+import { readPool, type ViewReader } from '../../src/node/proving/chain/view-reader.ts';
 import { type ChainBench, startChain } from './chain-bench.ts';
 import { CoreBench, idleRecord, MINER, seal } from './core.ts';
 

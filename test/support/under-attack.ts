@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { monoMs } from '../../src/domain/ids.ts';
 import type { Clock } from '../../src/ports/clock.ts';
-import { HostilePeer } from '../fakes/hostile-peer.ts';
+import { HostilePeer } from './fakes/hostile-peer.ts';
 import type { TestNode } from './libp2p-nodes.ts';
 import { connectAll, idOf, withNodes } from './libp2p-nodes.ts';
 import { systemClock } from './system-clock.ts';

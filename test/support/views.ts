@@ -11,7 +11,7 @@ import {
 	workIdOf,
 } from '../../src/domain/ids.ts';
 import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
-import type { ComputeState } from '../../src/node/control/api.ts';
+import type { ComputeState } from '../../src/node/operations/control/api.ts';
 
 export const self = nodeId('12D3KooWself');
 export const other = nodeId('12D3KooWother');

@@ -3,8 +3,8 @@ import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
 import { type Hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import type { CommittedSector, Manifest } from '../../src/domain/manifest.ts';
 import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
-import { fakeCommR } from '../fakes/fake-proofs.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';
+import { fakeCommR } from './fakes/fake-proofs.ts';
 
 /** Synthetic sectors of `MINER`, for the fakes. */
 export function fakeManifest(...numbers: readonly number[]): Manifest {

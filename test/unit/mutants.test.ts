@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 
 const root = join(import.meta.dirname, '../..');
-const folder = join(root, 'test/mutants');
+const folder = join(root, 'test/long/mutants');
 
 test('every seeded bug of `npm run sim:mutants` still applies: else the rule that it breaks is watched by nobody', () => {
 	const patches = readdirSync(folder).filter((name) => name.endsWith('.patch'));

@@ -19,7 +19,7 @@ use stopwatch::{cores, median, Stopwatch};
 const NAMES: [&str; 3] = ["own", "blst", "gnark"];
 
 struct Options {
-    /// The program in test/bench/gnark.
+    /// The program in test/long/bench/gnark.
     gnark: String,
     repetitions: usize,
     json: bool,

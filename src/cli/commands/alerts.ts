@@ -1,6 +1,6 @@
 /** `alerts` and `alerts test`. */
 import { limits } from '../../domain/limits.ts';
-import type { AlertsReport, ReceiverRow } from '../../node/alerts/alerts.ts';
+import type { AlertsReport, ReceiverRow } from '../../node/monitoring/alerts/alerts.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printRemark, printText } from '../output.ts';

@@ -2,8 +2,8 @@
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import type { CheckLine } from '../../node/control/health.ts';
-import type { CheckProgress, CheckReport } from '../../node/health/reports.ts';
+import type { CheckProgress, CheckReport } from '../../node/monitoring/health/reports.ts';
+import type { CheckLine } from '../../node/operations/control/health.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printText } from '../output.ts';

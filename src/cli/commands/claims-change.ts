@@ -2,8 +2,8 @@
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { parseList } from '../../domain/values.ts';
-import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/claims/commands.ts';
-import type { ClaimRow, ClaimsReport } from '../../node/control/api.ts';
+import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/operations/claims/commands.ts';
+import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { deliveryText, requireOperator, sendOperatorCommand } from '../operator.ts';

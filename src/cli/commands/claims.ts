@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ClaimsReport } from '../../node/control/api.ts';
+import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
 import { printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { renderClaims } from '../render/claims.ts';

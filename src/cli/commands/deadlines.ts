@@ -2,7 +2,7 @@
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { MinersReport, PartitionRow } from '../../node/health/reports.ts';
+import type { MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printRemark, printText } from '../output.ts';

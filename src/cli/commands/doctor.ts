@@ -1,6 +1,6 @@
 /** `doctor` checks what a deadline needs and prints the fix for each problem. */
 import { safeText } from '../../domain/safe-text.ts';
-import { BUILD_MESSAGE } from '../../node/workers/native-command.ts';
+import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
 import { type CheckResult, examine, type Target } from '../doctor/examine.ts';
 import { EXIT } from '../exit.ts';

@@ -9,7 +9,7 @@ import { sectorField } from '../../compat/input.ts';
 import { errorText } from '../../compat/ports.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { openHome } from '../../node/home/home.ts';
+import { openHome } from '../../node/base/home/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { connectControl } from '../control-client.ts';
 

@@ -7,13 +7,11 @@ import { equalBytes } from '../../codec/cbor.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
-import { type Config, configuredRoles, loadConfig } from '../../node/config/config.ts';
-import { MESH_SOURCE } from '../../node/config/fields.ts';
-import { servedMiners } from '../../node/config/served-miners.ts';
-import { type Draft, draftConfig } from '../../node/discovery/draft.ts';
-import { type Survey, surveyMachine, surveyMiner } from '../../node/discovery/survey.ts';
-import { addressFile } from '../../node/home/address-file.ts';
-import { makeFolder, readSmallFile, writeFileAtomic } from '../../node/home/files.ts';
+import { type Config, configuredRoles, loadConfig } from '../../node/base/config/config.ts';
+import { MESH_SOURCE } from '../../node/base/config/fields.ts';
+import { servedMiners } from '../../node/base/config/served-miners.ts';
+import { addressFile } from '../../node/base/home/address-file.ts';
+import { makeFolder, readSmallFile, writeFileAtomic } from '../../node/base/home/files.ts';
 import {
 	createHome,
 	type HomePaths,
@@ -21,13 +19,15 @@ import {
 	openHome,
 	pendingIdentity,
 	requireNewHome,
-} from '../../node/home/home.ts';
-import { readInviteArgument } from '../../node/join/invite-argument.ts';
-import { MAX_SLOTS } from '../../node/join/messages.ts';
-import { redeem, type Welcome } from '../../node/join/redeem.ts';
-import { type Ticket, ticketDigest } from '../../node/join/ticket.ts';
-import type { Invite } from '../../node/membership/invite.ts';
-import { ownEntry, saveRoster } from '../../node/membership/roster-file.ts';
+} from '../../node/base/home/home.ts';
+import type { Invite } from '../../node/base/membership/invite.ts';
+import { ownEntry, saveRoster } from '../../node/base/membership/roster-file.ts';
+import { type Draft, draftConfig } from '../../node/setup/discovery/draft.ts';
+import { type Survey, surveyMachine, surveyMiner } from '../../node/setup/discovery/survey.ts';
+import { readInviteArgument } from '../../node/setup/join/invite-argument.ts';
+import { MAX_SLOTS } from '../../node/setup/join/messages.ts';
+import { redeem, type Welcome } from '../../node/setup/join/redeem.ts';
+import { type Ticket, ticketDigest } from '../../node/setup/join/ticket.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';

@@ -4,7 +4,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { type MinerMode, MODES } from '../../domain/mode.ts';
 import { parseMiner } from '../../domain/values.ts';
-import { MODE, type ModeRow } from '../../node/modes/miner-modes.ts';
+import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { connectControl } from '../control-client.ts';
 import { deliveryText, sendOperatorCommand } from '../operator.ts';
 import { printJson, printText } from '../output.ts';

@@ -7,11 +7,23 @@ import { folderSource, gatewaySource, httpSource, type ParameterSource } from '.
 import type { PeerView } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
-import { type Config, defaultParams, isUrl, loadConfig, MESH_SOURCE, parseConfig } from '../../node/config/config.ts';
-import { homePaths } from '../../node/home/home.ts';
-import { fetchParameters, type ParamsFinding, type ParamsOptions, verifyParameters } from '../../node/params/params.ts';
-import { wantedParameters } from '../../node/params/required.ts';
-import { bytesText } from '../../node/runtime/bytes-text.ts';
+import {
+	type Config,
+	defaultParams,
+	isUrl,
+	loadConfig,
+	MESH_SOURCE,
+	parseConfig,
+} from '../../node/base/config/config.ts';
+import { homePaths } from '../../node/base/home/home.ts';
+import { bytesText } from '../../node/base/runtime/bytes-text.ts';
+import {
+	fetchParameters,
+	type ParamsFinding,
+	type ParamsOptions,
+	verifyParameters,
+} from '../../node/proving/params/params.ts';
+import { wantedParameters } from '../../node/proving/params/required.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { connectControl } from '../control-client.ts';
 import { onEnd } from '../end-signals.ts';

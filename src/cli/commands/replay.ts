@@ -1,6 +1,6 @@
 /** `replay` feeds recorded events to the core, prints its decisions and compares them with the recording. */
 import { isPosterError } from '../../domain/errors.ts';
-import { findRecordings, openReplay, type ReplayedStep } from '../../node/recorder/replay.ts';
+import { findRecordings, openReplay, type ReplayedStep } from '../../node/base/recorder/replay.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { renderHead, renderReplayed, renderSummary, type SegmentReport } from '../render/replay.ts';

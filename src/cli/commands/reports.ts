@@ -2,8 +2,8 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { HistoryReport } from '../../node/history/row.ts';
-import type { NodesReport } from '../../node/inventory/report.ts';
+import type { HistoryReport } from '../../node/monitoring/history/row.ts';
+import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { printText } from '../output.ts';

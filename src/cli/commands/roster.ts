@@ -6,9 +6,7 @@ import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, nodeId } from '../../domain/ids.ts';
 import { type Role, type Roster, withoutSender } from '../../domain/roster.ts';
-import type { StatusReport } from '../../node/control/api.ts';
-import { type Home, openHome, readOperatorKey } from '../../node/home/home.ts';
-import { openInvitations } from '../../node/join/invitations.ts';
+import { type Home, openHome, readOperatorKey } from '../../node/base/home/home.ts';
 import {
 	type PeerChange,
 	requireSignerIsMember,
@@ -19,7 +17,7 @@ import {
 	withoutPeer,
 	withPeer,
 	withSender,
-} from '../../node/membership/roster-changes.ts';
+} from '../../node/base/membership/roster-changes.ts';
 import {
 	loadRoster,
 	type SignedRoster,
@@ -27,7 +25,9 @@ import {
 	signRoster,
 	supersedes,
 	verifyRoster,
-} from '../../node/membership/roster-file.ts';
+} from '../../node/base/membership/roster-file.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
+import { openInvitations } from '../../node/setup/join/invitations.ts';
 import { type ControlClient, findControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
 import { renderRoster, senderText } from '../render/roster.ts';

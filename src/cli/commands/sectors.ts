@@ -1,7 +1,7 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
 import { limits } from '../../domain/limits.ts';
-import type { MinerSummary } from '../../node/health/api.ts';
-import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/health/reports.ts';
+import type { MinerSummary } from '../../node/monitoring/health/api.ts';
+import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
 import { renderCoverage, renderLocations, renderSelection } from '../render/sectors.ts';

@@ -1,5 +1,5 @@
 /** `status`. */
-import type { StatusReport } from '../../node/control/api.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
 import { renderStatus } from '../render/status.ts';

@@ -3,10 +3,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ControlEvent, StatusReport } from '../../node/control/api.ts';
-import { homePaths } from '../../node/home/home.ts';
-import { lockHolder } from '../../node/home/lock.ts';
-import type { MaintenanceReport } from '../../node/planning/maintenance.ts';
+import { homePaths } from '../../node/base/home/home.ts';
+import { lockHolder } from '../../node/base/home/lock.ts';
+import type { MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
+import type { ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { countOf } from '../render/count.ts';

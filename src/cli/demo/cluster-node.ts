@@ -1,7 +1,7 @@
 /** One node of a cluster: its process, control API and event stream. */
 import { PosterError } from '../../domain/errors.ts';
-import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/control/api.ts';
-import type { Home } from '../../node/home/home.ts';
+import type { Home } from '../../node/base/home/home.ts';
+import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import type { OwnedProcess } from './processes.ts';
 

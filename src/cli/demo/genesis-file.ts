@@ -6,7 +6,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { readSmallFile } from '../../node/home/files.ts';
+import { readSmallFile } from '../../node/base/home/files.ts';
 
 const SectorShape = z.strictObject({
 	number: z.int().min(0),

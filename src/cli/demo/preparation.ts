@@ -10,7 +10,7 @@ import { runNative } from '../../adapters/native/one-shot.ts';
 import type { GenesisSector } from '../../devnet/genesis.ts';
 import { hasCode } from '../../domain/errors.ts';
 import { hex32, sectorNumber } from '../../domain/ids.ts';
-import { makeFolder } from '../../node/home/files.ts';
+import { makeFolder } from '../../node/base/home/files.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');

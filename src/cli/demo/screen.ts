@@ -1,6 +1,6 @@
 /** The demo's output: permanent notes above a live table. Without a terminal, only changes are printed. */
 import { createLogUpdate } from 'log-update';
-import type { ClaimsReport } from '../../node/control/api.ts';
+import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { renderClaims } from '../render/claims.ts';
 import type { PreparationProgress } from './preparation.ts';
 import { progressText } from './progress-text.ts';

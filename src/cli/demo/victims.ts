@@ -3,7 +3,7 @@
  * another kind. After it, each key kills one more node if the mesh has a spare.
  */
 import { limits } from '../../domain/limits.ts';
-import type { ControlEvent } from '../../node/control/api.ts';
+import type { ControlEvent } from '../../node/operations/control/api.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { duration } from '../render/duration.ts';
 import type { Cluster } from './cluster.ts';

@@ -10,10 +10,10 @@ import { isPublicNetwork } from '../../domain/network.ts';
 import { sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { hasSender } from '../../domain/roster.ts';
-import { endpointOptions, type FullNodePorts } from '../../node/chain/open-full-node.ts';
-import { filText, SenderCheck } from '../../node/chain/sender-check.ts';
-import { openWallets, requiredPermission } from '../../node/chain/wallets.ts';
-import { configuredEpochMs } from '../../node/config/config.ts';
+import { configuredEpochMs } from '../../node/base/config/config.ts';
+import { endpointOptions, type FullNodePorts } from '../../node/proving/chain/open-full-node.ts';
+import { filText, SenderCheck } from '../../node/proving/chain/sender-check.ts';
+import { openWallets, requiredPermission } from '../../node/proving/chain/wallets.ts';
 import { duration } from '../render/duration.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, ok, skip } from './finding.ts';
 

@@ -2,9 +2,9 @@
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { Roster } from '../../domain/roster.ts';
-import type { Config } from '../../node/config/config.ts';
-import type { StatusReport } from '../../node/control/api.ts';
-import type { Home } from '../../node/home/home.ts';
+import type { Config } from '../../node/base/config/config.ts';
+import type { Home } from '../../node/base/home/home.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { ControlClient } from '../control-client.ts';
 
 export interface Finding {

@@ -4,12 +4,12 @@ import { createServer } from 'node:net';
 import { minerAddress } from '../../codec/address.ts';
 import type { TipSet } from '../../domain/chain.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
-import { headline } from '../../node/alerts/incident.ts';
-import { missingRoles, ownRoles } from '../../node/config/roles.ts';
-import { unnamedMiners } from '../../node/config/served-miners.ts';
-import type { NodeRow } from '../../node/inventory/report.ts';
-import { ownEntry } from '../../node/membership/roster-file.ts';
-import { programVersion } from '../../node/runtime/version.ts';
+import { missingRoles, ownRoles } from '../../node/base/config/roles.ts';
+import { unnamedMiners } from '../../node/base/config/served-miners.ts';
+import { ownEntry } from '../../node/base/membership/roster-file.ts';
+import { programVersion } from '../../node/base/runtime/version.ts';
+import { headline } from '../../node/monitoring/alerts/incident.ts';
+import type { NodeRow } from '../../node/monitoring/inventory/report.ts';
 import { duration } from '../render/duration.ts';
 import { type ExaminedNode, type Findings, fail, ok, skip, warn } from './finding.ts';
 

@@ -3,10 +3,10 @@ import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { circuitName, sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { NO_KEYS, readProofKeys, readWinningTypes } from '../../node/params/proof-keys.ts';
-import { bytesText } from '../../node/runtime/bytes-text.ts';
-import { checkGpuLocks } from '../../node/workers/gpu-locks.ts';
-import { verifies } from '../../node/workers/native-command.ts';
+import { bytesText } from '../../node/base/runtime/bytes-text.ts';
+import { NO_KEYS, readProofKeys, readWinningTypes } from '../../node/proving/params/proof-keys.ts';
+import { checkGpuLocks } from '../../node/proving/workers/gpu-locks.ts';
+import { verifies } from '../../node/proving/workers/native-command.ts';
 import {
 	checkCores,
 	checkGpuMemory,
@@ -14,8 +14,8 @@ import {
 	chooseMemoryMode,
 	type Machine,
 	type Workload,
-} from '../../node/workers/resources.ts';
-import type { Workers } from '../../node/workers/workers.ts';
+} from '../../node/proving/workers/resources.ts';
+import type { Workers } from '../../node/proving/workers/workers.ts';
 import type { Log } from '../../ports/log.ts';
 import { type ExaminedNode, type Findings, fail, failure, ok, skip } from './finding.ts';
 

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { hasCode } from '../../domain/errors.ts';
-import { bytesText } from '../../node/runtime/bytes-text.ts';
+import { bytesText } from '../../node/base/runtime/bytes-text.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import type { ChainChecks } from './chain.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok, skip, warn } from './finding.ts';

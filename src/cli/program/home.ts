@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.ts';
 import { badValue, parseList, unquote } from '../../domain/values.ts';
-import { parseWallet } from '../../node/config/fields.ts';
+import { parseWallet } from '../../node/base/config/fields.ts';
 import {
 	count,
 	durationMs,

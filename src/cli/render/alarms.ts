@@ -1,7 +1,7 @@
 /** Formats alarms for `status` and `claims`. */
 import { styleText } from 'node:util';
-import { headline, type Incident } from '../../node/alerts/incident.ts';
-import type { StatusReport } from '../../node/control/api.ts';
+import { headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
 import { duration } from './duration.ts';
 
 type Alarm = StatusReport['alarms'][number];

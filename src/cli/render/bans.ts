@@ -1,5 +1,5 @@
 /** The text of `poster-node bans`. */
-import type { BanRow } from '../../node/control/api.ts';
+import type { BanRow } from '../../node/operations/control/api.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 

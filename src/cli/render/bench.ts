@@ -1,9 +1,9 @@
 /** The output of `bench prove`: the time per partition, by slot and phase. */
 import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
-import type { EngineResult } from '../../node/prover/bench-engines.ts';
-import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/prover/bench-prove.ts';
-import type { Spread } from '../../node/prover/proof-times.ts';
+import type { EngineResult } from '../../node/proving/prover/bench-engines.ts';
+import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/proving/prover/bench-prove.ts';
+import type { Spread } from '../../node/proving/prover/proof-times.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 

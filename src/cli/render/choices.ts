@@ -3,8 +3,8 @@ import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { hasSender, type Roster } from '../../domain/roster.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import { type Config, configuredRoles } from '../../node/config/config.ts';
-import type { Facts, Findings } from '../../node/discovery/findings.ts';
+import { type Config, configuredRoles } from '../../node/base/config/config.ts';
+import type { Facts, Findings } from '../../node/setup/discovery/findings.ts';
 
 export interface Choice {
 	readonly setting: string;

@@ -1,7 +1,7 @@
 /** The table of `poster-node claims`. */
 import { safeText } from '../../domain/safe-text.ts';
-import type { Attempt } from '../../node/claims/attempts.ts';
-import type { ClaimRow, ClaimsReport } from '../../node/control/api.ts';
+import type { Attempt } from '../../node/operations/claims/attempts.ts';
+import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { renderAlarms } from './alarms.ts';
 import { countOf } from './count.ts';
 import { dateText } from './date.ts';

@@ -1,7 +1,7 @@
 /** The table of `poster-node compute`: one line per partition with the time of each step. */
 
-import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/control/api.ts';
-import { sectorsText } from '../../node/health/text.ts';
+import { sectorsText } from '../../node/monitoring/health/text.ts';
+import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/operations/control/api.ts';
 import { duration } from './duration.ts';
 import { renderCheckedSectors } from './sectors.ts';
 import { type Column, renderTable } from './table.ts';

@@ -1,7 +1,7 @@
 /** The tables of `deadlines` and `faults`. */
-import type { DeadlineSummary, MinerSummary } from '../../node/health/api.ts';
-import type { PartitionRow } from '../../node/health/reports.ts';
-import { powerText, rangesText } from '../../node/health/text.ts';
+import type { DeadlineSummary, MinerSummary } from '../../node/monitoring/health/api.ts';
+import type { PartitionRow } from '../../node/monitoring/health/reports.ts';
+import { powerText, rangesText } from '../../node/monitoring/health/text.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 

@@ -1,5 +1,5 @@
 /** The table and the CSV of `poster-node history`. */
-import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/history/row.ts';
+import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/history/row.ts';
 import { countOf } from './count.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';

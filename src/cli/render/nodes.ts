@@ -1,5 +1,5 @@
 /** The tables of `poster-node nodes`. */
-import type { NodeProofTime, NodeRow, NodesReport } from '../../node/inventory/report.ts';
+import type { NodeProofTime, NodeRow, NodesReport } from '../../node/monitoring/inventory/report.ts';
 import { countOf } from './count.ts';
 import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';

@@ -1,9 +1,9 @@
 /** The output of `plan` and `maintenance`. */
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { Problem } from '../../node/planning/forecast.ts';
-import type { Interval, MaintenanceReport } from '../../node/planning/maintenance.ts';
-import type { PlannedDeadline, PlanReport } from '../../node/planning/plan.ts';
+import type { Problem } from '../../node/monitoring/planning/forecast.ts';
+import type { Interval, MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
+import type { PlannedDeadline, PlanReport } from '../../node/monitoring/planning/plan.ts';
 import { countOf } from './count.ts';
 import { dateText } from './date.ts';
 import { duration } from './duration.ts';

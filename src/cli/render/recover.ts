@@ -1,5 +1,5 @@
 import { safeText } from '../../domain/safe-text.ts';
-import type { DeadlineRecovery, RecoverReport } from '../../node/recovery/report.ts';
+import type { DeadlineRecovery, RecoverReport } from '../../node/operations/recovery/report.ts';
 import { type Column, renderTable } from './table.ts';
 
 const COLUMNS: readonly Column<DeadlineRecovery>[] = [

@@ -1,13 +1,13 @@
 /** The tables of `sectors` and `check`. */
-import type { MinerSummary, PathSummary } from '../../node/health/api.ts';
+import type { MinerSummary, PathSummary } from '../../node/monitoring/health/api.ts';
 import type {
 	CheckedSector,
 	CheckReport,
 	SectorFilter,
 	SectorLocation,
 	SelectedSectors,
-} from '../../node/health/reports.ts';
-import { powerText, rangesText, sectorsText } from '../../node/health/text.ts';
+} from '../../node/monitoring/health/reports.ts';
+import { powerText, rangesText, sectorsText } from '../../node/monitoring/health/text.ts';
 import { minerText, numberColumn, textColumn } from './deadlines.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 

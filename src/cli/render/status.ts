@@ -1,6 +1,6 @@
 /** The text of `poster-node status`. */
 
-import type { StatusReport } from '../../node/control/api.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { minerText } from './deadlines.ts';
 import { duration, epochText } from './duration.ts';

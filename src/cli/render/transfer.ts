@@ -1,7 +1,7 @@
 /** The progress line of a parameter transfer. */
 import { circuitName } from '../../domain/parameters.ts';
-import type { ParamsStep } from '../../node/params/params.ts';
-import { bytesText } from '../../node/runtime/bytes-text.ts';
+import { bytesText } from '../../node/base/runtime/bytes-text.ts';
+import type { ParamsStep } from '../../node/proving/params/params.ts';
 import { duration } from './duration.ts';
 
 const BAR_CELLS = 24;

@@ -1,8 +1,8 @@
 /** Connects alerting to the node's state and to the configured receivers. */
 import { view } from '../../core/poster.ts';
-import { Alerts, type Observation } from '../alerts/alerts.ts';
-import { closingSoon, withDerivedAlarms } from '../alerts/derived.ts';
-import { httpReceivers } from '../alerts/receivers.ts';
+import { Alerts, type Observation } from '../monitoring/alerts/alerts.ts';
+import { closingSoon, withDerivedAlarms } from '../monitoring/alerts/derived.ts';
+import { httpReceivers } from '../monitoring/alerts/receivers.ts';
 import type { ChainParts, Context } from './context.ts';
 
 export function buildAlerts(context: Context, chain: ChainParts | undefined): Alerts {

@@ -2,17 +2,17 @@
 import { challengeKey } from '../../codec/work-id.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Challenge } from '../../domain/work.ts';
-import { type DryRun, type DryRunRequest, makeDryRun } from '../chain/dry-run.ts';
-import { DuePartitions } from '../chain/due-partitions.ts';
-import { ChainFollower } from '../chain/follower.ts';
-import { SenderCheck } from '../chain/sender-check.ts';
-import { Submitter } from '../chain/submitter.ts';
-import { watchTokens } from '../chain/token-watch.ts';
-import { ViewReader } from '../chain/view-reader.ts';
-import { requiredPermission } from '../chain/wallets.ts';
-import { servedMiners } from '../config/served-miners.ts';
-import { withModes } from '../modes/mode-views.ts';
-import { PendingPosts } from '../modes/pending-posts.ts';
+import { servedMiners } from '../base/config/served-miners.ts';
+import { type DryRun, type DryRunRequest, makeDryRun } from '../proving/chain/dry-run.ts';
+import { DuePartitions } from '../proving/chain/due-partitions.ts';
+import { ChainFollower } from '../proving/chain/follower.ts';
+import { SenderCheck } from '../proving/chain/sender-check.ts';
+import { Submitter } from '../proving/chain/submitter.ts';
+import { watchTokens } from '../proving/chain/token-watch.ts';
+import { ViewReader } from '../proving/chain/view-reader.ts';
+import { requiredPermission } from '../proving/chain/wallets.ts';
+import { withModes } from '../proving/modes/mode-views.ts';
+import { PendingPosts } from '../proving/modes/pending-posts.ts';
 import type { ChainParts, Context } from './context.ts';
 
 /** Returns undefined without a [chain] section. The caller starts the follower. */

@@ -1,9 +1,9 @@
 /** Builds the components that fetch vanilla proofs for the prover and submitter roles. */
 import { join } from 'node:path';
-import { Gatherer } from '../gather/gatherer.ts';
-import { HolderQuestions } from '../gather/holder-questions.ts';
-import { SpoolFolder } from '../gather/spool-folder.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
+import { Gatherer } from '../proving/gather/gatherer.ts';
+import { HolderQuestions } from '../proving/gather/holder-questions.ts';
+import { SpoolFolder } from '../proving/gather/spool-folder.ts';
+import type { LocalSectors } from '../proving/gather/work-gather.ts';
 import type { Context } from './context.ts';
 
 export interface Gathering {

@@ -9,13 +9,13 @@ import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
 import type { Chain } from '../../ports/chain.ts';
-import { makeDryRun } from '../chain/dry-run.ts';
-import { FullNodeWatch } from '../health/full-node-watch.ts';
-import { LocalMiners, notFollowed } from '../health/local-miners.ts';
-import type { Members } from '../health/members.ts';
-import { Precheck } from '../health/precheck.ts';
-import { CANCEL_DRY_RUN, DRY_RUN } from '../health/wire.ts';
-import type { RosterKeeper } from '../membership/roster-keeper.ts';
+import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
+import { FullNodeWatch } from '../monitoring/health/full-node-watch.ts';
+import { LocalMiners, notFollowed } from '../monitoring/health/local-miners.ts';
+import type { Members } from '../monitoring/health/members.ts';
+import { Precheck } from '../monitoring/health/precheck.ts';
+import { CANCEL_DRY_RUN, DRY_RUN } from '../monitoring/health/wire.ts';
+import { makeDryRun } from '../proving/chain/dry-run.ts';
 import type { ChainParts, Context } from './context.ts';
 
 /** The growth of the pause between the first polls. */

@@ -2,11 +2,11 @@
 import { isPosterError } from '../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { History } from '../history/history.ts';
-import { OutcomeObserver } from '../history/observer.ts';
-import { fetchChanges, HISTORY_CHANGES, historySources } from '../history/replication.ts';
-import type { Member, Members } from '../inventory/members.ts';
-import { fetchStepTimes, type StepMs } from '../runtime/step-times.ts';
+import { fetchStepTimes, type StepMs } from '../base/runtime/step-times.ts';
+import { History } from '../monitoring/history/history.ts';
+import { OutcomeObserver } from '../monitoring/history/observer.ts';
+import { fetchChanges, HISTORY_CHANGES, historySources } from '../monitoring/history/replication.ts';
+import type { Member, Members } from '../monitoring/inventory/members.ts';
 import type { Context } from './context.ts';
 
 export interface BuiltHistory {

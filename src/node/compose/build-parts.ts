@@ -1,13 +1,13 @@
 /** Builds the components that run the core's effects, according to the node's roles. */
 
-import { serveDryRuns } from '../chain/dry-run-exchange.ts';
-import { ManifestExchange } from '../chain/manifest-exchange.ts';
-import { Prober } from '../membership/prober.ts';
-import { SyncExchange } from '../membership/sync-exchange.ts';
-import { serveParams } from '../params/exchange.ts';
-import type { RequestService } from '../requests/request-service.ts';
-import { LookupTimer } from '../runtime/lookup-timer.ts';
-import { serveVanilla } from '../storage/vanilla-server.ts';
+import { Prober } from '../base/membership/prober.ts';
+import { SyncExchange } from '../base/membership/sync-exchange.ts';
+import { LookupTimer } from '../base/runtime/lookup-timer.ts';
+import { serveDryRuns } from '../proving/chain/dry-run-exchange.ts';
+import { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
+import { serveParams } from '../proving/params/exchange.ts';
+import type { RequestService } from '../proving/requests/request-service.ts';
+import { serveVanilla } from '../proving/storage/vanilla-server.ts';
 import { buildGathering } from './build-gathering.ts';
 import { startHealth } from './build-health.ts';
 import { buildProving } from './build-proving.ts';

@@ -3,12 +3,12 @@ import { ownEstimates } from '../../core/slots/index.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';
-import type { Gatherer } from '../gather/gatherer.ts';
-import { SlotBenchmark } from '../prover/measure.ts';
-import type { PausedMs } from '../prover/proof-stopwatch.ts';
-import { Proving } from '../prover/proving.ts';
-import { takesSamples } from '../prover/slot-filters.ts';
-import { WindowPause } from '../winning/window-pause.ts';
+import type { Gatherer } from '../proving/gather/gatherer.ts';
+import { SlotBenchmark } from '../proving/prover/measure.ts';
+import type { PausedMs } from '../proving/prover/proof-stopwatch.ts';
+import { Proving } from '../proving/prover/proving.ts';
+import { takesSamples } from '../proving/prover/slot-filters.ts';
+import { WindowPause } from '../proving/winning/window-pause.ts';
 import type { Context } from './context.ts';
 
 export interface BuiltProving {

@@ -6,12 +6,12 @@ import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender } from '../../domain/roster.ts';
-import type { Recover } from '../control/recover.ts';
-import { chooseMiner } from '../health/reports.ts';
-import { AutomaticRecovery } from '../recovery/automatic.ts';
-import { forwardRecover, RECOVER } from '../recovery/forward.ts';
-import { FundsWatch } from '../recovery/funds-watch.ts';
-import { ManualRecovery } from '../recovery/manual.ts';
+import { chooseMiner } from '../monitoring/health/reports.ts';
+import type { Recover } from '../operations/control/recover.ts';
+import { AutomaticRecovery } from '../operations/recovery/automatic.ts';
+import { forwardRecover, RECOVER } from '../operations/recovery/forward.ts';
+import { FundsWatch } from '../operations/recovery/funds-watch.ts';
+import { ManualRecovery } from '../operations/recovery/manual.ts';
 import type { ChainParts, Context } from './context.ts';
 
 export function buildRecovery(context: Context, parts: ChainParts | undefined): Recover {

@@ -8,12 +8,12 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { servedMiners } from '../config/served-miners.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
-import { RequestService } from '../requests/request-service.ts';
-import { RequestSlots } from '../requests/request-slots.ts';
-import { WindowRequests } from '../requests/window-requests.ts';
-import { verifies } from '../workers/native-command.ts';
+import { servedMiners } from '../base/config/served-miners.ts';
+import type { LocalSectors } from '../proving/gather/work-gather.ts';
+import { RequestService } from '../proving/requests/request-service.ts';
+import { RequestSlots } from '../proving/requests/request-slots.ts';
+import { WindowRequests } from '../proving/requests/window-requests.ts';
+import { verifies } from '../proving/workers/native-command.ts';
 import type { Winning } from './build-winning.ts';
 import type { Context } from './context.ts';
 

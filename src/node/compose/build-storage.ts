@@ -3,11 +3,11 @@
 import { currentEpoch, longEpochMs, shortEpochMs } from '../../core/runtime/index.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { servedMiners } from '../config/served-miners.ts';
-import { LocalSectors } from '../health/local-sectors.ts';
-import { HoldingsWatch } from '../storage/holdings-watch.ts';
-import { PrefetchLoader } from '../storage/prefetch-loader.ts';
-import { VanillaServer } from '../storage/vanilla-server.ts';
+import { servedMiners } from '../base/config/served-miners.ts';
+import { LocalSectors } from '../monitoring/health/local-sectors.ts';
+import { HoldingsWatch } from '../proving/storage/holdings-watch.ts';
+import { PrefetchLoader } from '../proving/storage/prefetch-loader.ts';
+import { VanillaServer } from '../proving/storage/vanilla-server.ts';
 import type { Context } from './context.ts';
 
 export interface Storage {

@@ -7,14 +7,14 @@ import { holdersOf } from '../../core/sectors/index.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { servedMiners } from '../config/served-miners.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
-import { makeFolder } from '../home/files.ts';
-import { budgetWindowMs, EpochBudget } from '../winning/epoch-budget.ts';
-import type { WindowPause } from '../winning/window-pause.ts';
-import { WinningProver } from '../winning/winning-prover.ts';
-import { WinningRequests } from '../winning/winning-requests.ts';
-import { WinningServer } from '../winning/winning-server.ts';
+import { servedMiners } from '../base/config/served-miners.ts';
+import { makeFolder } from '../base/home/files.ts';
+import type { LocalSectors } from '../proving/gather/work-gather.ts';
+import { budgetWindowMs, EpochBudget } from '../proving/winning/epoch-budget.ts';
+import type { WindowPause } from '../proving/winning/window-pause.ts';
+import { WinningProver } from '../proving/winning/winning-prover.ts';
+import { WinningRequests } from '../proving/winning/winning-requests.ts';
+import { WinningServer } from '../proving/winning/winning-server.ts';
 import type { Context } from './context.ts';
 
 export interface Winning {

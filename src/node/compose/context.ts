@@ -3,22 +3,22 @@
 import type { Event } from '../../core/api.ts';
 import type { State } from '../../core/poster.ts';
 import type { Challenge } from '../../domain/work.ts';
-import type { DryRun, DryRunRequest } from '../chain/dry-run.ts';
-import type { DuePartitions } from '../chain/due-partitions.ts';
-import type { ChainFollower } from '../chain/follower.ts';
-import type { Submitter } from '../chain/submitter.ts';
-import type { StartOptions } from '../config/start-options.ts';
-import type { HealthMonitor } from '../health/monitor.ts';
-import type { Inbound } from '../membership/inbound.ts';
-import type { OperatorCommands } from '../membership/operator-commands.ts';
-import type { Queries } from '../membership/queries.ts';
-import type { RosterKeeper } from '../membership/roster-keeper.ts';
-import type { SharedValues } from '../membership/shared-values.ts';
-import type { MinerModes } from '../modes/miner-modes.ts';
-import type { NodeAlarms } from '../runtime/alarms.ts';
-import type { EventHub } from '../runtime/event-hub.ts';
-import type { Loop } from '../runtime/loop.ts';
-import type { StepTimes } from '../runtime/step-times.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import type { Inbound } from '../base/membership/inbound.ts';
+import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
+import type { OperatorCommands } from '../base/messaging/operator-commands.ts';
+import type { Queries } from '../base/messaging/queries.ts';
+import type { SharedValues } from '../base/messaging/shared-values.ts';
+import type { NodeAlarms } from '../base/runtime/alarms.ts';
+import type { EventHub } from '../base/runtime/event-hub.ts';
+import type { Loop } from '../base/runtime/loop.ts';
+import type { StepTimes } from '../base/runtime/step-times.ts';
+import type { HealthMonitor } from '../monitoring/health/monitor.ts';
+import type { DryRun, DryRunRequest } from '../proving/chain/dry-run.ts';
+import type { DuePartitions } from '../proving/chain/due-partitions.ts';
+import type { ChainFollower } from '../proving/chain/follower.ts';
+import type { Submitter } from '../proving/chain/submitter.ts';
+import type { MinerModes } from '../proving/modes/miner-modes.ts';
 import type { Services } from './services.ts';
 
 export interface Context {

@@ -7,14 +7,14 @@ import { folderSource, gatewaySource } from '../../adapters/params/source.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { isUrl, MESH_SOURCE } from '../config/config.ts';
-import type { StartOptions } from '../config/start-options.ts';
-import { addressFile } from '../home/address-file.ts';
-import { lockHome } from '../home/lock.ts';
-import { loadRoster } from '../membership/roster-file.ts';
-import type { ListedFile } from '../params/listing.ts';
-import { findMemberSources, type MemberSources } from '../params/member-sources.ts';
-import { type FetchedFile, fetchParameters, type ParamsStep } from '../params/params.ts';
+import { isUrl, MESH_SOURCE } from '../base/config/config.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import { addressFile } from '../base/home/address-file.ts';
+import { lockHome } from '../base/home/lock.ts';
+import { loadRoster } from '../base/membership/roster-file.ts';
+import type { ListedFile } from '../proving/params/listing.ts';
+import { findMemberSources, type MemberSources } from '../proving/params/member-sources.ts';
+import { type FetchedFile, fetchParameters, type ParamsStep } from '../proving/params/params.ts';
 
 const STDERR = 2;
 

@@ -10,7 +10,7 @@ import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
 import { vanillaRoute } from '../../compat/storage/vanilla-route.ts';
 import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
-import { minerTargets, readCurioSecret, rpcTargets } from '../config/compat-targets.ts';
+import { minerTargets, readCurioSecret, rpcTargets } from '../base/config/compat-targets.ts';
 import type { Context } from './context.ts';
 
 export async function openAdapters(context: Context, service: ProofService): Promise<void> {

@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { ControlSource, Operations } from '../control/api.ts';
-import { startDashboard } from '../dashboard/server.ts';
-import { noteTakeovers } from '../dashboard/takeovers.ts';
-import type { PlannedDeadline } from '../planning/plan.ts';
+import type { PlannedDeadline } from '../monitoring/planning/plan.ts';
+import type { ControlSource, Operations } from '../operations/control/api.ts';
+import { startDashboard } from '../operations/dashboard/server.ts';
+import { noteTakeovers } from '../operations/dashboard/takeovers.ts';
 import type { Context } from './context.ts';
 
 /** Returns the page's URL. */

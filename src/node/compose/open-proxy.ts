@@ -5,9 +5,9 @@ import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
 import { ProxySource } from '../../compat/storage/proxy-source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
-import { minerTargets, readCurioSecret } from '../config/compat-targets.ts';
-import type { StartOptions } from '../config/start-options.ts';
-import type { Workers } from '../workers/workers.ts';
+import { minerTargets, readCurioSecret } from '../base/config/compat-targets.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import type { Workers } from '../proving/workers/workers.ts';
 
 export async function openProxy(
 	{ home, config: { storage } }: Pick<StartOptions, 'home' | 'config'>,

@@ -4,12 +4,24 @@ import { raceSignal } from 'race-signal';
 import type { NodeLog } from '../../adapters/observe/log.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
-import type { StartOptions } from '../config/start-options.ts';
-import { NO_KEYS, type ProofKeys, readProofKeys, readWinningTypes, type WinningTypes } from '../params/proof-keys.ts';
-import { checkGpuLocks } from '../workers/gpu-locks.ts';
-import { gpuCommand, nativeCommand, verifies } from '../workers/native-command.ts';
-import { checkCores, checkGpuMemory, checkResources, slotsInMemory, thisMachine } from '../workers/resources.ts';
-import { startWorkers, type Workers } from '../workers/workers.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import {
+	NO_KEYS,
+	type ProofKeys,
+	readProofKeys,
+	readWinningTypes,
+	type WinningTypes,
+} from '../proving/params/proof-keys.ts';
+import { checkGpuLocks } from '../proving/workers/gpu-locks.ts';
+import { gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';
+import {
+	checkCores,
+	checkGpuMemory,
+	checkResources,
+	slotsInMemory,
+	thisMachine,
+} from '../proving/workers/resources.ts';
+import { startWorkers, type Workers } from '../proving/workers/workers.ts';
 import { openProxy } from './open-proxy.ts';
 
 export interface OpenedWorkers extends ProofKeys {

@@ -2,10 +2,10 @@
 import { isPosterError } from '../../domain/errors.ts';
 import { sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { admission } from '../join/admission.ts';
-import type { MeshSettings } from '../join/messages.ts';
-import { serveParams } from '../params/exchange.ts';
-import { listParameters, PARAMETER_LIST } from '../params/listing.ts';
+import { serveParams } from '../proving/params/exchange.ts';
+import { listParameters, PARAMETER_LIST } from '../proving/params/listing.ts';
+import { admission } from '../setup/join/admission.ts';
+import type { MeshSettings } from '../setup/join/messages.ts';
 import type { Context } from './context.ts';
 
 export async function serveJoins(context: Context): Promise<void> {

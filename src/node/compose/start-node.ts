@@ -1,9 +1,9 @@
 /** Starts a node. This folder wires all subjects together, and no subject imports it. */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ManifestExchange } from '../chain/manifest-exchange.ts';
-import type { RunningNode, StartOptions } from '../config/start-options.ts';
-import { Shutdown } from '../runtime/shutdown.ts';
+import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
+import { Shutdown } from '../base/runtime/shutdown.ts';
+import type { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
 import { buildChain } from './build-chain.ts';
 import { buildParts } from './build-parts.ts';
 import { openCurio } from './build-requests.ts';

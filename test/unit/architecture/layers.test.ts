@@ -51,7 +51,7 @@ test('src has no import cycles, type imports included', () => {
 });
 
 test('the folders of src/node depend on each other in one direction', () => {
-	const folderOf = (file: string) => file.split('/').slice(0, 2).join('/');
+	const folderOf = (file: string) => file.split('/').slice(0, -1).slice(0, 3).join('/');
 	const inNode = (file: string) => file.startsWith('node/');
 	const folders = Map.groupBy([...sources.keys()].filter(inNode), folderOf);
 	const imported = (folder: string) =>
@@ -60,7 +60,7 @@ test('the folders of src/node depend on each other in one direction', () => {
 			.filter(inNode)
 			.map(folderOf)
 			.filter((other) => other !== folder);
-	assert.ok(imported('node/compose').includes('node/runtime'));
+	assert.ok(imported('node/compose').includes('node/base/runtime'));
 	assert.deepEqual(findCycles(folders.keys(), imported), []);
 });
 

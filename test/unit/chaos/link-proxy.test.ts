@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { LinkProxy } from '../../chaos/link-proxy.ts';
+import { LinkProxy } from '../../long/chaos/link-proxy.ts';
 import { until } from '../../support/until.ts';
 
 /** A client `a` and a server `b`, both of this process, and the proxy between them. */

@@ -1,10 +1,10 @@
 /** What counts as a takeover, and what the oracle of a chaos run excuses. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Fault, FaultKind } from '../../chaos/faults.ts';
-import type { NodeShape, SeenEvent } from '../../chaos/mesh.ts';
-import { excuse } from '../../chaos/oracle.ts';
-import { takeoversOf } from '../../chaos/takeovers.ts';
+import type { Fault, FaultKind } from '../../long/chaos/faults.ts';
+import type { NodeShape, SeenEvent } from '../../long/chaos/mesh.ts';
+import { excuse } from '../../long/chaos/oracle.ts';
+import { takeoversOf } from '../../long/chaos/takeovers.ts';
 
 const SHAPE: readonly NodeShape[] = [
 	{ name: 'keeper', roles: ['chain', 'submitter', 'storage'], slots: 0 },

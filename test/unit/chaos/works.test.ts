@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PosterError } from '../../../src/domain/errors.ts';
-import { claimsReport } from '../../../src/node/control/views.ts';
-import { type Witness, Works } from '../../chaos/works.ts';
+import { claimsReport } from '../../../src/node/operations/control/views.ts';
+import { type Witness, Works } from '../../long/chaos/works.ts';
 import { item, view } from '../../support/views.ts';
 
 const shows = (...works: readonly string[]): Witness => ({

@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { compute } from '../../../src/cli/commands/compute.ts';
 import { connectControl, findControl } from '../../../src/cli/control-client.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { homePaths } from '../../../src/node/home/home.ts';
+import { homePaths } from '../../../src/node/base/home/home.ts';
 
 /** A home whose control.json names a port where `listener` answers. */
 async function home(t: TestContext, listener: RequestListener): Promise<string> {

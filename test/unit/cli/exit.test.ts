@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
-import { fileError } from '../../../src/node/home/files.ts';
+import { fileError } from '../../../src/node/base/home/files.ts';
 
 const CODES: Readonly<Record<keyof typeof EXIT, readonly string[]>> = {
 	ok: [],

@@ -8,9 +8,9 @@ import { historyCsv, renderHistory } from '../../../src/cli/render/history.ts';
 import { renderMaintenance, renderPlan } from '../../../src/cli/render/plan.ts';
 import { sinceWallMs } from '../../../src/cli/since.ts';
 import { workIdOf } from '../../../src/domain/ids.ts';
-import { claimsReport } from '../../../src/node/control/views.ts';
-import { maintenance } from '../../../src/node/planning/maintenance.ts';
-import { plan } from '../../../src/node/planning/plan.ts';
+import { maintenance } from '../../../src/node/monitoring/planning/maintenance.ts';
+import { plan } from '../../../src/node/monitoring/planning/plan.ts';
+import { claimsReport } from '../../../src/node/operations/control/views.ts';
 import { historyRow, minerWith, prover, situationOf } from '../../support/operations.ts';
 import { holder, item, view } from '../../support/views.ts';
 

@@ -4,8 +4,8 @@ import { test } from 'node:test';
 import { serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
 import { DamoclesWorker } from '../../../src/compat/damocles/worker.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { extProverTask, fakeDamoclesManager } from '../../fakes/damocles-manager.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
+import { extProverTask, fakeDamoclesManager } from '../../support/fakes/damocles-manager.ts';
 import { MINER, sectorsOf } from '../../support/lotus-recordings.ts';
 
 const batch = (...numbers) => ({

@@ -3,9 +3,9 @@ import { test } from 'node:test';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { post } from '../../fakes/json-server.ts';
-import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../fakes/lotus-miner.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
+import { post } from '../../support/fakes/json-server.ts';
+import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../support/fakes/lotus-miner.ts';
 import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
 import { until } from '../../support/until.ts';
 

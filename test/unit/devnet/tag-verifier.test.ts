@@ -1,7 +1,7 @@
 /** The fake verifier satisfies the Verifier contract. */
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { verifierCompliance } from '../../compliance/verifier.ts';
-import { TagVerifier, tagProof } from '../../fakes/tag-verifier.ts';
+import { TagVerifier, tagProof } from '../../support/fakes/tag-verifier.ts';
 import { blsSigned, secpSigned } from '../../support/signatures.ts';
 
 const statement = {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { configuredRoles, parseConfig } from '../../../src/node/config/config.ts';
+import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 
 const folder = join(import.meta.dirname, '../../../bootstrap');
 const page = readFileSync(join(folder, 'README.md'), 'utf8');

@@ -5,9 +5,17 @@ import { parseGenesis } from '../../../src/cli/demo/genesis-file.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { makeGenesis } from '../../../src/devnet/genesis.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
-import { parseOptions } from '../../rehearsal/options.ts';
-import { CHALLENGE, DEADLINE, dueSectors, dueSectorsOn, genesis, MINER, proverNames } from '../../rehearsal/plan.ts';
-import { makeReport } from '../../rehearsal/report.ts';
+import { parseOptions } from '../../long/rehearsal/options.ts';
+import {
+	CHALLENGE,
+	DEADLINE,
+	dueSectors,
+	dueSectorsOn,
+	genesis,
+	MINER,
+	proverNames,
+} from '../../long/rehearsal/plan.ts';
+import { makeReport } from '../../long/rehearsal/report.ts';
 
 const defaults = parseOptions([]);
 const chain = { provenSectors: 9396, skipped: 0, missed: 0, paidTwice: 0, disputes: { made: 4, survived: 4, lost: 0 } };
@@ -44,7 +52,7 @@ test('an invalid option is named in the error', () => {
 });
 
 test('the command exits with code 2 on an invalid option', () => {
-	const main = `${import.meta.dirname}/../../rehearsal/main.ts`;
+	const main = `${import.meta.dirname}/../../long/rehearsal/main.ts`;
 	const { status, stderr } = spawnSync(process.execPath, [main, '--snark', 'fake'], { encoding: 'utf8' });
 	assert.match(stderr, /expected stand-in or real/);
 	assert.equal(status, 2);

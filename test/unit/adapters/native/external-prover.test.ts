@@ -13,13 +13,13 @@ import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { ProofJob } from '../../../../src/ports/prover.ts';
 import { proverCompliance } from '../../../compliance/prover.ts';
-import { fakeCommR, fakeProof, fakeVanilla } from '../../../fakes/fake-proofs.ts';
-import { FakeVerifier } from '../../../fakes/fake-prover.ts';
+import { fakeCommR, fakeProof, fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
+import { FakeVerifier } from '../../../support/fakes/fake-prover.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { patiently } from '../../../support/patiently.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 
-const FAKES = resolve(import.meta.dirname, '../../../fakes');
+const FAKES = resolve(import.meta.dirname, '../../../support/fakes');
 const root = await mkdtemp(join(tmpdir(), 'poster-external-'));
 after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;

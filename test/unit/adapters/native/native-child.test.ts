@@ -12,7 +12,7 @@ import { memoryLog } from '../../../support/memory-log.ts';
 import { hurried, systemClock } from '../../../support/system-clock.ts';
 import { until } from '../../../support/until.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
+const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worker.ts');
 const NOTHING = new Uint8Array(0);
 const root = await mkdtemp(join(tmpdir(), 'poster-child-test-'));
 after(() => rm(root, { recursive: true, force: true }));

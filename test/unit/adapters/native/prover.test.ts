@@ -16,7 +16,7 @@ import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 import { until } from '../../../support/until.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
+const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worker.ts');
 const KNOWN_WITHIN_MS = 1_000;
 const root = await mkdtemp(join(tmpdir(), 'poster-prover-test-'));
 after(() => rm(root, { recursive: true, force: true }));

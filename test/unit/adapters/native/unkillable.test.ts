@@ -15,7 +15,7 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { until } from '../../../support/until.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
+const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worker.ts');
 const root = await mkdtemp(join(tmpdir(), 'poster-unkillable-test-'));
 after(() => rm(root, { recursive: true, force: true }));
 let scratches = 0;

@@ -16,7 +16,7 @@ import { systemClock } from '../../../support/system-clock.ts';
 import { until } from '../../../support/until.ts';
 import { fakeManifest } from '../../../support/work-items.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
+const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worker.ts');
 /** The silence timeout expires after 30 ms. */
 const hasty: Clock = {
 	...systemClock,

@@ -8,7 +8,7 @@ import { NativeVerifier } from '../../../../src/adapters/native/verifier.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 
-const WORKER = resolve(import.meta.dirname, '../../../fakes/native-worker.ts');
+const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worker.ts');
 
 async function verifierOf(t: TestContext, behaviour: string): Promise<NativeVerifier> {
 	const root = await mkdtemp(join(tmpdir(), 'poster-verifier-test-'));

@@ -11,7 +11,7 @@ import { folderSource, gatewaySource, type ParameterSource } from '../../../../s
 import { isPosterError } from '../../../../src/domain/errors.ts';
 import type { ParameterFile } from '../../../../src/domain/parameters.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
-import { type Answer, FileServer } from '../../../fakes/file-server.ts';
+import { type Answer, FileServer } from '../../../support/fakes/file-server.ts';
 import { type MadeFile, madeKey, madeParameters } from '../../../support/parameter-file.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 

@@ -8,7 +8,7 @@ import { Observer } from '../../../../src/cli/demo/observer.ts';
 import { progressText } from '../../../../src/cli/demo/progress-text.ts';
 import { median } from '../../../../src/cli/demo/summary.ts';
 import type { PartitionStatistics } from '../../../../src/devnet/statistics.ts';
-import { parseConfig } from '../../../../src/node/config/config.ts';
+import { parseConfig } from '../../../../src/node/base/config/config.ts';
 
 const EXAMPLES: readonly ExampleName[] = ['bootstrap', 'storage', 'prover', 'chain-submitter', 'all-in-one'];
 

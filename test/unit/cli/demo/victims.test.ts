@@ -7,7 +7,7 @@ import { VICTIM_KINDS, type VictimKind, victimOfKey } from '../../../../src/cli/
 import { Victims } from '../../../../src/cli/demo/victims.ts';
 import { program } from '../../../../src/cli/program.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { ControlEvent } from '../../../../src/node/control/api.ts';
+import type { ControlEvent } from '../../../../src/node/operations/control/api.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { until } from '../../../support/until.ts';
 

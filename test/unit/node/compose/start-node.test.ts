@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { StartOptions } from '../../../../src/node/base/config/start-options.ts';
 import type { Services } from '../../../../src/node/compose/services.ts';
 import { runNode } from '../../../../src/node/compose/start-node.ts';
-import type { StartOptions } from '../../../../src/node/config/start-options.ts';
 
 test('a node that is stopped during its last startup step does not run', async () => {
 	const reason = new Error('told to end');

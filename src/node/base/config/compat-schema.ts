@@ -1,0 +1,122 @@
+/** The config of the adapters for lotus-miner and Damocles, and of storage that another system manages. */
+import { z } from 'zod';
+import { parseListen } from '../../../compat/listen.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { apiInfo, optionDocs, path, sectionDocs } from './fields.ts';
+
+/** `$NAME` keeps a token out of the config file. Only `start` needs the variable. */
+export const ENV_REFERENCE = /^\$\{?(\w+)\}?$/;
+
+const endpoint = z
+	.string()
+	.trim()
+	.refine(
+		(text) => ENV_REFERENCE.test(text) || apiInfo.safeParse(text).success,
+		'expected "TOKEN:/ip4/127.0.0.1/tcp/2345/http", a URL, or an environment variable such as "$MINER_API_INFO"',
+	);
+const endpoints = z.array(endpoint).max(64);
+const ENDPOINTS = 'API info strings, or "$NAME" for an environment variable';
+
+export const listenAddress = z.string().superRefine((text, context) => {
+	try {
+		parseListen(text);
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		context.addIssue(error.message);
+	}
+});
+
+/** More options of [storage]. */
+export const foreignStorage = {
+	lotus_storage: z.array(path).max(64).optional().register(optionDocs, {
+		what: 'storage.json files of Lotus or Curio, or their repos. Their storage paths are added to paths.',
+		unit: 'paths',
+		trade: 'A running node picks up new paths. Restart it after detaching one.',
+		example: '["~/.lotusminer/storage.json"]',
+	}),
+	damocles_config: path.optional().register(optionDocs, {
+		what: 'sector-manager.cfg of Damocles. Its PersistStores and ScanPersistStores are added to paths.',
+		unit: 'path',
+		trade: 'A running node picks up new stores. The stores must be mounted at the same paths as on the manager.',
+		example: '"~/.damocles-manager/sector-manager.cfg"',
+	}),
+	proxy: endpoints.optional().register(optionDocs, {
+		what: 'lotus-miner or Curio nodes whose sectors this node serves without mounting them.',
+		unit: ENDPOINTS,
+		trade: 'Needs an admin token. These sectors are unreadable while that node is down. Local paths are read first.',
+		example: '["$MINER_API_INFO"]',
+	}),
+	curio_secret_file: path.optional().register(optionDocs, {
+		what: "File with Curio's StorageRPCSecret, mode 0600.",
+		unit: 'path',
+		trade: 'It signs the token for proxy entries that have none, and authenticates callers of [remote_vanilla].',
+		example: '"/etc/poster-node/curio-secret"',
+	}),
+};
+
+const lotusWorker = z
+	.strictObject({
+		api_info: endpoints.min(1).default(['$MINER_API_INFO']).register(optionDocs, {
+			what: 'The lotus-miner nodes to register with.',
+			unit: ENDPOINTS,
+			trade: 'Use the output of `lotus-miner auth api-info --perm admin`. Each miner must be in the roster.',
+		}),
+		listen: listenAddress.default('127.0.0.1:4160').register(optionDocs, {
+			what: 'Address on which lotus-miner calls this node.',
+			unit: 'host:port',
+			trade: 'Use 0.0.0.0 for a miner on another machine. Keep the port fixed, so that Lotus can remove old sessions.',
+		}),
+		announce: listenAddress.optional().register(optionDocs, {
+			what: 'Address to give to lotus-miner instead of the listen address.',
+			unit: 'host:port',
+			trade: 'Needed behind NAT or in a container.',
+			example: '"192.0.2.5:4160"',
+		}),
+		window: z.boolean().default(true).register(optionDocs, {
+			what: 'Register a WindowPoSt worker.',
+			unit: 'true or false',
+			trade: 'lotus-miner does not use its built-in prover while a worker is registered.',
+		}),
+		winning: z.boolean().optional().register(optionDocs, {
+			what: 'Register a WinningPoSt worker.',
+			unit: 'true or false (default: true with [winning])',
+			trade: 'Needs [winning] here and on a prover. A slow proof loses the block.',
+			example: 'false',
+		}),
+	})
+	.register(sectionDocs, { what: 'Serves lotus-miner as a PoSt worker. See docs/migrating.md.' });
+
+const damoclesWorker = z
+	.strictObject({
+		managers: endpoints.min(1).default(['/ip4/127.0.0.1/tcp/1789']).register(optionDocs, {
+			what: 'The damocles-manager nodes to take WindowPoSt jobs from.',
+			unit: 'multiaddrs or URLs',
+			trade: 'A manager must run with --poster --worker-prover. The node takes jobs only for miners in the roster.',
+		}),
+	})
+	.register(sectionDocs, { what: 'Serves Damocles in worker-prover mode. See docs/migrating.md.' });
+
+const remoteVanilla = z
+	.strictObject({
+		listen: listenAddress.default('127.0.0.1:4161').register(optionDocs, {
+			what: 'Address to listen on.',
+			unit: 'host:port',
+			trade: 'Tokens travel unencrypted, as between Lotus machines. Listen only on a trusted network.',
+		}),
+		api_info: endpoints
+			.min(1)
+			.optional()
+			.register(optionDocs, {
+				what: "The lotus-miner nodes that verify callers' tokens.",
+				unit: `${ENDPOINTS} (default: "$MINER_API_INFO" unless storage.curio_secret_file is set)`,
+				trade: 'A caller needs an admin token of one of them.',
+				example: '["$MINER_API_INFO"]',
+			}),
+	})
+	.register(sectionDocs, { what: 'Serves POST /remote/vanilla/single from the local storage paths.' });
+
+export const compatSections = {
+	lotus_worker: lotusWorker.optional(),
+	damocles_worker: damoclesWorker.optional(),
+	remote_vanilla: remoteVanilla.optional(),
+};

@@ -1,0 +1,59 @@
+/** Resolves the addresses and secrets that the adapters' config refers to. */
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { registerSecret } from '../../../domain/safe-text.ts';
+import { decodeText } from '../../../domain/values.ts';
+import { readSecretFile } from '../home/files.ts';
+import { ENV_REFERENCE } from './compat-schema.ts';
+
+/** Throws `config-invalid`. An address that is listed twice counts once. */
+export function rpcTargets(option: string, entries: readonly string[]): RpcTarget[] {
+	const targets = entries.map((entry) => {
+		const name = ENV_REFERENCE.exec(entry)?.[1];
+		const text = name === undefined ? entry : process.env[name];
+		if (text === undefined || text === '') throw invalid(option, `${name} is not set in the node's environment`);
+		try {
+			return parseApiInfo(text, 'v0');
+		} catch (error) {
+			throw isPosterError(error) ? invalid(option, `${name ?? 'an entry'} is not valid: ${error.message}`) : error;
+		}
+	});
+	return [...new Map(targets.map((target) => [target.href, target])).values()];
+}
+
+/** Like `rpcTargets`, for servers that need a token. */
+export function minerTargets(option: string, entries: readonly string[], fallbackToken?: string): RpcTarget[] {
+	return rpcTargets(option, entries).map(({ href, label, token = fallbackToken }) => {
+		if (token === undefined) throw invalid(option, `${label} has no token`);
+		registerSecret(token);
+		return { href, label, token };
+	});
+}
+
+/** Accepts the bare base64 value or the line from Curio's config. Rejects `config-path`, `key-mode`. */
+export async function readCurioSecret(file: string | undefined): Promise<Uint8Array | undefined> {
+	if (file === undefined) return undefined;
+	const bytes = await readSecretFile(file, limits.keyFileBytes);
+	const secret =
+		bytes && /^(?:StorageRPCSecret\s*=\s*)?"?([A-Za-z0-9+/]{16,}={0,2})"?$/.exec(decodeText(bytes).trim())?.[1];
+	if (secret !== undefined) return Buffer.from(secret, 'base64');
+	// The path is not quoted, because it may be the secret itself.
+	throw new PosterError(
+		'config-path',
+		`storage.curio_secret_file ${bytes ? 'contains no base64 secret' : 'does not exist'}`,
+		{
+			advice: 'Save the StorageRPCSecret from `curio config get base` in a file, and set this option to its path.',
+		},
+	);
+}
+
+function invalid(option: string, problem: string): PosterError {
+	const source = option.startsWith('damocles')
+		? "the manager's address, such as /ip4/127.0.0.1/tcp/1789"
+		: 'the output of `lotus-miner auth api-info --perm admin`';
+	return new PosterError('config-invalid', `${option}: ${problem}`, {
+		advice: `Set ${option}, or the variable that it names, to ${source}.`,
+	});
+}

@@ -1,0 +1,199 @@
+/** Loads config.toml. Sections enable roles, so a misspelled name is always an error. */
+import { access } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import type { z } from 'zod';
+import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { isPublicNetwork } from '../../../domain/network.ts';
+import { fromEnv } from './environment.ts';
+import { defaultMessage, explainIssues, redact } from './issues.ts';
+import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
+import type { Table } from './normalize.ts';
+import { parsePath } from './paths.ts';
+import { configSchema } from './schema.ts';
+
+export { isUrl, MESH_SOURCE } from './fields.ts';
+
+type CamelKey<S extends string> = S extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelKey<Tail>>}` : S;
+type Camel<T> = T extends string | number | bigint | boolean | undefined
+	? T
+	: T extends readonly (infer Item)[]
+		? readonly Camel<Item>[]
+		: { readonly [K in keyof T as CamelKey<K & string>]: Camel<T[K]> };
+
+/** The options of docs/config.md with camel-case keys, absolute paths and defaults applied. */
+export type Config = Omit<Parsed, 'proofs'> & { readonly proofs: Parsed['proofs'] & { readonly params: string } };
+type Parsed = Camel<z.output<typeof configSchema>>;
+export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
+export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
+
+/**
+ * Loads a file on top of the files that it extends. `overrides` come from flags. Rejects `config-missing`,
+ * `config-syntax`, `config-invalid`, `config-path`.
+ */
+export async function loadConfig(file: string, overrides: Table = {}): Promise<Config> {
+	return resolveConfig(await readLayer(file), file, overrides);
+}
+
+/** Like `loadConfig`, for a layer that is not saved in `file` yet. */
+export async function resolveConfig(layer: Table, file: string, overrides: Table = {}): Promise<Config> {
+	const { extends: base = layer['extends'] } = overrides;
+	const { table, files } = await withBases({ ...layer, extends: base }, file);
+	const config = validate(overlay(table, overrides), file, files.join(' on top of '));
+	await checkFiles(config, file);
+	const { storage } = config;
+	return storage === undefined ? config : { ...config, storage: { ...storage, paths: await storagePaths(storage) } };
+}
+
+/** Adds the paths that the files of Lotus and Damocles list now. Rejects `config-path`. */
+export async function storagePaths({
+	paths,
+	lotusStorage = [],
+	damoclesConfig,
+}: NonNullable<Config['storage']>): Promise<string[]> {
+	const lotus = await Promise.all(lotusStorage.map(lotusPaths));
+	const damocles = damoclesConfig === undefined ? [] : await damoclesPaths(damoclesConfig);
+	return [...new Set([...paths, ...lotus.flat(), ...damocles])];
+}
+
+/** `file` appears in errors, and relative paths resolve against its directory. It ignores `extends`. */
+export function parseConfig(text: string, file: string): Config {
+	return validate(parseLayer(text, file), file, file);
+}
+
+function validate(table: Table, file: string, origin: string): Config {
+	const folder = dirname(resolve(file));
+	const result = configSchema.safeParse(withoutDisabled(table), { error: defaultMessage });
+	if (!result.success) throw invalid(file, origin, explainIssues(result.error.issues));
+	const parsed = camel(result.data) as Parsed;
+	const config = {
+		...parsed,
+		proofs: { ...parsed.proofs, params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)) },
+	};
+	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
+	if (problems.length > 0) throw invalid(file, origin, problems);
+	return config;
+}
+
+function crossSectionProblems({ submitter, chain, prover, storage }: Config): string[] {
+	const problems: string[] = [];
+	if (submitter !== undefined && chain === undefined) {
+		problems.push('[submitter] needs [chain]: a submitter signs only what its own full node confirms');
+	}
+	if (prover?.slots.length === 0 && prover.external.length === 0) {
+		problems.push('prover.slots: must be at least 1 unless prover.external is set');
+	}
+	if (storage === undefined && prover?.external.some(({ protocol }) => protocol === 'damocles') === true) {
+		problems.push('prover.external: protocol "damocles" needs [storage], because it reads sector files directly');
+	}
+	const slots = [...(prover?.slots ?? []), ...(prover?.external ?? [])];
+	if (process.platform !== 'linux' && slots.some(({ cpus }) => cpus !== undefined)) {
+		problems.push('prover: cpus is supported only on Linux');
+	}
+	return problems;
+}
+
+function adapterProblems({ storage, remoteVanilla, lotusWorker, winning }: Config): string[] {
+	const problems: string[] = [];
+	const isLocal = [storage?.paths, storage?.lotusStorage, storage?.damoclesConfig].some((given) => given?.length);
+	if (storage !== undefined && !isLocal && !storage.proxy?.length) {
+		problems.push('storage.paths: is required unless lotus_storage, damocles_config or proxy is set');
+	}
+	if (remoteVanilla !== undefined && !isLocal) problems.push('[remote_vanilla] needs local storage paths');
+	if (lotusWorker?.winning === true && winning === undefined) problems.push('lotus_worker.winning needs [winning]');
+	if (lotusWorker?.window === false && !(lotusWorker.winning ?? winning)) {
+		problems.push('lotus_worker: window and winning are both off');
+	}
+	return problems;
+}
+
+/** Throws `config-test-parameters` if test parameters are configured on a public network. */
+export function checkNetwork(config: Config, network: string): void {
+	if (config.proofs.testParameters === undefined || !isPublicNetwork(network)) return;
+	throw new PosterError('config-test-parameters', `proofs.test_parameters is refused on ${network}`, {
+		advice: 'Remove test_parameters. Anyone can forge proofs for a test key.',
+		meta: { network },
+	});
+}
+
+/** Returns undefined if the epoch duration must be measured from heads. */
+export function configuredEpochMs(config: Config, network: string): number | undefined {
+	if (config.epochMs !== undefined) return config.epochMs;
+	return isPublicNetwork(network) ? 30_000 : undefined;
+}
+
+/** The roles that the config enables. The roster must also grant them. */
+export function configuredRoles(config: Config): readonly ('chain' | 'storage' | 'prover' | 'submitter')[] {
+	return (['chain', 'storage', 'prover', 'submitter'] as const).filter((role) => config[role] !== undefined);
+}
+
+/** The default parameter directory of rust-fil-proofs. */
+export function defaultParams(env: NodeJS.ProcessEnv): string {
+	return fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', parsePath) ?? '/var/tmp/filecoin-proof-parameters';
+}
+
+function invalid(file: string, origin: string, problems: readonly string[]): PosterError {
+	const shown = problems.slice(0, limits.configIssues).map((text) => `  ${text}`);
+	const more = problems.length - shown.length;
+	if (more > 0) shown.push(`  and ${more} more`);
+	return new PosterError('config-invalid', `${origin} is not valid:\n${shown.join('\n')}`, {
+		advice: 'See docs/config.md for all options.',
+		meta: { file, issues: problems.length },
+	});
+}
+
+function camel(value: unknown): unknown {
+	if (Array.isArray(value)) return value.map(camel);
+	if (typeof value !== 'object' || value === null) return value;
+	const entries = Object.entries(value).filter(([, item]) => item !== undefined);
+	return Object.fromEntries(entries.map(([key, item]) => [camelKey(key), camel(item)]));
+}
+
+function camelKey(key: string): string {
+	return key.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
+}
+
+/**
+ * Checks the files that the roles need. Storage paths are excluded, because one missing disk must not stop the others.
+ */
+async function checkFiles(config: Config, file: string): Promise<void> {
+	const wallets = config.submitter?.miners.map((item) => ['submitter.miners.wallet', item.wallet] as const) ?? [];
+	const provers = config.prover?.external.map(({ bin }) => ['prover.external.bin', bin] as const) ?? [];
+	// A missing lock directory would otherwise fail the first proof.
+	const locks = config.prover?.slots.map(({ lockDir }) => ['prover.slots.lock_dir', lockDir] as const) ?? [];
+	const slotWorkers = config.prover?.slots.map(({ worker }) => ['prover.slots.worker', worker?.[0]] as const) ?? [];
+	const workers = [
+		...slotWorkers,
+		['storage.worker', config.storage?.worker?.[0]] as const,
+		['winning.worker', config.winning?.worker?.[0]] as const,
+		['native.worker', config.native.worker?.[0]] as const,
+		['native.gpu_worker', config.native.gpuWorker?.[0]] as const,
+	];
+	const needed: readonly (readonly [option: string, path: string | undefined])[] = [
+		...provers,
+		// A bare program name is resolved through PATH when it starts.
+		...workers.filter(([, path]) => path?.includes('/')),
+		...locks,
+		['chain.token_file', config.chain?.tokenFile],
+		...(config.chain?.fallback ?? []).map(({ tokenFile }) => ['chain.fallback.token_file', tokenFile] as const),
+		['proofs.test_parameters', config.proofs.testParameters],
+		...wallets.filter(([, path]) => path !== 'node'),
+	];
+	for (const [option, path] of needed) {
+		if (path !== undefined) await checkReadable(option, path, file);
+	}
+}
+
+async function checkReadable(option: string, path: string, file: string): Promise<void> {
+	try {
+		await access(path);
+	} catch (error) {
+		// The system error quotes the path too, so it is not kept as the cause.
+		const shown = /token_file|wallet/.test(option) ? redact(path) : path;
+		throw new PosterError('config-path', `${option}: ${shown} cannot be read`, {
+			advice: `This option takes a path. Check it in ${file} (relative paths start at that directory) and check the file's permissions.`,
+			meta: { option, path: shown, errno: (error as NodeJS.ErrnoException).code ?? '' },
+		});
+	}
+}

@@ -1,0 +1,255 @@
+/** The config sections about proving: [prover], [winning], [proofs] and [native]. */
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import { parseSectorSize } from '../../../domain/values.ts';
+import {
+	byteSize,
+	command,
+	duration,
+	GIB,
+	MIB,
+	miner,
+	optionDocs,
+	parameterSource,
+	parsed,
+	path,
+	sectionDocs,
+} from './fields.ts';
+
+function isAscending(cores: string): boolean {
+	return cores.split(',').every((range) => {
+		const [first = 0, last = first] = range.split('-').map(Number);
+		return first <= last;
+	});
+}
+
+/** Restricts the jobs that a slot accepts. The default is all jobs. */
+const jobFilter = {
+	proof_types: z
+		.array(
+			z
+				.enum(Object.keys(WINDOW_TYPES), { error: `expected one of ${Object.keys(WINDOW_TYPES).join(', ')}` })
+				.transform((name) => WINDOW_TYPES[name] as PoStProofType),
+		)
+		.min(1)
+		.max(8)
+		.optional(),
+	miners: z.array(miner).min(1).max(1024).optional(),
+};
+
+/** CPU affinity and priority of a slot. */
+const scheduling = {
+	cpus: parsed((text) => text.trim().replace(/\s*([,-])\s*/g, '$1'))
+		.pipe(z.string().regex(/^\d{1,4}(-\d{1,4})?(,\d{1,4}(-\d{1,4})?)*$/, 'expected a CPU list such as "0-7,16"'))
+		.refine(isAscending, 'ranges must be ascending')
+		.optional(),
+	nice: z.int().min(0).max(19).optional(),
+};
+
+const slot = z.strictObject({
+	kind: z.enum(['cpu', 'gpu']).default('cpu'),
+	device: z.int().min(0).max(63).optional(),
+	lock_dir: path.optional(),
+	threads: z.int().min(1).max(1024).optional(),
+	worker: command.optional(),
+	...scheduling,
+	...jobFilter,
+});
+
+/** A slot holds `bellman.gpu.lock` for the whole GPU part of a proof. */
+function haveOwnLocks(slots: number | readonly z.infer<typeof slot>[]): boolean {
+	if (typeof slots === 'number') return true;
+	const users = Map.groupBy(
+		slots.filter(({ lock_dir }) => lock_dir !== undefined),
+		({ lock_dir }) => lock_dir,
+	);
+	return users.values().every((sharing) => new Set(sharing.map(({ device }) => device)).size === 1);
+}
+
+const external = z.strictObject({
+	bin: path,
+	args: z.array(z.string()).max(64).default([]),
+	/** Converted to a list so that the camel-case conversion leaves variable names alone. */
+	env: z
+		.record(z.string().regex(/^[A-Za-z_]\w*$/), z.string(), {
+			error: 'expected a table of strings whose keys contain only letters, digits and _',
+		})
+		.default({})
+		.transform((env) => Object.entries(env)),
+	protocol: z.enum(['frames', 'damocles']).default('frames'),
+	concurrency: z.int().min(1).max(limits.externalConcurrency).default(1),
+	weight: z.int().min(0).max(1000).default(1),
+	ready_timeout_ms: duration(100, 600_000).default(5_000),
+	...scheduling,
+	...jobFilter,
+});
+
+export const prover = z
+	.strictObject({
+		slots: z
+			.union([z.int().min(0).max(64), z.array(slot).min(1).max(64)], {
+				error:
+					'expected a count from 1 to 64, or an array of { kind, device, lock_dir, threads, worker, cpus, nice, proof_types, miners }',
+			})
+			.default(1)
+			.refine(
+				haveOwnLocks,
+				'two GPUs must not share a lock_dir: the lock is not per device, so their proofs would run one at a time',
+			)
+			.transform((slots) => (typeof slots === 'number' ? Array.from({ length: slots }, () => slot.parse({})) : slots))
+			.register(optionDocs, {
+				what: 'Proofs to compute in parallel: a number of CPU slots, or one table per slot.',
+				unit: 'count, or [{ kind = "cpu" or "gpu", device = index, lock_dir = path, threads = count, worker = command, cpus = "0-7,16" (Linux), nice = level, proof_types = ["window-32GiB"], miners = ["f01000"] }]',
+				trade:
+					'threads defaults to cores / slots. A GPU slot runs native.gpu_worker, which sees only its own device. To share a GPU with a sealing process, set lock_dir to the TMPDIR of that process. Unless engine is stock, each GPU gets a second slot that prepares the next proof, if 17 GB more memory is available (32 GiB sectors). GPU slots are untested on hardware. The first start benchmarks each sector size in the background. See docs/proving.md for memory needs.',
+			}),
+		memory_bytes: byteSize(MIB, 64 * 1024 * GIB)
+			.optional()
+			.register(optionDocs, {
+				what: 'Memory that all built-in slots may use together.',
+				unit: 'size (default: all memory of the machine or its cgroup)',
+				trade:
+					'Decides whether CPU slots keep the parameters in memory or stream them. The node refuses to start if its slots do not fit even when streaming (docs/proving.md).',
+				example: '"128 GiB"',
+			}),
+		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
+			what: 'External provers (docs/prover-protocol.md). Set slots = 0 to use only these.',
+			unit: '[{ bin = path, args = [strings], env = { NAME = "value" }, protocol = "frames" or "damocles", concurrency = parallel proofs, weight = priority (built-in slots have 1), ready_timeout_ms = ms, cpus, nice, proof_types, miners }]',
+			trade:
+				'The node verifies every proof that they return. A Damocles ext-prover needs all sectors of a partition on this node.',
+			example: '[{ bin = "/opt/my-prover", args = ["--gpu", "0"], proof_types = ["window-32GiB"] }]',
+		}),
+	})
+	.register(sectionDocs, { what: 'Prover role: claims partitions and computes their proofs.' });
+
+export const winning = z
+	.strictObject({
+		proof_types: z
+			.array(
+				z
+					.enum(Object.keys(WINNING_TYPES), { error: `expected one of ${Object.keys(WINNING_TYPES).join(', ')}` })
+					.transform((name) => WINNING_TYPES[name] as PoStProofType),
+			)
+			.min(1)
+			.max(5)
+			.optional()
+			.register(optionDocs, {
+				what: 'Sector sizes that this node proves. Needs [prover].',
+				unit: '["winning-32GiB"] (default: every size whose WinningPoSt parameters are installed)',
+				trade: 'Each size keeps 200 MB of parameters in memory.',
+				example: '["winning-32GiB"]',
+			}),
+		miners: z.array(miner).min(1).max(1024).optional().register(optionDocs, {
+			what: 'Miners whose WinningPoSt this node serves.',
+			unit: '[miner addresses] (default: all that the roster assigns to this node)',
+			trade: 'A machine that proves for many miners may be busy when a block is due.',
+			example: '["f01000"]',
+		}),
+		per_epoch: z.int().min(1).max(64).default(4).register(optionDocs, {
+			what: 'Maximum proofs per miner and epoch that this node requests, or computes for one member.',
+			unit: 'count',
+			trade: 'A miner needs one per epoch that it wins. A high limit lets a member starve WindowPoSt.',
+		}),
+		worker: command.optional().register(optionDocs, {
+			what: 'Program that computes WinningPoSt instead of the native CPU worker.',
+			unit: 'command and arguments',
+			trade: 'It must implement the prove mode of docs/native-protocol.md for the WinningPoSt proof types.',
+			example: '["/opt/poster-native-gpu", "prove", "--params", "/var/tmp/filecoin-proof-parameters"]',
+		}),
+	})
+	.register(sectionDocs, {
+		what: 'Enables WinningPoSt (docs/winning-post.md). Add it on storage nodes, provers and the node that requests the proofs.',
+	});
+
+export const proofs = z
+	.strictObject({
+		params: path.optional().register(optionDocs, {
+			what: 'Directory with the published parameters and verifying keys.',
+			unit: 'path (default: FIL_PROOFS_PARAMETER_CACHE, or /var/tmp/filecoin-proof-parameters)',
+			trade:
+				'A node only reads it, so it can be shared with Lotus or Curio. Every node needs the verifying keys. Only provers need the parameters.',
+			example: '"/var/tmp/filecoin-proof-parameters"',
+		}),
+		sources: z
+			.array(parameterSource)
+			.min(1)
+			.max(limits.paramsSources)
+			.default(['https://proofs.filecoin.io/ipfs/'])
+			.register(optionDocs, {
+				what: 'Sources that `poster-node params fetch` tries, in order.',
+				unit: 'IPFS gateway URLs, directories, or "mesh" for the connected provers',
+				trade:
+					'A local copy is faster. For `params fetch`, "mesh" needs a running node. Every file is checked against its published digest.',
+				example: '["/mnt/share/filecoin-proof-parameters", "https://proofs.filecoin.io/ipfs/"]',
+			}),
+		sector_sizes: z.array(parsed(parseSectorSize)).min(1).max(5).optional().register(optionDocs, {
+			what: 'Sector sizes to fetch parameters for.',
+			unit: 'sector sizes (default: 32GiB)',
+			trade: 'A slot with proof_types fetches those types instead.',
+			example: '["32GiB"]',
+		}),
+		fetch_on_start: z.boolean().default(false).register(optionDocs, {
+			what: 'Fetch missing parameter files from the sources before the node starts.',
+			unit: 'true or false',
+			trade: 'No role works until the download is complete.',
+		}),
+		engine: z.enum(['auto', 'stock', 'own']).default('auto').register(optionDocs, {
+			what: 'SNARK engine of the built-in slots: own (post-prover, see docs/proving.md) or stock (bellperson).',
+			unit: 'auto, stock or own',
+			trade:
+				'auto uses the own engine for a sector size after `poster-node bench prove --self-test` has passed on this machine or GPU, and falls back to stock if it fails. own skips the self-test. If stock does not fit into memory, CPU slots use the own engine without self-test or fallback. Every proof is verified. On a GPU the own engine uses the kernels of bellperson, or those of sppark if they were faster in the self-test.',
+		}),
+		decoded: path.optional().register(optionDocs, {
+			what: 'Directory for the self-test results of the own engine.',
+			unit: 'path (default: decoded/ in the home)',
+			trade: 'The .flat files that release 0.1 wrote here are unused and can be deleted.',
+			example: '"/var/lib/poster-node/decoded"',
+		}),
+		multiples_bytes: byteSize(0, 64 * 1024 * GIB)
+			.default(0)
+			.register(optionDocs, {
+				what: 'Memory per proof type for precomputed multiples of the MSM bases, which speed up the own engine on CPUs.',
+				unit: 'size per CPU slot, in addition to the parameters',
+				trade:
+					'Helps only small circuits on few cores (docs/proving.md), not 32 GiB WindowPoSt, and can be slower with 8 or more threads. Each worker computes them during its first proof, which is then much slower. They are used only with resident parameters.',
+				example: '"200 MB"',
+			}),
+		test_parameters: path.optional().register(optionDocs, {
+			what: 'Directory with test parameters to use instead of the published ones.',
+			unit: 'path',
+			trade: 'Anyone can forge proofs for a test key, so this option is refused on mainnet and calibrationnet.',
+			example: '"./test-params"',
+		}),
+	})
+	.register(sectionDocs, { what: 'Proof parameters and the SNARK engine.' });
+
+export const native = z
+	.strictObject({
+		worker: command.optional().register(optionDocs, {
+			what: 'Command that starts the native worker, without the mode argument.',
+			unit: 'command and arguments (default: POSTER_NATIVE, or built from this package)',
+			trade: 'Use it for a binary that was built on another machine.',
+			example: '["/opt/poster-native"]',
+		}),
+		gpu_backend: z.enum(['cuda', 'opencl']).default('cuda').register(optionDocs, {
+			what: 'Which GPU worker to use if gpu_worker is not set.',
+			unit: 'cuda or opencl',
+			trade:
+				'cuda includes the kernels of sppark, and building it needs the CUDA toolkit. opencl also supports AMD cards.',
+		}),
+		gpu_worker: command.optional().register(optionDocs, {
+			what: 'The CUDA or OpenCL build of the native worker, for GPU slots.',
+			unit: 'command and arguments (default: POSTER_NATIVE_CUDA or POSTER_NATIVE_OPENCL, or built from this package)',
+			trade: 'A ready binary needs only the driver.',
+			example: '["/opt/poster-native-cuda"]',
+		}),
+		nice: z.int().min(0).max(19).default(10).register(optionDocs, {
+			what: 'Nice level of the worker processes.',
+			unit: 'nice level',
+			trade:
+				'At a low level the workers compete with the node for CPU, and late lease renewals make the node look dead. Linux autogroups may ignore the level when the node is started from a terminal.',
+		}),
+	})
+	.register(sectionDocs, { what: 'Native worker processes.' });

@@ -1,0 +1,22 @@
+/** Files that contain an API token. */
+import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { decodeText } from '../../../domain/values.ts';
+import { readSecretFile } from '../home/files.ts';
+
+const TOKEN_BYTES = 4096;
+
+/** Rejects `chain-token`, `key-mode`, `file-io`. */
+export async function readToken(path: string): Promise<string> {
+	const bytes = await readSecretFile(path, TOKEN_BYTES);
+	try {
+		return parseToken(decodeText(bytes ?? new Uint8Array()));
+	} catch (error) {
+		if (!isPosterError(error, 'bad-value')) throw error;
+		const problem = bytes === undefined ? 'does not exist' : 'must contain exactly one token';
+		throw new PosterError('chain-token', `${path} ${problem}`, {
+			advice: 'Save the output of `lotus auth create-token` in this file.',
+			meta: { path },
+		});
+	}
+}

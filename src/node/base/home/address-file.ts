@@ -1,0 +1,19 @@
+/** Files in the home with one multiaddr per line. */
+import type { AddressFile } from '../../../adapters/libp2p/connections/address-book.ts';
+import { limits } from '../../../domain/limits.ts';
+import { decodeText, parseList } from '../../../domain/values.ts';
+import { readSmallFile, writeFileAtomic } from './files.ts';
+
+/** Empty when there is no such file. Rejects `file-too-long`, `file-io`. */
+export async function readAddresses(path: string, maxBytes: number): Promise<readonly string[]> {
+	const bytes = await readSmallFile(path, maxBytes);
+	return bytes === undefined ? [] : parseList(decodeText(bytes), '\n');
+}
+
+/** Persists the members' last known addresses. */
+export function addressFile(path: string): AddressFile {
+	return {
+		read: () => readAddresses(path, limits.rememberedBytes),
+		write: (addresses) => writeFileAtomic(path, addresses.map((address) => `${address}\n`).join(''), 0o644),
+	};
+}

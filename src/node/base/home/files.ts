@@ -1,0 +1,164 @@
+/** File helpers: bounded reads, permission checks for secrets, and atomic writes. */
+import { randomBytes } from 'node:crypto';
+import type { Stats } from 'node:fs';
+import { access, constants, mkdir, open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { dirname, resolve } from 'node:path';
+import { hasCode, PosterError } from '../../../domain/errors.ts';
+
+const OTHERS = 0o077;
+
+/** Bytes of a file, or undefined if there is none. Rejects `file-too-long`, `file-io`. */
+export async function readSmallFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
+	const info = await unlessMissing(stat(path), path);
+	if (info === undefined) return undefined;
+	requireFile(path, info);
+	if (info.size > maxBytes) {
+		throw new PosterError('file-too-long', `${path} is too large: ${info.size} bytes, limit ${maxBytes}`, {
+			advice: 'This is probably the wrong file. Check the path, or restore the file from a backup.',
+			meta: { path, bytes: info.size },
+		});
+	}
+	return unlessMissing(readFile(path), path);
+}
+
+/** Reading a pipe or a device could block forever. */
+function requireFile(path: string, info: Stats): void {
+	if (info.isFile()) return;
+	throw new PosterError('file-io', `${path} is ${info.isDirectory() ? 'a directory' : 'not a regular file'}`, {
+		advice: 'Give the path of a regular file.',
+		meta: { path },
+	});
+}
+
+/** Like `readSmallFile`, but rejects `key-mode` if the file has group or other permissions. */
+export async function readSecretFile(path: string, maxBytes: number): Promise<Buffer | undefined> {
+	const info = await unlessMissing(stat(path), path);
+	if (info !== undefined) requireFile(path, info);
+	if (info !== undefined && (info.mode & OTHERS) !== 0 && process.platform !== 'win32') {
+		throw new PosterError(
+			'key-mode',
+			`${path} is accessible to other users (mode ${(info.mode & 0o777).toString(8)})`,
+			{
+				advice: `Make sure that nobody has copied it, then run: chmod 600 ${path}`,
+				meta: { path },
+			},
+		);
+	}
+	return readSmallFile(path, maxBytes);
+}
+
+/** Replaces a file atomically. Even after a crash, readers see the old content or the new content. */
+export async function writeFileAtomic(path: string, content: Uint8Array | string, mode: number): Promise<void> {
+	const temporary = await writeTempFile(path, content, mode);
+	try {
+		await rename(temporary, path);
+		await syncFolder(dirname(path));
+	} catch (error) {
+		await rm(temporary, { force: true });
+		throw fileError(path, error);
+	}
+}
+
+/** Writes and syncs a temporary file next to `path` and returns its path. */
+export async function writeTempFile(path: string, content: Uint8Array | string, mode: number): Promise<string> {
+	const temporary = `${path}.${randomBytes(6).toString('hex')}.tmp`;
+	try {
+		await makeFolder(dirname(path));
+		const file = await open(temporary, 'wx', mode);
+		try {
+			await file.writeFile(content);
+			await file.sync();
+		} catch (error) {
+			await rm(temporary, { force: true });
+			throw error;
+		} finally {
+			await file.close();
+		}
+	} catch (error) {
+		throw fileError(path, error);
+	}
+	return temporary;
+}
+
+/**
+ * Like `mkdir -p`. Node's `recursive` option loops forever in `MKDirpAsync` if the parent exists but allows no new
+ * entries, as under /proc. Rejects `file-io`.
+ */
+export async function makeFolder(path: string, mode = 0o700): Promise<void> {
+	try {
+		await makeWithParents(resolve(path), mode);
+	} catch (error) {
+		throw fileError(path, error);
+	}
+}
+
+/** Also rejects `file-io` if the directory is not writable, so that a long run fails early. */
+export async function makeWritableFolder(path: string): Promise<void> {
+	await makeFolder(path);
+	try {
+		await access(path, constants.W_OK);
+	} catch (error) {
+		throw fileError(path, error);
+	}
+}
+
+async function makeWithParents(path: string, mode: number): Promise<void> {
+	try {
+		await makeOne(path, mode);
+	} catch (error) {
+		if (!hasCode(error, 'ENOENT') || dirname(path) === path) throw error;
+		await makeWithParents(dirname(path), mode);
+		await makeOne(path, mode);
+	}
+}
+
+async function makeOne(path: string, mode: number): Promise<void> {
+	try {
+		await mkdir(path, mode);
+	} catch (error) {
+		if (!hasCode(error, 'EEXIST') || !(await stat(path)).isDirectory()) throw error;
+	}
+}
+
+export function fileError(path: string, error: unknown): unknown {
+	if (error instanceof PosterError || !(error instanceof Error) || !('code' in error)) return error;
+	return new PosterError('file-io', `${path}: ${error.message}`, {
+		cause: error,
+		advice:
+			FILE_ADVICE[String(error.code)] ??
+			'Check that the directory exists, that you own it, and that the disk is healthy.',
+		meta: { path, code: String(error.code) },
+	});
+}
+
+const FILE_ADVICE: Readonly<Record<string, string>> = {
+	EACCES: "Run the command as the file's owner, or use another path.",
+	EPERM: "Run the command as the file's owner, or use another path.",
+	ENOENT: 'This location cannot be created. Use a directory on a writable disk.',
+	ENOTDIR: 'A component of the path is a file. Use another path.',
+	EEXIST: 'A file exists where a directory is needed. Move it or use another path.',
+	EISDIR: 'The path is a directory. Give the path of a file.',
+	ENOSPC: 'The disk is full: free some space.',
+	EROFS: 'The file system is read-only. Use another path.',
+};
+
+/** Resolves to undefined if the path does not exist. */
+export async function unlessMissing<T>(reading: Promise<T>, path: string): Promise<T | undefined> {
+	try {
+		return await reading;
+	} catch (error) {
+		if (hasCode(error, 'ENOENT')) return undefined;
+		throw fileError(path, error);
+	}
+}
+
+async function syncFolder(path: string): Promise<void> {
+	// Windows cannot open a directory to sync it.
+	if (process.platform === 'win32') return;
+	const folder = await open(path, 'r');
+	try {
+		await folder.sync();
+	} finally {
+		await folder.close();
+	}
+}

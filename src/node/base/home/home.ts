@@ -1,0 +1,206 @@
+/** A node's home directory holds its keys, roster, config and store. Copying a home clones the node's identity. */
+import { homedir } from 'node:os';
+import { basename, join, resolve } from 'node:path';
+import { Ed25519Identity, publicKeyOf } from '../../../adapters/identity/ed25519.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { decodeText } from '../../../domain/values.ts';
+import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
+import { decodeMeshKey, encodeMeshKey } from './mesh-key.ts';
+
+export interface HomePaths {
+	readonly root: string;
+	/** Base64 of the libp2p private key protobuf; only on the operator's machine. */
+	readonly operatorKey: string;
+	/** The peer id of the operator key, which signs rosters. */
+	readonly operatorId: string;
+	/** Base64 of the libp2p private key protobuf. */
+	readonly identityKey: string;
+	readonly meshKey: string;
+	/** Signed roster, the newest version that this node knows. */
+	readonly roster: string;
+	/** Bootstrap multiaddrs from the invitation, one per line. */
+	readonly addresses: string;
+	/** The members' last known multiaddrs, one per line. */
+	readonly knownAddresses: string;
+	/** Records of the one-step invitations that this node created. */
+	readonly invitations: string;
+	/** The identity of a join that has not finished. */
+	readonly pendingKey: string;
+	/** Digest of the invitation that this node used. */
+	readonly joined: string;
+	/** Test parameters from the mesh. */
+	readonly testParameters: string;
+	readonly config: string;
+	readonly store: string;
+	readonly spool: string;
+	/** Decoded parameters and self-test results of the own engine. */
+	readonly decoded: string;
+	/** Segments of the flight recorder. */
+	readonly recorder: string;
+	readonly control: string;
+	readonly lock: string;
+}
+
+export interface Home {
+	readonly paths: HomePaths;
+	readonly identity: Ed25519Identity;
+	readonly operatorId: NodeId;
+	/** 32 bytes. */
+	readonly meshKey: Uint8Array;
+}
+
+export interface HomeKeys {
+	readonly identity: Ed25519Identity;
+	readonly meshKey: Uint8Array;
+	readonly operator: { readonly key: Ed25519Identity } | { readonly id: NodeId };
+}
+
+const SECRET = 0o600;
+const PUBLIC = 0o644;
+
+export function defaultHome(): string {
+	return join(homedir(), '.poster-node');
+}
+
+export function homePaths(folder: string): HomePaths {
+	const root = resolve(folder);
+	return {
+		root,
+		operatorKey: join(root, 'operator.key'),
+		operatorId: join(root, 'operator.pub'),
+		identityKey: join(root, 'identity.key'),
+		meshKey: join(root, 'mesh.key'),
+		roster: join(root, 'roster.cbor'),
+		addresses: join(root, 'addresses.txt'),
+		knownAddresses: join(root, 'known-addresses.txt'),
+		invitations: join(root, 'invitations'),
+		pendingKey: join(root, 'pending.key'),
+		joined: join(root, 'joined'),
+		testParameters: join(root, 'test-params'),
+		config: join(root, 'config.toml'),
+		store: join(root, 'store'),
+		spool: join(root, 'spool'),
+		decoded: join(root, 'decoded'),
+		recorder: join(root, 'recorder'),
+		control: join(root, 'control.json'),
+		lock: join(root, 'lock'),
+	};
+}
+
+/** True if the directory is initialized. */
+export async function isHome(root: string): Promise<boolean> {
+	return (await readSmallFile(homePaths(root).identityKey, limits.keyFileBytes)) !== undefined;
+}
+
+/** Rejects `home-exists` if the directory contains any key. */
+export async function requireNewHome(root: string): Promise<void> {
+	const paths = homePaths(root);
+	for (const path of [paths.identityKey, paths.operatorKey, paths.meshKey, paths.roster]) {
+		if ((await readSmallFile(path, limits.rosterBytes)) === undefined) continue;
+		throw new PosterError('home-exists', `${paths.root} already contains ${basename(path)}`, {
+			advice:
+				'Keys are never overwritten. Choose another --home. If an earlier init was interrupted, move the files aside and keep them: a roster cannot be changed without its operator.key.',
+			meta: { home: paths.root },
+		});
+	}
+}
+
+/** Saved before an invitation is redeemed, so that an interrupted join resumes as the same member. */
+export async function pendingIdentity({ pendingKey }: HomePaths): Promise<Ed25519Identity> {
+	if ((await readSmallFile(pendingKey, limits.keyFileBytes)) === undefined) {
+		await writeFileAtomic(pendingKey, keyText(Ed25519Identity.generate()), SECRET);
+	}
+	return readKey(pendingKey);
+}
+
+/** Writes the keys of a new home. Rejects `home-exists` rather than overwrite any key. */
+export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
+	await requireNewHome(root);
+	const paths = homePaths(root);
+	const operatorId = 'key' in keys.operator ? keys.operator.key.id : keys.operator.id;
+	if ('key' in keys.operator) await writeFileAtomic(paths.operatorKey, keyText(keys.operator.key), SECRET);
+	await writeFileAtomic(paths.operatorId, `${operatorId}\n`, PUBLIC);
+	await writeFileAtomic(paths.meshKey, encodeMeshKey(keys.meshKey), SECRET);
+	// Written last, because this file marks the home as initialized.
+	await writeFileAtomic(paths.identityKey, keyText(keys.identity), SECRET);
+	return { paths, identity: keys.identity, operatorId, meshKey: keys.meshKey };
+}
+
+/** Reads and checks the keys. Rejects `home-missing`, `key-missing`, `key-mode`, `key-bad`. */
+export async function openHome(root: string): Promise<Home> {
+	const paths = homePaths(root);
+	if (!(await isHome(root))) {
+		throw new PosterError('home-missing', `${paths.root} is not initialized: identity.key is missing`, {
+			advice: 'Run `poster-node init`, or join a mesh with `poster-node start --invite INVITATION`.',
+			meta: { home: paths.root },
+		});
+	}
+	const identity = await readKey(paths.identityKey);
+	const meshKey = decodeMeshKey(
+		required(paths.meshKey, await readSecretFile(paths.meshKey, limits.keyFileBytes)),
+		paths.meshKey,
+	);
+	return { paths, identity, operatorId: await readOperatorId(paths), meshKey };
+}
+
+/**
+ * Reads the operator's private key. Rejects `key-missing` except on the operator's machine, and `key-bad` if the key
+ * belongs to another mesh.
+ */
+export async function readOperatorKey({ paths, operatorId }: Home): Promise<Ed25519Identity> {
+	const key = await readKey(paths.operatorKey);
+	if (key.id === operatorId) return key;
+	throw badKey(
+		paths.operatorKey,
+		`it belongs to ${key.id}, but the operator of this mesh is ${operatorId}`,
+		RIGHT_KEY_ADVICE,
+	);
+}
+
+async function readOperatorId(paths: HomePaths): Promise<NodeId> {
+	const bytes = required(paths.operatorId, await readSmallFile(paths.operatorId, limits.keyFileBytes));
+	const id = decodeText(bytes).trim();
+	if (publicKeyOf(id) === undefined)
+		throw badKey(paths.operatorId, 'it does not contain an Ed25519 peer id', OPERATOR_ADVICE);
+	return nodeId(id);
+}
+
+async function readKey(path: string): Promise<Ed25519Identity> {
+	const text = decodeText(required(path, await readSecretFile(path, limits.keyFileBytes)));
+	try {
+		return Ed25519Identity.fromProtobuf(Buffer.from(text, 'base64'));
+	} catch (error) {
+		if (isPosterError(error, 'key-bad')) throw badKey(path, error.message, adviceOf(path), error);
+		throw error;
+	}
+}
+
+function keyText(key: Ed25519Identity): string {
+	return `${Buffer.from(key.toProtobuf()).toString('base64')}\n`;
+}
+
+function required(path: string, bytes: Buffer | undefined): Buffer {
+	if (bytes !== undefined) return bytes;
+	throw new PosterError('key-missing', `${path} does not exist`, {
+		advice: path.endsWith('operator.key')
+			? 'Roster changes need the operator key. Run this on the machine where `poster-node init` created the mesh.'
+			: 'Restore it from a backup, or create a new home with `poster-node init --join FILE`.',
+		meta: { path },
+	});
+}
+
+const RIGHT_KEY_ADVICE = "Nothing was changed. Restore this mesh's operator.key from a backup.";
+
+const OPERATOR_ADVICE = 'Restore the file from a backup, or copy it from another node. It is the same on all nodes.';
+
+function adviceOf(path: string): string {
+	return path.endsWith('operator.key')
+		? 'Restore the file from a backup. The roster cannot be changed without it.'
+		: 'Restore the file from a backup. A new identity needs a new entry in the roster.';
+}
+
+function badKey(path: string, why: string, advice: string, cause?: unknown): PosterError {
+	return new PosterError('key-bad', `${path} is not a usable key: ${why}`, { cause, advice, meta: { path } });
+}

@@ -1,0 +1,95 @@
+/**
+ * A pid lock file for a home or another directory. Two processes can race to replace a stale file. For a home,
+ * LevelDB's own lock then stops one of them.
+ */
+import { link, readFile, rename, rm } from 'node:fs/promises';
+import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
+import { hasCode, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { fileError, readSmallFile, unlessMissing, writeTempFile } from './files.ts';
+
+const LockContent = z.object({ pid: z.int().positive(), started: z.string() });
+export type LockHolder = z.infer<typeof LockContent>;
+
+export interface HomeLock {
+	/** Idempotent. Never removes another process's lock. */
+	release(): Promise<void>;
+}
+
+/** Rejects `home-in-use` with the holder's pid. */
+export function lockHome(path: string): Promise<HomeLock> {
+	return takeLock(path, (holder) => inUse(path, holder));
+}
+
+/** Rejects with `inUse(holder)` if a running process holds the lock, or `file-io`. */
+export async function takeLock(path: string, inUse: (holder: LockHolder) => PosterError): Promise<HomeLock> {
+	const own = JSON.stringify({ pid: process.pid, started: await processStart(process.pid) } satisfies LockHolder);
+	const temporary = await writeTempFile(path, own, 0o644);
+	try {
+		await place(temporary, path, inUse);
+	} catch (error) {
+		throw fileError(path, error);
+	} finally {
+		await rm(temporary, { force: true });
+	}
+	const release = async (): Promise<void> => {
+		const content = await readSmallFile(path, limits.keyFileBytes);
+		if (content?.toString('utf8') === own) await rm(path, { force: true });
+	};
+	return { release };
+}
+
+/** The running process that holds the lock, if any. */
+export async function lockHolder(path: string): Promise<LockHolder | undefined> {
+	const content = await readSmallFile(path, limits.keyFileBytes);
+	// A file truncated by a power loss counts as unlocked.
+	const holder = content && LockContent.safeParse(parseJson(content.toString('utf8'))).data;
+	return holder !== undefined && (await isAlive(holder)) ? holder : undefined;
+}
+
+async function place(temporary: string, path: string, inUse: (holder: LockHolder) => PosterError): Promise<void> {
+	if (await linked(temporary, path)) return;
+	const holder = await lockHolder(path);
+	if (holder !== undefined) throw inUse(holder);
+	// The lock is stale. Replace it atomically.
+	await rename(temporary, path);
+}
+
+async function linked(temporary: string, path: string): Promise<boolean> {
+	try {
+		await link(temporary, path);
+		return true;
+	} catch (error) {
+		if (hasCode(error, 'EEXIST')) return false;
+		throw error;
+	}
+}
+
+function inUse(path: string, holder: LockHolder): PosterError {
+	return new PosterError('home-in-use', `process ${holder.pid} uses this home (${path})`, {
+		advice: 'Stop that process first, or give this one its own --home.',
+		meta: { pid: holder.pid },
+	});
+}
+
+/** Pids are reused, so the start time must match too. */
+async function isAlive(holder: LockHolder): Promise<boolean> {
+	try {
+		process.kill(holder.pid, 0);
+	} catch (error) {
+		if (hasCode(error, 'ESRCH')) return false;
+		// EPERM means that the process exists and belongs to another user.
+	}
+	return holder.started === (await processStart(holder.pid));
+}
+
+/** On Linux, the boot id and the process start tick, which are unique across reboots. Empty on other systems. */
+async function processStart(pid: number): Promise<string> {
+	if (process.platform !== 'linux') return '';
+	const stat = await unlessMissing(readFile(`/proc/${pid}/stat`, 'utf8'), '/proc');
+	const boot = await unlessMissing(readFile('/proc/sys/kernel/random/boot_id', 'utf8'), '/proc');
+	// Field 22 of proc_pid_stat(5). Count from the end of the command name, which may contain spaces and parentheses.
+	const ticks = stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19];
+	return `${boot?.trim()} ${ticks}`;
+}

@@ -1,0 +1,142 @@
+/**
+ * Validates statements from peers before they reach the core: encoding, network, membership, quota and signature. Cheap
+ * checks run first. Failures are counted by reason.
+ */
+import { type Rate, TokenBucket } from '../../../adapters/libp2p/limits/token-bucket.ts';
+import { type DecodedEnvelope, decodeEnvelope } from '../../../codec/envelope.ts';
+import { sha256Hex } from '../../../codec/work-id.ts';
+import type { EventOf } from '../../../core/api.ts';
+import type { Envelope } from '../../../domain/envelope.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Identity } from '../../../ports/identity.ts';
+import type { GossipVerdict } from '../../../ports/mesh.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+
+export interface InboundPorts {
+	readonly identity: Identity;
+	readonly clock: Clock;
+	readonly metrics: Metrics;
+}
+
+export interface InboundOptions {
+	readonly network: string;
+	/** True for the SHA-256 of a statement that crashed the core before. See quarantine.ts. */
+	readonly quarantined: (hash: string) => boolean;
+	readonly enqueue: (event: EventOf<'statement'>) => void;
+}
+
+/**
+ * Statements that an author sends directly and those that others relay have separate quotas. Otherwise a member could
+ * exhaust an author's quota by replaying its old statements.
+ */
+interface AuthorQuota {
+	readonly direct: TokenBucket;
+	readonly relayed: TokenBucket;
+	/** Statements of other authors that this member relays. */
+	readonly forwarded: TokenBucket;
+}
+
+/** `enclosed` means inside a gossiped result. */
+type Delivery = 'gossip' | 'enclosed' | 'pulled';
+
+export class Inbound {
+	readonly #ports: InboundPorts;
+	readonly #options: InboundOptions;
+	#authors = new Map<NodeId, AuthorQuota>();
+
+	constructor(ports: InboundPorts, options: InboundOptions, roster: Roster) {
+		this.#ports = ports;
+		this.#options = options;
+		this.setRoster(roster);
+	}
+
+	setRoster(roster: Roster): void {
+		const bucket = (rate: Rate): TokenBucket => new TokenBucket(this.#ports.clock, rate);
+		const fresh = (): AuthorQuota => ({
+			direct: bucket(limits.authorStatements),
+			relayed: bucket(limits.authorStatements),
+			forwarded: bucket(limits.relayStatements),
+		});
+		this.#authors = new Map(roster.peers.map(({ id }) => [id, this.#authors.get(id) ?? fresh()]));
+	}
+
+	/** Validates a gossiped statement. Malformed input returns a verdict and does not throw. */
+	take(relay: NodeId, raw: Uint8Array): GossipVerdict {
+		return this.#take(relay, raw, 0, 'gossip');
+	}
+
+	/**
+	 * Validates a statement from anti-entropy that the peer has had for `ageMs`. No quota applies, because this node
+	 * asked for it.
+	 */
+	takePulled(relay: NodeId, raw: Uint8Array, ageMs: number): GossipVerdict {
+		return this.#take(relay, raw, ageMs, 'pulled');
+	}
+
+	#take(relay: NodeId, raw: Uint8Array, ageMs: number, delivery: Delivery): GossipVerdict {
+		const decoded = this.#decode(raw);
+		if (decoded === undefined) return 'reject';
+		const { envelope, signingBytes, signature } = decoded;
+		if (envelope.network !== this.#options.network) return this.#refuse('reject', 'network');
+		const quota = this.#authors.get(envelope.from);
+		// The relay may have a different roster version, so it is not penalized.
+		if (quota === undefined) return this.#refuse('ignore', 'not-member');
+		if (this.#options.quarantined(sha256Hex(raw))) return this.#refuse('ignore', 'quarantined');
+		const direct = relay === envelope.from;
+		const cost = costOf(envelope);
+		if (delivery === 'gossip' && !direct && this.#authors.get(relay)?.forwarded.take(cost) === false) {
+			return this.#refuse('flood', 'relay-quota');
+		}
+		// Verify first, so that a forged statement is not charged to its claimed author.
+		if (!this.#ports.identity.verify(envelope.from, signingBytes, signature)) {
+			return this.#refuse('reject', 'signature');
+		}
+		// Enclosed refusals were already charged to the result's author.
+		if (delivery === 'gossip' && !(direct ? quota.direct : quota.relayed).take(cost)) {
+			return this.#refuse(direct ? 'flood' : 'ignore', 'quota');
+		}
+		if (envelope.kind === 'res') {
+			for (const refusal of envelope.body.refusals) this.#takeRefusal(relay, refusal, ageMs, delivery);
+		}
+		this.#options.enqueue({ type: 'statement', envelope, raw, relay, ageMs });
+		return 'accept';
+	}
+
+	/** A result may enclose only refusals. Each is validated like any other statement. */
+	#takeRefusal(relay: NodeId, raw: Uint8Array, ageMs: number, delivery: Delivery): void {
+		const kind = this.#decode(raw)?.envelope.kind;
+		if (kind === 'ref') this.#take(relay, raw, ageMs, delivery === 'pulled' ? delivery : 'enclosed');
+		else if (kind !== undefined) this.#refuse('reject', 'not-a-refusal');
+	}
+
+	#decode(raw: Uint8Array): DecodedEnvelope | undefined {
+		try {
+			return decodeEnvelope(raw);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#refuse('reject', error.code);
+			return undefined;
+		}
+	}
+
+	#refuse(verdict: GossipVerdict, reason: string): GossipVerdict {
+		this.#ports.metrics.count('poster_statements_refused_total', { reason });
+		return verdict;
+	}
+}
+
+/** The quota cost in units of an ordinary statement. Enclosed signatures and large bitfields cost extra. */
+function costOf(envelope: Envelope): number {
+	if (envelope.kind === 'res') return 1 + envelope.body.refusals.length;
+	const runs =
+		envelope.kind === 'rec'
+			? envelope.body.have.reduce((sum, { partitions }) => sum + partitions.runCount, 0)
+			: envelope.kind === 'hold'
+				? envelope.body.sectors.runCount
+				: 0;
+	return 1 + Math.floor(runs / limits.statementRuns);
+}

@@ -1,0 +1,90 @@
+/** Holds the current roster. A newer one is verified and saved before it takes effect. */
+import type { EventOf } from '../../../core/api.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Mesh } from '../../../ports/mesh.ts';
+import type { Home } from '../home/home.ts';
+import { type SignedRoster, saveRoster, supersedes, verifyRoster } from './roster-file.ts';
+
+export interface RosterKeeperOptions {
+	readonly home: Home;
+	readonly mesh: Mesh;
+	readonly log: Log;
+	readonly enqueue: (event: EventOf<'roster'>) => void;
+	/** Updates the components that depend on membership. */
+	readonly changed: (roster: Roster) => void;
+	/** Called when a saved roster names a different network. The node must restart. */
+	readonly moved: (reason: PosterError) => void;
+}
+
+export class RosterKeeper {
+	readonly #options: RosterKeeperOptions;
+	#current: SignedRoster;
+	/** Serializes updates, so that an older roster cannot overwrite a newer one on disk. */
+	#last: Promise<unknown> = Promise.resolve();
+
+	constructor(options: RosterKeeperOptions, current: SignedRoster) {
+		this.#options = options;
+		this.#current = current;
+	}
+
+	get current(): SignedRoster {
+		return this.#current;
+	}
+
+	/** Handles a roster from a peer. An invalid one is logged and an outdated one is ignored. */
+	async offer(bytes: Uint8Array): Promise<void> {
+		try {
+			await this.accept(bytes);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#options.log.warn({ code: error.code, error }, 'cannot accept a roster from a peer');
+		}
+	}
+
+	/** Returns the roster in force afterwards. Rejects with `roster-bad`, `roster-signature` or `file-io`. */
+	accept(bytes: Uint8Array): Promise<SignedRoster> {
+		const accepted = this.#last.then(() => this.#accept(bytes));
+		this.#last = accepted.catch(() => undefined);
+		return accepted;
+	}
+
+	async #accept(bytes: Uint8Array): Promise<SignedRoster> {
+		const { home, log, enqueue, moved } = this.#options;
+		const candidate = verifyRoster(bytes, home.operatorId, home.identity, 'the received roster');
+		const before = this.#current.roster.network;
+		if (!supersedes(candidate, this.#current)) return this.#current;
+		await saveRoster(home, candidate);
+		this.#current = candidate;
+		if (candidate.roster.network !== before) {
+			moved(movedError(before, candidate.roster));
+			return candidate;
+		}
+		log.info({ version: candidate.roster.version, peers: candidate.roster.peers.length }, 'new roster');
+		this.apply();
+		enqueue({ type: 'roster', roster: candidate.roster, hash: candidate.hash });
+		return candidate;
+	}
+
+	/** Applies the current member list to the mesh. */
+	apply(): void {
+		const { roster } = this.#current;
+		const self: NodeId = this.#options.home.identity.id;
+		const others = roster.peers.filter(({ id }) => id !== self);
+		this.#options.mesh.setMembers(others.map(({ id }) => ({ id, addresses: [] })));
+		this.#options.changed(roster);
+	}
+}
+
+function movedError(before: string, { version, network }: Roster): PosterError {
+	return new PosterError(
+		'network-changed',
+		`roster version ${version} changed the network from ${before} to ${network}`,
+		{
+			advice: 'Restart this node, unless a service manager does so. The new roster is already saved.',
+			meta: { before, network, version },
+		},
+	);
+}

@@ -1,0 +1,186 @@
+/**
+ * The transport for anti-entropy: peers exchange digests and then pull what differs. The core builds the requests and
+ * responses.
+ */
+import { setImmediate } from 'node:timers/promises';
+import { sealEnvelope } from '../../../codec/envelope.ts';
+import {
+	decodeDigest,
+	decodePull,
+	decodePullAnswer,
+	encodeDigest,
+	encodePull,
+	encodePullAnswer,
+} from '../../../codec/sync.ts';
+import type { EffectOf, Event } from '../../../core/api.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Identity } from '../../../ports/identity.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { CallOptions, Streams } from '../../../ports/streams.ts';
+import { asRequest } from '../runtime/as-request.ts';
+
+export const SYNC_PROTOCOL = '/poster/sync/2';
+export const PULL_PROTOCOL = '/poster/pull/2';
+/** Release 0.1 speaks version 1, which has no extension statements. */
+export const SYNC_PROTOCOL_V1 = '/poster/sync/1';
+export const PULL_PROTOCOL_V1 = '/poster/pull/1';
+
+/** Pulled bytes to validate per event loop turn: about thirty statements, or one large one. */
+const TURN_BYTES = 8 * 1024;
+
+export interface SyncPorts {
+	readonly streams: Streams;
+	readonly identity: Identity;
+	readonly log: Log;
+}
+
+export interface SyncOptions {
+	readonly enqueue: (event: Event) => void;
+	/** Validates a pulled statement. See inbound.ts. */
+	readonly take: (relay: NodeId, raw: Uint8Array, ageMs: number) => unknown;
+	/** The current signed roster file. */
+	readonly roster: () => Uint8Array;
+	/** Receives an unverified roster file from a pull response. */
+	readonly offerRoster: (bytes: Uint8Array) => Promise<void>;
+}
+
+type Answer = EffectOf<'answer-sync'> | EffectOf<'answer-pull'>;
+
+export class SyncExchange {
+	readonly #ports: SyncPorts;
+	readonly #options: SyncOptions;
+	/** Inbound requests that wait for the core. */
+	readonly #waiting = new Map<number, (answer: Answer) => void>();
+	#nextRequest = 1;
+
+	constructor(ports: SyncPorts, options: SyncOptions) {
+		this.#ports = ports;
+		this.#options = options;
+	}
+
+	serve(): void {
+		const { streams } = this.#ports;
+		for (const protocol of [SYNC_PROTOCOL, SYNC_PROTOCOL_V1]) {
+			streams.onCall(protocol, limits.digestBytes, this.#serveSync.bind(this), 'costly');
+		}
+		for (const protocol of [PULL_PROTOCOL, PULL_PROTOCOL_V1]) {
+			streams.onCall(protocol, limits.pullBytes, this.#servePull.bind(this), 'costly');
+		}
+	}
+
+	async #serveSync(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+		const digest = asRequest(() => decodeDigest(bytes));
+		const answer = await this.#ask((request) => ({ type: 'sync-asked', request, peer, digest }), signal);
+		if (answer.type !== 'answer-sync') throw mixedUp();
+		return encodeDigest(digest.extensions === undefined ? toV1(answer.digest) : answer.digest);
+	}
+
+	async #servePull(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+		const pull = asRequest(() => decodePull(bytes));
+		const answer = await this.#ask((request) => ({ type: 'pull-asked', request, peer, pull }), signal);
+		if (answer.type !== 'answer-pull') throw mixedUp();
+		return this.#pullAnswer(answer);
+	}
+
+	/** Effects `answer-sync` and `answer-pull`. Does nothing if the stream has closed. */
+	answer(effect: Answer): void {
+		this.#waiting.get(effect.request)?.(effect);
+	}
+
+	/** Effect `sync`. */
+	async sync({ peer, digest }: EffectOf<'sync'>): Promise<void> {
+		const bytes = await this.#call(peer, SYNC_PROTOCOL, encodeDigest(digest), {
+			maxResponseBytes: limits.digestBytes,
+			fallback: { protocol: SYNC_PROTOCOL_V1, request: encodeDigest(toV1(digest)) },
+		});
+		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodeDigest(bytes));
+		this.#options.enqueue({ type: 'sync-answered', peer, digest: answer });
+	}
+
+	/** Effect `pull`. */
+	async pull({ peer, pull }: EffectOf<'pull'>): Promise<void> {
+		const bytes = await this.#call(peer, PULL_PROTOCOL, encodePull(pull), {
+			maxResponseBytes: limits.pullAnswerBytes,
+			fallback: { protocol: PULL_PROTOCOL_V1, request: encodePull(toV1(pull)) },
+		});
+		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodePullAnswer(bytes));
+		if (answer !== null) {
+			let taken = 0;
+			for (const { bytes: raw, ageMs } of answer.statements) {
+				this.#options.take(peer, raw, ageMs);
+				taken += raw.length;
+				if (taken < TURN_BYTES) continue;
+				taken = 0;
+				await setImmediate();
+			}
+			if (answer.roster !== null) await this.#options.offerRoster(answer.roster);
+		}
+		this.#options.enqueue({ type: 'pulled', peer, ok: answer !== null, more: answer?.more ?? false });
+	}
+
+	#ask(event: (request: number) => Event, signal: AbortSignal): Promise<Answer> {
+		if (this.#waiting.size >= limits.syncQuestions) {
+			throw new PosterError('sync-busy', 'too many sync requests are pending', {
+				advice: 'This node is overloaded or its disk is stalled. Peers retry automatically.',
+			});
+		}
+		const request = this.#nextRequest++;
+		const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+		const abort = (): void => reject(signal.reason);
+		signal.addEventListener('abort', abort, { once: true });
+		this.#waiting.set(request, resolve);
+		this.#options.enqueue(event(request));
+		return promise.finally(() => {
+			signal.removeEventListener('abort', abort);
+			this.#waiting.delete(request);
+		});
+	}
+
+	#pullAnswer({ statements, roster, more }: EffectOf<'answer-pull'>): Uint8Array {
+		const { identity } = this.#ports;
+		return encodePullAnswer({
+			statements: statements.map(({ statement, ageMs }) => ({
+				bytes: statement.raw ?? sealEnvelope(statement.envelope, (bytes) => identity.sign(bytes)),
+				ageMs,
+			})),
+			roster: roster ? this.#options.roster() : null,
+			more,
+		});
+	}
+
+	async #call(
+		peer: NodeId,
+		protocol: string,
+		request: Uint8Array,
+		options: Omit<CallOptions, 'timeoutMs'>,
+	): Promise<Uint8Array | undefined> {
+		try {
+			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: limits.syncAnswerMs });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.debug({ peer, protocol, code: error.code }, 'sync request failed');
+			return undefined;
+		}
+	}
+
+	#decoded<T>(peer: NodeId, decode: () => T): T | null {
+		try {
+			return decode();
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.warn({ peer, code: error.code }, 'peer sent a malformed sync response');
+			return null;
+		}
+	}
+}
+
+function toV1<T extends { readonly extensions?: unknown }>(message: T): Omit<T, 'extensions'> {
+	const { extensions: _, ...rest } = message;
+	return rest;
+}
+
+function mixedUp(): PosterError {
+	return new PosterError('sync-mixed-up', "the core's response does not match the sync request");
+}

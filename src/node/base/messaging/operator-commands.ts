@@ -1,0 +1,199 @@
+/** Commands that the operator key signs and that every member verifies and applies. */
+import { z } from 'zod';
+import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Identity } from '../../../ports/identity.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Store } from '../../../ports/store.ts';
+import type { Queries, Query } from './queries.ts';
+import type { SharedValues, ValueType } from './shared-values.ts';
+
+export interface OperatorCommand<T> {
+	readonly name: string;
+	readonly schema: z.ZodType<T>;
+	/**
+	 * A durable command is a setting: members store the newest value for each subject, and absent members receive it
+	 * later. Any other command reaches only the members that are up.
+	 */
+	readonly durable: boolean;
+}
+
+/** Member names. */
+export interface Delivery {
+	readonly applied: readonly string[];
+	readonly unreached: readonly string[];
+}
+
+interface Parts {
+	readonly identity: Identity;
+	readonly operatorId: NodeId;
+	readonly store: Store;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly values: Pick<SharedValues, 'list' | 'publish'>;
+	readonly queries: Queries;
+	readonly roster: () => Roster;
+}
+
+const word = z.string().regex(/^[\w.-]{0,48}$/);
+const Payload = z.object({ name: word, subject: word, version: z.int(), durable: z.boolean(), value: z.unknown() });
+type Verified = z.infer<typeof Payload> & { readonly key: string; readonly bytes: Uint8Array };
+
+const Bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const COMMAND: Query<Uint8Array, null> = { name: 'operator', request: Bytes, response: z.null() };
+const SETTING: ValueType<Uint8Array> = {
+	name: 'operator',
+	schema: Bytes,
+	epochs: limits.operationsEpochs,
+	renew: true,
+};
+const STORE_PREFIX = 'operator/';
+const SIGNING_PREFIX = Buffer.from('poster-node/operator/1\0');
+const SIGNATURE_BYTES = 64;
+
+/** Returns the signature followed by the payload. */
+export function signCommand<T>(
+	operator: Identity,
+	{ name, schema, durable }: OperatorCommand<T>,
+	{ subject, value, version }: { readonly subject: string; readonly value: T; readonly version: number },
+): Uint8Array {
+	const payload = encodeCbor(Payload.parse({ name, subject, version, durable, value: schema.encode(value) }));
+	return Buffer.concat([operator.sign(Buffer.concat([SIGNING_PREFIX, payload])), payload]);
+}
+
+export class OperatorCommands implements Disposable {
+	readonly #parts: Parts;
+	/** A handler returns false if it cannot read the value. */
+	readonly #handlers = new Map<string, (command: Verified) => boolean>();
+	readonly #settings = new Map<string, Verified>();
+	readonly #verified = new WeakMap<Uint8Array, Verified | null>();
+	/** Settings that no member's statement carried at the last poll. */
+	#unpublished: readonly Verified[] = [];
+	#cancelTimer = (): void => undefined;
+
+	static async open(parts: Parts): Promise<OperatorCommands> {
+		const commands = new OperatorCommands(parts);
+		for await (const [, bytes] of parts.store.entries(STORE_PREFIX)) {
+			const setting = commands.#verify(bytes);
+			if (setting !== null) commands.#settings.set(setting.key, setting);
+		}
+		parts.queries.handle(COMMAND, async (bytes) => {
+			await commands.#accept(bytes);
+			return null;
+		});
+		commands.#poll();
+		return commands;
+	}
+
+	private constructor(parts: Parts) {
+		this.#parts = parts;
+	}
+
+	/** Calls `apply` now for each stored setting, and later for each new command. */
+	handle<T>({ name, schema }: OperatorCommand<T>, apply: (value: T, subject: string) => void): void {
+		const handler = ({ value, subject }: Verified): boolean => {
+			const parsed = schema.safeParse(value);
+			if (parsed.success) apply(parsed.data, subject);
+			return parsed.success;
+		};
+		this.#handlers.set(name, handler);
+		for (const setting of this.#settings.values()) if (setting.name === name) handler(setting);
+	}
+
+	/** The wall time orders commands from different machines. A clock that was set back must not make one obsolete. */
+	nextVersion(): number {
+		return Math.max(this.#parts.clock.wallMs(), ...this.#settings.values().map(({ version }) => version + 1));
+	}
+
+	/** Applies the command here and then on the other members. Rejects `operator-…` and `store-…`. */
+	async submit(bytes: Uint8Array): Promise<Delivery> {
+		const { identity, values, queries, roster } = this.#parts;
+		const { durable, key } = await this.#accept(bytes);
+		if (durable) values.publish(SETTING, key, bytes);
+		const { peers } = roster();
+		const answers = await Promise.allSettled(
+			peers.map(async ({ id }) => {
+				if (id !== identity.id) await queries.ask(id, COMMAND, bytes, { timeoutMs: limits.operatorAnswerMs });
+			}),
+		);
+		const names = (status: string): string[] =>
+			peers.flatMap(({ name }, i) => (answers[i]?.status === status ? [name] : [])).sort();
+		return { applied: names('fulfilled'), unreached: names('rejected') };
+	}
+
+	[Symbol.dispose](): void {
+		this.#cancelTimer();
+	}
+
+	async #accept(bytes: Uint8Array): Promise<Verified> {
+		const command = this.#verify(bytes);
+		if (command === null) {
+			throw new PosterError('operator-signature', "the command is not signed by this mesh's operator key", {
+				advice: 'Run it on the machine that has operator.key.',
+			});
+		}
+		const { name, subject, key, version, durable } = command;
+		if (durable) {
+			const known = this.#versionOf(key);
+			if (version === known) return command;
+			if (version < known) {
+				throw new PosterError('operator-older', `a newer ${name} command exists`, { advice: 'Repeat the command.' });
+			}
+			this.#settings.set(key, command);
+		}
+		// Apply before storing, so that a full disk cannot keep an old setting in force.
+		const isApplied = this.#handlers.get(name)?.(command) ?? durable;
+		if (durable) await this.#parts.store.write([{ type: 'put', key: STORE_PREFIX + key, value: bytes }]);
+		if (!isApplied) {
+			throw new PosterError('operator-unknown', `the node does not understand the ${name} command`, {
+				advice: 'Restart the node with the release that is installed.',
+			});
+		}
+		this.#parts.log.info({ command: name, subject }, 'applied an operator command');
+		return command;
+	}
+
+	#versionOf(key: string): number {
+		return this.#settings.get(key)?.version ?? -1;
+	}
+
+	#verify(bytes: Uint8Array): Verified | null {
+		const known = this.#verified.get(bytes);
+		if (known !== undefined) return known;
+		const { identity, operatorId } = this.#parts;
+		const payload = bytes.subarray(SIGNATURE_BYTES);
+		const isSigned =
+			payload.length > 0 &&
+			identity.verify(operatorId, Buffer.concat([SIGNING_PREFIX, payload]), bytes.subarray(0, SIGNATURE_BYTES));
+		const fields = isSigned ? Payload.safeParse(decodeCbor(payload, limits.queryBytes, 'command')).data : undefined;
+		const command = fields === undefined ? null : { ...fields, key: `${fields.name}/${fields.subject}`, bytes };
+		this.#verified.set(bytes, command);
+		return command;
+	}
+
+	/** Adopts newer settings. Publishes a setting again if its statement has expired or its author was removed. */
+	#poll(): void {
+		const { values, clock, log } = this.#parts;
+		const published = values.list(SETTING).flatMap(({ value }) => this.#verify(value) ?? []);
+		for (const { key, version, durable, bytes } of published.sort((a, b) => b.version - a.version)) {
+			if (!durable || version <= this.#versionOf(key)) continue;
+			this.#accept(bytes).catch((error: unknown) => {
+				if (!isPosterError(error)) throw error;
+				log.warn({ error, code: error.code }, 'cannot adopt an operator setting');
+			});
+		}
+		const unpublished = [...this.#settings.values()].filter(
+			(setting) => !published.some(({ key, version }) => key === setting.key && version === setting.version),
+		);
+		// Wait for one poll, because a command can arrive just before its statement.
+		for (const setting of unpublished) {
+			if (this.#unpublished.includes(setting)) values.publish(SETTING, setting.key, setting.bytes);
+		}
+		this.#unpublished = unpublished;
+		this.#cancelTimer = clock.after(limits.operationsPollMs, () => this.#poll());
+	}
+}

@@ -1,0 +1,121 @@
+/** Typed values that a node replicates to every member. Each one is an extension statement that holds CBOR. */
+import type { z } from 'zod';
+import { decodeCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
+import type { Event } from '../../../core/api.ts';
+import type { State } from '../../../core/poster.ts';
+import { currentEpoch } from '../../../core/runtime/index.ts';
+import type { Extension } from '../../../domain/envelope.ts';
+import { assert } from '../../../domain/errors.ts';
+import { type Epoch, epoch, type NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+
+export interface ValueType<T> {
+	/** The key prefix, without a slash. An incompatible format needs a new name. */
+	readonly name: string;
+	/** Encodes and decodes the value. Objects must not be strict, so that a later release can add fields. */
+	readonly schema: z.ZodType<T>;
+	/** The lifetime of a statement. */
+	readonly epochs: number;
+	/** If true, the author renews the statement for as long as its process runs. */
+	readonly renew: boolean;
+}
+
+export interface SharedValue<T> {
+	readonly author: NodeId;
+	readonly subject: string;
+	/** The author's epoch when it published or renewed the value, or -1 if it knew none. */
+	readonly epoch: Epoch;
+	readonly value: T;
+}
+
+interface OwnValue {
+	readonly data: Uint8Array;
+	readonly epochs: number;
+	readonly publishedAt: number;
+}
+
+const RENEWAL_CHECK_MS = 1_000;
+const RETRACTED = new Uint8Array();
+
+export class SharedValues implements Disposable {
+	readonly #state: Pick<State, 'clock' | 'extensions'>;
+	readonly #clock: Clock;
+	readonly #enqueue: (event: Event) => void;
+	readonly #renewed = new Map<string, OwnValue>();
+	readonly #decoded = new WeakMap<Extension, unknown>();
+	#cancelTimer = (): void => undefined;
+
+	constructor(state: Pick<State, 'clock' | 'extensions'>, clock: Clock, enqueue: (event: Event) => void) {
+		this.#state = state;
+		this.#clock = clock;
+		this.#enqueue = enqueue;
+		this.#renew();
+	}
+
+	/** Sets this node's value, which `list` returns after the next step. An unchanged renewed value is not sent again. */
+	publish<T>({ name, schema, epochs, renew }: ValueType<T>, subject: string, value: T): void {
+		const key = `${name}/${subject}`;
+		const data = encodeCbor(schema.encode(value));
+		assert(/^[!-~]+$/.test(key) && key.length <= limits.extensionKeyChars, 'an extension key is short ASCII');
+		assert(data.length <= limits.extensionBytes, 'a shared value fits in one statement');
+		if (equalBytes(data, this.#renewed.get(key)?.data ?? RETRACTED)) return;
+		const sent = this.#send(key, data, epochs);
+		if (renew) this.#renewed.set(key, sent);
+	}
+
+	/** The key counts towards the author's quota until its statement expires. */
+	retract<T>({ name, epochs }: ValueType<T>, subject: string): void {
+		this.#renewed.delete(`${name}/${subject}`);
+		this.#send(`${name}/${subject}`, RETRACTED, epochs);
+	}
+
+	/** Returns the valid values of all members, including this node. The caller checks each author's role. */
+	list<T>({ name, schema }: ValueType<T>): SharedValue<T>[] {
+		const prefix = `${name}/`;
+		const values: SharedValue<T>[] = [];
+		for (const [author, statements] of this.#state.extensions) {
+			for (const { envelope } of statements.values()) {
+				const { body } = envelope;
+				if (!body.key.startsWith(prefix)) continue;
+				if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
+				const value = this.#decoded.get(body) as T | undefined;
+				if (value === undefined) continue;
+				values.push({ author, subject: body.key.slice(prefix.length), epoch: envelope.epoch, value });
+			}
+		}
+		return values;
+	}
+
+	[Symbol.dispose](): void {
+		this.#cancelTimer();
+	}
+
+	#send(key: string, data: Uint8Array, epochs: number): OwnValue {
+		const publishedAt = this.#epoch();
+		this.#enqueue({ type: 'publish-extension', key, data, expires: epoch(publishedAt + epochs + 1) });
+		return { data, epochs, publishedAt };
+	}
+
+	/** This also resends values that were published before the epoch was known, which peers took as expired. */
+	#renew(): void {
+		const now = this.#epoch();
+		for (const [key, { data, epochs, publishedAt }] of this.#renewed) {
+			if (now - publishedAt >= epochs / 2) this.#renewed.set(key, this.#send(key, data, epochs));
+		}
+		this.#cancelTimer = this.#clock.after(RENEWAL_CHECK_MS, () => this.#renew());
+	}
+
+	#epoch(): Epoch {
+		return currentEpoch(this.#state.clock, this.#clock.now());
+	}
+}
+
+/** Returns undefined for a retracted or malformed value. */
+function decode<T>(schema: z.ZodType<T>, data: Uint8Array): T | undefined {
+	try {
+		return schema.parse(decodeCbor(data, limits.extensionBytes, 'shared value'));
+	} catch {
+		return undefined;
+	}
+}

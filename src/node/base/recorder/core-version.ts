@@ -1,0 +1,36 @@
+/**
+ * The core version is the SHA-256 of the sources in domain, codec and core. Equal versions make equal decisions from
+ * the same events. Each recording names its version.
+ */
+import { createHash } from 'node:crypto';
+import { readdirSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+const SOURCES = resolve(import.meta.dirname, '../../..');
+const FOLDERS = ['domain', 'codec', 'core'];
+/** The build writes this file, because the compiled program has no sources. */
+export const CORE_VERSION_FILE = 'core-version.txt';
+
+/** 64 hex digits. */
+export function coreVersion(): string {
+	if (import.meta.filename.endsWith('.ts')) return sourceVersion(SOURCES);
+	return readFileSync(join(SOURCES, CORE_VERSION_FILE), 'utf8').trim();
+}
+
+/** Sorts paths and normalizes line endings, so that the hash is the same on every platform. */
+export function sourceVersion(sources: string): string {
+	const hash = createHash('sha256');
+	for (const path of FOLDERS.flatMap((folder) => sourcesIn(sources, folder)).sort()) {
+		const text = readFileSync(join(sources, path), 'utf8').replaceAll('\r\n', '\n');
+		hash.update(`${path}\0${Buffer.byteLength(text)}\0${text}`);
+	}
+	return hash.digest('hex');
+}
+
+function sourcesIn(sources: string, folder: string): string[] {
+	return readdirSync(join(sources, folder), { withFileTypes: true }).flatMap((entry) => {
+		const path = `${folder}/${entry.name}`;
+		if (entry.isDirectory()) return sourcesIn(sources, path);
+		return entry.name.endsWith('.ts') ? [path] : [];
+	});
+}

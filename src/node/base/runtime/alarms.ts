@@ -1,0 +1,79 @@
+/**
+ * Alarms that do not depend on the core's state. They appear in `status`, `claims`, `/events`, the log and the metrics
+ * exactly like core alarms. To add one, add its code here and a section to docs/alarms.md.
+ */
+import type { Alarm, AlarmCode } from '../../../core/api.ts';
+import { limits } from '../../../domain/limits.ts';
+
+export type NodeAlarmCode =
+	/** A lotus-miner or Damocles manager cannot use the mesh through this node. */
+	| 'adapter-disconnected'
+	/** A full node's API token lacks a permission that this node needs. */
+	| 'chain-permission'
+	/** A full node answers, but its head is old. */
+	| 'chain-stalled'
+	/** The network has upgraded beyond the versions that this release knows. */
+	| 'network-version-unknown'
+	/** Sectors that are due to be proven have no usable copy. */
+	| 'sectors-at-risk'
+	/** A miner has faulty sectors on chain. */
+	| 'sectors-faulty'
+	/** A miner's fee debt blocks its recoveries. */
+	| 'fee-debt'
+	/** A sender's balance lasts only a few more days. */
+	| 'low-balance'
+	/** A miner has no chain, storage, prover or submitter node. */
+	| 'role-missing'
+	/** Scans or sector reads of a storage path take too long. */
+	| 'storage-slow'
+	/** A storage path hangs, returns I/O errors or is not mounted. */
+	| 'storage-unavailable';
+
+/** What is wrong, how to fix it, and any figures that help. */
+export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };
+
+/** A core alarm or a node alarm. */
+export interface AnyAlarm extends Omit<Alarm, 'code'> {
+	readonly code: AlarmCode | NodeAlarmCode;
+}
+
+export interface AlarmListener {
+	alarm(alarm: AnyAlarm): void;
+	alarmCleared(code: AnyAlarm['code'], subject: string): void;
+}
+
+/** At most one alarm is active per code and subject. All methods are idempotent, so a check can call them on every run. */
+export class NodeAlarms {
+	readonly #listener: AlarmListener;
+	readonly #active = new Map<NodeAlarmCode, Map<string, AnyAlarm>>();
+
+	constructor(listener: AlarmListener) {
+		this.#listener = listener;
+	}
+
+	/** Raising an active alarm only updates its facts. Each code has its own limit, so one cannot hide another. */
+	raise(code: NodeAlarmCode, subject: string, facts: AlarmFacts): void {
+		const bySubject = this.#active.get(code) ?? new Map<string, AnyAlarm>();
+		const isNew = !bySubject.has(subject);
+		if (isNew && bySubject.size >= limits.alarms) return;
+		const alarm = { code, subject, facts };
+		this.#active.set(code, bySubject.set(subject, alarm));
+		if (isNew) this.#listener.alarm(alarm);
+	}
+
+	clear(code: NodeAlarmCode, subject: string): void {
+		if (this.#active.get(code)?.delete(subject)) this.#listener.alarmCleared(code, subject);
+	}
+
+	/** Raises `code` for the given subjects and clears it for all others. */
+	replace(code: NodeAlarmCode, bySubject: ReadonlyMap<string, AlarmFacts>): void {
+		for (const subject of this.#active.get(code)?.keys() ?? []) {
+			if (!bySubject.has(subject)) this.clear(code, subject);
+		}
+		for (const [subject, facts] of bySubject) this.raise(code, subject, facts);
+	}
+
+	list(): readonly AnyAlarm[] {
+		return [...this.#active.values()].flatMap((bySubject) => [...bySubject.values()]);
+	}
+}

@@ -1,0 +1,80 @@
+/** Forwards decisions, alarms and other events to the log, the metrics and `/events` subscribers. Stores nothing. */
+
+import { minerAddress } from '../../../codec/address.ts';
+import type { Decision } from '../../../core/api.ts';
+import type { WorkId } from '../../../domain/ids.ts';
+import type { RecoveryItem } from '../../../domain/recovery.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { AlarmListener, AnyAlarm } from './alarms.ts';
+
+/** One event of `/events`: a core decision or something that the node observed. */
+export interface ControlEvent {
+	readonly wallMs: number;
+	readonly type: string;
+	readonly facts: Readonly<Record<string, string | number | boolean | null>>;
+}
+
+export class EventHub implements AlarmListener {
+	readonly #clock: Clock;
+	readonly #log: Log;
+	readonly #metrics: Metrics;
+	readonly #itemOf: (work: WorkId) => WorkItem | RecoveryItem | undefined;
+	readonly #listeners = new Set<(event: ControlEvent) => void>();
+
+	constructor(clock: Clock, log: Log, metrics: Metrics, itemOf: (work: WorkId) => WorkItem | RecoveryItem | undefined) {
+		this.#clock = clock;
+		this.#log = log;
+		this.#metrics = metrics;
+		this.#itemOf = itemOf;
+	}
+
+	subscribe(listener: (event: ControlEvent) => void): () => void {
+		this.#listeners.add(listener);
+		return () => this.#listeners.delete(listener);
+	}
+
+	emit(type: string, facts: ControlEvent['facts']): void {
+		if (this.#listeners.size === 0) return;
+		const event: ControlEvent = { wallMs: this.#clock.wallMs(), type, facts };
+		for (const listener of this.#listeners) listener(event);
+	}
+
+	decision({ name, reason, work, peer, facts }: Decision): void {
+		this.#metrics.count('poster_decisions_total', { decision: name });
+		// A release has a `reason` among its facts, which would hide the more specific one.
+		const cause = name === 'release' && { cause: reason };
+		const all = { reason, work: work ?? null, peer: peer ?? null, ...facts, ...cause };
+		if (isMilestone(name, reason)) {
+			this.#log.info({ decision: name, ...this.#partitionOf(work), ...all }, 'decided');
+		} else this.#log.debug({ decision: name, ...all }, 'decided');
+		this.emit(name, all);
+	}
+
+	#partitionOf(work: WorkId | undefined): object {
+		const item = work === undefined ? undefined : this.#itemOf(work);
+		if (item === undefined) return {};
+		const { kind, miner, deadline } = item;
+		return { kind, miner: minerAddress(miner), deadline, ...('partition' in item && { partition: item.partition }) };
+	}
+
+	alarm({ code, subject, facts }: AnyAlarm): void {
+		this.#metrics.count('poster_alarms_total', { code });
+		this.#log.error({ alarm: code, subject, ...facts }, 'alarm');
+		this.emit('alarm', { code, subject, ...facts });
+	}
+
+	alarmCleared(code: AnyAlarm['code'], subject: string): void {
+		this.#log.info({ alarm: code, subject }, 'alarm cleared');
+		this.emit('alarm-cleared', { code, subject });
+	}
+}
+
+/** Whether a partition was taken over, proven, submitted or landed, or had skips. Excludes repeats after a restart. */
+function isMilestone(name: Decision['name'], reason: string): boolean {
+	if (name === 'result-stored') return reason !== 'recovered';
+	if (name === 'push') return reason === 'signed';
+	return name === 'takeover' || name === 'skip' || name === 'included' || name === 'done';
+}

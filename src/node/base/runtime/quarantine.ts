@@ -1,0 +1,148 @@
+/**
+ * Records the inputs that crashed the core. The process exits after such a crash, because the state is no longer
+ * reliable. An input that caused two crashes is dropped, so one bad statement cannot keep a node down.
+ *
+ * Rules run on ticks, so a crash may follow several inputs. Then none is blamed and the next start uses safe mode,
+ * which runs the rules after every input and tests the stored entries first (stored-entries.ts).
+ */
+import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
+import { sha256Hex, textHash } from '../../../codec/work-id.ts';
+import type { Event } from '../../../core/api.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import { limits } from '../../../domain/limits.ts';
+import { readSmallFile, writeFileAtomic } from '../home/files.ts';
+
+const Content = z.object({
+	failures: z.record(z.string(), z.int().positive()),
+	crashes: z.int().nonnegative(),
+	unexplained: z.int().nonnegative().default(0),
+	epoch: z.int().nonnegative().nullable(),
+});
+type Content = z.infer<typeof Content>;
+
+const NOTHING: Content = { failures: {}, crashes: 0, unexplained: 0, epoch: null };
+const CRASHES_TO_QUARANTINE = 2;
+/** An input's kind and hash. */
+const NAME = /^(statement|questions|view)\/[0-9a-f]{64}$/;
+const STATEMENT = 'statement/';
+
+export class Quarantine {
+	readonly #path: string;
+	readonly #failures: Map<string, number>;
+	#crashes: number;
+	#unexplained: number;
+	#epoch: number | null;
+
+	private constructor(path: string, { failures, crashes, unexplained, epoch }: Content) {
+		this.#path = path;
+		// Ignore names in the format of older versions.
+		this.#failures = new Map(Object.entries(failures).filter(([name]) => NAME.test(name)));
+		this.#crashes = crashes;
+		this.#unexplained = unexplained;
+		this.#epoch = epoch;
+	}
+
+	/** A damaged file counts as empty. */
+	static async load(path: string): Promise<Quarantine> {
+		const bytes = await readSmallFile(path, limits.quarantineFileBytes);
+		const content = Content.safeParse(bytes === undefined ? NOTHING : parseJson(bytes.toString('utf8')));
+		return new Quarantine(path, content.success ? content.data : NOTHING);
+	}
+
+	/** Crashes of the core since the node last ran for `limits.carefulMs`. */
+	get crashes(): number {
+		return this.#crashes;
+	}
+
+	/** The crashes that were not attributed to an input. A stored entry may be their cause. */
+	get unexplained(): number {
+		return this.#unexplained;
+	}
+
+	/** The chain height at the last crash, or null if it was unknown. */
+	get epoch(): number | null {
+		return this.#epoch;
+	}
+
+	/** Whether the statement with this hash is quarantined. */
+	has(hash: string): boolean {
+		return this.#isQuarantined(STATEMENT + hash);
+	}
+
+	/** Whether the input is quarantined. */
+	holds(event: Event): boolean {
+		if (this.#failures.size === 0) return false;
+		const name = inputName(event);
+		return name !== undefined && this.#isQuarantined(name);
+	}
+
+	/** Records a crash. Blames an input only if it is the sole suspect. `epoch` is -1 if unknown. */
+	async blame(suspects: readonly Event[], epoch: number): Promise<void> {
+		const [only, ...others] = suspects;
+		const name = only === undefined || others.length > 0 ? undefined : inputName(only);
+		if (name === undefined) this.#unexplained++;
+		else setBounded(this.#failures, name, (this.#failures.get(name) ?? 0) + 1, limits.quarantined);
+		this.#crashes++;
+		this.#epoch = epoch < 0 ? null : epoch;
+		await this.#save();
+	}
+
+	/** Quarantines stored statements that crashed the core, so that peers cannot deliver them again. */
+	async condemn(hashes: readonly string[]): Promise<void> {
+		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, CRASHES_TO_QUARANTINE, limits.quarantined);
+		if (hashes.length > 0) await this.#save();
+	}
+
+	/**
+	 * Ends safe mode. Also releases sync requests and chain views: the crash depended on the state at that time, and a
+	 * peer or miner must not stay blocked.
+	 */
+	async survived(): Promise<void> {
+		const temporary = [...this.#failures.keys()].filter((name) => !name.startsWith(STATEMENT));
+		if (this.#crashes === 0 && temporary.length === 0) return;
+		for (const name of temporary) this.#failures.delete(name);
+		this.#crashes = 0;
+		this.#unexplained = 0;
+		await this.#save();
+	}
+
+	#isQuarantined(name: string): boolean {
+		return (this.#failures.get(name) ?? 0) >= CRASHES_TO_QUARANTINE;
+	}
+
+	async #save(): Promise<void> {
+		const content: Content = {
+			failures: Object.fromEntries(this.#failures),
+			crashes: this.#crashes,
+			unexplained: this.#unexplained,
+			epoch: this.#epoch,
+		};
+		await writeFileAtomic(this.#path, JSON.stringify(content), 0o600);
+	}
+}
+
+/** Whether the event carries data from a peer or from the chain. */
+export function isInput({ type }: Event): boolean {
+	return type === 'statement' || type === 'chain-view' || type === 'sync-asked' || type === 'pull-asked';
+}
+
+/**
+ * Identifies an input across restarts. Sync requests and chain views change constantly, so all requests of a peer share
+ * one name, and so do all views of a miner's current deadlines.
+ */
+function inputName(event: Event): string | undefined {
+	switch (event.type) {
+		case 'statement':
+			return STATEMENT + sha256Hex(event.raw);
+		case 'sync-asked':
+		case 'pull-asked':
+			return `questions/${textHash(event.peer)}`;
+		case 'chain-view': {
+			const { miner, challenges } = event.view;
+			return `view/${textHash(`${miner}/${challenges.map(({ challenge }) => challenge.challenge).join()}`)}`;
+		}
+		default:
+			return undefined;
+	}
+}

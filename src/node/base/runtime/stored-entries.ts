@@ -1,0 +1,165 @@
+/**
+ * Restores the core from the store. An entry that crashes the core would do so on every start, so it is set aside, and
+ * peers supply its data again. Such entries are found by bisection on throwaway states.
+ */
+
+import { sha256Hex } from '../../../codec/work-id.ts';
+import type { CoreConfig, Event, Step } from '../../../core/api.ts';
+import { createState, type State, step } from '../../../core/poster.ts';
+import { keys, readStatement } from '../../../core/runtime/index.ts';
+import type { Statement } from '../../../domain/envelope.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { epoch } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Store } from '../../../ports/store.ts';
+import type { Quarantine } from './quarantine.ts';
+
+type Entry = readonly [key: string, value: Uint8Array];
+
+/** Key prefixes of manifests, proof timings, set-aside entries, operator settings and the history. */
+const NON_CORE_PREFIXES = ['m/', 't/', 'x/', 'operator/', 'history/'];
+const ASIDE = 'x/';
+/** Key prefixes of results and messages. */
+const OWN_WORK = ['r/', 's/'];
+/** Never set aside, because the node would otherwise reuse sequence numbers. */
+const COUNTERS: readonly string[] = [keys.incarnation, keys.sequence];
+/** After this many unexplained crashes the node sets aside all statements of peers, and later all but `COUNTERS`. */
+const UNEXPLAINED_TO_DROP_OTHERS = 4;
+const UNEXPLAINED_TO_DROP_ALL = 8;
+
+/** Tests substitute a core that crashes. */
+export interface Core {
+	createState(config: CoreConfig, recovered: readonly Entry[]): State;
+	step(state: State, event: Event, now: number): Step;
+}
+
+export interface StartedCore {
+	readonly state: State;
+	/** Keys of the entries that were set aside. */
+	readonly aside: readonly string[];
+}
+
+/** Rethrows an error of the core that no stored entry explains. */
+export async function startCore(
+	{ store, quarantine, log }: { readonly store: Store; readonly quarantine: Quarantine; readonly log: Log },
+	config: CoreConfig,
+	core: Core = { createState, step },
+): Promise<StartedCore> {
+	const all: Entry[] = [];
+	for await (const entry of store.entries('')) {
+		if (!NON_CORE_PREFIXES.some((prefix) => entry[0].startsWith(prefix))) all.push(entry);
+	}
+	const trial = (entries: readonly Entry[]): unknown => failureOf(core, config, entries, quarantine);
+	const { kept, aside, failure } = bisect(all.filter(isWanted(quarantine.unexplained)), trial);
+	const state = core.createState(config, kept);
+	const stay = new Set(kept);
+	const gone = all.filter((entry) => !stay.has(entry));
+	if (gone.length > 0) {
+		const names = gone.slice(0, limits.setAside).map(([key]) => key);
+		log.error({ error: failure, entries: gone.length, keys: names }, 'stored entries are set aside');
+		await setAside(store, gone);
+		await quarantine.condemn(aside.flatMap(hashOf));
+	}
+	return { state, aside: gone.map(([key]) => key) };
+}
+
+function isWanted(unexplained: number): (entry: Entry) => boolean {
+	if (unexplained >= UNEXPLAINED_TO_DROP_ALL) return ([key]) => COUNTERS.includes(key);
+	if (unexplained >= UNEXPLAINED_TO_DROP_OTHERS) return (entry) => hashOf(entry).length === 0;
+	return () => true;
+}
+
+/** Runs a throwaway core with these entries and returns its error, if any. */
+function failureOf(
+	core: Core,
+	config: CoreConfig,
+	entries: readonly Entry[],
+	{ crashes, epoch: height }: Quarantine,
+): unknown {
+	try {
+		const state = core.createState(config, entries);
+		// Running the rules takes time, so do it only after a crash.
+		if (crashes === 0) return undefined;
+		core.step(state, { type: 'tick' }, 0);
+		if (height !== null) core.step(state, { type: 'head', epoch: epoch(height) }, 0);
+		for (let now = 0; now <= limits.trialMs; now += limits.tickMs) core.step(state, { type: 'tick' }, now);
+		return undefined;
+	} catch (error) {
+		return error;
+	}
+}
+
+interface Bisected {
+	readonly kept: readonly Entry[];
+	readonly aside: readonly Entry[];
+	/** The last error. */
+	readonly failure: unknown;
+}
+
+/**
+ * Repeatedly finds the shortest prefix that crashes the core and removes its last entry. Stops at a crash that no entry
+ * explains.
+ */
+function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) => unknown): Bisected {
+	let kept = entries;
+	let failure: unknown;
+	const aside: Entry[] = [];
+	for (;;) {
+		const found = trial(kept);
+		if (found === undefined) return { kept, aside, failure };
+		failure = found;
+		let runs = 0;
+		let fails = kept.length;
+		while (fails - runs > 1) {
+			const middle = (runs + fails) >> 1;
+			if (trial(kept.slice(0, middle)) === undefined) runs = middle;
+			else fails = middle;
+		}
+		const culprit = kept[fails - 1];
+		const isBlameless = culprit === undefined || COUNTERS.includes(culprit[0]) || trial([]) !== undefined;
+		if (isBlameless || aside.length >= limits.setAside) return { kept, aside, failure };
+		aside.push(culprit);
+		kept = kept.filter((entry) => entry !== culprit);
+	}
+}
+
+/**
+ * Keeps the entries under the `x/` prefix for debugging, replacing the previous set. This node's own results and
+ * messages are kept longer, because no peer may have a copy.
+ */
+async function setAside(store: Store, entries: readonly Entry[]): Promise<void> {
+	const before: string[] = [];
+	const own: string[] = [];
+	for await (const [key, value] of store.entries(ASIDE)) {
+		(isOwnWork([key.slice(ASIDE.length), value]) ? own : before).push(key);
+	}
+	const kept = new Set(own.slice(-limits.ownAside));
+	before.push(...own.filter((key) => !kept.has(key)));
+	const copied = entries.filter((entry) => isOwnWork(entry) || !kept.has(ASIDE + entry[0]));
+	await store.write([
+		...before.map((key) => ({ type: 'del', key }) as const),
+		...copied.map(([key, value]) => ({ type: 'put', key: ASIDE + key, value }) as const),
+		...entries.map(([key]) => ({ type: 'del', key }) as const),
+	]);
+}
+
+function isOwnWork([key, value]: Entry): boolean {
+	return OWN_WORK.some((prefix) => key.startsWith(prefix)) && statementOf(value)?.raw === null;
+}
+
+/** The hash of a peer's statement. Empty for any other entry. */
+function hashOf([, value]: Entry): readonly string[] {
+	const raw = statementOf(value)?.raw ?? null;
+	return raw === null ? [] : [sha256Hex(raw)];
+}
+
+/** Returns undefined if the value is not a valid statement. */
+function statementOf(value: Uint8Array): Statement | undefined {
+	try {
+		return readStatement(value);
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		return undefined;
+	}
+}

@@ -1,0 +1,188 @@
+/** Runs a node's alerting on its own timer. Nothing on the path of a proof waits for it. */
+import type { PeerView } from '../../../core/api.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { Config } from '../../base/config/config.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import { headline, type Incident, type ReportedAlarm } from './incident.ts';
+import { MeshAlarms, type MeshStatus } from './mesh-alarms.ts';
+import { Notifier } from './notifier.ts';
+import { RECEIPTS, Receipts } from './receipts.ts';
+import type { Notification, Receiver } from './receivers.ts';
+
+export interface AlertsOptions {
+	readonly self: NodeId;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
+	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'memberDownMs' | 'minSeverity'>;
+	readonly receivers: readonly Receiver[];
+	readonly observe: () => Observation;
+}
+
+export interface Observation {
+	readonly alarms: readonly ReportedAlarm[];
+	readonly peers: readonly Pick<PeerView, 'node' | 'connected' | 'silentMs'>[];
+	readonly roster: Roster;
+	readonly synced: boolean;
+}
+
+export interface ReceiverRow {
+	readonly receiver: string;
+	/** Why this node's last request failed. */
+	readonly error: string | null;
+	readonly deliveredWallMs: number | null;
+}
+
+export interface AlertsReport extends Pick<MeshStatus, 'incidents' | 'notifiers'> {
+	/** This node's receivers. */
+	readonly receivers: readonly ReceiverRow[];
+}
+
+interface Channel {
+	readonly receiver: Receiver;
+	/** Undefined for a heartbeat. */
+	notifier?: Notifier;
+	failures: number;
+	row: ReceiverRow;
+}
+
+export class Alerts implements Disposable {
+	readonly #options: AlertsOptions;
+	readonly #mesh: MeshAlarms;
+	readonly #channels: readonly Channel[];
+	#logged: readonly Incident[] = [];
+	#heartbeatMs = 0;
+	#cancelTimer: () => void;
+
+	constructor(options: AlertsOptions) {
+		const { self, clock, values, config, receivers } = options;
+		this.#options = options;
+		const notifies = receivers.some(({ kind }) => kind !== 'heartbeat');
+		this.#mesh = new MeshAlarms({ self, clock, values, downAfterMs: config.memberDownMs, notifies });
+		const byId = new Map(receivers.map((receiver) => [receiver.id, receiver]));
+		this.#channels = [...byId.values()].map((receiver) => this.#open(receiver));
+		for (const { author, subject } of values.list(RECEIPTS)) {
+			if (author === self && !receivers.some(({ id }) => subject.startsWith(id))) values.retract(RECEIPTS, subject);
+		}
+		this.#cancelTimer = clock.after(0, () => this.#tick());
+	}
+
+	report(): AlertsReport {
+		const { incidents, notifiers } = this.#update(this.#options.observe());
+		return { incidents, notifiers, receivers: this.#channels.map(({ row }) => row) };
+	}
+
+	/** Sends a test notification to each of this node's receivers. Rejects `alerts-off`. */
+	async test(node: string): Promise<readonly ReceiverRow[]> {
+		if (this.#channels.length === 0) throw noReceiver(this.report().notifiers);
+		const sinceWallMs = this.#options.clock.wallMs();
+		const incident: Incident = {
+			id: `test-${sinceWallMs}`,
+			code: 'test',
+			// Alertmanager would not notify again for equal labels.
+			subject: new Date(sinceWallMs).toISOString(),
+			severity: this.#options.config.minSeverity,
+			scope: 'node',
+			nodes: [node],
+			summary: 'Test notification',
+			detail: 'sent by `poster-node alerts test`',
+			fix: 'No action is needed.',
+			sinceWallMs,
+		};
+		await Promise.all(this.#channels.map((channel) => this.#send(channel, [{ status: 'firing', incident }])));
+		return this.#channels.map(({ row }) => row);
+	}
+
+	[Symbol.dispose](): void {
+		this.#cancelTimer();
+	}
+
+	#open(receiver: Receiver): Channel {
+		const { self, clock, values } = this.#options;
+		const channel: Channel = {
+			receiver,
+			failures: 0,
+			row: { receiver: receiver.label, error: null, deliveredWallMs: null },
+		};
+		if (receiver.kind === 'heartbeat') return channel;
+		const counted: Receiver = { ...receiver, send: (notifications) => this.#send(channel, notifications) };
+		channel.notifier = new Notifier(counted, new Receipts(values, self, receiver.id), self, clock);
+		return channel;
+	}
+
+	/** A bug in alerting must not stop a node that proves. It stops the heartbeat, which the operator notices. */
+	#tick(): void {
+		const { clock, log } = this.#options;
+		this.#cancelTimer = clock.after(limits.alertTickMs, () => this.#tick());
+		this.#notify().catch((error: unknown) => log.error({ error }, 'alerting failed'));
+	}
+
+	async #notify(): Promise<void> {
+		const { clock, config, observe } = this.#options;
+		const observation = observe();
+		const mesh = this.#update(observation);
+		this.#log(mesh.incidents);
+		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
+		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + config.heartbeatMs;
+		const severe = mesh.incidents.filter(({ severity }) => severity === 'critical' || config.minSeverity === 'warning');
+		await Promise.all(
+			this.#channels.map(async (channel) => {
+				const { notifier, receiver } = channel;
+				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
+				const incidents = severe.filter(({ code, subject }) => code !== 'alert-delivery' || subject !== receiver.label);
+				// Before the first sync, this node lacks the receipts of the other senders.
+				if (observation.synced) await notifier?.tick({ ...mesh, incidents });
+			}),
+		);
+	}
+
+	#update({ alarms, peers, roster }: Observation): MeshStatus {
+		const undelivered = this.#channels
+			.filter(({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true))
+			.map(
+				({ row }): ReportedAlarm => ({
+					code: 'alert-delivery',
+					subject: row.receiver,
+					facts: { reason: row.error ?? '' },
+				}),
+			);
+		return this.#mesh.update([...alarms, ...undelivered], peers, roster);
+	}
+
+	#log(incidents: readonly Incident[]): void {
+		const logMissing = (from: readonly Incident[], known: readonly Incident[], message: string): void => {
+			const ids = new Set(known.map(({ id }) => id));
+			for (const incident of from.filter(({ id }) => !ids.has(id))) {
+				this.#options.log.info({ incident: incident.code, summary: headline(incident) }, message);
+			}
+		};
+		logMissing(incidents, this.#logged, 'incident began');
+		logMissing(this.#logged, incidents, 'incident ended');
+		this.#logged = incidents;
+	}
+
+	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
+		const { clock, log, metrics } = this.#options;
+		const { kind, label } = channel.receiver;
+		const error = await channel.receiver.send(notifications);
+		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
+		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
+		channel.failures = error === null ? 0 : channel.failures + 1;
+		channel.row = { ...channel.row, error, ...(error === null && { deliveredWallMs: clock.wallMs() }) };
+		return error;
+	}
+}
+
+function noReceiver(notifiers: readonly string[]): PosterError {
+	const elsewhere = notifiers.length === 0 ? '' : ` Or run this command on ${notifiers.join(' or ')}.`;
+	return new PosterError('alerts-off', 'this node has no alert receiver', {
+		advice: `Set webhook or alertmanager under [alerts] in config.toml and restart the node.${elsewhere}`,
+	});
+}

@@ -1,0 +1,36 @@
+/** Alarms that follow from a node's status. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ReportedAlarm } from './incident.ts';
+
+export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
+	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
+
+export interface OwnStatus {
+	readonly self: string;
+	readonly isChainLost: boolean;
+	readonly storeStalledMs: number;
+	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
+	readonly items: readonly ItemView[];
+	readonly alarms: readonly ReportedAlarm[];
+}
+
+/** Returns the node's alarms together with the derived ones. */
+export function withDerivedAlarms({ self, isChainLost, storeStalledMs, items, alarms }: OwnStatus): ReportedAlarm[] {
+	const all = [...alarms];
+	if (storeStalledMs >= limits.storeAlarmMs) all.push({ code: 'store-stalled', subject: self, facts: {} });
+	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: {} }];
+	// The alarm lasts until `deadline-missed` replaces it, so that a miss never looks like a recovery.
+	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
+	for (const { work, miner, deadline, partition, posted, result } of items) {
+		if (posted || reported.has(work)) continue;
+		const reason = result === null ? 'no proof exists yet' : 'the proof has not landed';
+		all.push({
+			code: 'deadline-at-risk',
+			subject: work,
+			facts: { miner: minerAddress(miner), deadline, partition, reason },
+		});
+	}
+	return all;
+}

@@ -1,0 +1,95 @@
+/** An incident is one problem, however many nodes and partitions raise an alarm for it. */
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import { safeText } from '../../../domain/safe-text.ts';
+import type { AnyAlarm } from '../../base/runtime/alarms.ts';
+import { ALARMS, type Severity } from './catalogue.ts';
+
+const clean = (text: string): string => safeText(text).slice(0, limits.incidentTextChars).toWellFormed();
+const text = z.string().overwrite(clean);
+/** The range of `Date`. */
+export const wallMs = z.int().min(0).max(8.64e15);
+
+/** It carries its own texts, so that a node can show the alarms of a later release. */
+export const incidentSchema = z.object({
+	/** The same on every node. */
+	id: z.hex().length(16),
+	code: text,
+	subject: text,
+	severity: z.enum(['critical', 'warning']),
+	scope: z.enum(['node', 'mesh']),
+	/** The names of the members that report it. */
+	nodes: z.array(text),
+	summary: text,
+	detail: text,
+	fix: text,
+	sinceWallMs: wallMs,
+});
+export type Incident = z.infer<typeof incidentSchema>;
+
+export interface ReportedAlarm extends Omit<AnyAlarm, 'code'> {
+	readonly code: keyof typeof ALARMS;
+	/** Replaces the catalogue's severity. */
+	readonly severity?: Severity;
+}
+
+/** Describes one node's alarms. The partitions of a deadline become one incident. `nameOf` translates peer ids. */
+export function incidentsOf(
+	alarms: readonly ReportedAlarm[],
+	node: string,
+	nameOf: (id: string) => string,
+	sinceWallMs: number,
+): Incident[] {
+	const subjectOf = ({ subject, facts: { work, miner, deadline, partition } }: ReportedAlarm): string =>
+		// If the facts name a job, the subject is the member that caused the alarm.
+		partition === undefined || work !== undefined ? nameOf(subject) : `${miner} deadline ${deadline}`;
+	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
+		const first = group[0] as ReportedAlarm;
+		const [severity, scope, summary, fix] = ALARMS[first.code];
+		return incidentSchema.parse({
+			id: hash('sha256', scope === 'node' ? `${key}/${node}` : key).slice(0, 16),
+			code: first.code,
+			subject: subjectOf(first),
+			severity: first.severity ?? severity,
+			scope,
+			nodes: [node],
+			summary,
+			detail: detailOf(first, group),
+			fix: String(first.facts['advice'] || (fix ?? `See docs/alarms.md#${first.code}.`)),
+			sinceWallMs,
+		});
+	});
+}
+
+function detailOf({ facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {
+	const { reason, advice: _advice, work, miner, deadline, partition, ...figures } = facts;
+	const pairs = Object.entries(figures).map(([key, value]) => `${key}=${value}`);
+	const cause = reason === undefined ? pairs.join(' ') : String(reason);
+	if (partition === undefined) return cause;
+	const partitions = group.length === 1 ? `partition ${partition}` : `${group.length} partitions`;
+	const place = work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`;
+	return cause === '' ? place : `${place}: ${cause}`;
+}
+
+/** Merges the reports of several nodes. Critical incidents come first, then the oldest. */
+export function mergeIncidents(reports: readonly Incident[]): Incident[] {
+	const sorted = reports.toSorted((a, b) => a.severity.localeCompare(b.severity) || a.sinceWallMs - b.sinceWallMs);
+	return [...Map.groupBy(sorted, ({ id }) => id).values()]
+		.slice(0, limits.incidents)
+		.map((group) => ({ ...(group[0] as Incident), nodes: group.flatMap(({ nodes }) => nodes).sort() }));
+}
+
+/** One line that says what is wrong and where. */
+export function headline({ summary, subject, scope, nodes }: Incident): string {
+	return `${summary}: ${subject}${scope === 'node' && nodes[0] !== subject ? ` on ${nodes[0]}` : ''}`;
+}
+
+/** The longest prefix that fits one extension statement. JSON is longer than CBOR, which leaves room for a header. */
+export function fitStatement<T>(entries: readonly T[]): T[] {
+	let bytes = 0;
+	return entries.filter((entry) => {
+		bytes += Buffer.byteLength(JSON.stringify(entry));
+		return bytes <= limits.extensionBytes;
+	});
+}

@@ -1,0 +1,76 @@
+/**
+ * What one receiver has been told. Each sender replicates a receipt for each notification that it delivered, and the
+ * newest receipt of an incident wins. So a node that takes over or restarts repeats nothing.
+ */
+import { z } from 'zod';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { fitStatement, incidentSchema, wallMs } from './incident.ts';
+import type { Notification } from './receivers.ts';
+
+const receiptSchema = z.object({ status: z.enum(['firing', 'resolved']), incident: incidentSchema, wallMs });
+type OwnReceipt = z.infer<typeof receiptSchema>;
+export type Receipt = OwnReceipt & { readonly author: NodeId };
+
+/** The subject is `RECEIVER/SHARD`. The shard is the first digit of the incident's id, which keeps statements small. */
+export const RECEIPTS: ValueType<OwnReceipt[]> = {
+	name: 'alert-receipts',
+	schema: z.array(receiptSchema),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};
+
+export class Receipts {
+	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
+	readonly #self: NodeId;
+	readonly #receiver: string;
+	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
+	#own: OwnReceipt[] = [];
+
+	constructor(values: Pick<SharedValues, 'publish' | 'list'>, self: NodeId, receiver: string) {
+		this.#values = values;
+		this.#self = self;
+		this.#receiver = receiver;
+		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
+	}
+
+	/** Returns the nodes that have the receiver and each incident's newest receipt. Drops outdated own receipts. */
+	read(nowWallMs: number): { readonly senders: readonly NodeId[]; readonly newest: ReadonlyMap<string, Receipt> } {
+		const self = this.#self;
+		const others = this.#list().filter(({ author }) => author !== self);
+		const all = [...others, { author: self, value: this.#own }]
+			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
+			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
+		const newest = new Map(all.map((receipt) => [receipt.incident.id, receipt]));
+		// A resolve must stay for as long as a dead sender's receipt says that the incident is firing.
+		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
+		const kept = this.#own.filter(
+			({ incident: { id }, wallMs }) =>
+				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < limits.alertReceiptMs),
+		);
+		if (kept.length < this.#own.length) this.#save(kept);
+		return { senders: [self, ...new Set(others.map(({ author }) => author))].sort(), newest };
+	}
+
+	add({ status, incident }: Notification, nowWallMs: number): void {
+		// The previous sender's clock may be ahead.
+		const wallMs = Math.max(nowWallMs, (this.read(nowWallMs).newest.get(incident.id)?.wallMs ?? 0) + 1);
+		this.#save([{ status, incident, wallMs }, ...this.#own.filter((old) => old.incident.id !== incident.id)]);
+	}
+
+	#list(): SharedValue<OwnReceipt[]>[] {
+		return this.#values.list(RECEIPTS).filter(({ subject }) => subject.startsWith(this.#receiver));
+	}
+
+	#save(receipts: OwnReceipt[]): void {
+		const shardOf = ({ incident }: OwnReceipt): string => incident.id.charAt(0);
+		const changed = new Set(receipts).symmetricDifference(new Set(this.#own));
+		this.#own = receipts;
+		// Shard 0 is published even when empty, which shows that this node has the receiver.
+		for (const shard of new Set(['0', ...changed.values().map(shardOf)])) {
+			const entries = receipts.filter((receipt) => shardOf(receipt) === shard);
+			this.#values.publish(RECEIPTS, `${this.#receiver}/${shard}`, fitStatement(entries));
+		}
+	}
+}

@@ -1,0 +1,126 @@
+/** Combines the inventories of all storage nodes for one miner, one page of sector numbers at a time. */
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
+import type { PathSummary } from './api.ts';
+import { Inventory } from './inventory.ts';
+import type { StorageMember } from './members.ts';
+import { forEachRun, pageOf, pageRange } from './pages.ts';
+
+export interface Place {
+	readonly node: string;
+	readonly path: string | null;
+}
+
+export type Copy = Omit<PathSummary, 'sectors'>;
+
+export const NONE = 0;
+export const SEVERAL = 0xffff;
+
+/** The usable copies by offset in the page. Each value is `NONE`, `SEVERAL` or a number from 1. */
+export interface PageCopies {
+	/** The position in `inventories`, plus one. */
+	readonly node: Uint16Array;
+	readonly storage: Uint16Array;
+}
+
+export class Copies {
+	inventories: readonly Inventory[] = [];
+	readonly #places: Place[] = [];
+	/** Positions in `#places`, plus one. */
+	readonly #placeNumbers = new Map<string, number>();
+	/** By page and offset: a place number. It outlives the copy, so that an alarm can say where a sector was. */
+	readonly #lastSeen = new Map<number, Uint16Array>();
+
+	/** Returns true if anything changed. */
+	async poll(
+		queries: Queries,
+		miner: ActorId,
+		members: readonly StorageMember[],
+		signal: AbortSignal,
+	): Promise<boolean> {
+		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
+		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
+		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, miner, member, signal)));
+		this.inventories = polled.map(([one]) => one);
+		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
+	}
+
+	page(page: number): PageCopies {
+		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
+		const lastSeen = this.#lastSeen.get(page) ?? new Uint16Array(PAGE_SECTORS);
+		this.#lastSeen.set(page, lastSeen);
+		const storages = new Map<string, number>();
+		this.inventories.forEach((inventory, position) => {
+			const hasFailed = failedIn(inventory, page);
+			const paths = copiesOf(inventory).map((copy) => {
+				const key = storageKey(copy);
+				if (!storages.has(key)) storages.set(key, storages.size + 1);
+				return { place: this.#numberOf(copy), storage: copy.problem === null ? (storages.get(key) as number) : NONE };
+			});
+			forEachRun(inventory.runs(page), (first, last, index) => {
+				const path = paths[index];
+				for (let offset = first; path !== undefined && offset <= last; offset++) {
+					lastSeen[offset] = path.place;
+					if (path.storage === NONE || hasFailed.has(offset)) continue;
+					add(node, offset, position + 1);
+					add(storage, offset, path.storage);
+				}
+			});
+		});
+		return { node, storage };
+	}
+
+	lastSeen(sector: number): Place | null {
+		return this.#places[(this.#lastSeen.get(pageOf(sector))?.[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
+	}
+
+	/** Every copy of the sector, usable or not. If there is none, its last place. */
+	of(sector: number): readonly Copy[] {
+		const offset = sector % PAGE_SECTORS;
+		const found: Copy[] = [];
+		for (const inventory of this.inventories) {
+			forEachRun(inventory.runs(pageOf(sector)), (first, last, index) => {
+				const copy = first <= offset && offset <= last ? copiesOf(inventory)[index] : undefined;
+				if (copy !== undefined) found.push({ ...copy, problem: copy.problem ?? failureOf(inventory, sector) });
+			});
+		}
+		const place = this.lastSeen(sector);
+		return found.length > 0 || place === null ? found : [{ ...place, id: null, problem: FILES_GONE }];
+	}
+
+	#numberOf({ node, path }: Place): number {
+		const key = `${node}:${path}`;
+		if (!this.#placeNumbers.has(key)) this.#placeNumbers.set(key, this.#places.push({ node, path }));
+		return this.#placeNumbers.get(key) as number;
+	}
+}
+
+export const FILES_GONE = 'the replica or the cache is no longer there';
+
+export function copiesOf({ member, paths, outage }: Inventory): readonly Copy[] {
+	return paths.map(({ path, id, problem }) => ({ node: member.name, path, id, problem: outage ?? problem }));
+}
+
+/** Equal for paths that are the same storage, such as one NFS export on two nodes. */
+export function storageKey({ id, node, path }: Copy): string {
+	return id ?? `${node}:${path}`;
+}
+
+function failureOf({ failed }: Inventory, sector: number): string | null {
+	const group = failed.find(({ sectors }) => sectors.has(sector));
+	if (group === undefined) return null;
+	return group.sectors.bounds[0] === sector
+		? `a check failed: ${group.detail}`
+		: 'a check failed; `poster-node check` names the cause';
+}
+
+function failedIn({ failed }: Inventory, page: number): ReadonlySet<number> {
+	return new Set(
+		failed.flatMap(({ sectors }) => [...sectors.intersect(pageRange(page))].map((sector) => sector % PAGE_SECTORS)),
+	);
+}
+
+function add(values: Uint16Array, offset: number, value: number): void {
+	values[offset] = values[offset] === NONE || values[offset] === value ? value : SEVERAL;
+}

@@ -1,0 +1,155 @@
+/** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import type { PartitionState } from '../../../domain/chain.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Coverage, MinerState, PathSummary } from './api.ts';
+import { type Copies, copiesOf, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
+import { forEachRun, pageOf, pageRange } from './pages.ts';
+import type { LOCATE, RequestOf, ResponseOf, SELECT } from './wire.ts';
+
+/** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
+export interface Risk {
+	readonly place: Place | null;
+	count: number;
+	readonly first: number[];
+	readonly deadlines: Set<number>;
+}
+
+export interface CoverageReport {
+	readonly deadlines: readonly Coverage[];
+	readonly paths: readonly PathSummary[];
+	readonly risks: readonly Risk[];
+}
+
+/** `node` and `storage` are as in `PageCopies`. */
+type Visit = (sector: number, deadline: number, node: number, storage: number, partition: PartitionState) => void;
+
+export async function measureCoverage(state: MinerState, copies: Copies): Promise<CoverageReport> {
+	const { inventories } = copies;
+	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, atRisk: 0, sole: inventories.map(() => 0) }));
+	const risks = new Map<Place | null, Risk>();
+	// A node that is down is one risk, however many paths it has.
+	const down = new Map(
+		inventories
+			.filter(({ outage }) => outage !== null)
+			.map(({ member }) => [member.name, { node: member.name, path: null }]),
+	);
+	const noteRisk = (sector: number, deadline: number): void => {
+		const seen = copies.lastSeen(sector);
+		const place = seen && (down.get(seen.node) ?? seen);
+		const risk: Risk = risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
+		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
+		risk.deadlines.add(deadline);
+		risks.set(place, risk);
+	};
+	const pages = await forEachLive(state, copies, (sector, deadline, node, storage, { faulty, recovering }) => {
+		const tally = tallies[deadline] as (typeof tallies)[number];
+		if (node !== NONE) {
+			if (storage !== SEVERAL) tally.oneHolder++;
+			if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
+			return;
+		}
+		tally.noHolder++;
+		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
+		if (inventories.length === 0 || (faulty.has(sector) && !recovering.has(sector))) return;
+		tally.atRisk++;
+		noteRisk(sector, deadline);
+	});
+	const deadlines = tallies.map(({ sole, ...counts }) => ({
+		...counts,
+		lostWith: Object.fromEntries(
+			inventories.flatMap(({ member }, i) => (sole[i] ? [[member.name, sole[i]] as const] : [])),
+		),
+	}));
+	return { deadlines, paths: await countPaths(copies, pages), risks: [...risks.values()] };
+}
+
+async function countPaths({ inventories }: Copies, pages: readonly number[]): Promise<readonly PathSummary[]> {
+	const all: PathSummary[] = [];
+	for (const inventory of inventories) {
+		const paths = copiesOf(inventory).map((copy) => ({ ...copy, sectors: 0 }));
+		for (const page of pages) {
+			forEachRun(inventory.runs(page), (first, last, index) => {
+				if (paths[index] !== undefined) paths[index].sectors += last - first + 1;
+			});
+		}
+		all.push(...paths.filter(({ path, sectors }) => path !== null || sectors > 0 || paths.length === 1));
+		await nextTurn();
+	}
+	return all;
+}
+
+export async function selectSectors(
+	state: MinerState,
+	copies: Copies,
+	filter: RequestOf<typeof SELECT>['filter'],
+): Promise<ResponseOf<typeof SELECT>> {
+	const rows = state.deadlines.map(({ index }) => ({ deadline: index, count: 0, sectors: [] as number[] }));
+	const matches = (node: number, storage: number): boolean => {
+		if (filter === 'no-holder' || node === NONE) return filter === 'no-holder' && node === NONE;
+		return filter === 'one-holder' ? storage !== SEVERAL : copies.inventories[node - 1]?.member.name === filter.lose;
+	};
+	let listed = 0;
+	await forEachLive(state, copies, (sector, deadline, node, storage) => {
+		if (!matches(node, storage)) return;
+		const row = rows[deadline] as (typeof rows)[number];
+		row.count++;
+		if (listed++ < limits.sectorsListed) row.sectors.push(sector);
+	});
+	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
+	return rows.filter(({ count }) => count > 0);
+}
+
+type Location = ResponseOf<typeof LOCATE>[number];
+
+export function locateSector({ deadlines }: MinerState, copies: Copies, sector: number): Location {
+	const holders = copies.of(sector);
+	const stored = { copies: new Set(holders.filter(({ problem }) => problem === null).map(storageKey)).size, holders };
+	for (const { index, partitions } of deadlines) {
+		const partition = partitions.findIndex(({ all }) => all.has(sector));
+		const sets = partitions[partition];
+		if (sets === undefined) continue;
+		const named = (['recovering', 'faulty', 'active'] as const).find((name) => sets[name].has(sector));
+		const state = named ?? (sets.live.has(sector) ? 'unproven' : 'terminated');
+		return { sector, state, deadline: index, partition, ...stored };
+	}
+	return { sector, state: 'unknown', deadline: null, partition: null, ...stored };
+}
+
+/** Returns the pages that have live sectors. */
+async function forEachLive({ deadlines }: MinerState, copies: Copies, visit: Visit): Promise<readonly number[]> {
+	const byPage = new Map<number, [number, PartitionState][]>();
+	for (const { index, partitions } of deadlines) {
+		for (const partition of partitions) {
+			for (const page of pagesOf(partition)) {
+				if (!byPage.has(page)) byPage.set(page, []);
+				byPage.get(page)?.push([index, partition]);
+			}
+		}
+	}
+	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
+		await nextTurn();
+		const { node, storage } = copies.page(page);
+		const range = pageRange(page);
+		for (const [deadline, partition] of partitions) {
+			const { bounds } = partition.live.intersect(range);
+			for (let i = 0; i < bounds.length; i += 2) {
+				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
+					const offset = sector - page * PAGE_SECTORS;
+					visit(sector, deadline, node[offset] as number, storage[offset] as number, partition);
+				}
+			}
+		}
+	}
+	return [...byPage.keys()];
+}
+
+function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
+	const pages: number[] = [];
+	for (let i = 0, next = 0; i < bounds.length; i += 2) {
+		next = Math.max(next, pageOf(bounds[i] as number));
+		while (next * PAGE_SECTORS < (bounds[i + 1] as number)) pages.push(next++);
+	}
+	return pages;
+}

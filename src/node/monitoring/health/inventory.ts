@@ -1,0 +1,62 @@
+/** A chain node's copy of one storage node's index for one miner. */
+import { isDeepStrictEqual } from 'node:util';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
+import { expected, type StorageMember } from './members.ts';
+import { pageRange, runsOf } from './pages.ts';
+import { INVENTORY, type ResponseOf } from './wire.ts';
+
+type Report = ResponseOf<typeof INVENTORY>;
+
+export class Inventory {
+	member: StorageMember;
+	paths: Report['paths'] = [{ path: null, id: null, problem: null }];
+	failed: Report['failed'] = [];
+	/** Why the node serves no sectors at all. */
+	outage: string | null = null;
+	readonly #pages = new Map<number, Uint16Array>();
+	/** `run` is empty until the node has answered. Until then, and for release 0.1, its published holdings apply. */
+	#cursor = { run: '', since: 0 };
+
+	constructor(member: StorageMember) {
+		this.member = member;
+	}
+
+	runs(page: number): Uint16Array | undefined {
+		if (this.#cursor.run === '' && !this.#pages.has(page)) {
+			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));
+		}
+		return this.#pages.get(page);
+	}
+
+	/** Returns true if anything changed. */
+	async poll(queries: Queries, miner: ActorId, member: StorageMember, signal: AbortSignal): Promise<boolean> {
+		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
+		const before = facts();
+		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
+		if (isRelisted) this.#pages.clear();
+		this.member = member;
+		this.outage = member.reachable ? await this.#fetch(queries, miner, signal) : 'the node is not connected';
+		return isRelisted || !isDeepStrictEqual(before, facts());
+	}
+
+	/** Returns the outage. */
+	async #fetch(queries: Queries, miner: ActorId, signal: AbortSignal): Promise<string | null> {
+		for (;;) {
+			const options = { signal, timeoutMs: limits.healthAskMs };
+			const report = await queries.ask(this.member.id, INVENTORY, { miner, ...this.#cursor }, options).catch(expected);
+			if (report instanceof Error) {
+				if (report.code === 'query-unknown') return 'the node has no [storage] section';
+				return report.code === 'stream-timeout' ? 'the node does not respond' : null;
+			}
+			if (report.run !== this.#cursor.run) this.#pages.clear();
+			for (const [page, bytes] of report.pages) this.#pages.set(page, new Uint16Array(new Uint8Array(bytes).buffer));
+			this.#cursor = { run: report.run, since: report.revision };
+			this.paths = report.paths;
+			this.failed = report.failed;
+			if (!report.more) return null;
+		}
+	}
+}

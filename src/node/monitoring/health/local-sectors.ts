@@ -1,0 +1,172 @@
+/** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
+import { randomUUID } from 'node:crypto';
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { CommittedSector } from '../../../domain/manifest.ts';
+import { safeText } from '../../../domain/safe-text.ts';
+import type { SectorChallenge } from '../../../domain/vanilla.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
+import type { VanillaServer } from '../../proving/storage/vanilla-server.ts';
+import type { SectorProblem } from './api.ts';
+import { forEachRun, pageOf, runsOf } from './pages.ts';
+import { CHECK, INVENTORY, type RequestOf, type ResponseOf } from './wire.ts';
+
+export interface LocalPorts {
+	readonly reader: Pick<VanillaServer, 'check'>;
+	readonly source: Pick<VanillaSource, 'folderOf'>;
+	readonly clock: Clock;
+}
+
+/** How rust-fil-proofs reports a Merkle path that does not lead to the root. */
+const INVALID_PATH = /generate_single_vanilla_proof: vanilla_proof failed: .* is invalid$/;
+
+type Failure = Omit<SectorProblem, 'node' | 'sector'>;
+
+interface Stored {
+	holdings: Holdings;
+	/** The revision in which each page last changed, ascending. */
+	readonly revisions: Map<number, number>;
+	/** Least recently checked first. */
+	readonly failed: Map<number, { challenge: SectorChallenge; sector: CommittedSector; failure: Failure }>;
+}
+
+export class LocalSectors {
+	readonly #ports: LocalPorts;
+	readonly #run = randomUUID();
+	readonly #miners = new Map<ActorId, Stored>();
+	#revision = 0;
+
+	constructor(ports: LocalPorts, queries: Queries) {
+		this.#ports = ports;
+		queries.handle(INVENTORY, (request) => this.#inventory(request));
+		queries.handle(CHECK, (request) => this.#check(request));
+	}
+
+	/** Call after each scan. */
+	scanned(miner: ActorId, holdings: Holdings): void {
+		const stored: Stored = this.#miners.get(miner) ?? {
+			holdings: { pages: new Map(), problems: [] },
+			revisions: new Map(),
+			failed: new Map(),
+		};
+		const before = stored.holdings.pages;
+		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
+			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
+			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
+			stored.revisions.delete(page);
+			stored.revisions.set(page, ++this.#revision);
+		}
+		stored.holdings = holdings;
+		this.#miners.set(miner, stored);
+	}
+
+	/** Repeats the challenges that failed, and goes on while sectors pass. New challenges could miss partial damage. */
+	async recheck(): Promise<void> {
+		for (const { failed } of this.#miners.values()) {
+			for (let before = Number.POSITIVE_INFINITY; failed.size < before; ) {
+				before = failed.size;
+				const oldest = failed.values().take(limits.failedRechecks).toArray();
+				await Promise.all(oldest.map(({ challenge, sector }) => this.#read(challenge, sector)));
+			}
+		}
+	}
+
+	#inventory({ miner, run, since }: RequestOf<typeof INVENTORY>): ResponseOf<typeof INVENTORY> {
+		const stored = this.#miners.get(miner);
+		if (stored === undefined) {
+			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
+				advice: 'Try again in a moment.',
+			});
+		}
+		const { holdings, revisions, failed } = stored;
+		const pages: [number, Uint8Array][] = [];
+		let revision = run === this.#run ? since : 0;
+		let bytes = 0;
+		for (const [page, changedAt] of revisions) {
+			if (changedAt <= revision || bytes >= limits.inventoryBytes) continue;
+			const runs = copiesIn(holdings, page);
+			pages.push([page, new Uint8Array(runs.buffer, runs.byteOffset, runs.byteLength)]);
+			bytes += runs.byteLength;
+			revision = changedAt;
+		}
+		const problemOf = (path: string | null): string | null =>
+			holdings.problems.find((problem) => problem.path === path && problem.kind !== 'slow')?.reason ?? null;
+		const ascending = [...failed.values()].sort((a, b) => a.sector.number - b.sector.number);
+		return {
+			run: this.#run,
+			revision,
+			more: bytes >= limits.inventoryBytes,
+			paths: [...(holdings.paths ?? []), { path: null, id: null }].map((one) => ({
+				...one,
+				problem: problemOf(one.path),
+			})),
+			pages,
+			failed: [...Map.groupBy(ascending, ({ failure }) => failure.path).values()].map((group) => ({
+				...(group[0]?.failure as Failure),
+				sectors: Bitfield.of(group.map(({ sector }) => sector.number)),
+			})),
+		};
+	}
+
+	async #check({ sectors, ...challenge }: RequestOf<typeof CHECK>): Promise<ResponseOf<typeof CHECK>> {
+		const good: number[] = [];
+		const failed: (Failure & { sector: number })[] = [];
+		const reads = sectors.map(async (sector) => {
+			const failure = await this.#read(challenge, sector);
+			if (failure === null) good.push(sector.number);
+			else failed.push({ ...failure, sector: sector.number });
+		});
+		const overdue = Promise.withResolvers<void>();
+		await Promise.race([Promise.all(reads), overdue.promise]).finally(
+			this.#ports.clock.after(limits.checkAnswerMs, overdue.resolve),
+		);
+		return { good, failed };
+	}
+
+	async #read(challenge: SectorChallenge, sector: CommittedSector): Promise<Failure | null> {
+		const outcome = await this.#ports.reader.check(challenge, sector);
+		const { holdings, failed } = this.#miners.get(challenge.miner) ?? {};
+		if ('proof' in outcome) {
+			// Only the challenge that failed, or a new replica, shows that the damage is gone.
+			const known = failed?.get(sector.number);
+			if (known?.challenge === challenge || known?.sector.commR !== sector.commR) failed?.delete(sector.number);
+			else return this.#read(known.challenge, sector);
+			return null;
+		}
+		const paths = holdings?.paths ?? [];
+		const named = paths.find(({ path }) => outcome.detail.startsWith(`${path}/`));
+		const path = (named ?? paths[this.#ports.source.folderOf(challenge.miner, sector.number) ?? -1])?.path ?? null;
+		const failure = {
+			path,
+			cause: outcome.failure,
+			detail: safeText(outcome.detail.replace(INVALID_PATH, 'the replica or its tree is corrupt')),
+		};
+		failed?.delete(sector.number);
+		if (failed !== undefined && holdings?.pages.get(pageOf(sector.number))?.has(sector.number)) {
+			setBounded(failed, sector.number, { challenge, sector, failure }, limits.failedSectors);
+		}
+		return failure;
+	}
+}
+
+/** Sectors whose source names no path get the position after the last path. */
+function copiesIn({ pages, paths, copies }: Holdings, page: number): Uint16Array {
+	const placed = (paths && copies?.get(page)) ?? new Uint16Array(0);
+	const isPlaced = new Uint8Array(PAGE_SECTORS);
+	forEachRun(placed, (first, last) => isPlaced.fill(1, first, last + 1));
+	const others: number[] = [];
+	forEachRun(runsOf(pages.get(page) ?? Bitfield.empty, 0), (first, last) => {
+		for (let offset = first; offset <= last; offset++) if (isPlaced[offset] === 0) others.push(offset);
+	});
+	const unplaced = runsOf(Bitfield.of(others), paths?.length ?? 0);
+	const runs = new Uint16Array(placed.length + unplaced.length);
+	runs.set(placed);
+	runs.set(unplaced, placed.length);
+	return runs;
+}

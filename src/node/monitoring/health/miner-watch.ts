@@ -1,0 +1,80 @@
+/** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
+import type { TipSet } from '../../../domain/chain.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { Semaphore } from '../../../ports/semaphore.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
+import type { MinerState, MinerSummary } from './api.ts';
+import { Copies } from './copies.ts';
+import { type CoverageReport, measureCoverage } from './coverage.ts';
+import type { Members } from './members.ts';
+import { MinerReader } from './miner-reader.ts';
+import { faultAlarm, type HealthAlarm, riskAlarm } from './sector-alarms.ts';
+import { summarize } from './summary.ts';
+
+export interface WatchPorts {
+	readonly chain: Chain;
+	readonly queries: Queries;
+	readonly members: Members;
+	readonly clock: Clock;
+	/** Aborts at shutdown. */
+	readonly signal: AbortSignal;
+}
+
+export interface MinerReport {
+	readonly state: MinerState;
+	readonly summary: MinerSummary;
+	readonly alarms: readonly HealthAlarm[];
+}
+
+export class MinerWatch {
+	readonly copies = new Copies();
+	report: MinerReport | undefined;
+	readonly #ports: WatchPorts;
+	readonly #reader: MinerReader;
+	readonly #lock = new Semaphore(1);
+	#coverage: CoverageReport | undefined;
+	/** When each risk was first seen, by alarm subject. */
+	#riskSince = new Map<string, number>();
+
+	constructor(ports: WatchPorts, miner: ActorId) {
+		this.#ports = ports;
+		this.#reader = new MinerReader(ports.chain, miner);
+	}
+
+	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
+		const { queries, members, signal } = this.#ports;
+		const release = await this.#lock.acquire(signal);
+		try {
+			const state = await this.#reader.read(head, fresh);
+			const moved = await this.copies.poll(queries, state.miner, members.storage(state.miner), signal);
+			const changed = state.deadlines.some(
+				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
+			);
+			if (this.#coverage === undefined || moved || changed) this.#coverage = await measureCoverage(state, this.copies);
+			const summary = summarize(state, this.#coverage);
+			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
+			return this.report;
+		} finally {
+			release();
+		}
+	}
+
+	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly HealthAlarm[] {
+		const situation = { summary, copies: this.copies, epochMs: this.#ports.members.epochMs() };
+		const now = this.#ports.clock.now();
+		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
+		const largest = risks.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
+		const all = largest.map((risk) => riskAlarm(situation, risk));
+		this.#riskSince = new Map(
+			all.map(({ subject, isCertain }) => [
+				subject,
+				isCertain ? Number.NEGATIVE_INFINITY : (this.#riskSince.get(subject) ?? now),
+			]),
+		);
+		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
+		return summary.faulty > 0 ? [...raised, faultAlarm(situation, state)] : raised;
+	}
+}

@@ -1,0 +1,29 @@
+/** Index pages: runs of three u16 values (first offset, last offset, storage path) within 65,536 sector numbers. */
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+
+export function pageOf(sector: number): number {
+	return Math.floor(sector / PAGE_SECTORS);
+}
+
+export function pageRange(page: number): Bitfield {
+	return Bitfield.ofBounds([page * PAGE_SECTORS, (page + 1) * PAGE_SECTORS]);
+}
+
+/** The sectors must be within one page. */
+export function runsOf({ bounds }: Bitfield, path: number): Uint16Array {
+	const runs = new Uint16Array((bounds.length / 2) * 3).fill(path);
+	for (let i = 0, at = 0; i < bounds.length; i += 2, at += 3) {
+		runs[at] = (bounds[i] as number) % PAGE_SECTORS;
+		runs[at + 1] = ((bounds[i + 1] as number) - 1) % PAGE_SECTORS;
+	}
+	return runs;
+}
+
+export function forEachRun(
+	runs: Uint16Array | undefined,
+	visit: (first: number, last: number, path: number) => void,
+): void {
+	if (runs === undefined) return;
+	for (let i = 0; i < runs.length; i += 3) visit(runs[i] as number, runs[i + 1] as number, runs[i + 2] as number);
+}

@@ -1,0 +1,128 @@
+/** Describes sectors that are at risk or faulty: which, where, why, how much power and how much time is left. */
+import { limits } from '../../../domain/limits.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
+import { type Copies, FILES_GONE, type Place } from './copies.ts';
+import type { Risk } from './coverage.ts';
+import { placeText, powerText, rangesText, sectorsText, timeText } from './text.ts';
+
+export const HEALTH_ALARMS = ['chain-stalled', 'network-version-unknown', 'sectors-at-risk', 'sectors-faulty'] as const;
+
+export interface HealthAlarm {
+	readonly code: (typeof HEALTH_ALARMS)[number];
+	readonly subject: string;
+	readonly facts: AlarmFacts;
+}
+
+export interface Situation {
+	readonly summary: MinerSummary;
+	readonly copies: Copies;
+	readonly epochMs: number;
+}
+
+/** `isCertain` is false if a restart or a move of files would look the same. */
+export function riskAlarm(
+	situation: Situation,
+	{ place, count, first, deadlines }: Risk,
+): HealthAlarm & { isCertain: boolean } {
+	const { summary, epochMs } = situation;
+	const { miner, provingPeriod, sectorSize } = summary;
+	const { deadline, epochsLeft } = soonest(
+		summary,
+		({ index }) => deadlines.has(index),
+		({ close, provenPartitions, duePartitions }) => close + (provenPartitions < duePartitions ? 0 : provingPeriod),
+	);
+	const { cause, ...where } = explain(situation, Math.min(...first));
+	const sectors = rangesText(first, count);
+	const isDown = place !== null && place.path === null;
+	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
+	return {
+		code: 'sectors-at-risk',
+		subject: place === null ? miner : `${miner} ${placeText(place)}`,
+		isCertain: place !== null && !isDown && cause !== FILES_GONE,
+		facts: {
+			reason: `${sectorsText(count)} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${timeText(epochsLeft * epochMs)}.`,
+			advice: `Restore the node, mount or files, then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
+			miner,
+			sectors,
+			count,
+			...where,
+			...(isDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
+			powerBytes: count * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm {
+	const { summary, epochMs } = situation;
+	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
+	const isDeclared = faulty === recovering;
+	const { deadline, epochsLeft } = isDeclared
+		? soonest(
+				summary,
+				(one) => one.faulty > 0,
+				({ close }) => close,
+			)
+		: soonest(
+				summary,
+				(one) => one.faulty > one.recovering,
+				({ faultCutoff }) => faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod),
+			);
+	const first = state.deadlines
+		.values()
+		.flatMap(({ partitions }) => partitions)
+		.flatMap((one) => one.faulty)
+		.take(limits.sectorsNamed)
+		.toArray();
+	const sectors = rangesText(first, faulty);
+	const { node, path } = explain(situation, Math.min(...first));
+	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	const lost = summary.noHolder - summary.atRisk;
+	return {
+		code: 'sectors-faulty',
+		subject: miner,
+		facts: {
+			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${sectorsText(faulty)} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${timeText(epochsLeft * epochMs)}.`,
+			advice: isDeclared
+				? 'Keep the sectors readable. Their next proof restores the power.'
+				: `Run \`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` and repair the bad sectors. The mesh declares the good ones recovered, unless [recovery] is off.`,
+			miner,
+			sectors,
+			count: faulty,
+			recovering,
+			node,
+			path,
+			powerBytes: faulty * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+function explain({ summary, copies }: Situation, sector: number): { node: string; path: string; cause: string } {
+	const copy = copies.of(sector).at(-1);
+	const { node, path, detail } = copy === undefined ? explainUnseen(summary) : { ...copy, detail: copy.problem };
+	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
+}
+
+/** For a sector that was never seen, the paths that are unavailable or empty are the likely place. */
+export function explainUnseen(summary: MinerSummary): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
+	const empty = summary.paths.filter(({ sectors }) => sectors === 0);
+	const broken = empty.filter(({ problem }) => problem !== null);
+	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
+	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
+	const names = (key: keyof Place): string | null =>
+		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
+	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };
+}
+
+function soonest(
+	{ deadlines, epoch }: MinerSummary,
+	isAffected: (deadline: DeadlineSummary) => boolean,
+	epochOf: (deadline: DeadlineSummary) => number,
+): { deadline: number; epochsLeft: number } {
+	const first = deadlines.filter(isAffected).reduce((a, b) => (epochOf(b) < epochOf(a) ? b : a));
+	return { deadline: first.index, epochsLeft: epochOf(first) - epoch };
+}

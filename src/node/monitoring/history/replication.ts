@@ -1,0 +1,46 @@
+/** Every node keeps the whole history. It fetches changes from a few members that see the chain. */
+import { z } from 'zod';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Queries, Query } from '../../base/messaging/queries.ts';
+import { type Member, serves } from '../inventory/members.ts';
+import type { Changes, History } from './history.ts';
+import { HistoryRow } from './row.ts';
+
+export const HISTORY_CHANGES: Query<number, Changes> = {
+	name: 'history',
+	request: z.int(),
+	response: z.object({ rows: z.array(HistoryRow).max(limits.historyPage), cursor: z.int() }),
+};
+
+/** Submitters know the most about a partition's fate. A mesh that only serves outside requests has only provers. */
+const SOURCE_ROLES = ['submitter', 'chain', 'prover'] as const;
+
+export function historySources(members: readonly Member[], miners: readonly ActorId[]): ReadonlySet<NodeId> {
+	const usable = members.filter(({ state, profile }) => state !== 'down' && profile !== null);
+	return new Set(
+		miners.flatMap((miner) => {
+			const ranked = new Set(SOURCE_ROLES.flatMap((role) => usable.filter((member) => serves(member, role, miner))));
+			return [...ranked].slice(0, limits.historySources).map(({ id }) => id);
+		}),
+	);
+}
+
+/** Gives up on a member that does not answer. The next call continues from the same cursor. */
+export async function fetchChanges(
+	history: History,
+	queries: Queries,
+	from: NodeId,
+	signal: AbortSignal,
+): Promise<void> {
+	try {
+		for (let fetched = 0; fetched < limits.historyRows; fetched += limits.historyPage) {
+			const changes = await queries.ask(from, HISTORY_CHANGES, history.cursorOf(from), { signal });
+			history.addChanges(from, changes);
+			if (changes.rows.length < limits.historyPage) return;
+		}
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+	}
+}

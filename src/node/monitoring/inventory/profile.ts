@@ -1,0 +1,38 @@
+/** What a node publishes about its machine and config. Heartbeats carry the values that change often. */
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import type { ValueType } from '../../base/messaging/shared-values.ts';
+
+const text = z.string().max(limits.errorChars);
+const numbers = z.array(z.int());
+
+/** A proving slot in service. A GPU's spare slot is not listed, because it adds no device. */
+const Slot = z.object({
+	/** As in the heartbeat's estimates. Null until the slot is timed. */
+	device: text.nullable(),
+	/** Null means every miner. */
+	miners: numbers.nullable(),
+	proofTypes: numbers,
+});
+
+const Profile = z.object({
+	version: text,
+	startedWallMs: z.int(),
+	/** The configured roles. */
+	roles: z.array(text),
+	/** The miners that the submitter is configured for. */
+	submits: numbers,
+	cpu: z.object({ model: text, cores: z.int() }),
+	memoryBytes: z.int(),
+	gpus: z.array(text),
+	slots: z.array(Slot),
+	draining: z.boolean(),
+});
+export type Profile = z.infer<typeof Profile>;
+
+export const PROFILE: ValueType<Profile> = {
+	name: 'node',
+	schema: Profile,
+	epochs: limits.operationsEpochs,
+	renew: true,
+};

@@ -1,0 +1,128 @@
+/** `plan`: whether each deadline of the next proving period fits. */
+import { minerAddress } from '../../../codec/address.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { MinerSummary } from '../health/api.ts';
+import {
+	findMember,
+	forecast,
+	type Problem,
+	requireDeadlines,
+	type Situation,
+	type Window,
+	windowsOf,
+} from './forecast.ts';
+import { seriousAlarms } from './impairments.ts';
+
+export interface PlanRequest {
+	/** A member's name or peer id. */
+	readonly lose?: string | undefined;
+	readonly addBytes?: number | undefined;
+	/** The miner that grows. Defaults to the largest. */
+	readonly miner?: string | undefined;
+}
+
+export interface PlannedDeadline {
+	readonly miner: string;
+	readonly deadline: number;
+	readonly open: number;
+	readonly close: number;
+	readonly openInMs: number;
+	readonly partitions: number;
+	readonly slots: number;
+	/** From the challenge to the last proof, including the wait for other deadlines. Null if nothing can be proven. */
+	readonly neededMs: number | null;
+	/** What remains before the safety margin. */
+	readonly spareMs: number | null;
+	readonly lostSectors: number;
+	readonly fits: boolean;
+	readonly problems: readonly Problem[];
+}
+
+export interface PlanReport {
+	readonly epoch: number;
+	readonly fits: boolean;
+	readonly lose: string | null;
+	readonly add: { readonly miner: string; readonly bytes: number; readonly partitions: number } | null;
+	/** Members that are not counted because they are down or draining. */
+	readonly down: readonly string[];
+	/** Alarms that are critical or that keep a member from being counted. */
+	readonly alarms: readonly string[];
+	readonly tightest: PlannedDeadline | null;
+	/** The next challenge of every deadline, by close. */
+	readonly deadlines: readonly PlannedDeadline[];
+}
+
+export function plan(situation: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
+	const { epoch, epochMs, members } = situation;
+	const lost = lose === undefined ? undefined : findMember(situation, lose);
+	requireDeadlines(situation);
+	const { windows, add } =
+		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
+	const coming = forecast(situation, windows, lost).filter(({ challenge }) => challenge > epoch);
+	const next = [...Map.groupBy(coming, ({ summary }) => summary).values()].flatMap((all) => all.slice(0, 1));
+	const deadlines = next.map((window): PlannedDeadline => {
+		const { open, close, partitions, slots, endMs, spareMs, lostSectors, problems } = window;
+		return {
+			miner: minerAddress(window.miner),
+			deadline: window.summary.index,
+			open,
+			close,
+			openInMs: (open - epoch) * epochMs,
+			partitions,
+			slots,
+			neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
+			spareMs,
+			lostSectors,
+			fits: problems.length === 0,
+			problems,
+		};
+	});
+	const spareOf = ({ spareMs }: PlannedDeadline): number => spareMs ?? -Number.MAX_VALUE;
+	const [tightest = null] = deadlines
+		.filter(({ partitions }) => partitions > 0)
+		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
+	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
+	const alarms = seriousAlarms(situation.incidents);
+	return { epoch, fits: tightest?.fits ?? true, lose: lost?.name ?? null, add, down, alarms, tightest, deadlines };
+}
+
+function grow(
+	situation: Situation,
+	bytes: number,
+	wanted: string | undefined,
+): Pick<PlanReport, 'add'> & { windows: readonly Window[] } {
+	const growing = situation.summaries
+		.toSorted((a, b) => b.live * b.sectorSize - a.live * a.sectorSize)
+		.find(({ miner }) => (wanted ?? miner) === miner);
+	if (growing === undefined) {
+		throw new PosterError('miner-unknown', `the roster has no miner ${wanted ?? 'yet'}`, {
+			advice: '`poster-node roster show` lists the miners.',
+		});
+	}
+	// This ignores the free room in existing partitions, which errs on the safe side.
+	const partitions = Math.ceil(bytes / growing.sectorSize / growing.partitionSectors);
+	const added = spread(growing, partitions);
+	const windows = windowsOf(situation).map((window) => {
+		const grows = window.miner === growing.minerId && window.challenge > situation.epoch;
+		const more = grows ? (added.get(window.summary.index) ?? 0) : 0;
+		return { ...window, partitions: window.partitions + more, proofs: window.proofs + more };
+	});
+	return { windows, add: { miner: growing.miner, bytes, partitions } };
+}
+
+/**
+ * New partitions by deadline index. The miner actor fills the deadlines with the fewest live sectors first
+ * (builtin-actors, `deadline_assignment.rs`).
+ */
+function spread({ deadlines, partitionSectors }: MinerSummary, partitions: number): ReadonlyMap<number, number> {
+	const levels = deadlines.map(({ index, live }) => ({ index, level: Math.ceil(live / partitionSectors) }));
+	let total = levels.reduce((sum, { level }) => sum + level, partitions);
+	const added = new Map<number, number>();
+	// From the fullest down, each deadline keeps its level or rises to the mean of those that remain.
+	for (const { index, level } of levels.sort((a, b) => b.level - a.level || b.index - a.index)) {
+		const raised = Math.max(level, Math.floor(total / (levels.length - added.size)));
+		added.set(index, raised - level);
+		total -= raised;
+	}
+	return added;
+}

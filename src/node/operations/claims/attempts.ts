@@ -1,0 +1,158 @@
+/** Each prover remembers its own attempts, and `claims --detail` collects them. */
+import { z } from 'zod';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { safeText } from '../../../domain/safe-text.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Queries, Query } from '../../base/messaging/queries.ts';
+import type { ControlEvent } from '../../base/runtime/event-hub.ts';
+import { effectiveRoles, type Member } from '../../monitoring/inventory/members.ts';
+
+/** Keeps a prover's whole log within one response. */
+const ERROR_CHARS = 240;
+
+/** Carries ages instead of dates, because the members' clocks may differ. */
+const Reported = z.object({
+	work: z.string(),
+	term: z.int(),
+	ageMs: z.int().min(0),
+	elapsedMs: z.int().min(0),
+	/** `running`, `proven`, `expired` if the prover vanished, or the reason for which it released the lease. */
+	state: z.string(),
+	error: z.string().nullable(),
+});
+type Reported = z.infer<typeof Reported>;
+
+/** The request is the greatest age of interest. */
+export const ATTEMPTS: Query<number, Reported[]> = {
+	name: 'attempts',
+	request: z.int(),
+	response: z.array(Reported).max(limits.attemptsKept),
+};
+
+export interface Attempt extends Omit<Reported, 'ageMs'> {
+	readonly node: string;
+	readonly startedWallMs: number;
+	/** The age of the prover's last heartbeat, for a running or expired attempt. */
+	readonly silentMs: number | null;
+}
+
+export interface ClaimDetail {
+	/** Includes attempts that a restarted prover has forgotten. */
+	readonly attempts: number;
+	readonly lastError: string | null;
+	/** Oldest first. */
+	readonly log: readonly Attempt[];
+}
+
+interface OwnAttempt extends Omit<Reported, 'ageMs' | 'elapsedMs'> {
+	readonly startedAt: number;
+	endedAt: number | null;
+}
+
+const STARTS: readonly string[] = ['claim', 'takeover', 'hedge'];
+const FAILURES: readonly string[] = ['failed', 'unverified', 'incomplete'];
+
+export class AttemptLog {
+	readonly #self: NodeId;
+	readonly #clock: Clock;
+	readonly #isRunning: (work: string) => boolean;
+	readonly #attempts: OwnAttempt[] = [];
+
+	constructor(self: NodeId, clock: Clock, isRunning: (work: string) => boolean) {
+		this.#self = self;
+		this.#clock = clock;
+		this.#isRunning = isRunning;
+	}
+
+	onEvent({ type, facts: { work, term, peer, reason, cause, message } }: ControlEvent): void {
+		if (typeof work !== 'string') return;
+		const now = this.#clock.now();
+		if (STARTS.includes(type)) {
+			this.#attempts.push({ work, term: Number(term), state: 'running', error: null, startedAt: now, endedAt: null });
+			if (this.#attempts.length > limits.attemptsKept) this.#attempts.shift();
+		}
+		const isProven = type === 'result-stored' && peer === this.#self;
+		if (!isProven && type !== 'release' && type !== 'proof-failed') return;
+		const attempt = this.#attempts.findLast((known) => known.work === work);
+		if (attempt?.endedAt !== null) return;
+		if (type === 'proof-failed') {
+			attempt.error = safeText(String(message)).slice(0, ERROR_CHARS);
+			return;
+		}
+		attempt.endedAt = now;
+		attempt.state = isProven ? 'proven' : String(reason);
+		const text = attempt.error === null ? String(cause) : `${cause}: ${attempt.error}`;
+		attempt.error = FAILURES.includes(attempt.state) ? text : null;
+	}
+
+	clearErrors(works: readonly string[]): void {
+		for (const attempt of this.#attempts) if (works.includes(attempt.work)) attempt.error = null;
+	}
+
+	report(maxAgeMs: number): Reported[] {
+		const now = this.#clock.now();
+		return this.#attempts
+			.filter(({ startedAt }) => now - startedAt <= maxAgeMs)
+			.map(({ startedAt, endedAt, ...attempt }) => ({
+				...attempt,
+				// A finished proof causes no event if a peer's result is better.
+				state: endedAt === null && !this.#isRunning(attempt.work) ? 'lost' : attempt.state,
+				ageMs: now - startedAt,
+				elapsedMs: (endedAt ?? now) - startedAt,
+			}));
+	}
+}
+
+/** Asks every prover. For one that does not answer, the leases in its last heartbeat stand in. */
+export async function collectAttempts(
+	{ queries, clock }: { readonly queries: Queries; readonly clock: Clock },
+	members: readonly Member[],
+	maxAgeMs: number,
+): Promise<ReadonlyMap<string, ClaimDetail>> {
+	const ask = async (member: Member): Promise<readonly Reported[]> => {
+		if (member.state === 'down' || member.profile === null) return leasesOf(member);
+		try {
+			return await queries.ask(member.id, ATTEMPTS, maxAgeMs, { timeoutMs: limits.reportAnswerMs });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			return leasesOf(member);
+		}
+	};
+	const attemptsOf = async (member: Member): Promise<readonly Attempt[]> =>
+		(await ask(member)).map(({ ageMs, ...attempt }) => ({
+			...attempt,
+			node: member.name,
+			startedWallMs: Math.max(0, clock.wallMs() - ageMs),
+			silentMs: attempt.state === 'running' || attempt.state === 'expired' ? member.silentMs : null,
+		}));
+	const provers = members.filter((member) => effectiveRoles(member).includes('prover'));
+	const all = (await Promise.all(provers.map(attemptsOf))).flat().sort((a, b) => a.startedWallMs - b.startedWallMs);
+	return new Map(
+		Array.from(
+			Map.groupBy(all, ({ work }) => work),
+			([work, log]) => [work, detailOf(log)],
+		),
+	);
+}
+
+export function detailOf(log: readonly Attempt[]): ClaimDetail {
+	const failed = log.findLast(({ error }) => error !== null);
+	return {
+		attempts: Math.max(log.length, ...log.map(({ term }) => term)),
+		lastError: failed === undefined ? null : `${failed.node}: ${failed.error}`,
+		log,
+	};
+}
+
+function leasesOf({ record, state, silentMs }: Member): readonly Reported[] {
+	return (record?.leases ?? []).map(({ work, term, workSeconds }) => ({
+		work,
+		term,
+		ageMs: workSeconds * 1000 + (silentMs ?? 0),
+		elapsedMs: workSeconds * 1000,
+		state: state === 'down' ? 'expired' : 'running',
+		error: state === 'down' ? 'the node stopped responding' : null,
+	}));
+}

@@ -1,0 +1,280 @@
+/** The control API's response types and the interface that it needs from the node (docs/control.md). */
+
+import type { WindowBatch } from '../../../compat/damocles/partitions.ts';
+import type { ItemFilter, View } from '../../../core/api.ts';
+import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../../domain/ids.ts';
+import type { WinningChallenge } from '../../../domain/winning.ts';
+import type { Ban } from '../../../ports/mesh.ts';
+import type { WindowProof } from '../../../ports/proof-service.ts';
+import type { OwnRoles } from '../../base/config/roles.ts';
+import type { SignedRoster } from '../../base/membership/roster-file.ts';
+import type { OperatorCommands } from '../../base/messaging/operator-commands.ts';
+import type { AnyAlarm } from '../../base/runtime/alarms.ts';
+import type { ControlEvent } from '../../base/runtime/event-hub.ts';
+import type { StepMs } from '../../base/runtime/step-times.ts';
+import type { Alerts } from '../../monitoring/alerts/alerts.ts';
+import type { Incident } from '../../monitoring/alerts/incident.ts';
+import type { MinerSummary } from '../../monitoring/health/api.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import type { CheckedSector, CheckProgress } from '../../monitoring/health/reports.ts';
+import type { HistoryFilter, HistoryReport } from '../../monitoring/history/row.ts';
+import type { NodesReport } from '../../monitoring/inventory/report.ts';
+import type { NextDeadline } from '../../monitoring/planning/forecast.ts';
+import type { MaintenanceReport } from '../../monitoring/planning/maintenance.ts';
+import type { PlanReport, PlanRequest } from '../../monitoring/planning/plan.ts';
+import type { ModeRow } from '../../proving/modes/miner-modes.ts';
+import type { PeerFile } from '../../proving/params/exchange.ts';
+import type { SlotTimes } from '../../proving/prover/proof-times.ts';
+import type { WinningProof } from '../../proving/winning/winning-requests.ts';
+import type { ClaimDetail } from '../claims/attempts.ts';
+import type { Recover } from './recover.ts';
+
+/** The core's view, with the node's alarms added to the core's. */
+export interface NodeView extends Omit<View, 'alarms'> {
+	readonly alarms: readonly AnyAlarm[];
+}
+
+/** The mesh-wide reports. The synchronous ones answer from memory. */
+export interface Operations {
+	/** `all` includes every partition that the core still holds. */
+	claims(all?: boolean): ClaimsReport;
+	claimsInDetail(all: boolean): Promise<ClaimsReport>;
+	nodes(): NodesReport;
+	nodesWithClocks(): Promise<NodesReport>;
+	/** Empty until `historyLoaded` resolves. */
+	history(filter?: HistoryFilter): HistoryReport;
+	readonly historyLoaded: Promise<void>;
+	/** These two throw `plan-no-deadlines`, `member-unknown` and `miner-unknown`. */
+	plan(request: PlanRequest): PlanReport;
+	maintenance(node: string, minutes: number): MaintenanceReport;
+	/** Shuts down after the running proofs, and returns their number. */
+	drain(): number;
+}
+
+/** What the node offers to the control API. */
+export interface ControlSource {
+	readonly operations: Operations;
+	readonly operator: Pick<OperatorCommands, 'nextVersion' | 'submit'>;
+	/** The current view, limited to the jobs that match `shows`. */
+	view(shows: ItemFilter): NodeView;
+	facts(): NodeFacts;
+	readonly recover: Recover;
+	readonly health: HealthMonitor;
+	modes(): readonly ModeRow[];
+	roster(): SignedRoster;
+	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
+	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
+	readonly alerts: Pick<Alerts, 'report' | 'test'>;
+	/** Includes the read-only token. */
+	dashboardUrl(): string;
+	/** Prometheus text. */
+	metrics(): Promise<string>;
+	/** This node's step timings by job id. */
+	times(): Readonly<Record<string, StepMs>>;
+	/** Debug data about connections. Its format may change. */
+	debugMesh(): unknown;
+	/** Temporarily banned members. */
+	bans(): readonly Ban[];
+	/** Lifts a ban; false when there is none. */
+	pardon(peer: NodeId): boolean;
+	/** Streams a member's parameter file from `offset`. Undefined if the member lacks it. Rejects `stream-…`. */
+	params(peer: NodeId, name: string, offset: number, signal: AbortSignal): Promise<PeerFile | undefined>;
+	/** Starts proving a deadline now. Rejects `compute-…` codes (unknown miner, no such deadline, no chain, too many). */
+	compute(request: ComputeRequest): Promise<string>;
+	/** Undefined for an unknown or evicted id. */
+	computeState(id: string): ComputeState | undefined;
+	/** Returns false for an unknown id. Finished proofs stay available. */
+	cancelCompute(id: string): boolean;
+	/** Returns a verified WinningPoSt. Rejects `winning-…`. */
+	winningPost(challenge: WinningChallenge, signal: AbortSignal): Promise<WinningProof>;
+	windowPost(batch: WindowBatch, signal: AbortSignal): Promise<WindowProof>;
+	/** Calls `listener` for every event until the returned function is called. The listener must not throw or block. */
+	subscribe(listener: (event: ControlEvent) => void): () => void;
+	/** Starts a graceful shutdown and returns immediately. */
+	stop(): void;
+}
+
+/** Status fields that do not come from the core's view. */
+export interface NodeFacts extends OwnRoles {
+	readonly version: string;
+	readonly pid: number;
+	readonly name: string;
+	readonly addresses: readonly string[];
+	readonly startedWallMs: number;
+	/** Addresses of the miners in `submitter.miners` that are not in the roster. */
+	readonly unnamedMiners: readonly string[];
+	/** `none`: no chain role. */
+	readonly chain: 'none' | 'following' | 'lost';
+	readonly loopDelayP99Ms: number;
+	/** Proof timings by slot and proof type. */
+	readonly proofTimes: readonly SlotTimes[];
+	/** Sectors in the storage paths. Null without the storage role and before the first scan. */
+	readonly sectors: number | null;
+	/** How long store writes have been failing, or 0. Meanwhile the node claims and submits nothing. */
+	readonly storeStalledMs: number;
+	/** The full node that this node relies on answers, but is stalled or syncing. Release 0.1 omits this and `miners`. */
+	readonly chainStalled?: boolean;
+	readonly miners?: readonly Omit<MinerSummary, 'deadlines' | 'paths'>[];
+}
+
+export interface StatusReport extends NodeFacts {
+	readonly id: NodeId;
+	readonly network: string;
+	readonly rosterVersion: number;
+	readonly modes?: readonly ModeRow[];
+	readonly epoch: number;
+	readonly epochMs: number;
+	readonly synced: boolean;
+	/** Peers ignore a node that is not in the roster. */
+	readonly inRoster: boolean;
+	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
+	readonly chainNodes: number;
+	/** The number of other members, and how many of them are connected. */
+	readonly members: number;
+	readonly connected: number;
+	readonly slots: View['slots'];
+	readonly slotsOut: View['slotsOut'];
+	readonly alarms: readonly AnyAlarm[];
+	/** The alarms of all members, including this one. Release 0.1 does not report them. */
+	readonly meshAlarms?: readonly Incident[];
+	readonly ignored: View['ignored'];
+	readonly counters: View['counters'];
+}
+
+export interface ClaimRow {
+	readonly work: string;
+	readonly kind: 'post' | 'dry' | 'request';
+	/** `f01000` */
+	readonly miner: string;
+	readonly deadline: number;
+	readonly partition: number;
+	readonly sectors: number;
+	/** Vanilla proofs that this node has fetched and verified. */
+	readonly gathered: number;
+	/** The furthest phase that any node has reached (docs/control.md). */
+	readonly phase: string;
+	/** Lease holders: the winner first, then backups. */
+	readonly holders: readonly ClaimHolder[];
+	readonly epochsLeft: number;
+	readonly leftMs: number;
+	/** Why this node has not claimed the job, or `own`. */
+	readonly why: string;
+	readonly result: {
+		readonly prover: string;
+		readonly proveMs: number;
+		readonly skipped: number;
+		readonly copies: number;
+	} | null;
+	readonly submission: {
+		readonly phase: string;
+		readonly reason: string;
+		readonly cid: string | null;
+		readonly nonce: number | null;
+		readonly includedAt: number | null;
+	} | null;
+	/** Only with `?detail`. */
+	readonly detail?: ClaimDetail;
+}
+
+export interface ClaimHolder {
+	readonly id: NodeId;
+	readonly name: string;
+	readonly term: number;
+	readonly backup: boolean;
+	readonly phase: string;
+	/** Progress from 0 to 1000. */
+	readonly permille: number;
+	readonly silentMs: number;
+	readonly elapsedMs: number;
+	/** The name of the member from which this one took over. */
+	readonly replaces: string | null;
+}
+
+export interface ClaimsReport {
+	readonly node: string;
+	readonly network: string;
+	readonly epoch: number;
+	readonly epochMs: number;
+	readonly synced: boolean;
+	readonly inRoster: boolean;
+	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
+	readonly chainNodes: number;
+	readonly connected: number;
+	readonly members: number;
+	readonly claims: readonly ClaimRow[];
+	/** The first deadline with partitions whose challenge is still ahead. */
+	readonly next: NextDeadline | null;
+	readonly alarms: readonly AnyAlarm[];
+}
+
+export interface ComputeRequest {
+	/** Defaults to the roster's only miner. */
+	readonly miner?: ActorId;
+	readonly deadline: DeadlineIndex;
+	/** Defaults to every partition with sectors to prove. */
+	readonly partition?: PartitionIndex;
+	/** Follow the real challenge until its proofs are on chain. The deadline must be due. */
+	readonly submit: boolean;
+	/** Also prove the sectors that are faulty on chain. */
+	readonly includeFaulty?: boolean;
+}
+
+export { COMPUTE_STEPS, type ComputeStep } from '../../base/runtime/step-times.ts';
+export type { ControlEvent, StepMs };
+
+export interface ComputePartition {
+	readonly partition: number;
+	readonly sectors: number;
+	/** As `ClaimRow.phase`. */
+	readonly phase: string;
+	/** The prover's name, or null while the job is unclaimed. */
+	readonly holder: string | null;
+	readonly permille: number;
+	readonly stepMs: StepMs;
+	readonly skipped: readonly number[];
+	/** 192 bytes in base64 once proven and verified. */
+	readonly proof: string | null;
+}
+
+export interface ComputeState {
+	readonly id: string;
+	/** `empty`: the deadline has nothing to prove. `failed`: it ended with a partition unproven. */
+	readonly state: 'running' | 'done' | 'failed' | 'cancelled' | 'empty';
+	/** Why it failed. */
+	readonly error: string | null;
+	readonly miner: string;
+	readonly deadline: number;
+	/** 64 hex digits. This and `proofType` are null while unknown and for an empty deadline. */
+	readonly randomness: string | null;
+	readonly proofType: number | null;
+	readonly submit: boolean;
+	readonly startedWallMs: number;
+	readonly wallMs: number;
+	readonly partitions: readonly ComputePartition[];
+	/** The sector check that precedes a dry run. A release 0.1 node omits this and the following keys. */
+	readonly check?: CheckProgress & { readonly ms: number };
+	/** Sectors with a bad or missing copy. */
+	readonly badSectors?: readonly CheckedSector[];
+	readonly faultyOmitted?: number;
+}
+
+export interface BanRow {
+	readonly id: NodeId;
+	/** The member's name in the roster. */
+	readonly name: string;
+	readonly reason: string;
+	readonly leftMs: number;
+	/** Consecutive bans, including this one. Each lasts twice as long as the one before. */
+	readonly times: number;
+}
+
+export interface ControlErrorBody {
+	readonly error: { readonly code: string; readonly message: string; readonly advice: string | null };
+}
+
+/** Content of control.json in the home. */
+export interface ControlFile {
+	readonly url: string;
+	readonly token: string;
+	readonly pid: number;
+}

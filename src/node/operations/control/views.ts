@@ -1,0 +1,116 @@
+/** Pure functions that build control API responses from a view. */
+
+import { minerAddress } from '../../../codec/address.ts';
+import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Ban } from '../../../ports/mesh.ts';
+import type { HistoryRow } from '../../monitoring/history/row.ts';
+import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, NodeView, StatusReport } from './api.ts';
+
+export const noItems: ItemFilter = () => false;
+
+/** `claims` shows open deadlines and recently closed ones. */
+export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -limits.claimsShownEpochs;
+
+/** `view` must be filtered by `shownItems`. */
+export function claimsReport(view: NodeView, node: string): ClaimsReport {
+	const nameOf = namesIn(view);
+	return {
+		node,
+		network: view.network,
+		epoch: view.epoch,
+		epochMs: view.epochMs,
+		synced: view.synced,
+		...membership(view),
+		claims: view.items.map((item) => claimRow(item, view.epochMs, nameOf)),
+		next: null,
+		alarms: view.alarms,
+	};
+}
+
+export function statusReport(view: NodeView, facts: NodeFacts, rosterVersion: number): StatusReport {
+	const { self, network, epoch, epochMs, synced, slots, slotsOut, alarms, ignored, counters } = view;
+	return {
+		...facts,
+		id: self,
+		network,
+		rosterVersion,
+		epoch,
+		epochMs,
+		synced,
+		...membership(view),
+		slots,
+		slotsOut,
+		alarms,
+		ignored,
+		counters,
+	};
+}
+
+export function banRows(bans: readonly Ban[], { peers }: Roster): readonly BanRow[] {
+	const nameOf = (id: string): string => peers.find((peer) => peer.id === id)?.name ?? id;
+	return bans.map(({ peer, ...ban }) => ({ id: peer, name: nameOf(peer), ...ban }));
+}
+
+function membership(view: NodeView): { inRoster: boolean; chainNodes: number; members: number; connected: number } {
+	const others = view.peers.filter(({ node }) => node !== view.self);
+	return {
+		inRoster: others.length < view.peers.length,
+		chainNodes: view.peers.filter(({ roles }) => roles.includes('chain')).length,
+		members: others.length,
+		connected: others.filter(({ connected }) => connected).length,
+	};
+}
+
+/** Maps a peer id to the member's name, or to the id itself if it is not a member. */
+export function namesIn({ peers }: NodeView): (id: NodeId) => string {
+	const names = new Map(peers.map(({ node, name }) => [node, name]));
+	return (id) => names.get(id) ?? id;
+}
+
+export function claimRow(item: ItemView, epochMs: number, nameOf: (id: NodeId) => string): ClaimRow {
+	const { result, submission } = item;
+	return {
+		work: item.work,
+		kind: item.kind,
+		miner: minerAddress(item.miner),
+		deadline: item.deadline,
+		partition: item.partition,
+		sectors: item.sectors,
+		gathered: item.gathered,
+		phase: phaseOf(item),
+		holders: item.holders.map(({ node, ...holder }) => ({ id: node, ...holder })),
+		epochsLeft: item.epochsLeft,
+		leftMs: item.epochsLeft * epochMs,
+		why: item.why,
+		result: result && {
+			prover: nameOf(result.prover),
+			proveMs: result.proveMs,
+			skipped: result.skipped,
+			copies: result.copies,
+		},
+		submission,
+	};
+}
+
+/** Only submitters track a message to its end. Other nodes learn the outcome from the history. */
+export function withOutcome(row: ClaimRow, known: HistoryRow | undefined): ClaimRow {
+	if (known?.work !== row.work || known.outcome === 'proven') return row;
+	if (known.outcome !== 'landed') return row.phase === 'done' ? row : { ...row, phase: known.outcome };
+	const { message: cid, includedAt } = known;
+	const submission = { phase: 'done', reason: 'confirmed', cid, nonce: row.submission?.nonce ?? null, includedAt };
+	return { ...row, phase: 'done', submission };
+}
+
+/** In order of precedence: missed, the signed message's phase, posted, proven, then the winning lease's phase. */
+export function phaseOf(item: ItemView): string {
+	const sent = item.submission?.phase;
+	if (item.missed && sent !== 'included' && sent !== 'done') return 'missed';
+	if (sent !== undefined && sent !== 'waiting' && sent !== 'preparing' && sent !== 'signing') return sent;
+	if (item.posted) return 'posted';
+	if (item.result !== null) return 'proven';
+	if (item.cancelled || (item.kind === 'request' && item.epochsLeft < 0)) return 'cancelled';
+	return item.holders[0]?.phase ?? (item.epochsLeft <= 0 ? 'missed' : 'open');
+}

@@ -1,0 +1,93 @@
+/** One timeline per miner. It starts at the open deadline, and a bar's height shows the number of sectors. */
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { DeadlineSummary, MinerSummary } from '../../../monitoring/health/api.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { count, duration, number, size } from './format.ts';
+import { card, empty, useFirst } from './parts.ts';
+
+const LEGEND = {
+	ok: 'proven',
+	busy: 'proving',
+	upcoming: 'upcoming',
+	warning: 'recovering',
+	critical: 'faulty or at risk',
+};
+
+export function Deadlines({ miners, epoch, epochMs }: Snapshot): VNode {
+	const hasTrouble = ({ atRisk, faulty }: MinerSummary): number => Math.sign(atRisk + faulty);
+	const [shown, more] = useFirst(
+		miners.toSorted((a, b) => hasTrouble(b) - hasTrouble(a)),
+		4,
+	);
+	if (miners.length === 0)
+		return card('Deadlines', null, empty('Deadlines appear when a chain node has read a miner.'));
+	const legend = Object.entries(LEGEND).map(([tone, text]) => html`<span class="key ${tone}">${text}</span>`);
+	const rows = shown.map((miner) => html`<${Timeline} key=${miner.miner} ...${{ miner, epoch, epochMs }} />`);
+	return card('Deadlines', legend, [rows, more]);
+}
+
+function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: number; epochMs: number }): VNode {
+	const [chosen, choose] = useState<number | null>(null);
+	const deadlines = miner.deadlines.toSorted((a, b) => a.open - b.open);
+	const selected = deadlines.find(({ index, live }) => (chosen === null ? live > 0 : index === chosen)) ?? deadlines[0];
+	const most = Math.max(1, ...deadlines.map(({ live }) => live));
+	const reset = (): void => choose(null);
+	const cells = deadlines.map((deadline) => {
+		const { index, live } = deadline;
+		const select = (): void => choose(index);
+		return html`<button key=${index} class=${toneOf(deadline, epoch)} aria-label=${describe(deadline, epoch, epochMs)}
+			tabindex=${deadline === selected ? 0 : -1} onFocus=${select} onMouseEnter=${select} onBlur=${reset}>
+			<i style=${{ height: live === 0 ? 0 : `${30 + (70 * live) / most}%` }} /><span>${index}</span>
+		</button>`;
+	});
+	const marks = [0, 1, 2, 3].map((quarter) =>
+		quarter === 0 ? 'now' : `+${duration((miner.provingPeriod * epochMs * quarter) / 4)}`,
+	);
+	return html`<div class="timeline">
+		<div class="heading">
+			<h3>${miner.miner} <small>${size(miner.live * miner.sectorSize)}</small></h3>
+			<small class="selected">${selected && describe(selected, epoch, epochMs)}</small>
+		</div>
+		<div class="cells" role="toolbar" aria-label="Deadlines of ${miner.miner}" onKeyDown=${moveFocus} onMouseLeave=${reset}>${cells}</div>
+		<div class="axis" aria-hidden="true">${marks.map((mark) => html`<small>${mark}</small>`)}</div>
+	</div>`;
+}
+
+function moveFocus(event: KeyboardEvent): void {
+	const cell = event.target as HTMLElement;
+	const next = {
+		ArrowLeft: cell.previousElementSibling,
+		ArrowRight: cell.nextElementSibling,
+		Home: cell.parentElement?.firstElementChild,
+		End: cell.parentElement?.lastElementChild,
+	}[event.key];
+	if (!(next instanceof HTMLElement)) return;
+	event.preventDefault();
+	next.focus();
+}
+
+function toneOf(deadline: DeadlineSummary, epoch: number): keyof typeof LEGEND {
+	if (deadline.atRisk > 0 || deadline.faulty > deadline.recovering) return 'critical';
+	if (deadline.recovering > 0) return 'warning';
+	if (epoch < deadline.challenge) return 'upcoming';
+	return deadline.provenPartitions >= deadline.duePartitions ? 'ok' : 'busy';
+}
+
+function describe(deadline: DeadlineSummary, epoch: number, epochMs: number): string {
+	const { index, open, close, live, duePartitions, provenPartitions, faulty, recovering, atRisk } = deadline;
+	const when =
+		epoch < open
+			? `opens in ${duration((open - epoch) * epochMs)}`
+			: `closes in ${duration((close - epoch) * epochMs)}`;
+	if (live === 0) return `Deadline ${index} ${when} · no sectors`;
+	const due = count(duePartitions, 'partition');
+	const problems = Object.entries({ faulty, recovering, 'at risk': atRisk }).filter(([, sectors]) => sectors > 0);
+	return [
+		`Deadline ${index} ${when}`,
+		epoch < open ? due : `${provenPartitions} of ${due} proven`,
+		count(live, 'sector'),
+		...problems.map(([state, sectors]) => `${number(sectors)} ${state}`),
+	].join(' · ');
+}

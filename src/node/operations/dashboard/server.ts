@@ -1,0 +1,119 @@
+/**
+ * The dashboard's listener. It has no route that changes anything, and the control API does not accept its token. All
+ * data needs the token, so any Host header is allowed, as tunnels and proxies require.
+ */
+import { hash, randomBytes } from 'node:crypto';
+import { hostname } from 'node:os';
+import { Hono } from 'hono';
+import { bearerAuth } from 'hono/bearer-auth';
+import { z } from 'zod';
+import { hostPort } from '../../../compat/listen.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
+import type { HistoryReport } from '../../monitoring/history/row.ts';
+import { serve } from '../control/listener.ts';
+import { loadAssets } from './assets.ts';
+import { snapshotOf } from './snapshot.ts';
+import { trendOf } from './trend.ts';
+import type { Reports } from './verdict.ts';
+
+export interface DashboardOptions {
+	/** Undefined for the loopback port of the previous run, or else a free one. */
+	readonly address: string | undefined;
+	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
+	readonly file: string;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly reports: () => Reports;
+	readonly history: (sinceWallMs: number) => HistoryReport;
+}
+
+export interface Dashboard extends AsyncDisposable {
+	/** The token is in the fragment, which stays out of proxy logs. */
+	readonly url: string;
+}
+
+const DAY_MS = 86_400_000;
+const SavedAccess = z.object({ token: z.hex().length(32), port: z.int().min(1).max(65_535) });
+
+/** Rejects `port-in-use` and `config-invalid` for a configured address. */
+export async function startDashboard(options: DashboardOptions): Promise<Dashboard> {
+	const { address, file, log } = options;
+	// A missing, damaged or exposed file is replaced with a new token.
+	const saved = await readSecretFile(file, limits.keyFileBytes)
+		.then((bytes) => SavedAccess.parse(JSON.parse(String(bytes))))
+		.catch(() => undefined);
+	const token = saved?.token ?? randomBytes(16).toString('hex');
+	const app = dashboardApp(options, token);
+	const listener = await serve(app, address ?? `127.0.0.1:${saved?.port ?? 0}`, 'dashboard.address').catch(
+		(error: unknown) => {
+			if (address !== undefined) throw error;
+			return serve(app, '127.0.0.1:0', 'dashboard.address');
+		},
+	);
+	const { host, port } = listener;
+	if (port !== saved?.port) {
+		await writeFileAtomic(file, `${JSON.stringify({ token, port })}\n`, 0o600).catch((error: unknown) =>
+			log.warn({ error }, 'cannot save the dashboard token; its URL will change at the next start'),
+		);
+	}
+	const reachable = host === '0.0.0.0' || host === '::' ? hostname() : host;
+	return { ...listener, url: `http://${hostPort(reachable, port)}/#${token}` };
+}
+
+function dashboardApp({ clock, log, reports, history }: DashboardOptions, token: string): Hono {
+	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
+	const app = new Hono();
+	app.onError((error, context) => {
+		if ('getResponse' in error) return error.getResponse();
+		log.error({ error }, 'dashboard request failed');
+		return context.text("The request failed. See the node's log.", 500);
+	});
+	app.use((context, next) => {
+		context.header('cache-control', 'no-store');
+		context.header('x-content-type-options', 'nosniff');
+		return next();
+	});
+	app.use('/api/*', bearerAuth({ token }));
+	const serveCached = <T>(path: string, build: () => T, lifetimeMs: (value: T) => number): void => {
+		let cached: { readonly json: string; readonly untilMs: number } | undefined;
+		app.get(path, (context) => {
+			if (cached === undefined || clock.now() >= cached.untilMs) {
+				const value = build();
+				cached = { json: JSON.stringify(value), untilMs: clock.now() + lifetimeMs(value) };
+			}
+			return context.body(cached.json, 200, { 'content-type': 'application/json' });
+		});
+	};
+	serveCached(
+		'/api/snapshot',
+		() => snapshotOf(reports(), clock.wallMs()),
+		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * limits.dashboardMsPerPartition),
+	);
+	for (const days of [1, 7, 90]) {
+		serveCached(
+			`/api/trend/${days}`,
+			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
+			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * limits.dashboardMsPerRow,
+		);
+	}
+	app.get('/:name?', async (context) => {
+		assets ??= await loadAssets();
+		const asset = assets.get(context.req.param('name') ?? 'index.html');
+		if (asset === undefined) return context.notFound();
+		return context.body(asset.text, 200, {
+			'content-type': asset.type,
+			'content-security-policy': policyFor(asset.text),
+		});
+	});
+	return app;
+}
+
+/** The page can load only its own files, and its only inline script is the import map. */
+function policyFor(html: string): string {
+	const importMap = /<script type="importmap">(.*?)<\/script>/s.exec(html)?.[1] ?? '';
+	const scripts = `'self' 'sha256-${hash('sha256', importMap, 'base64')}'`;
+	return `default-src 'self'; script-src ${scripts}; img-src data:; base-uri 'none'; form-action 'none'`;
+}

@@ -1,0 +1,54 @@
+/** The data behind the dashboard. */
+import { limits } from '../../../domain/limits.ts';
+import type { AlertsReport } from '../../monitoring/alerts/alerts.ts';
+import type { ClaimRow, ClaimsReport } from '../control/api.ts';
+import { type Reports, type Verdict, verdictOf } from './verdict.ts';
+
+export interface PartitionBar
+	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
+	/** The member that works on the partition, or that proved it. */
+	readonly node: string | null;
+	readonly backup: string | null;
+	readonly takenFrom: string | null;
+	readonly isSilent: boolean;
+	readonly permille: number;
+	readonly skipped: number;
+}
+
+export interface Snapshot
+	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
+		Pick<AlertsReport, 'incidents' | 'notifiers'>,
+		Pick<Reports, 'miners' | 'nodes'> {
+	readonly wallMs: number;
+	readonly verdict: Verdict;
+	readonly partitions: readonly PartitionBar[];
+}
+
+export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
+	const { claims, alerts, miners, nodes, takeovers } = reports;
+	const { node, network, epoch, epochMs } = claims;
+	const { incidents, notifiers } = alerts;
+	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
+	const verdict = verdictOf(reports);
+	return { node, network, epoch, epochMs, wallMs, verdict, incidents, notifiers, miners, nodes, partitions };
+}
+
+function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {
+	const { work, kind, miner, deadline, partition, phase, leftMs, result } = row;
+	const [holder, backup] = row.holders;
+	return {
+		work,
+		kind,
+		miner,
+		deadline,
+		partition,
+		phase,
+		leftMs,
+		node: result?.prover ?? holder?.name ?? null,
+		backup: backup?.name ?? null,
+		takenFrom,
+		isSilent: result === null && (holder?.silentMs ?? 0) > limits.leaseMs,
+		permille: holder?.permille ?? 0,
+		skipped: result?.skipped ?? 0,
+	};
+}

@@ -1,0 +1,71 @@
+/** Checks the faulty sectors of deadlines that near their cutoff. Every submitter does, so any of them can declare. */
+import { minerAddress } from '../../../codec/address.ts';
+import { recoveryItem } from '../../../codec/recovery.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { DeadlineSectors } from '../../monitoring/health/api.ts';
+import { undeclared } from '../../proving/chain/recovery-batch.ts';
+import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
+
+export class AutomaticRecovery {
+	readonly #ports: RecoveryPorts;
+	readonly #running = new Set<ActorId>();
+	/** The epoch of the next check, by miner and deadline index. */
+	readonly #nextCheck = new Map<string, number>();
+
+	constructor(ports: RecoveryPorts) {
+		this.#ports = ports;
+	}
+
+	/** Call at each head. Does nothing while the miner's previous run continues. */
+	async run(miner: ActorId, epoch: number, signal: AbortSignal): Promise<void> {
+		const state = this.#ports.health.state(miner);
+		if (state === undefined || this.#running.has(miner) || modeOf(this.#ports, miner) !== 'active') return;
+		const { challengeWindow } = state.current;
+		const near = state.deadlines
+			.filter(({ faultCutoff }) => faultCutoff - epoch <= limits.recoveryLeadWindows * challengeWindow)
+			.sort((a, b) => a.faultCutoff - b.faultCutoff);
+		this.#running.add(miner);
+		try {
+			for (const deadline of near) {
+				const key = `${miner}/${deadline.index}`;
+				if (epoch < (this.#nextCheck.get(key) ?? epoch) || !(await this.#check(miner, deadline, signal))) continue;
+				// Bad sectors are checked more often towards the cutoff, so that a late repair still counts.
+				this.#nextCheck.set(key, epoch + Math.min(challengeWindow, deadline.faultCutoff - epoch) / 3);
+			}
+		} catch (error) {
+			if (signal.aborted) return;
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.warn({ error, code: error.code, miner: minerAddress(miner) }, 'failed to check faulty sectors');
+		} finally {
+			this.#running.delete(miner);
+		}
+	}
+
+	/** Returns false if there was nothing to check. */
+	async #check(
+		miner: ActorId,
+		{ index, faultCutoff, partitions }: DeadlineSectors,
+		signal: AbortSignal,
+	): Promise<boolean> {
+		const { state, log } = this.#ports;
+		const work = recoveryItem(miner, index, faultCutoff);
+		if (isPastCutoff(this.#ports, work)) return false;
+		const wanted = undeclared(partitions).subtract(state.recoveries.get(work.id)?.sectors ?? Bitfield.empty);
+		if (wanted.size === 0) return false;
+		let good = 0;
+		for await (const result of checkFaults(this.#ports, work, partitions, wanted, signal)) good += result.good.size;
+		const facts = {
+			miner: minerAddress(miner),
+			deadline: index,
+			faultCutoff,
+			sectors: wanted.size,
+			good,
+			work: work.id,
+		};
+		log.info(facts, 'checked faulty sectors');
+		return true;
+	}
+}

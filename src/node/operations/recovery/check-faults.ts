@@ -1,0 +1,62 @@
+/** Checks faulty sectors with random challenges, and passes the good ones to the core to be declared. */
+
+import type { Event } from '../../../core/api.ts';
+import type { State } from '../../../core/poster.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { PartitionState } from '../../../domain/chain.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { RecoveryItem } from '../../../domain/recovery.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { CheckResult, Health } from '../../monitoring/health/api.ts';
+import { undeclared } from '../../proving/chain/recovery-batch.ts';
+
+export interface RecoveryPorts {
+	readonly chain: Chain;
+	readonly health: Pick<Health, 'state' | 'check'>;
+	readonly clock: Clock;
+	readonly log: Log;
+	/** Read only. */
+	readonly state: Pick<State, 'chain' | 'recoveries' | 'submissions' | 'messages' | 'alarms'>;
+	readonly enqueue: (event: Event) => void;
+}
+
+/** Only an `active` miner's sectors are declared. */
+export function modeOf({ state }: RecoveryPorts, miner: ActorId): string {
+	return state.chain.views.get(miner)?.mode?.mode ?? 'active';
+}
+
+/** True if a declaration can no longer land before the cutoff. */
+export function isPastCutoff({ state }: RecoveryPorts, { miner, close }: RecoveryItem): boolean {
+	return (state.chain.views.get(miner)?.epoch ?? -1) >= close - 1;
+}
+
+/** Works in chunks until the cutoff, so that the first sectors are declared while the rest are being read. */
+export async function* checkFaults(
+	ports: RecoveryPorts,
+	work: RecoveryItem,
+	partitions: readonly PartitionState[],
+	wanted: Bitfield,
+	signal: AbortSignal,
+): AsyncGenerator<CheckResult> {
+	for (const sectors of chunksOf(partitions, wanted)) {
+		if (isPastCutoff(ports, work)) return;
+		const result = await ports.health.check(work.miner, sectors, { signal });
+		signal.throwIfAborted();
+		ports.enqueue({ type: 'recoverable', work, good: result.good, bad: result.bad });
+		yield result;
+	}
+}
+
+function* chunksOf(partitions: readonly PartitionState[], wanted: Bitfield): Generator<Bitfield> {
+	let chunk = Bitfield.empty;
+	for (const partition of partitions) {
+		chunk = chunk.union(undeclared([partition]).intersect(wanted));
+		if (chunk.size < limits.manifestSectors) continue;
+		yield chunk;
+		chunk = Bitfield.empty;
+	}
+	if (chunk.size > 0) yield chunk;
+}

@@ -1,0 +1,179 @@
+/** Runs `recover` on a submitter: checks the faulty sectors now and follows their declarations until they land. */
+import { minerAddress } from '../../../codec/address.ts';
+import { recoveryItem } from '../../../codec/recovery.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import type { PartitionState } from '../../../domain/chain.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { RecoveryItem } from '../../../domain/recovery.ts';
+import { undeclared, unionOf } from '../../proving/chain/recovery-batch.ts';
+import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
+import { feeDebtFacts } from './funds-watch.ts';
+import type { DeadlineRecovery, RecoverReport, RecoverRequest } from './report.ts';
+
+interface Deadline {
+	readonly work: RecoveryItem;
+	readonly close: number;
+	readonly partitions: readonly PartitionState[];
+	/** The requested sectors that are faulty. */
+	readonly faulty: Bitfield;
+	/** Those of them that are not recovering, as of `readEpoch`. */
+	undeclared: Bitfield;
+	readEpoch: number;
+	good: Bitfield;
+	bad: number;
+	isChecked: boolean;
+}
+
+interface Run {
+	/** Null while the chain is being read. */
+	deadlines: readonly Deadline[] | null;
+	readonly problems: RecoverReport['problems'];
+	polledAt: number;
+	error?: unknown;
+}
+
+export class ManualRecovery {
+	readonly #ports: RecoveryPorts;
+	readonly #signal: AbortSignal;
+	readonly #runs = new Map<string, Run>();
+
+	constructor(ports: RecoveryPorts, signal: AbortSignal) {
+		this.#ports = ports;
+		this.#signal = signal;
+	}
+
+	/** Starts the run if it is new. Rejects with `recover-…` or `chain-…`. */
+	async poll(request: RecoverRequest): Promise<RecoverReport> {
+		const miner = minerAddress(actorId(request.miner));
+		const mode = modeOf(this.#ports, actorId(request.miner));
+		if (mode !== 'active') {
+			throw new PosterError('recover-mode', `${miner} is in ${mode} mode, so the mesh declares no recoveries`, {
+				advice: `Declare them with your other proving software, or run \`poster-node mode ${miner} active\`.`,
+			});
+		}
+		const run = this.#runs.get(request.id) ?? this.#start(request);
+		run.polledAt = this.#ports.clock.now();
+		if (run.error !== undefined) throw run.error;
+		const { deadlines: found, problems } = run;
+		if (found === null) return { miner, state: 'running', deadlines: [], notFaulty: [], problems };
+		for (const deadline of found) await this.#reread(deadline);
+		const deadlines = found.map((deadline) => this.#describe(deadline));
+		const isRunning = deadlines.some(({ state }) => state === 'checking' || state === 'declaring');
+		const isDone = deadlines.every(({ faulty, recovering }) => recovering === faulty);
+		const notFaulty = [...Bitfield.of(request.sectors)].filter(
+			(sector) => !found.some(({ faulty }) => faulty.has(sector)),
+		);
+		return { miner, state: isRunning ? 'running' : isDone ? 'done' : 'incomplete', deadlines, notFaulty, problems };
+	}
+
+	#start(request: RecoverRequest): Run {
+		const run: Run = { deadlines: null, problems: [], polledAt: this.#ports.clock.now() };
+		setBounded(this.#runs, request.id, run, limits.recoverCommands);
+		this.#check(request, run).catch((error: unknown) => {
+			if (!this.#signal.aborted) run.error = error;
+		});
+		return run;
+	}
+
+	async #check({ id, miner, sectors }: RecoverRequest, run: Run): Promise<void> {
+		run.deadlines = await this.#read(actorId(miner), Bitfield.of(sectors));
+		for (const deadline of run.deadlines) {
+			const { work, partitions, faulty } = deadline;
+			for await (const { good, bad, problems } of checkFaults(this.#ports, work, partitions, faulty, this.#signal)) {
+				deadline.good = deadline.good.union(good);
+				deadline.bad += bad.size;
+				const room = limits.recoverProblems - run.problems.length;
+				run.problems.push(...problems.filter(({ sector }) => bad.has(sector)).slice(0, room));
+				if (this.#ports.clock.now() - run.polledAt < limits.recoverIdleMs) continue;
+				this.#runs.delete(id);
+				return;
+			}
+			deadline.isChecked = true;
+		}
+	}
+
+	/** Reads the head's state, because the operator may know of a fault that no cache shows yet. Earliest cutoff first. */
+	async #read(miner: ActorId, named: Bitfield): Promise<readonly Deadline[]> {
+		const { chain } = this.#ports;
+		const { key, height } = await chain.head();
+		const current = await chain.provingDeadline(miner, key);
+		const deadlines: Deadline[] = [];
+		let unknown = named;
+		for (let ahead = 0; ahead < current.periodDeadlines; ahead++) {
+			const index = deadlineIndex((current.index + ahead) % current.periodDeadlines);
+			const partitions = await chain.partitions(miner, index, key);
+			for (const { live } of partitions) unknown = unknown.subtract(live);
+			const faulty = unionOf(partitions.map((one) => (named.size === 0 ? one.faulty : one.faulty.intersect(named))));
+			if (faulty.size === 0) continue;
+			const shift = ahead * current.challengeWindow;
+			deadlines.push({
+				work: recoveryItem(miner, index, current.faultCutoff + shift),
+				close: current.close + shift,
+				partitions,
+				faulty,
+				undeclared: undeclared(partitions).intersect(faulty),
+				readEpoch: height,
+				good: Bitfield.empty,
+				bad: 0,
+				isChecked: false,
+			});
+		}
+		if (unknown.size > 0) {
+			throw new PosterError('recover-sector', `${minerAddress(miner)} has no live sector ${[...unknown].join(', ')}`, {
+				advice: 'List the faulty sectors with `poster-node faults`. A terminated sector cannot recover.',
+			});
+		}
+		const debt = deadlines.length > 0 ? feeDebtFacts(miner, await chain.availableBalance(miner, key)) : null;
+		if (debt !== null) throw new PosterError('recover-fee-debt', debt.reason, { advice: debt.advice });
+		return deadlines;
+	}
+
+	async #reread(deadline: Deadline): Promise<void> {
+		const { chain, state } = this.#ports;
+		const { work, good, faulty, readEpoch } = deadline;
+		const epoch = state.chain.views.get(work.miner)?.epoch ?? -1;
+		if (state.chain.reachable && epoch <= readEpoch) return;
+		if (good.intersect(deadline.undeclared).size === 0) return;
+		const { key, height } = await chain.head();
+		deadline.undeclared = undeclared(await chain.partitions(work.miner, work.deadline, key)).intersect(faulty);
+		deadline.readEpoch = height;
+	}
+
+	#describe(deadline: Deadline): DeadlineRecovery {
+		const { work, close, faulty, good, bad } = deadline;
+		const landed = this.#ports.state.messages
+			.values()
+			.filter(
+				({ submission, dead, passedEpoch }) => submission.work === work.id && dead === null && passedEpoch !== null,
+			);
+		return {
+			deadline: work.deadline,
+			faultCutoff: work.close,
+			close,
+			faulty: faulty.size,
+			good: good.size,
+			bad,
+			recovering: faulty.size - deadline.undeclared.size,
+			...this.#stateOf(deadline),
+			messages: landed.map(({ submission }) => submission.cid),
+		};
+	}
+
+	#stateOf(deadline: Deadline): Pick<DeadlineRecovery, 'state' | 'reason'> {
+		const { work, good, bad, undeclared: left } = deadline;
+		const { alarms, submissions } = this.#ports.state;
+		if (left.size === 0) return { state: 'declared', reason: null };
+		if (!deadline.isChecked) return { state: 'checking', reason: null };
+		if (good.intersect(left).size === 0) {
+			return { state: left.size > bad && isPastCutoff(this.#ports, work) ? 'past-cutoff' : 'bad', reason: null };
+		}
+		if (deadline.readEpoch >= work.close) return { state: 'past-cutoff', reason: null };
+		const facts = (alarms.get(`submission-refused/${work.id}`) ?? alarms.get(`submission-fails/${work.id}`))?.alarm
+			.facts;
+		if (facts !== undefined) return { state: 'refused', reason: String(facts['detail'] ?? facts['code']) };
+		return { state: 'declaring', reason: submissions.get(work.id)?.reason ?? null };
+	}
+}

@@ -1,0 +1,112 @@
+/**
+ * Lets a node without a full node ask a chain node to announce a dry run.
+ *
+ * Start: the request is [nonce, miner, deadline, partition or null] and the response is [announcement pages].
+ * Cancel: the request is [nonce] and the response is [[]]. Only the announcer can retract an announcement.
+ * An error response is [code, message, advice].
+ */
+import { announcementTuple, readAnnouncement } from '../../../codec/announcement.ts';
+import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { cborText, U32_MAX, U53_MAX } from '../../../codec/mesh-cbor.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { actorId, deadlineIndex, type NodeId, partitionIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Challenge } from '../../../domain/work.ts';
+import type { Streams } from '../../../ports/streams.ts';
+import { asRequest } from '../../base/runtime/as-request.ts';
+import type { DryRun, DryRunRequest } from './dry-run.ts';
+
+export const DRY_RUN_PROTOCOL = '/poster/dry-run/1';
+const REQUEST_BYTES = 64;
+const MAX_INDEX = 0xffff;
+
+export interface DryRuns {
+	/** Creates and announces a dry run. */
+	readonly start: (request: DryRunRequest) => Promise<DryRun>;
+	readonly withdraw: (challenge: Challenge) => void;
+}
+
+export function serveDryRuns(streams: Streams, { start, withdraw }: DryRuns): void {
+	/** Announced runs by requester and nonce. The oldest is evicted. */
+	const asked = new Map<string, Challenge>();
+	/** Peers whose run is being read from the full node. */
+	const making = new Set<NodeId>();
+	const answer = async (peer: NodeId, bytes: Uint8Array): Promise<Uint8Array> => {
+		const request = asRequest(() => readRequest(bytes));
+		try {
+			const name = `${peer} ${typeof request === 'number' ? request : request.nonce}`;
+			if (typeof request === 'number') {
+				const known = asked.get(name);
+				if (known === undefined) throw unknownRun();
+				withdraw(known);
+				return encodeCbor([[]]);
+			}
+			if (making.has(peer) || making.size >= limits.dryRunsMade) throw busy();
+			making.add(peer);
+			const { challenge, due } = await start(request).finally(() => making.delete(peer));
+			setBounded(asked, name, challenge, limits.dryRunsAsked);
+			const pages = [];
+			for (let from = 0; from < due.length; from += limits.announcementItems) {
+				pages.push(announcementTuple({ challenge, items: due.slice(from, from + limits.announcementItems) }));
+			}
+			return encodeCbor([pages]);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			return encodeCbor([error.code, error.message, error.advice ?? '']);
+		}
+	};
+	streams.onCall(DRY_RUN_PROTOCOL, REQUEST_BYTES, answer, 'costly');
+}
+
+/** Returns null if the deadline is empty. Rejects with the chain node's error or `stream-…`. */
+export async function requestDryRun(streams: Streams, peer: NodeId, request: DryRunRequest): Promise<DryRun | null> {
+	const { nonce, miner, deadline, partition } = request;
+	const pages = (await ask(streams, peer, [nonce, miner, deadline, partition])).map(readAnnouncement);
+	const first = pages[0];
+	return first === undefined ? null : { challenge: first.challenge, due: pages.flatMap(({ items }) => items) };
+}
+
+/** Rejects `compute-unknown` if the peer no longer knows the run, or `stream-…`. */
+export async function cancelDryRun(streams: Streams, peer: NodeId, nonce: number): Promise<void> {
+	await ask(streams, peer, [nonce]);
+}
+
+async function ask(streams: Streams, peer: NodeId, request: readonly unknown[]): Promise<readonly unknown[]> {
+	const answer = await streams.call(peer, DRY_RUN_PROTOCOL, encodeCbor(request), {
+		timeoutMs: limits.dryRunAnswerMs,
+		maxResponseBytes: limits.pullAnswerBytes,
+	});
+	const fields = cborList(decodeCbor(answer, limits.pullAnswerBytes, 'dry run'), 3, 'dry run');
+	if (fields.length === 3) {
+		const [code, message, advice] = fields.map((text) => cborText(text, limits.errorChars, 'error'));
+		throw new PosterError(code ?? '', message ?? '', advice === undefined ? {} : { advice });
+	}
+	return cborList(fields[0], limits.challengeStatements, 'pages');
+}
+
+/** A bare nonce is a cancellation. */
+function readRequest(bytes: Uint8Array): DryRunRequest | number {
+	const fields = cborList(decodeCbor(bytes, REQUEST_BYTES, 'request'), 4, 'request');
+	const number = cborInteger(fields[0], 0, U32_MAX, 'nonce');
+	if (fields.length === 1) return number;
+	const [, miner, deadline, partition] = cborTuple(fields, 4, 'request');
+	return {
+		nonce: number,
+		miner: actorId(cborInteger(miner, 0, U53_MAX, 'miner')),
+		deadline: deadlineIndex(cborInteger(deadline, 0, MAX_INDEX, 'deadline')),
+		partition: partition === null ? null : partitionIndex(cborInteger(partition, 0, MAX_INDEX, 'partition')),
+	};
+}
+
+function busy(): PosterError {
+	return new PosterError('compute-busy', 'this chain node is busy preparing other dry runs', {
+		advice: 'Try again in a moment, or run the command on another chain node.',
+	});
+}
+
+function unknownRun(): PosterError {
+	return new PosterError('compute-unknown', 'the chain node does not know this dry run', {
+		advice: 'The chain node has probably restarted. The run will expire by itself.',
+	});
+}

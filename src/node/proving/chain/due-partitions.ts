@@ -1,0 +1,155 @@
+/**
+ * Reads which sectors each partition of a deadline must prove. Each sector list is read once and stored as a manifest.
+ * A changed sector set gets a new manifest.
+ */
+
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
+import {
+	type ActorId,
+	type DeadlineIndex,
+	epoch,
+	type Hex32,
+	type PartitionIndex,
+	partitionIndex,
+} from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Manifest } from '../../../domain/manifest.ts';
+import type { DuePartition, WorkItem } from '../../../domain/work.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { ManifestStore } from './manifest-store.ts';
+
+export interface DueQuery {
+	readonly miner: ActorId;
+	readonly deadline: DeadlineIndex;
+	/** The deadline's open epoch, which separates proving periods in the cache. It is -1 for a dry run. */
+	readonly openEpoch: number;
+	/** Posted partitions keep their earlier sector set. A skip marks sectors faulty, and that must not change the job. */
+	readonly posted: Bitfield;
+	readonly at: TipSetKey;
+	/** Defaults to `sectorsToProve`. */
+	readonly select?: (state: PartitionState) => Bitfield;
+}
+
+interface Known {
+	readonly isRecovering: boolean;
+	readonly toProve: Bitfield;
+	readonly due: DuePartition;
+}
+
+interface Wanted {
+	readonly key: string;
+	readonly index: PartitionIndex;
+	readonly isRecovering: boolean;
+	readonly toProve: Bitfield;
+}
+
+export class DuePartitions {
+	readonly #chain: Chain;
+	readonly #book: ManifestStore;
+	readonly #held: (root: Hex32, sectors: Bitfield) => void;
+	readonly #known = new Map<string, Known>();
+
+	/** `held` is called once a manifest is on disk, before any job refers to it. */
+	constructor(chain: Chain, book: ManifestStore, held: (root: Hex32, sectors: Bitfield) => void) {
+		this.#chain = chain;
+		this.#book = book;
+		this.#held = held;
+	}
+
+	/** Returns the partitions that have sectors to prove, in ascending order. */
+	async read(query: DueQuery): Promise<readonly DuePartition[]> {
+		const { posted, openEpoch, at } = query;
+		const wanted = await this.#wanted(query, at);
+		// Use a local copy, because a concurrent call may evict cache entries.
+		const found = new Map<string, Known>();
+		for (const { key } of wanted) {
+			const known = this.#known.get(key);
+			if (known !== undefined) found.set(key, known);
+		}
+		const unseen = Bitfield.of(
+			wanted.filter(({ key, index }) => posted.has(index) && !found.has(key)).map(({ index }) => index),
+		);
+		if (unseen.size > 0) {
+			// These partitions were posted before this process saw them. Read their state from before the deadline opened,
+			// when their skipped sectors were not yet faulty.
+			const { key: before } = await this.#chain.tipSetByHeight(epoch(openEpoch - 1), at);
+			const then = await this.#wanted(query, before);
+			await this.#load(
+				query.miner,
+				then.filter(({ index }) => unseen.has(index)),
+				before,
+				found,
+			);
+		}
+		const changed = wanted.filter(
+			({ key, index, toProve }) => !posted.has(index) && found.get(key)?.toProve.equals(toProve) !== true,
+		);
+		await this.#load(query.miner, changed, at, found);
+		return wanted.flatMap(({ key, index, toProve }) =>
+			posted.has(index) || toProve.size > 0 ? (found.get(key)?.due ?? []) : [],
+		);
+	}
+
+	/** True if the partition was read and had no recovering sectors. */
+	isOptimistic({ miner, open, deadline, partition }: WorkItem): boolean {
+		return this.#known.get(`${miner}/${open}/${deadline}/${partition}`)?.isRecovering === false;
+	}
+
+	/** Evicts the miner's deadlines that opened before `openEpoch`. */
+	forget(miner: ActorId, openEpoch: number): void {
+		for (const key of this.#known.keys()) {
+			const [knownMiner, knownOpen] = key.split('/').map(Number);
+			if (knownMiner === miner && (knownOpen as number) < openEpoch) this.#known.delete(key);
+		}
+	}
+
+	/** Records that a manifest was deleted, so the next read stores it again if it is still due. */
+	lost(root: Hex32): void {
+		for (const [key, { due }] of this.#known) if (due.sectorRoot === root) this.#known.delete(key);
+	}
+
+	async #wanted(
+		{ miner, deadline, openEpoch, select = sectorsToProve }: DueQuery,
+		at: TipSetKey,
+	): Promise<readonly Wanted[]> {
+		const partitions = await this.#chain.partitions(miner, deadline, at);
+		return partitions.map((state, index) => ({
+			key: `${miner}/${openEpoch}/${deadline}/${index}`,
+			index: partitionIndex(index),
+			isRecovering: state.recovering.size > 0,
+			toProve: select(state),
+		}));
+	}
+
+	/** Adds the partitions to `found`. It loads them in batches, because a deadline can have thousands. */
+	async #load(miner: ActorId, wanted: readonly Wanted[], at: TipSetKey, found: Map<string, Known>): Promise<void> {
+		const partitions = wanted.filter(({ toProve }) => toProve.size > 0);
+		for (let from = 0; from < partitions.length; from += limits.chainPartitionsPerCall) {
+			const some = partitions.slice(from, from + limits.chainPartitionsPerCall);
+			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
+			const sectors = await this.#chain.sectors(miner, union, at);
+			for (const { key, index, toProve, isRecovering } of some) {
+				const manifest = manifestOf(sectors.filter(({ number }) => toProve.has(number)));
+				const root = await this.#book.put(manifest);
+				this.#held(root, toProve);
+				const known = {
+					toProve,
+					isRecovering,
+					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
+				};
+				this.#known.set(key, known);
+				found.set(key, known);
+			}
+		}
+	}
+}
+
+/** Live - Faulty + Recovering: what the miner actor verifies (builtin-actors `submit_windowed_post`). */
+export function sectorsToProve({ live, faulty, recovering }: PartitionState): Bitfield {
+	return live.subtract(faulty).union(recovering);
+}
+
+function manifestOf(sectors: readonly SectorOnChain[]): Manifest {
+	return sectors.map(({ number, commR, updated }) => ({ number, commR, updated })).sort((a, b) => a.number - b.number);
+}

@@ -1,0 +1,235 @@
+/**
+ * Follows the full node's heads and gives the core one view per miner and head. A full node outage does not stop
+ * proving: the core keeps its last views and learns that they are stale. An error for one miner does not affect the
+ * others.
+ */
+
+import { raceSignal } from 'race-signal';
+import type { Event } from '../../../core/api.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId, MonoMs } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { hasSender } from '../../../domain/roster.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
+
+export interface FollowerPorts {
+	readonly chain: Chain;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+}
+
+interface Followed {
+	readonly miner: ActorId;
+	readonly sender: string;
+}
+
+export interface FollowerOptions {
+	readonly views: Pick<ViewReader, 'read'>;
+	/** The miners that the current roster assigns to this node. */
+	readonly miners: () => readonly Followed[];
+	/** Only a submitter reads the mpool. */
+	readonly readsPool: boolean;
+	readonly enqueue: (event: Event) => void;
+}
+
+export class ChainFollower {
+	readonly #ports: FollowerPorts;
+	readonly #options: FollowerOptions;
+	readonly #abort = new AbortController();
+	#latest: TipSet | undefined;
+	#lastContactAt: MonoMs;
+	#wake = Promise.withResolvers<void>();
+	/** The mpool read that all views of one head share. It resolves to null on failure. */
+	#poolRead: { readonly head: TipSet; readonly of: string; readonly pool: Promise<PoolRead | null> } | undefined;
+	/** Miners whose view is being read. */
+	readonly #reading = new Set<ActorId>();
+	/**
+	 * The head of each miner's last view, or null if that read failed or is running. Ordered by when the read started.
+	 */
+	readonly #lastRead = new Map<ActorId, TipSet | null>();
+	#lost = true;
+	#tasks: Promise<unknown> = Promise.resolve();
+
+	constructor(ports: FollowerPorts, options: FollowerOptions) {
+		this.#ports = ports;
+		this.#options = options;
+		this.#lastContactAt = ports.clock.now();
+	}
+
+	get status(): 'following' | 'lost' {
+		return this.#lost ? 'lost' : 'following';
+	}
+
+	follows(id: ActorId): boolean {
+		return this.#options.miners().some(({ miner }) => miner === id);
+	}
+
+	get head(): TipSet | undefined {
+		return this.#latest;
+	}
+
+	/** Runs in the background. `fatal` receives unexpected errors. */
+	start(fatal: (error: unknown) => void): void {
+		const failed = (error: unknown): void => {
+			if (!this.#abort.signal.aborted) fatal(error);
+		};
+		this.#tasks = Promise.all([this.#listen(), this.#pollWhileQuiet(), this.#readViews(failed)]).catch(failed);
+	}
+
+	/** Reads every miner again without waiting for the next head. */
+	refresh(): void {
+		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
+		this.#wake.resolve();
+	}
+
+	async stop(): Promise<void> {
+		this.#abort.abort();
+		this.#wake.resolve();
+		await this.#tasks;
+	}
+
+	/** Only the newest head matters. A miner skips the heads that arrive while its view is being read. */
+	#onHead(head: TipSet): void {
+		this.#latest = head;
+		this.#lastContactAt = this.#ports.clock.now();
+		this.#options.enqueue({ type: 'head', epoch: head.height });
+		this.#wake.resolve();
+	}
+
+	async #listen(): Promise<void> {
+		for await (const changes of this.#ports.chain.heads(this.#abort.signal)) {
+			const head = changes.findLast(({ type }) => type !== 'revert')?.tipSet;
+			if (head !== undefined) this.#onHead(head);
+		}
+	}
+
+	/** Polls ChainHead while the subscription is quiet, to distinguish a quiet chain from a hung full node. */
+	async #pollWhileQuiet(): Promise<void> {
+		const { clock, chain } = this.#ports;
+		const { signal } = this.#abort;
+		while (!signal.aborted) {
+			const quietMs = clock.now() - this.#lastContactAt;
+			await clock.sleep(Math.max(limits.chainRetryMs, limits.chainSilenceMs - quietMs), signal);
+			if (clock.now() - this.#lastContactAt < limits.chainSilenceMs) continue;
+			await this.#attempt('ChainHead', async () => {
+				const before = this.#latest;
+				const head = await chain.head();
+				// A head that the subscription delivered during the call may be newer than the reply.
+				if (this.#latest === before && head.key.join() !== before?.key.join()) this.#onHead(head);
+				this.#markReachable();
+			});
+		}
+	}
+
+	/** Reads miners concurrently, one view per miner at a time, so a large deadline does not delay other miners. */
+	async #readViews(failed: (error: unknown) => void): Promise<void> {
+		while (!this.#abort.signal.aborted) {
+			await this.#wake.promise;
+			this.#wake = Promise.withResolvers<void>();
+			const head = this.#latest;
+			if (head === undefined || this.#abort.signal.aborted) continue;
+			const free = limits.chainMinersAtOnce - this.#reading.size;
+			for (const next of this.#due(head).slice(0, free)) this.#readNext(next, head).catch(failed);
+		}
+	}
+
+	/** Idle miners that have no view of this head, least recently read first. */
+	#due(head: TipSet): readonly Followed[] {
+		const miners = this.#options.miners();
+		for (const id of this.#lastRead.keys()) if (!miners.some(({ miner }) => miner === id)) this.#lastRead.delete(id);
+		const order = [...this.#lastRead.keys()];
+		return miners
+			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
+			.sort((a, b) => order.indexOf(a.miner) - order.indexOf(b.miner));
+	}
+
+	async #readNext({ miner, sender }: Followed, head: TipSet): Promise<void> {
+		this.#reading.add(miner);
+		this.#lastRead.delete(miner);
+		this.#lastRead.set(miner, null);
+		// An mpool failure does not block announcements. Only signing needs the mpool.
+		const pool = this.#readPool(head);
+		const viewRead = await this.#attempt(`f0${miner}`, async () => {
+			const view = await this.#options.views.read({ miner, sender, head, pool });
+			this.#markReachable();
+			this.#options.enqueue({ type: 'chain-view', view });
+		});
+		if ((await pool) !== null && viewRead) this.#lastRead.set(miner, head);
+		else await this.#ports.clock.sleep(limits.chainRetryMs, this.#abort.signal);
+		this.#reading.delete(miner);
+		this.#wake.resolve();
+	}
+
+	/** Reads the mpool once per head for all miners. */
+	#readPool(head: TipSet): Promise<PoolRead | null> {
+		const senders = [
+			...new Set(
+				this.#options
+					.miners()
+					.filter(hasSender)
+					.map(({ sender }) => sender),
+			),
+		];
+		if (!this.#options.readsPool || senders.length === 0) return Promise.resolve(EMPTY_POOL);
+		const of = senders.join();
+		if (this.#poolRead?.head !== head || this.#poolRead.of !== of) {
+			this.#poolRead = { head, of, pool: this.#pending(senders) };
+		}
+		return this.#poolRead.pool;
+	}
+
+	async #pending(senders: readonly string[]): Promise<PoolRead | null> {
+		let pool: PoolRead | null = null;
+		await this.#attempt('MpoolPending', async () => {
+			pool = await readPool(this.#ports.chain, senders);
+		});
+		if (pool === null) this.#poolRead = undefined;
+		return pool;
+	}
+
+	/** Returns false on failure. The full node counts as lost only if it is unreachable or on the wrong network. */
+	async #attempt(what: string, run: () => Promise<void>): Promise<boolean> {
+		try {
+			// A hung full node must not block the release of leases at shutdown.
+			await raceSignal(run(), this.#abort.signal);
+			return true;
+		} catch (error) {
+			if (this.#abort.signal.aborted) return true;
+			if (!isPosterError(error)) throw error;
+			this.#ports.metrics.count('poster_chain_failed_total', { code: error.code });
+			const isDisk = error.code.startsWith('store-');
+			const message = isDisk ? 'failed to store chain state' : 'failed to read from the full node';
+			this.#ports.log.warn({ what, code: error.code, error }, message);
+			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost();
+			return false;
+		}
+	}
+
+	#markReachable(): void {
+		if (this.#lost) {
+			this.#ports.log.info({ epoch: this.#latest?.height }, 'following the chain');
+			this.#wake.resolve();
+		}
+		this.#lost = false;
+		this.#lastContactAt = this.#ports.clock.now();
+	}
+
+	#markLost(): void {
+		if (!this.#lost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
+		this.#lost = true;
+		this.#invalidateViews();
+	}
+
+	/** `chain-lost` invalidates every miner's view, so all of them are read again even if the head has not changed. */
+	#invalidateViews(): void {
+		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
+		this.#poolRead = undefined;
+		this.#options.enqueue({ type: 'chain-lost' });
+	}
+}

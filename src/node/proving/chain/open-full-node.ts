@@ -1,0 +1,88 @@
+/** Connects to the configured full nodes and opens the submitter's wallets. */
+
+import { raceSignal } from 'race-signal';
+import { missingPermission } from '../../../adapters/chain/errors.ts';
+import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { Verifier } from '../../../ports/verifier.ts';
+import type { StartOptions } from '../../base/config/start-options.ts';
+import { readToken } from '../../base/config/token-file.ts';
+import { openWallets, type RosterWallet, requiredPermission } from './wallets.ts';
+
+export interface FullNodePorts {
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+	readonly verifier: Verifier;
+}
+
+export interface OpenedFullNode {
+	/** All three are undefined without the chain role. */
+	readonly chain: LotusChain | undefined;
+	/** Also undefined without the submitter role. */
+	readonly wallet: RosterWallet | undefined;
+	/** Also undefined if no full node was usable at startup. */
+	readonly blockDelaySeconds: number | undefined;
+}
+
+export async function openFullNode(
+	{ config, signal }: StartOptions,
+	roster: Roster,
+	{ verifier, ...ports }: FullNodePorts,
+	stack: AsyncDisposableStack,
+): Promise<OpenedFullNode> {
+	if (config.chain === undefined) return { chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
+	const { fallback, ...first } = config.chain;
+	const endpoints = await Promise.all([first, ...fallback].map(endpointOptions));
+	const chain = new LotusChain(ports, { endpoints, network: roster.network });
+	stack.defer(() => chain.close());
+	const signing = { chain, verifier, log: ports.log };
+	const wallet = config.submitter && (await openWallets(config.submitter, roster, signing));
+	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
+	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, hasOtherRoles);
+	return { chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
+}
+
+/**
+ * Checks the full nodes and returns the block delay in seconds. An outage or an expired token must not stop the storage
+ * and prover roles, so it only yields undefined. Rejects `chain-network`, and `chain-permission` on a node without
+ * those roles.
+ */
+async function checkFullNodes(
+	chain: LotusChain,
+	signsRemotely: boolean,
+	log: Log,
+	hasOtherRoles: boolean,
+): Promise<number | undefined> {
+	try {
+		await chain.admit();
+		if (signsRemotely && !(await chain.permissions()).includes('sign')) {
+			throw missingPermission("a full node's token", 'sign');
+		}
+		return (await chain.version()).blockDelaySeconds;
+	} catch (error) {
+		if (!isPosterError(error) || error.code === 'chain-network') throw error;
+		if (error.code === 'chain-permission' && !hasOtherRoles) throw error;
+		log.error(
+			{ error },
+			'no usable full node: the node starts without it and cannot announce or sign until it recovers',
+		);
+		return undefined;
+	}
+}
+
+export async function endpointOptions({
+	url,
+	tokenFile,
+}: {
+	url: string;
+	tokenFile?: string | undefined;
+}): Promise<EndpointOptions> {
+	if (tokenFile === undefined) return { url };
+	return { url, token: await readToken(tokenFile), readToken: () => readToken(tokenFile) };
+}

@@ -1,0 +1,49 @@
+/** Chooses the declarations of one DeclareFaultsRecovered message. */
+import { encodeBitfield } from '../../../codec/rle-plus.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { PartitionState } from '../../../domain/chain.ts';
+import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { SectorDeclaration } from '../../../domain/message.ts';
+
+export interface BatchLimits {
+	readonly maxPartitions: number;
+	readonly maxSectors: number;
+}
+
+/** The CBOR of a declaration without its bitfield. */
+const DECLARATION_BYTES = 10;
+
+/** Faulty sectors that nobody has declared recovered. */
+export function undeclared(partitions: readonly PartitionState[]): Bitfield {
+	return unionOf(partitions.map(({ faulty, recovering }) => faulty.subtract(recovering)));
+}
+
+/** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */
+export function unionOf(sets: readonly Bitfield[]): Bitfield {
+	if (sets.length <= 1) return sets[0] ?? Bitfield.empty;
+	const half = sets.length >> 1;
+	return unionOf(sets.slice(0, half)).union(unionOf(sets.slice(half)));
+}
+
+/** The undeclared sectors among `wanted`, in partition order, as far as they fit in one message. */
+export function nextBatch(
+	deadline: DeadlineIndex,
+	partitions: readonly PartitionState[],
+	wanted: Bitfield,
+	{ maxPartitions, maxSectors }: BatchLimits,
+): readonly SectorDeclaration[] {
+	const batch: SectorDeclaration[] = [];
+	let room = maxSectors;
+	let bytes = 0;
+	for (const [index, partition] of partitions.entries()) {
+		if (room === 0 || batch.length === maxPartitions) break;
+		const sectors = Bitfield.of(Iterator.from(undeclared([partition]).intersect(wanted)).take(room));
+		if (sectors.size === 0) continue;
+		bytes += DECLARATION_BYTES + encodeBitfield(sectors).length;
+		if (bytes > limits.recoveryBytes) break;
+		batch.push({ deadline, partition: partitionIndex(index), sectors });
+		room -= sectors.size;
+	}
+	return batch;
+}

@@ -1,0 +1,307 @@
+/** Runs the core's message effects: prepare, sign, push and search. */
+
+import { minerAddress } from '../../../codec/address.ts';
+import { encodeMinerCall } from '../../../codec/miner-params.ts';
+import { submissionOf } from '../../../codec/submission.ts';
+import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts';
+import type { Bitfield } from '../../../domain/bitfield.ts';
+import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Gas, Message, MinerCall, PostParams } from '../../../domain/message.ts';
+import type { RecoveryItem } from '../../../domain/recovery.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Wallet } from '../../../ports/wallet.ts';
+import { messageFee } from './message-fee.ts';
+import { PendingRecoveries } from './pending-recoveries.ts';
+import { type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
+import { nextNonceOf, poolOf } from './view-reader.ts';
+
+export interface SubmitterPorts {
+	readonly chain: Chain;
+	readonly wallet: Wallet | undefined;
+	readonly log: Log;
+}
+
+export interface SubmitterOptions {
+	/** The miner's sender in the roster. */
+	readonly sender: (miner: ActorId) => string | undefined;
+	readonly maxFee: AttoFil;
+	readonly batch: BatchLimits;
+	/** True if the partition is known to have no recovering sectors, so that the chain will not verify its proof. */
+	readonly isOptimistic: (work: WorkItem) => boolean;
+	readonly enqueue: (event: Event) => void;
+}
+
+export class Submitter {
+	readonly #ports: SubmitterPorts;
+	readonly #options: SubmitterOptions;
+	/** Each miner's last gas estimate for an optimistically accepted proof. */
+	readonly #estimates = new Map<ActorId, Gas>();
+	readonly #pending: PendingRecoveries;
+
+	constructor(ports: SubmitterPorts, options: SubmitterOptions) {
+		this.#ports = ports;
+		this.#options = options;
+		this.#pending = new PendingRecoveries(ports.chain);
+	}
+
+	lastEstimate(miner: ActorId): Gas | undefined {
+		return this.#estimates.get(miner);
+	}
+
+	/**
+	 * Effect `prepare`. Reads fresh state, because a reorg may have changed the randomness or the partition may have been
+	 * posted.
+	 */
+	async prepare({ work, proof, skipped, readsPool }: EffectOf<'prepare'>): Promise<void> {
+		const { chain } = this.#ports;
+		try {
+			const head = await chain.head();
+			// With a busy mpool both reads are slow, so run them concurrently.
+			const [prepared, queue] = await Promise.all([
+				this.#readChainState(work, { skipped, proof }, head),
+				this.#readPending(this.#options.sender(work.miner) ?? '', readsPool),
+			]);
+			this.#options.enqueue({ type: 'prepared', work: work.id, epoch: head.height, ...prepared, ...queue });
+		} catch (error) {
+			this.#prepareFailed(work.id, error);
+		}
+	}
+
+	/** Effect `prepare-recovery`. */
+	async prepareRecovery({ work, sectors }: EffectOf<'prepare-recovery'>): Promise<void> {
+		const { chain } = this.#ports;
+		const sender = this.#options.sender(work.miner) ?? '';
+		try {
+			const head = await chain.head();
+			const [partitions, actor] = await Promise.all([
+				chain.partitions(work.miner, work.deadline, head.key),
+				chain.actor(sender, head.key),
+			]);
+			const settled = sectors.subtract(undeclared(partitions));
+			const hasWork = settled.size < sectors.size;
+			const batch = hasWork ? await this.#batch(work, partitions, sectors, head) : null;
+			const nonces = { actorNonce: actor.nonce, nextNonce: (await nextNonceOf(chain, sender)) ?? 0 };
+			this.#options.enqueue({
+				type: 'recovery-prepared',
+				work: work.id,
+				epoch: head.height,
+				settled,
+				batch,
+				...nonces,
+			});
+		} catch (error) {
+			this.#prepareFailed(work.id, error);
+		}
+	}
+
+	/** Halves the batch until its gas fits. The actor loads every declared sector. */
+	async #batch(
+		work: RecoveryItem,
+		partitions: readonly PartitionState[],
+		good: Bitfield,
+		head: TipSet,
+	): Promise<EventOf<'recovery-prepared'>['batch']> {
+		const wanted = good.subtract(await this.#pending.read(work, head));
+		for (let { maxSectors } = this.#options.batch; ; ) {
+			const declarations = nextBatch(work.deadline, partitions, wanted, { ...this.#options.batch, maxSectors });
+			if (declarations.length === 0) return null;
+			maxSectors = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0) >> 1;
+			try {
+				const gas = await this.#estimate(work.miner, { kind: 'declare-recovered', declarations }, head.key);
+				if (gas.limit <= limits.recoveryGas || maxSectors === 0) return { declarations, gas };
+			} catch (error) {
+				if (maxSectors === 0 || !isPosterError(error, 'chain-rpc') || !/out ?of ?gas/i.test(error.message)) throw error;
+			}
+		}
+	}
+
+	#prepareFailed(work: WorkId, error: unknown): void {
+		if (!isPosterError(error)) throw error;
+		const { code, message: detail } = error;
+		this.#ports.log.warn({ error, code, work }, 'failed to prepare a message');
+		this.#options.enqueue({ type: 'prepare-failed', work, code, refused: code === 'chain-rpc', detail });
+	}
+
+	async #readChainState(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, head: TipSet) {
+		const { chain } = this.#ports;
+		const commitEpoch = work.challenge;
+		const [randomness, commitRandomness, before, now] = await Promise.all([
+			chain.postRandomness(work.miner, work.challenge, head.key),
+			chain.commitRandomness(commitEpoch, head.key),
+			this.#isPosted(work, head.parents),
+			this.#isPosted(work, head.key),
+		]);
+		const { deadline, partition, proofType } = work;
+		const params: PostParams = { deadline, partition, proofType, commitEpoch, commitRandomness, ...result };
+		const posted = before || now;
+		const gas = posted ? { limit: 0, feeCap: attoFil(0n), premium: attoFil(0n) } : await this.#gas(work, params, head);
+		return { randomness, posted, commitEpoch, commitRandomness, gas };
+	}
+
+	/** Effect `sign`. */
+	async sign({ work, miner, sender, call, nonce, gas }: EffectOf<'sign'>): Promise<void> {
+		const { wallet } = this.#ports;
+		try {
+			if (wallet === undefined) {
+				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-no-key' });
+				return;
+			}
+			// A new roster changed the sender, and the nonce belongs to the old one.
+			if (wallet.sender(miner) !== sender) {
+				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-sender-changed' });
+				return;
+			}
+			const signed = await wallet.sign(miner, call, nonce, this.#capFee(gas));
+			this.#options.enqueue({ type: 'signed', submission: submissionOf(work, signed) });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.error({ error, code: error.code, work }, 'signing failed');
+			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code });
+		}
+	}
+
+	/** Effect `push`. */
+	async push({ cid, signed }: EffectOf<'push'>): Promise<void> {
+		try {
+			await this.#ports.chain.push(signed);
+			this.#options.enqueue({ type: 'pushed', cid, code: null });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.warn({ error, code: error.code, cid }, 'MpoolPush failed');
+			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
+			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
+		}
+	}
+
+	/** Effect `search`. */
+	async search({ cid, work, message }: EffectOf<'search'>): Promise<void> {
+		const { chain } = this.#ports;
+		try {
+			const head = await chain.head();
+			// No proof can land before its challenge epoch.
+			const lookback = work.kind === 'recovery' ? limits.retentionEpochs : Math.max(1, head.height - work.challenge);
+			const lookup = (await chain.searchMessage(cid, head.key, lookback)) ?? null;
+			const posted = lookup !== null && (await this.#tookEffect(work, lookup));
+			const cost = lookup?.message === cid ? await this.#cost(message, lookup) : {};
+			this.#options.enqueue({ type: 'searched', cid, epoch: head.height, lookup, posted, ...cost });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.debug({ code: error.code, cid }, 'failed to search for a message');
+			this.#options.enqueue({ type: 'searched', cid, epoch: epoch(-1), lookup: null, posted: false });
+		}
+	}
+
+	/** The actor clears PostSubmissions at the close, so only the exit code shows whether a last-epoch proof succeeded. */
+	async #tookEffect(work: WorkItem | RecoveryItem, { height, exitCode, tipSet }: MessageLookup): Promise<boolean> {
+		return work.kind === 'recovery' || height >= work.close ? exitCode === 0 : this.#isPosted(work, tipSet);
+	}
+
+	/** The fee is only reported, so a failed read leaves it out. */
+	async #cost(message: Message, { height, tipSet, gasUsed }: MessageLookup): Promise<{ readonly fee?: AttoFil }> {
+		try {
+			const including = await this.#ports.chain.tipSetByHeight(epoch(height - 1), tipSet);
+			return { fee: messageFee(message, gasUsed, including.parentBaseFee) };
+		} catch (error) {
+			if (isPosterError(error)) return {};
+			throw error;
+		}
+	}
+
+	/** Effect `look-back`. */
+	async lookBack({ work }: EffectOf<'look-back'>): Promise<void> {
+		const { chain } = this.#ports;
+		const { key } = work;
+		try {
+			// Read the deadline's last epoch, before the actor clears PostSubmissions.
+			const last = await chain.tipSetByHeight(epoch(work.close - 1), (await chain.head()).key);
+			const deadlines = await chain.deadlines(work.miner, last.key);
+			this.#options.enqueue({ type: 'looked-back', key, posted: deadlines[work.deadline]?.postSubmissions ?? null });
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.debug(
+				{ code: error.code, deadline: work.deadline },
+				'failed to read the final state of a deadline',
+			);
+			this.#options.enqueue({ type: 'looked-back', key, posted: null });
+		}
+	}
+
+	/** Applies `max_fee_fil`. The core raises fees and gas limits without knowing that cap. */
+	#capFee(gas: Gas): Gas {
+		const { maxFee } = this.#options;
+		if (BigInt(gas.limit) * gas.feeCap <= maxFee) return gas;
+		const feeCap = attoFil(maxFee / BigInt(gas.limit));
+		return { limit: gas.limit, feeCap, premium: feeCap < gas.premium ? feeCap : gas.premium };
+	}
+
+	async #isPosted({ miner, deadline, partition }: WorkItem, at: TipSetKey): Promise<boolean> {
+		const deadlines = await this.#ports.chain.deadlines(miner, at);
+		return deadlines[deadline]?.postSubmissions.has(partition) ?? false;
+	}
+
+	/** Reads the nonce before the mpool, so a message that arrives between the reads is seen and its nonce is skipped. */
+	async #readPending(sender: string, readsPool: boolean) {
+		let nextNonce = (await nextNonceOf(this.#ports.chain, sender)) ?? 0;
+		const pool = readsPool ? await this.#pool(sender) : [];
+		for (const { signed } of pool) if (signed.message.nonce === nextNonce) nextNonce++;
+		return { pool, nextNonce };
+	}
+
+	/** An unreadable mpool counts as empty. It rarely matters and must not delay the message. */
+	async #pool(sender: string): Promise<readonly PoolMessage[]> {
+		try {
+			return poolOf(sender, await this.#ports.chain.pending([sender]));
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#ports.log.warn({ error, code: error.code }, 'failed to read the mpool before signing');
+			return [];
+		}
+	}
+
+	/**
+	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the miner's last
+	 * estimate plus 25 %, with a fee cap that covers twice the base fee. A proof with recovering sectors is verified on
+	 * chain and needs over seven times the gas, so it neither uses nor replaces that estimate.
+	 */
+	async #gas(work: WorkItem, params: PostParams, { key, parentBaseFee }: TipSet): Promise<Gas> {
+		const isOptimistic = this.#options.isOptimistic(work);
+		const known = isOptimistic ? this.#estimates.get(work.miner) : undefined;
+		try {
+			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, key);
+			if (isOptimistic) this.#estimates.set(work.miner, gas);
+			return gas;
+		} catch (error) {
+			if (known === undefined || !isPosterError(error, 'chain-timeout')) throw error;
+			this.#ports.log.warn(
+				{ error, code: error.code, work: work.id },
+				'gas estimation timed out; using the previous estimate',
+			);
+			const least = 2n * parentBaseFee + known.premium;
+			const feeCap = attoFil(known.feeCap > least ? known.feeCap : least);
+			return { limit: Math.ceil((known.limit * 5) / 4), feeCap, premium: known.premium };
+		}
+	}
+
+	async #estimate(miner: ActorId, call: MinerCall, at: TipSetKey): Promise<Gas> {
+		const { method, params: bytes } = encodeMinerCall(call);
+		const message: Message = {
+			version: 0,
+			to: minerAddress(miner),
+			from: this.#options.sender(miner) ?? '',
+			nonce: 0,
+			value: attoFil(0n),
+			gasLimit: 0,
+			gasFeeCap: attoFil(0n),
+			gasPremium: attoFil(0n),
+			method,
+			params: bytes,
+		};
+		const priced = await this.#ports.chain.estimateGas(message, this.#options.maxFee, at);
+		return { limit: priced.gasLimit, feeCap: priced.gasFeeCap, premium: priced.gasPremium };
+	}
+}

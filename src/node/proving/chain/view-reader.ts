@@ -1,0 +1,171 @@
+/** Reads the core's view of one miner at one tipset. */
+
+import { encodeSignedMessage, signedMessageCid } from '../../../codec/message.ts';
+import { decodeMinerCall } from '../../../codec/miner-params.ts';
+import type { ChainView, ChallengeView, PoolMessage } from '../../../core/api.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { DeadlineState, TipSet } from '../../../domain/chain.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { MinerCall, SignedMessage } from '../../../domain/message.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import { type DeadlineWindow, dueDeadlines } from './due-deadlines.ts';
+import type { DuePartitions } from './due-partitions.ts';
+import type { SenderCheck } from './sender-check.ts';
+
+export interface ViewQuery {
+	readonly miner: ActorId;
+	/** Key address that sends for the miner. */
+	readonly sender: string;
+	readonly head: TipSet;
+	/** The mpool for all senders. It is empty on a node that does not submit, and null if the read failed. */
+	readonly pool: Promise<PoolRead | null>;
+}
+
+export interface PoolRead {
+	readonly messages: readonly SignedMessage[];
+	/** MpoolGetNonce by sender, for the calls that succeeded. */
+	readonly nextNonces: ReadonlyMap<string, number>;
+}
+
+export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
+
+/** Reads nonces before messages, so a message that arrives between the reads counts as pending and never as landed. */
+export async function readPool(chain: Chain, senders: readonly string[]): Promise<PoolRead> {
+	const nextNonces = new Map<string, number>();
+	await Promise.all(
+		senders.map(async (sender) => {
+			const nonce = await nextNonceOf(chain, sender);
+			if (nonce !== null) nextNonces.set(sender, nonce);
+		}),
+	);
+	return { messages: await chain.pending(senders), nextNonces };
+}
+
+export class ViewReader {
+	readonly #chain: Chain;
+	readonly #partitions: DuePartitions;
+	readonly #senders: SenderCheck;
+	/** Each miner's proof type, cached for one proving period. Only a network upgrade changes it. */
+	readonly #proofTypes = new Map<ActorId, { readonly periodStart: number; readonly proofType: PoStProofType }>();
+
+	constructor(chain: Chain, partitions: DuePartitions, senders: SenderCheck) {
+		this.#chain = chain;
+		this.#partitions = partitions;
+		this.#senders = senders;
+	}
+
+	/** A busy mpool and a large deadline each take seconds, so they are read concurrently. */
+	async read(query: ViewQuery): Promise<ChainView> {
+		const { sender } = query;
+		const [view, read] = await Promise.all([this.#state(query), query.pool]);
+		const pool = read && poolOf(sender, read.messages);
+		const nonce = nonceAfter(view.sender.nonce, read?.nextNonces.get(sender), pool);
+		return { ...view, sender: { ...view.sender, nonce, pool } };
+	}
+
+	async #state({ miner, sender, head }: ViewQuery): Promise<ChainView> {
+		const at = head.key;
+		const info = await this.#chain.provingDeadline(miner, at);
+		const windows = dueDeadlines(info);
+		const { periodStart } = info;
+		const [{ fault, ...actor }, proofType, deadlines] = await Promise.all([
+			this.#senders.read({ miner, sender, periodStart, at, baseFee: head.parentBaseFee }),
+			this.#proofType(miner, periodStart, at),
+			windows.length === 0 ? [] : this.#chain.deadlines(miner, at),
+		]);
+		const challenges: ChallengeView[] = [];
+		for (const window of windows) {
+			challenges.push(await this.#challenge(miner, window, proofType, deadlines, head));
+		}
+		const oldest = windows[0];
+		if (oldest !== undefined) this.#partitions.forget(miner, oldest.open);
+		return {
+			miner,
+			epoch: head.height,
+			challenges,
+			sender: { address: sender, nonce: actor.nonce, actor, fault, pool: null },
+			baseFee: head.parentBaseFee,
+		};
+	}
+
+	async #challenge(
+		miner: ActorId,
+		window: DeadlineWindow,
+		proofType: PoStProofType,
+		deadlines: readonly DeadlineState[],
+		head: TipSet,
+	): Promise<ChallengeView> {
+		const isOpen = window.open <= head.height;
+		const posted = isOpen ? (deadlines[window.deadline]?.postSubmissions ?? Bitfield.empty) : null;
+		const [due, randomness] = await Promise.all([
+			this.#partitions.read({
+				miner,
+				deadline: window.deadline,
+				openEpoch: window.open,
+				posted: posted ?? Bitfield.empty,
+				at: head.key,
+			}),
+			this.#chain.postRandomness(miner, window.challenge, head.key),
+		]);
+		return { challenge: { kind: 'post', nonce: 0, miner, ...window, randomness, proofType }, due, posted };
+	}
+
+	async #proofType(miner: ActorId, periodStart: number, at: TipSet['key']): Promise<PoStProofType> {
+		const known = this.#proofTypes.get(miner);
+		if (known?.periodStart === periodStart) return known.proofType;
+		const { windowPoStProofType } = await this.#chain.minerInfo(miner, at);
+		this.#proofTypes.set(miner, { periodStart, proofType: windowPoStProofType });
+		return windowPoStProofType;
+	}
+}
+
+/**
+ * The sender's nonce after the head's messages. The state at a tipset excludes its own messages, but they have already
+ * left the mpool. So use the lowest pending nonce, or MpoolGetNonce if nothing is pending.
+ */
+function nonceAfter(atHead: number, next: number | undefined, pool: readonly PoolMessage[] | null): number {
+	if (next === undefined || pool === null) return atHead;
+	return Math.max(atHead, Math.min(next, pool[0]?.signed.message.nonce ?? next));
+}
+
+/** Returns null if the call fails. The actor state shows the nonce one tipset later. */
+export async function nextNonceOf(chain: Chain, sender: string): Promise<number | null> {
+	try {
+		return await chain.nextNonce(sender);
+	} catch (error) {
+		if (isPosterError(error)) return null;
+		throw error;
+	}
+}
+
+export function poolOf(sender: string, pool: readonly SignedMessage[]): readonly PoolMessage[] {
+	return pool
+		.filter(({ message }) => message.from === sender)
+		.map(poolMessage)
+		.sort(byNonce);
+}
+
+function poolMessage(signed: SignedMessage): PoolMessage {
+	return {
+		cid: signedMessageCid(signed),
+		bytes: encodeSignedMessage(signed),
+		signed,
+		call: callOf(signed),
+	};
+}
+
+/** Returns null for other kinds of message. The core still needs to know that they use a nonce. */
+function callOf({ message }: SignedMessage): MinerCall | null {
+	try {
+		return decodeMinerCall(message.method, message.params);
+	} catch (error) {
+		if (isPosterError(error, 'bad-params', 'bad-cbor', 'bad-bitfield')) return null;
+		throw error;
+	}
+}
+
+function byNonce(a: PoolMessage, b: PoolMessage): number {
+	return a.signed.message.nonce - b.signed.message.nonce || (a.cid < b.cid ? -1 : 1);
+}

@@ -1,0 +1,316 @@
+/**
+ * Fetches one partition's vanilla proofs from several peers, checks them and writes them to a spool. Each peer's share
+ * runs independently, so a failing peer affects only its own. The core decides whom to ask.
+ */
+import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
+import type { EventOf, GatherShare } from '../../../core/api.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId, SectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Manifest } from '../../../domain/manifest.ts';
+import { proofShape } from '../../../domain/proof.ts';
+import type { VanillaRequest } from '../../../domain/vanilla.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { Semaphore } from '../../../ports/semaphore.ts';
+import type { Streams } from '../../../ports/streams.ts';
+import type { SpoolSession, VanillaChecker } from '../../../ports/vanilla.ts';
+import { SectorBatch } from './sector-batch.ts';
+import type { SpoolFolder } from './spool-folder.ts';
+import { pullVanilla } from './vanilla-stream.ts';
+
+export type GatherEvent = EventOf<'gathered' | 'gather-ended' | 'gather-lost'>;
+
+/** This node's own storage, see VanillaServer. */
+export interface LocalSectors {
+	generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<readonly VanillaRecord[]>;
+}
+
+export interface GatherPorts {
+	readonly checker: VanillaChecker;
+	readonly streams: Streams;
+	/** Undefined on a node without the storage role. */
+	readonly local: LocalSectors | undefined;
+	readonly spools: SpoolFolder;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+	/** Called for an unexpected error. */
+	readonly fatal: (error: unknown) => void;
+}
+
+/** Stage durations for reports. The stages overlap, so each is measured between two events. */
+export interface GatherTimes {
+	/** From the first request to the first sector. */
+	readonly openMs: number;
+	/** From the first sector to the last. */
+	readonly transferMs: number;
+	/** From the last sector to the end of its check. */
+	readonly checkMs: number;
+}
+
+export interface WorkGatherOptions {
+	readonly work: WorkItem;
+	readonly manifest: Promise<Manifest>;
+	/** Resolves when an earlier gather of this partition has closed the spool. */
+	readonly before: Promise<void> | undefined;
+	readonly self: NodeId;
+	/** Limits concurrent streams across all gathers. */
+	readonly streams: Semaphore;
+	readonly emit: (event: GatherEvent) => void;
+}
+
+export class WorkGather {
+	readonly #ports: GatherPorts;
+	readonly #options: WorkGatherOptions;
+	readonly #log: Log;
+	readonly #stop = new AbortController();
+	readonly #good = new Set<SectorNumber>();
+	readonly #shares = new Set<Promise<void>>();
+	#session: Promise<SpoolSession> | undefined;
+	#stopped: Promise<void> | undefined;
+	readonly #beganMs: number;
+	#firstMs = 0;
+	#lastMs = 0;
+	#checkedMs = 0;
+
+	constructor(ports: GatherPorts, options: WorkGatherOptions) {
+		this.#ports = ports;
+		this.#options = options;
+		this.#log = ports.log.child({ work: options.work.id });
+		this.#beganMs = ports.clock.now();
+		// `#open` reports the rejection.
+		options.manifest.catch(() => undefined);
+	}
+
+	get times(): GatherTimes {
+		const ms = (from: number, to: number): number => Math.max(0, to - from);
+		return {
+			openMs: ms(this.#beganMs, this.#firstMs),
+			transferMs: ms(this.#firstMs, this.#lastMs),
+			checkMs: ms(this.#lastMs, this.#checkedMs),
+		};
+	}
+
+	/** Starts more shares. Each ends with `gather-ended`, unless `gather-lost` ends them all. */
+	add(shares: readonly GatherShare[]): void {
+		for (const share of shares) {
+			const run = this.#run(share)
+				.catch(this.#ports.fatal)
+				.finally(() => this.#shares.delete(run));
+			this.#shares.add(run);
+		}
+	}
+
+	/** Closes the spool so that the prover can read it. A later share reopens it. */
+	async finish(): Promise<void> {
+		const session = await this.#begin();
+		await session.finish();
+		this.#session = undefined;
+	}
+
+	/**
+	 * Stops all shares and emits no further events. Only the first call's arguments apply. `ready` keeps the spool
+	 * reserved.
+	 */
+	stop(keep: boolean, ready = false): Promise<void> {
+		this.#stop.abort(new PosterError('gather-stopped', 'gathering was stopped'));
+		this.#stopped ??= this.#close(keep, ready);
+		return this.#stopped;
+	}
+
+	async #close(keep: boolean, ready: boolean): Promise<void> {
+		await Promise.all(this.#shares);
+		const { spools } = this.#ports;
+		try {
+			const session = await this.#session;
+			if (keep) await session?.finish();
+			else await session?.drop();
+		} catch (cause) {
+			// The checker exited or the spool was never created. A resumed spool is checked again, so this is safe.
+			this.#log.debug({ error: cause }, 'cannot close the spool session');
+		}
+		if (ready) return;
+		await spools.release(this.#options.work.id, keep).catch((cause: unknown) => {
+			this.#log.error({ error: cause }, 'cannot delete a spool file');
+		});
+	}
+
+	async #run({ peer, sectors }: GatherShare): Promise<void> {
+		const batch = new SectorBatch(this.#ports.clock, (outcomes) => {
+			this.#emit({ type: 'gathered', work: this.#options.work.id, peer, ...outcomes });
+		});
+		let code: string | null = null;
+		try {
+			const session = await this.#begin();
+			const manifest = await this.#options.manifest;
+			const wanted = manifest.filter(({ number }) => sectors.has(number) && !this.#good.has(number));
+			if (wanted.length > 0) await this.#stream(session, peer, wanted, batch);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			if (/^(spool|check|manifest)-/.test(error.code)) {
+				this.#lose(error);
+				return;
+			}
+			code = error.code;
+			if (!this.#stop.signal.aborted) this.#log.info({ peer, error }, 'vanilla proof stream failed');
+		}
+		batch.flush();
+		this.#emit({ type: 'gather-ended', work: this.#options.work.id, peer, code });
+	}
+
+	#emit(event: GatherEvent): void {
+		if (!this.#stop.signal.aborted) this.#options.emit(event);
+	}
+
+	#begin(): Promise<SpoolSession> {
+		this.#session ??= this.#open();
+		return this.#session;
+	}
+
+	async #open(): Promise<SpoolSession> {
+		const { checker, spools, clock } = this.#ports;
+		const { work, before, self } = this.#options;
+		const { id, proofType, miner, randomness } = work;
+		const sectors = await this.#options.manifest;
+		await before;
+		await spools.reserve(id, sectors.length * proofShape(proofType).vanillaBytes);
+		const session = await checker.begin({ proofType, miner, randomness, sectors }, spools.path(id));
+		const kept = new SectorBatch(clock, (outcomes) => {
+			this.#emit({ type: 'gathered', work: id, peer: self, ...outcomes });
+		});
+		for (const sector of session.resumed) {
+			if (this.#good.has(sector)) continue;
+			this.#good.add(sector);
+			kept.add(sector);
+		}
+		kept.flush();
+		return session;
+	}
+
+	async #stream(session: SpoolSession, peer: NodeId, sectors: Manifest, batch: SectorBatch): Promise<void> {
+		const { proofType, miner, randomness } = this.#options.work;
+		const request = { proofType, miner, randomness, sectors };
+		const open = new Set(sectors.map(({ number }) => number));
+		const checks = new ShareChecks(session, (sector, code) => this.#checked(peer, sector, code, batch));
+		const { self, streams } = this.#options;
+		const releasePermit = peer === self ? undefined : await this.#acquirePermit(streams);
+		try {
+			for await (const records of this.#records(peer, request)) {
+				this.#lastMs = this.#ports.clock.now();
+				this.#firstMs ||= this.#lastMs;
+				for (const record of records) {
+					if (!open.delete(record.sector)) {
+						throw new PosterError('bad-vanilla-stream', `sector ${record.sector} was not requested or was sent twice`);
+					}
+					if ('proof' in record) await checks.add(record.sector, record.proof);
+					else batch.add(record.sector, record.failure);
+				}
+			}
+		} finally {
+			releasePermit?.();
+			await checks.settled();
+		}
+		checks.throwIfFailed();
+	}
+
+	/**
+	 * A slow stream releases its permit after `gatherPermitMs` and keeps running, so that a stalled or busy holder does
+	 * not block requests to others.
+	 */
+	async #acquirePermit(streams: Semaphore): Promise<() => void> {
+		const release = await streams.acquire(this.#stop.signal);
+		let isHeld = true;
+		const releasePermit = (): void => {
+			if (isHeld) release();
+			isHeld = false;
+		};
+		const stopWaiting = this.#ports.clock.after(limits.gatherPermitMs, releasePermit);
+		return () => {
+			stopWaiting();
+			releasePermit();
+		};
+	}
+
+	#records(peer: NodeId, request: VanillaRequest): AsyncIterable<readonly VanillaRecord[]> {
+		const { streams, local } = this.#ports;
+		if (peer !== this.#options.self) return pullVanilla(streams, peer, request, this.#stop.signal);
+		if (local === undefined) throw new PosterError('no-storage', 'this node has no storage role');
+		return local.generate(request, this.#stop.signal);
+	}
+
+	#checked(peer: NodeId, sector: SectorNumber, code: string | undefined, batch: SectorBatch): void {
+		const { metrics, clock } = this.#ports;
+		this.#checkedMs = clock.now();
+		metrics.count('poster_gather_sectors_total', { outcome: code ?? 'ok' });
+		if (code === undefined) this.#good.add(sector);
+		else this.#log.warn({ peer, sector, code }, 'peer sent an invalid vanilla proof');
+		batch.add(sector, code);
+	}
+
+	/** Reports a local failure that affects every share. The listener stops the gather. */
+	#lose(error: PosterError): void {
+		if (this.#stop.signal.aborted) return;
+		this.#log.error({ error }, 'cannot check or spool vanilla proofs');
+		this.#emit({ type: 'gather-lost', work: this.#options.work.id, code: error.code });
+	}
+}
+
+/** Runs a bounded number of checks for one share and keeps the first error. */
+export class ShareChecks {
+	readonly #session: Pick<SpoolSession, 'check'>;
+	readonly #report: (sector: SectorNumber, code: string | undefined) => void;
+	readonly #running = new Set<Promise<void>>();
+	#failure: unknown;
+	#forged = 0;
+	#onFinished = (): void => undefined;
+
+	constructor(session: Pick<SpoolSession, 'check'>, report: (sector: SectorNumber, code: string | undefined) => void) {
+		this.#session = session;
+		this.#report = report;
+	}
+
+	/** Resolves when another check may start. */
+	async add(sector: SectorNumber, proof: Uint8Array): Promise<void> {
+		const check = this.#check(sector, proof).then(() => {
+			this.#running.delete(check);
+			this.#onFinished();
+		});
+		this.#running.add(check);
+		if (this.#running.size >= limits.gatherChecks) {
+			// `Promise.race` would attach a handler to every running check, for every proof.
+			await new Promise<void>((resolve) => {
+				this.#onFinished = resolve;
+			});
+		}
+		this.throwIfFailed();
+	}
+
+	async settled(): Promise<void> {
+		await Promise.all(this.#running);
+	}
+
+	throwIfFailed(): void {
+		if (this.#failure !== undefined) throw this.#failure;
+	}
+
+	async #check(sector: SectorNumber, proof: Uint8Array): Promise<void> {
+		try {
+			const verdict = await this.#session.check(sector, proof);
+			// `duplicate` means that another stream delivered the sector first.
+			if (verdict.ok || verdict.code === 'duplicate') this.#report(sector, undefined);
+			else this.#refused(sector, verdict.code);
+		} catch (cause) {
+			this.#failure ??= cause;
+		}
+	}
+
+	#refused(sector: SectorNumber, code: string): void {
+		this.#report(sector, code);
+		this.#forged++;
+		if (this.#forged < limits.gatherForged) return;
+		this.#failure ??= new PosterError('vanilla-forged', `the peer sent ${this.#forged} invalid vanilla proofs`);
+	}
+}

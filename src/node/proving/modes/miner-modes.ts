@@ -1,0 +1,51 @@
+/** The mode of each miner, which the operator sets for the whole mesh. */
+import { z } from 'zod';
+import { minerAddress } from '../../../codec/address.ts';
+import type { MinerMode } from '../../../domain/mode.ts';
+import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
+import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
+
+/** The subject is the miner's address. */
+export const MODE: OperatorCommand<MinerMode> = {
+	name: 'mode',
+	schema: z.union([
+		z.object({ mode: z.enum(['shadow', 'active']) }),
+		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive() }),
+	]),
+	durable: true,
+};
+
+export interface ModeRow {
+	readonly miner: string;
+	readonly mode: MinerMode['mode'];
+	/** Null unless the mode is standby. */
+	readonly beforeCloseEpochs: number | null;
+	readonly sender: string | null;
+}
+
+export class MinerModes {
+	readonly #settings = new Map<string, MinerMode>();
+	readonly #listeners = new Set<() => void>();
+
+	constructor(operator: Pick<OperatorCommands, 'handle'>) {
+		operator.handle(MODE, (mode, miner) => {
+			this.#settings.set(miner, mode);
+			for (const listener of this.#listeners) listener();
+		});
+	}
+
+	onChange(listener: () => void): void {
+		this.#listeners.add(listener);
+	}
+
+	/** A miner without a sender is always in shadow mode. */
+	of(entry: RosterMiner): MinerMode {
+		if (!hasSender(entry)) return { mode: 'shadow' };
+		return this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+	}
+
+	row(entry: RosterMiner): ModeRow {
+		const sender = hasSender(entry) ? entry.sender : null;
+		return { miner: minerAddress(entry.miner), beforeCloseEpochs: null, ...this.of(entry), sender };
+	}
+}

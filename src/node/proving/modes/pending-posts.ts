@@ -1,0 +1,78 @@
+/** Finds the partitions for which another system's proof is on its way to the chain. Standby mode leaves those alone. */
+import { minerAddress } from '../../../codec/address.ts';
+import { decodeSubmitWindowedPoSt } from '../../../codec/miner-params.ts';
+import type { ChainView } from '../../../core/api.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Challenge } from '../../../domain/work.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Log } from '../../../ports/log.ts';
+
+interface Reading {
+	readonly close: number;
+	readonly epoch: number;
+	readonly pending: Bitfield;
+	/** What was pending at the previous head. */
+	readonly before: Bitfield;
+}
+
+export class PendingPosts {
+	readonly #chain: Chain;
+	readonly #log: Log;
+	readonly #last = new Map<ActorId, Reading>();
+
+	constructor(chain: Chain, log: Log) {
+		this.#chain = chain;
+		this.#log = log;
+	}
+
+	/**
+	 * Returns partitions of the open deadline. A message leaves the mpool one tipset before the state shows its proof, so
+	 * it counts for one more head. Returns undefined if the mpool is unreadable, or if standby has nothing to send yet.
+	 */
+	async read(
+		{ miner, epoch, challenges }: ChainView,
+		beforeCloseEpochs: number,
+		head: TipSet,
+	): Promise<Bitfield | undefined> {
+		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
+		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - 1) return undefined;
+		const { close } = open.challenge;
+		try {
+			const pending = await this.#inMpool(open.challenge, head);
+			const last = this.#last.get(miner);
+			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
+			this.#last.set(miner, { close, epoch, pending, before });
+			return pending.union(before);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.#log.warn({ miner, code: error.code, error }, 'cannot read the pending proofs of a miner in standby mode');
+			return undefined;
+		}
+	}
+
+	/** Anyone can send a message to the miner, so only those from its own addresses count. */
+	async #inMpool({ miner, deadline }: Challenge, { key }: TipSet): Promise<Bitfield> {
+		const messages = await this.#chain.pending([minerAddress(miner)]);
+		if (messages.length === 0) return Bitfield.empty;
+		const { owner, worker, controlAddresses } = await this.#chain.minerInfo(miner, key);
+		const pending: number[] = [];
+		for (const [from, sent] of Map.groupBy(messages, ({ message }) => message.from)) {
+			if (![owner, worker, ...controlAddresses].includes(await this.#chain.lookupId(from, key))) continue;
+			pending.push(...sent.flatMap(({ message }) => partitionsIn(message.params, deadline)));
+		}
+		return Bitfield.of(pending);
+	}
+}
+
+function partitionsIn(params: Uint8Array, deadline: number): readonly number[] {
+	try {
+		const post = decodeSubmitWindowedPoSt(params);
+		return post.deadline === deadline ? post.partitions.map(({ index }) => index) : [];
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		return [];
+	}
+}

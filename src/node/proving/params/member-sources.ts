@@ -1,0 +1,81 @@
+/** Finds the members that have parameter files and offers them as download sources. */
+import type { ParameterSource } from '../../../adapters/params/source.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ParameterFile } from '../../../domain/parameters.ts';
+import type { RosterPeer } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Mesh } from '../../../ports/mesh.ts';
+import type { Streams } from '../../../ports/streams.ts';
+import { Queries } from '../../base/messaging/queries.ts';
+import { pullParams } from './exchange.ts';
+import { type ListedFile, PARAMETER_LIST } from './listing.ts';
+
+export interface MemberSources {
+	/** Members with the most files come first. */
+	readonly sources: readonly ParameterSource[];
+	readonly listed: readonly ListedFile[];
+}
+
+/** Waits until the connected members have all files, every member has answered, or the time is up. */
+export async function findMemberSources(
+	{ mesh, streams, clock }: { readonly mesh: Mesh; readonly streams: Streams; readonly clock: Clock },
+	members: readonly RosterPeer[],
+	files: readonly ParameterFile[],
+	signal: AbortSignal,
+): Promise<MemberSources> {
+	const queries = new Queries(streams, mesh.self);
+	const lists = new Map<NodeId, readonly ListedFile[]>();
+	const ask = async (peer: NodeId): Promise<void> => {
+		try {
+			const list = await queries.ask(peer, PARAMETER_LIST, null, { signal });
+			lists.set(
+				peer,
+				list.filter(({ name }) => files.some((file) => file.name === name)),
+			);
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+		}
+	};
+	const isSettled = (): boolean =>
+		lists.size === members.length || new Set([...lists.values()].flat().map(({ name }) => name)).size === files.length;
+	for (const end = clock.now() + limits.paramsMemberWaitMs; !isSettled() && clock.now() < end; ) {
+		await clock.sleep(limits.joinRetryMs, signal);
+		await Promise.all(
+			mesh
+				.peers()
+				.filter((peer) => !lists.has(peer))
+				.map(ask),
+		);
+	}
+	const listOf = ({ id }: RosterPeer): readonly ListedFile[] => lists.get(id) ?? [];
+	// Release 0.1 serves files but does not list them.
+	const holders = members
+		.filter((member) => (lists.has(member.id) ? listOf(member).length > 0 : mesh.peers().includes(member.id)))
+		.sort((a, b) => listOf(b).length - listOf(a).length);
+	return { sources: holders.map((member) => memberSource(streams, member)), listed: holders.flatMap(listOf) };
+}
+
+function memberSource(streams: Streams, { id, name }: RosterPeer): ParameterSource {
+	return {
+		name: `member ${name}`,
+		async open(file, offset, signal) {
+			const found = await pullParams(streams, id, file.name, offset, signal).catch(throwRetryable);
+			if (found === undefined) throw new PosterError('params-source-lacks', 'the member does not have the file');
+			return { total: found.total, offset, chunks: retryable(found.chunks) };
+		},
+	};
+}
+
+async function* retryable(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+	try {
+		yield* chunks;
+	} catch (error) {
+		throwRetryable(error);
+	}
+}
+
+function throwRetryable(cause: unknown): never {
+	throw isPosterError(cause) ? new PosterError('params-source-failed', cause.message, { cause }) : cause;
+}

@@ -1,0 +1,61 @@
+/** Selects the published files that a node needs: parameters to prove, and verifying keys to verify. */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import {
+	FIRST_WINDOW_TYPE,
+	type ParameterFile,
+	parameterFiles,
+	SECTOR_SIZES,
+	type SectorSizeName,
+} from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Config } from '../../base/config/config.ts';
+
+/** Command-line choices, which override the config. */
+export interface NamedParameters {
+	readonly sizes?: readonly SectorSizeName[] | undefined;
+	readonly kinds?: readonly ('window' | 'winning')[] | undefined;
+	readonly proves?: boolean | undefined;
+}
+
+/** Used when neither the config nor the caller gives a sector size. */
+const DEFAULT_SIZE: SectorSizeName = '32GiB';
+
+export function wantedParameters(
+	{ prover, winning, proofs }: Partial<Pick<Config, 'prover' | 'winning' | 'proofs'>>,
+	{ sizes, kinds = winning === undefined ? ['window'] : ['window', 'winning'], proves }: NamedParameters,
+): readonly ParameterFile[] {
+	const { slots = [], external = [] } = prover ?? {};
+	const usual = proofs?.sectorSizes ?? [DEFAULT_SIZE];
+	/** Only built-in slots need parameters. An external prover has its own, so the node needs only the verifying key. */
+	const own = new Set(slots.flatMap(({ proofTypes }) => proofTypes ?? typesOf('window', sizes ?? usual)));
+	const others = external.flatMap(({ proofTypes }) => proofTypes ?? []);
+	const configured = own.size + others.length > 0 ? [...own, ...others] : typesOf('window', usual);
+	const windows = sizes === undefined ? configured : typesOf('window', sizes);
+	const winningTypes =
+		sizes === undefined ? (winning?.proofTypes ?? windows.map(winningTypeOf)) : typesOf('winning', sizes);
+	/** A requested size that the config does not mention is assumed to be for the built-in slots. */
+	const isProven = (type: PoStProofType): boolean => own.has(type) || (slots.length > 0 && !others.includes(type));
+	return [
+		...(kinds.includes('window') ? windows.map((type) => ({ type, isProven: isProven(type) })) : []),
+		...(kinds.includes('winning') ? winningTypes.map((type) => ({ type, isProven: prover !== undefined })) : []),
+	]
+		.filter(({ type }, index, all) => all.findIndex((other) => other.type === type) === index)
+		.flatMap(({ type, isProven: isNeeded }) => parameterFiles([type], proves ?? isNeeded));
+}
+
+/** It does not hash the existing files, which would delay every start by minutes. */
+export function missingParameters(config: Config): readonly ParameterFile[] {
+	const { params, testParameters: folder = params } = config.proofs;
+	return wantedParameters(config, {}).filter(({ name }) => !existsSync(join(folder, name)));
+}
+
+function typesOf(kind: 'window' | 'winning', sizes: readonly SectorSizeName[]): readonly PoStProofType[] {
+	return sizes.map((size) => SECTOR_SIZES.indexOf(size) + (kind === 'window' ? FIRST_WINDOW_TYPE : 0));
+}
+
+/** The WinningPoSt type for the same sector size. */
+function winningTypeOf(windowType: PoStProofType): PoStProofType {
+	return windowType - FIRST_WINDOW_TYPE;
+}

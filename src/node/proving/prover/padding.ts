@@ -1,0 +1,25 @@
+/**
+ * The own engine proves a partly filled partition faster by merging its padding. Estimates and hang timeouts must hold
+ * for a full partition, so these rules keep such proofs out of the timings.
+ */
+import { proofShape } from '../../../domain/proof.ts';
+import type { PostStatement } from '../../../ports/verifier.ts';
+import type { ProofDone, ProofTimes } from './proof-times.ts';
+
+/** From this fill on, merging saves less time than proofs usually vary. */
+const NEARLY_FULL = 0.95;
+
+export interface PaddingPlan {
+	/** False until the slot has timed the own engine. Without merging, any partition takes as long as a full one. */
+	readonly mergePadding: boolean;
+	/** Whether the proof's duration may enter the estimates. */
+	readonly isRepresentative: (done: Pick<ProofDone, 'ms' | 'engine'>) => boolean;
+}
+
+export function planPadding(times: ProofTimes, slot: string, { proofType, sectors }: PostStatement): PaddingPlan {
+	const mergePadding = times.isOwn(slot, proofType);
+	const isShortened = mergePadding && sectors.length < NEARLY_FULL * proofShape(proofType).partitionSectors;
+	const usualMs = times.whole(slot, proofType)?.p95Ms ?? 0;
+	// A shortened proof that is slower than usual shows that the slot has become slower.
+	return { mergePadding, isRepresentative: ({ ms, engine }) => !isShortened || engine !== 'own' || ms > usualMs };
+}

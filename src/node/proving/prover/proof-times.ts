@@ -1,0 +1,202 @@
+/**
+ * Stores recent proof and phase durations per slot and proof type. Progress estimates, hang detection and `status` use
+ * them.
+ */
+import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
+import { percentile } from '../../../core/slots/index.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { circuitName } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { ProofEstimate } from '../../../domain/record.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { ProofEngine } from '../../../ports/prover.ts';
+import type { Store } from '../../../ports/store.ts';
+
+const PREFIX = 't/';
+/**
+ * Bound on how much slower the stock engine is. It can take over at any time: after an alarm, after an upgrade, or
+ * during a self-test.
+ */
+const STOCK_SLOWDOWN = 4;
+/** The same relative to sppark's kernels, which are estimated to be 10 to 20 times faster. */
+const STOCK_SLOWDOWN_SPPARK = 32;
+/** `params` is slow in a new process. `read` is the same for both engines. */
+const LOADING = 'params';
+const READING = 'read';
+
+/** In these phases an idle worker may just be waiting for a disk. */
+export function isReading(phase: string): boolean {
+	return phase === LOADING || phase === READING;
+}
+
+/** Percentiles by nearest rank. */
+export interface Spread {
+	readonly p50Ms: number;
+	readonly p95Ms: number;
+	readonly p99Ms: number;
+	/** Sample count. */
+	readonly proofs: number;
+}
+
+/** One slot's timings for one proof type, as shown in `/status`. */
+export interface SlotTimes {
+	readonly slot: string;
+	/** `window 32GiB` */
+	readonly proof: string;
+	readonly device: string;
+	/** Null if the worker does not report it. */
+	readonly engine: ProofEngine | null;
+	readonly whole: Spread;
+	readonly phases: Readonly<Record<string, Spread>>;
+}
+
+/** The stored format. Samples are ordered oldest first. */
+const Samples = z.object({
+	slot: z.string(),
+	proofType: z.int(),
+	device: z.string(),
+	engine: z.enum(['own', 'stock']).nullable().default(null),
+	whole: z.array(z.number()).max(limits.durations),
+	phases: z.record(z.string(), z.array(z.number()).max(limits.durations)),
+});
+type Samples = z.infer<typeof Samples>;
+
+export interface ProofDone {
+	readonly ms: number;
+	readonly phaseMs: Readonly<Record<string, number>>;
+	readonly device: string;
+	readonly engine?: ProofEngine;
+}
+
+export type EstimateListener = (slot: string, estimate: ProofEstimate) => void;
+
+export class ProofTimes {
+	readonly #store: Store;
+	readonly #log: Log;
+	readonly #known = new Map<string, Samples>();
+	#listener: EstimateListener | undefined;
+
+	/** Loads the timings of earlier runs. */
+	static async load(store: Store, log: Log): Promise<ProofTimes> {
+		const times = new ProofTimes(store, log);
+		for await (const [key, value] of store.entries(PREFIX)) {
+			const known = Samples.safeParse(parseJson(Buffer.from(value).toString('utf8')));
+			// Unreadable timings are simply measured again.
+			if (known.success) times.#known.set(key, known.data);
+			else log.warn({ key }, 'stored proof times cannot be read');
+		}
+		return times;
+	}
+
+	private constructor(store: Store, log: Log) {
+		this.#store = store;
+		this.#log = log;
+	}
+
+	async learn(slot: string, proofType: PoStProofType, done: ProofDone): Promise<void> {
+		const { ms, phaseMs, device, engine = null } = done;
+		const key = keyOf(slot, proofType);
+		const last = this.#known.get(key);
+		// Discard the samples of another engine or device.
+		const before = last?.engine === engine && last.device === device ? last : undefined;
+		const phases = Object.entries(phaseMs).slice(0, limits.proofPhases);
+		const known: Samples = {
+			slot,
+			proofType,
+			device,
+			engine,
+			whole: added(before?.whole, ms),
+			phases: Object.fromEntries(phases.map(([name, took]) => [name, added(before?.phases[name], took)])),
+		};
+		this.#known.set(key, known);
+		this.#notify(known);
+		try {
+			await this.#store.write([{ type: 'put', key, value: Buffer.from(JSON.stringify(known)) }]);
+		} catch (error) {
+			// The timings stay in memory, and the next proof writes them again.
+			if (!isPosterError(error)) throw error;
+			this.#log.warn({ error, code: error.code, slot }, 'proof times could not be stored');
+		}
+	}
+
+	/** Reports all current estimates, and then each change. */
+	watch(listener: EstimateListener): void {
+		this.#listener = listener;
+		for (const known of this.#known.values()) this.#notify(known);
+	}
+
+	#notify({ slot, proofType, device, whole }: Samples): void {
+		const { p50Ms, p95Ms, p99Ms } = spreadOf(whole);
+		this.#listener?.(slot, { proofType, device: device.slice(0, limits.deviceChars), p50Ms, p95Ms, p99Ms });
+	}
+
+	/** Undefined before the first proof of this slot and type. */
+	whole(slot: string, proofType: PoStProofType): Spread | undefined {
+		const known = this.#known.get(keyOf(slot, proofType));
+		return known && spreadOf(known.whole);
+	}
+
+	/** Empty before the first proof. */
+	phases(slot: string, proofType: PoStProofType): Readonly<Record<string, Spread>> {
+		return spreads(this.#known.get(keyOf(slot, proofType))?.phases ?? {});
+	}
+
+	/**
+	 * Upper bounds on the phases of a healthy proof by `engine`.
+	 *
+	 * If the timings are the own engine's but the stock engine may be running, a single phase such as synthesis can be
+	 * many times slower. Each phase is then bounded by a whole stock proof. The same bound covers `params`, which is slow
+	 * in a new process.
+	 */
+	bounds(slot: string, proofType: PoStProofType, engine?: ProofEngine): Readonly<Record<string, Spread>> {
+		const known = this.#known.get(keyOf(slot, proofType));
+		if (known === undefined) return {};
+		const phases = this.phases(slot, proofType);
+		if (known.engine !== 'own') {
+			if (engine === 'own') return {};
+			return LOADING in phases ? { ...phases, [LOADING]: spreadOf(known.whole) } : phases;
+		}
+		const slowdown = known.device.endsWith('(sppark)') ? STOCK_SLOWDOWN_SPPARK : STOCK_SLOWDOWN;
+		const whole = spreadOf(known.whole.map((ms) => ms * slowdown));
+		if (engine === 'own') return { ...phases, [LOADING]: whole };
+		const either = ([name, own]: [string, Spread]): [string, Spread] => [name, name === READING ? own : whole];
+		return Object.fromEntries(Object.entries(phases).map(either));
+	}
+
+	/** Whether the own engine made the latest proof. */
+	isOwn(slot: string, proofType: PoStProofType): boolean {
+		return this.#known.get(keyOf(slot, proofType))?.engine === 'own';
+	}
+
+	all(): readonly SlotTimes[] {
+		return [...this.#known.values()]
+			.sort((a, b) => (a.slot < b.slot ? -1 : a.slot > b.slot ? 1 : a.proofType - b.proofType))
+			.map(({ slot, proofType, device, engine, whole, phases }) => ({
+				slot,
+				proof: circuitName(proofType),
+				device,
+				engine,
+				whole: spreadOf(whole),
+				phases: spreads(phases),
+			}));
+	}
+}
+
+function keyOf(slot: string, proofType: PoStProofType): string {
+	return `${PREFIX}${encodeURIComponent(slot)}/${proofType}`;
+}
+
+function added(before: readonly number[] = [], ms: number): number[] {
+	return [...before, Math.max(1, Math.round(ms))].slice(-limits.durations);
+}
+
+export function spreadOf(values: readonly number[]): Spread {
+	const of = (percent: number): number => percentile(values, percent);
+	return { p50Ms: of(50), p95Ms: of(95), p99Ms: of(99), proofs: values.length };
+}
+
+function spreads(phases: Readonly<Record<string, readonly number[]>>): Readonly<Record<string, Spread>> {
+	return Object.fromEntries(Object.entries(phases).map(([name, values]) => [name, spreadOf(values)]));
+}

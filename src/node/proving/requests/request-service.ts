@@ -1,0 +1,145 @@
+/** The entry point for proofs that outside systems request. It checks, bounds, logs and counts the calls. */
+import { minerAddress } from '../../../codec/address.ts';
+import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId, SectorNumber, WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { circuitName } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { ProofRequest, ProofService, WindowProof } from '../../../ports/proof-service.ts';
+import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
+import { type ParsedRequest, parseRequest } from './parse-request.ts';
+import type { RequestSlots } from './request-slots.ts';
+import { SharedCalls } from './shared-calls.ts';
+import { tooMany, type WindowRequests } from './window-requests.ts';
+
+type Kind = 'window' | 'winning';
+
+export interface RequestServiceParts {
+	readonly window: WindowRequests;
+	/** Undefined without [winning]. */
+	readonly winning: Pick<WinningRequests, 'prove'> | undefined;
+	readonly slots: RequestSlots;
+	/** The proof types whose verifying key is here. */
+	readonly verifiable: readonly PoStProofType[];
+	readonly miners: () => readonly ActorId[];
+	readonly hasStorage: (miner: ActorId) => boolean;
+	readonly holds: ProofService['holds'];
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+}
+
+export class RequestService implements ProofService {
+	readonly #parts: RequestServiceParts;
+	readonly #winningCalls = new SharedCalls<WinningProof>();
+	#callers = 0;
+
+	constructor(parts: RequestServiceParts) {
+		this.#parts = parts;
+	}
+
+	proveWindow(request: ProofRequest, signal: AbortSignal): Promise<WindowProof> {
+		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, signal));
+	}
+
+	async proveWinning(request: ProofRequest, signal: AbortSignal): Promise<Uint8Array> {
+		const { winning } = this.#parts;
+		const { proof } = await this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
+			assert(sector !== undefined && winning !== undefined, 'the request was admitted');
+			const challenge = { ...rest, sector };
+			const prove = (abandoned: AbortSignal) => winning.prove(challenge, abandoned, vanilla?.get(sector.number));
+			return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
+		});
+		return proof;
+	}
+
+	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {
+		const { slots, winning, verifiable } = this.#parts;
+		const types = verifiable.filter((type) => type === (proofType ?? type));
+		return kind === 'winning' && winning === undefined ? 0 : slots.count(kind, types, miner);
+	}
+
+	hasStorage(miner: ActorId): boolean {
+		return this.#parts.hasStorage(miner);
+	}
+
+	holds(miner: ActorId, sectors: readonly SectorNumber[]): boolean {
+		return this.#parts.holds(miner, sectors);
+	}
+
+	miners(): readonly ActorId[] {
+		return this.#parts.miners();
+	}
+
+	/** Fails the callers of a WindowPoSt request and withdraws it. Returns false if this node has none. */
+	remove(work: WorkId): boolean {
+		return this.#parts.window.remove(work);
+	}
+
+	async #run<T extends Partial<WindowProof>>(
+		kind: Kind,
+		request: ProofRequest,
+		signal: AbortSignal,
+		prove: (parsed: ParsedRequest) => Promise<T>,
+	): Promise<T> {
+		const { clock, log, metrics } = this.#parts;
+		const { source } = request;
+		const facts = { source, kind, miner: minerAddress(request.miner) };
+		const startedMs = clock.now();
+		let outcome = 'cancelled';
+		this.#callers++;
+		try {
+			const result = await prove(this.#admit(kind, request));
+			const { skipped = [] } = result;
+			outcome = skipped.length === 0 ? 'good' : 'skipped';
+			if (outcome === 'good') log.info({ ...facts, ms: clock.now() - startedMs }, 'requested proof delivered');
+			else
+				log.warn(
+					{ ...facts, skipped: skipped.length, first: skipped.slice(0, limits.sectorsNamed) },
+					'requested sectors are unreadable',
+				);
+			return result;
+		} catch (error) {
+			if (signal.aborted) log.info(facts, 'the caller cancelled its request');
+			signal.throwIfAborted();
+			outcome = isPosterError(error) ? error.code : 'error';
+			log.warn({ ...facts, code: outcome, error }, 'requested proof failed');
+			throw error;
+		} finally {
+			this.#callers--;
+			metrics.count('poster_requests_total', { source, kind, outcome });
+		}
+	}
+
+	#admit(kind: Kind, request: ProofRequest): ParsedRequest {
+		const { winning, verifiable, hasStorage } = this.#parts;
+		if (this.#callers > limits.requestCallers) throw tooMany(limits.requestCallers);
+		const parsed = parseRequest(kind, request, this.miners());
+		const { proofType, miner, vanilla } = parsed;
+		if (kind === 'winning' && winning === undefined) {
+			throw unsupported(
+				'WinningPoSt is not enabled on this node',
+				'Add a [winning] section to config.toml on this node and on the provers.',
+			);
+		}
+		if (!verifiable.includes(proofType)) {
+			throw unsupported(
+				`this node has no verifying key for ${circuitName(proofType)}`,
+				'Run `poster-node params fetch` for that sector size, and restart the node.',
+			);
+		}
+		if (vanilla === undefined && !hasStorage(miner)) {
+			throw new PosterError('request-no-storage', `the mesh has no storage node for ${minerAddress(miner)}`, {
+				advice: 'Add a [storage] section on a member, and grant it the storage role.',
+			});
+		}
+		return parsed;
+	}
+}
+
+function unsupported(message: string, advice: string): PosterError {
+	return new PosterError('request-unsupported', message, { advice });
+}

@@ -1,0 +1,149 @@
+/** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { raceSignal } from 'race-signal';
+import type { EventOf } from '../../../core/api.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Directory } from '../../../ports/directory.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Holdings, StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
+import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
+
+const UNAVAILABLE_ADVICE =
+	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths. If the path is new, create sealed/ in it.';
+const SLOW_ADVICE = 'Check the load on the disk, the file server and the network.';
+const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
+
+export interface HoldingsPorts {
+	readonly source: Pick<VanillaSource, 'holdings'>;
+	readonly directory: Pick<Directory, 'provide'>;
+	readonly alarms: NodeAlarms;
+	readonly clock: Clock;
+	readonly log: Log;
+}
+
+export interface HoldingsOptions {
+	/** The miners that this node serves under the current roster. */
+	readonly miners: () => readonly ActorId[];
+	readonly enqueue: (event: EventOf<'holdings' | 'holdings-changed'>) => void;
+	/** Short epochs shorten the pause between scans. */
+	readonly epochMs?: () => number;
+	readonly scanned?: (miner: ActorId, holdings: Holdings) => void;
+}
+
+type Pages = Holdings['pages'];
+
+export class HoldingsWatch {
+	readonly #ports: HoldingsPorts;
+	readonly #options: HoldingsOptions;
+	readonly #reported = new Map<ActorId, Pages>();
+	readonly #abort = new AbortController();
+	#wake = (): void => undefined;
+	#running: Promise<void> = Promise.resolve();
+
+	constructor(ports: HoldingsPorts, options: HoldingsOptions) {
+		this.#ports = ports;
+		this.#options = options;
+	}
+
+	start(fatal: (error: unknown) => void): void {
+		this.#running = this.#run().catch((error: unknown) => {
+			if (!this.#abort.signal.aborted) fatal(error);
+		});
+	}
+
+	/** Starts a scan now, or as soon as the running one ends. */
+	rescan(): void {
+		this.#wake();
+	}
+
+	/** Does not wait for a hung scan. */
+	async stop(): Promise<void> {
+		this.#abort.abort();
+		this.#wake();
+		await this.#running;
+	}
+
+	async #run(): Promise<void> {
+		while (!this.#abort.signal.aborted) {
+			const next = Promise.withResolvers<void>();
+			this.#wake = next.resolve;
+			await this.#scan();
+			const twoEpochsMs = Math.max(limits.healthPollMinMs, 2 * (this.#options.epochMs?.() ?? limits.holdingsScanMs));
+			const cancel = this.#ports.clock.after(Math.min(limits.holdingsScanMs, twoEpochsMs), next.resolve);
+			await next.promise;
+			cancel();
+		}
+	}
+
+	async #scan(): Promise<void> {
+		const { source, alarms, log } = this.#ports;
+		const unavailable = new Map<string, AlarmFacts>();
+		const slow = new Map<string, AlarmFacts>();
+		const note = ({ path, kind, reason }: StorageProblem): void => {
+			if (kind === 'slow') slow.set(path, { reason, advice: SLOW_ADVICE });
+			else unavailable.set(path, { reason, advice: UNAVAILABLE_ADVICE });
+		};
+		for (const miner of this.#options.miners()) {
+			try {
+				const holdings = await raceSignal(source.holdings(miner), this.#abort.signal);
+				holdings.problems.forEach(note);
+				this.#options.scanned?.(miner, holdings);
+				await this.#report(miner, holdings.pages);
+			} catch (error) {
+				// The last reported holdings stay valid until a scan succeeds.
+				if (!isPosterError(error)) throw error;
+				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
+				unavailable.set('worker', { reason: error.message, advice: error.advice ?? WORKER_ADVICE });
+			}
+		}
+		alarms.replace('storage-unavailable', unavailable);
+		alarms.replace('storage-slow', slow);
+	}
+
+	async #report(miner: ActorId, pages: Pages): Promise<void> {
+		const { directory, log } = this.#ports;
+		const before = this.#reported.get(miner);
+		const added = await difference(pages, before ?? new Map());
+		const removed = await difference(before ?? new Map(), pages);
+		this.#reported.set(miner, pages);
+		if (before !== undefined && added.size + removed.size === 0) return;
+		directory.provide(miner, await blocksOf(pages));
+		const sectors = pages.values().reduce((sum, { size }) => sum + size, 0);
+		log.info({ miner, sectors }, 'sectors on this machine');
+		if (removed.size > 0) {
+			const first = Iterator.from(removed).take(limits.sectorsNamed).toArray();
+			log.warn({ miner, gone: removed.size, first }, 'sectors are no longer on this machine');
+		}
+		if (before === undefined) this.#options.enqueue({ type: 'holdings', miner, sectors: added });
+		else this.#options.enqueue({ type: 'holdings-changed', miner, added, removed });
+	}
+}
+
+/** The sectors of `pages` that `others` lacks. */
+async function difference(pages: Pages, others: Pages): Promise<Bitfield> {
+	const parts: Bitfield[] = [];
+	for (const [page, sectors] of [...pages].sort(([a], [b]) => a - b)) {
+		const other = others.get(page) ?? Bitfield.empty;
+		if (sectors === other) continue;
+		parts.push(sectors.subtract(other));
+		await nextTurn();
+	}
+	return Bitfield.concat(parts);
+}
+
+/** The DHT blocks that contain at least one of the sectors. */
+async function blocksOf(pages: Pages): Promise<readonly number[]> {
+	const blocks = new Set<number>();
+	for (const { bounds } of pages.values()) {
+		for (let i = 0, block = 0; i < bounds.length; i += 2) {
+			block = Math.max(block, Math.floor((bounds[i] as number) / limits.directoryBlockSectors));
+			while (block * limits.directoryBlockSectors < (bounds[i + 1] as number)) blocks.add(block++);
+		}
+		await nextTurn();
+	}
+	return [...blocks];
+}

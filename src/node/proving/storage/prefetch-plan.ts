@@ -1,0 +1,151 @@
+/**
+ * Tracks which local sectors to prefetch, most urgent partition first. A failed sector is retried in the next epoch,
+ * because the core publishes a refusal only after failures in two different epochs.
+ */
+import type { Bitfield } from '../../../domain/bitfield.ts';
+import type { SectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { type CommittedSector, type Manifest, manifestIndex } from '../../../domain/manifest.ts';
+import type { SectorChallenge } from '../../../domain/vanilla.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { VanillaSource } from '../../../ports/vanilla.ts';
+import type { ReadOutcome, SectorRead } from './read-queue.ts';
+import type { ReadLimiter } from './read-scheduling.ts';
+import { FolderQueues, interleave } from './read-scheduling.ts';
+
+export interface PrefetchWork {
+	readonly work: WorkItem;
+	readonly manifest: Manifest;
+	/** The manifest's sectors that are stored locally. */
+	readonly sectors: Bitfield;
+}
+
+interface Progress {
+	readonly work: WorkItem;
+	readonly sectors: Bitfield;
+	readonly group: string;
+	readonly manifest: Manifest;
+	/** Sectors not requested yet, in reading order. */
+	readonly waiting: FolderQueues<SectorNumber>;
+	readonly failed: Set<SectorNumber>;
+	readonly done: Set<SectorNumber>;
+}
+
+export function challengeGroup({ proofType, miner, randomness }: SectorChallenge): string {
+	return `${proofType}/${miner}/${randomness}`;
+}
+
+/** Includes comm_r, so that a request with a wrong commitment cannot poison the result for the right one. */
+export function sectorKey(group: string, { number, commR }: CommittedSector): string {
+	return `${group}/${number}/${commR}`;
+}
+
+export function readOf(
+	source: Pick<VanillaSource, 'folderOf'>,
+	{ proofType, miner, randomness }: SectorChallenge,
+	sector: CommittedSector,
+): SectorRead {
+	const challenge = { proofType, miner, randomness };
+	const group = challengeGroup(challenge);
+	return { group, key: sectorKey(group, sector), challenge, sector, folder: source.folderOf(miner, sector.number) };
+}
+
+export class PrefetchPlan {
+	readonly #source: Pick<VanillaSource, 'folderOf'>;
+	/** Most urgent first. */
+	#works: readonly Progress[] = [];
+	#byGroup: ReadonlyMap<string, readonly Progress[]> = new Map();
+
+	constructor(source: Pick<VanillaSource, 'folderOf'>) {
+		this.#source = source;
+	}
+
+	/** Replaces the list and keeps the progress of partitions that remain. */
+	replace(works: readonly PrefetchWork[]): void {
+		const known = new Map(this.#works.map((progress) => [progress.work.id, progress]));
+		this.#works = works.slice(0, limits.vanillaWorks).map((next) => {
+			const progress = known.get(next.work.id);
+			if (progress === undefined) return this.#begin(next);
+			return progress.sectors.equals(next.sectors) ? progress : this.#update(progress, next);
+		});
+		this.#byGroup = Map.groupBy(this.#works, ({ group }) => group);
+	}
+
+	/** Takes the next sector that fits both the read limit and the cache. */
+	next(limiter: ReadLimiter, fits: (work: WorkItem) => boolean): SectorRead | undefined {
+		for (const progress of this.#works) {
+			while (fits(progress.work)) {
+				const number = progress.waiting.take(limiter);
+				if (number === undefined) break;
+				const sector = progress.manifest[manifestIndex(progress.manifest, number)];
+				if (sector !== undefined && !progress.done.has(number)) return readOf(this.#source, progress.work, sector);
+			}
+		}
+		return undefined;
+	}
+
+	/** Records the outcome of any read and returns the listed partitions that contain the sector. */
+	settle(read: SectorRead, outcome: ReadOutcome): readonly WorkItem[] {
+		const owners = this.#owners(read);
+		for (const { done, failed } of owners) {
+			if ('proof' in outcome) done.add(read.sector.number);
+			else failed.add(read.sector.number);
+		}
+		return owners.map(({ work }) => work);
+	}
+
+	/** Queues failed sectors behind the untried ones, so that a hung disk does not delay those. */
+	retryFailed(): void {
+		for (const progress of this.#works) {
+			progress.waiting.add(progress.failed);
+			progress.failed.clear();
+		}
+	}
+
+	/** Whether the sector belongs to a listed partition. */
+	wants(read: SectorRead): boolean {
+		return this.#owners(read).length > 0;
+	}
+
+	#owners({ group, sector }: SectorRead): readonly Progress[] {
+		const works = this.#byGroup.get(group) ?? [];
+		return works.filter(
+			({ manifest, sectors }) =>
+				sectors.has(sector.number) && manifest[manifestIndex(manifest, sector.number)]?.commR === sector.commR,
+		);
+	}
+
+	#begin({ work, manifest, sectors }: PrefetchWork): Progress {
+		return {
+			work,
+			sectors,
+			group: challengeGroup(work),
+			manifest,
+			waiting: this.#queues(work, orderOf(manifest, sectors)),
+			failed: new Set(),
+			done: new Set(),
+		};
+	}
+
+	/** Applies a changed sector set. Remaining sectors keep their progress, including reads in flight. */
+	#update(before: Progress, { sectors }: PrefetchWork): Progress {
+		const stays = (number: SectorNumber): boolean => sectors.has(number);
+		const added = orderOf(before.manifest, sectors.subtract(before.sectors));
+		return {
+			...before,
+			sectors,
+			waiting: this.#queues(before.work, [...before.waiting.items().filter(stays), ...added]),
+			failed: new Set([...before.failed].filter(stays)),
+			done: new Set([...before.done].filter(stays)),
+		};
+	}
+
+	#queues({ miner }: WorkItem, sectors: Iterable<SectorNumber>): FolderQueues<SectorNumber> {
+		return new FolderQueues((sector) => this.#source.folderOf(miner, sector), sectors);
+	}
+}
+
+/** The manifest's local sectors in reading order. */
+function orderOf(manifest: Manifest, sectors: Bitfield): readonly SectorNumber[] {
+	return interleave(manifest.map(({ number }) => number).filter((number) => sectors.has(number)));
+}

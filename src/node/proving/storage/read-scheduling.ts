@@ -1,0 +1,85 @@
+/** Spreads sector reads over the storage paths. */
+import { limits } from '../../../domain/limits.ts';
+
+/** A storage path, as `VanillaSource.folderOf` returns it. */
+export type Folder = number | undefined;
+
+/**
+ * Limits concurrent sector reads. Each storage path may always use its equal share of the limit, so a slow or hung disk
+ * delays only its own sectors.
+ */
+export class ReadLimiter {
+	readonly #sectors: number;
+	readonly #reads = new Map<Folder, number>();
+	#total = 0;
+
+	constructor(sectors: number) {
+		this.#sectors = sectors;
+	}
+
+	get isEmpty(): boolean {
+		return this.#total === 0;
+	}
+
+	allows(folder: Folder): boolean {
+		return this.#total < this.#sectors || this.#readsOf(folder) < Math.ceil(this.#sectors / this.#reads.size);
+	}
+
+	enter(folder: Folder): void {
+		this.#total++;
+		this.#reads.set(folder, this.#readsOf(folder) + 1);
+	}
+
+	leave(folder: Folder): void {
+		this.#total--;
+		this.#reads.set(folder, this.#readsOf(folder) - 1);
+	}
+
+	#readsOf(folder: Folder): number {
+		return this.#reads.get(folder) ?? 0;
+	}
+}
+
+/** One queue per storage path, served round robin to keep all disks busy. */
+export class FolderQueues<T> {
+	readonly #folderOf: (item: T) => Folder;
+	/** No queue is empty. The first one is served next. */
+	readonly #queues = new Map<Folder, T[]>();
+
+	constructor(folderOf: (item: T) => Folder, items: Iterable<T> = []) {
+		this.#folderOf = folderOf;
+		this.add(items);
+	}
+
+	add(items: Iterable<T>): void {
+		for (const item of items) {
+			const folder = this.#folderOf(item);
+			const queue = this.#queues.get(folder);
+			if (queue === undefined) this.#queues.set(folder, [item]);
+			else queue.push(item);
+		}
+	}
+
+	/** Takes the next item whose storage path is below its limit. */
+	take(limiter: ReadLimiter): T | undefined {
+		for (const [folder, queue] of this.#queues) {
+			// The sector may have moved since it was queued.
+			if (!limiter.allows(this.#folderOf(queue[0] as T))) continue;
+			const item = queue.shift();
+			this.#queues.delete(folder);
+			if (queue.length > 0) this.#queues.set(folder, queue);
+			return item;
+		}
+		return undefined;
+	}
+
+	items(): T[] {
+		return [...this.#queues.values()].flat();
+	}
+}
+
+/** Interleaves a sorted list so that concurrent reads hit all disks. Consecutive sectors usually share one disk. */
+export function interleave<T>(items: readonly T[]): T[] {
+	const step = Math.ceil(items.length / limits.vanillaWindow);
+	return [...Map.groupBy(items, (_, i) => i % step).values()].flat();
+}

@@ -1,0 +1,237 @@
+/**
+ * Serves vanilla proofs to peers and to the local gatherer, and prefetches those of due partitions into a bounded
+ * cache. The worker checks every proof that it generates.
+ */
+import { pipe } from 'it-pipe';
+import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../codec/vanilla-wire.ts';
+import type { EventOf } from '../../../core/api.ts';
+import type { SectorNumber, WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { CommittedSector } from '../../../domain/manifest.ts';
+import { proofShape } from '../../../domain/proof.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { BulkWriter, Streams } from '../../../ports/streams.ts';
+import type { VanillaSource } from '../../../ports/vanilla.ts';
+import { asRequest } from '../../base/runtime/as-request.ts';
+import { SectorBatch } from '../gather/sector-batch.ts';
+import type { LocalSectors } from '../gather/work-gather.ts';
+import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
+import { ProofCache } from './proof-cache.ts';
+import { type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from './read-queue.ts';
+import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
+import { RecordWriter } from './record-writer.ts';
+
+export interface VanillaServerPorts {
+	readonly source: VanillaSource;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+}
+
+export interface VanillaServerOptions {
+	readonly cacheBytes: number;
+	/** The worker's concurrent reads, or undefined for its default. */
+	readonly threads: number | undefined;
+	readonly emit: (event: EventOf<'opened'>) => void;
+}
+
+export class VanillaServer {
+	readonly #source: VanillaSource;
+	readonly #clock: Clock;
+	readonly #log: Log;
+	readonly #metrics: Metrics;
+	readonly #emit: VanillaServerOptions['emit'];
+	readonly #queue: ReadQueue;
+	readonly #cache: ProofCache;
+	/** Reads in flight per request and for prefetching: at least twice the worker's threads. */
+	readonly #window: number;
+	readonly #plan: PrefetchPlan;
+	readonly #prefetchLimiter: ReadLimiter;
+	readonly #batches = new Map<WorkId, SectorBatch>();
+	/** Sectors whose failure was logged. */
+	readonly #logged = new Map<WorkId, Set<SectorNumber>>();
+	/** Cache space reserved for prefetches in flight. */
+	#prefetchBytes = 0;
+
+	constructor(ports: VanillaServerPorts, options: VanillaServerOptions) {
+		this.#source = ports.source;
+		this.#clock = ports.clock;
+		this.#log = ports.log;
+		this.#metrics = ports.metrics;
+		this.#emit = options.emit;
+		this.#window = Math.max(limits.vanillaWindow, 2 * (options.threads ?? 0));
+		this.#plan = new PrefetchPlan(ports.source);
+		this.#prefetchLimiter = new ReadLimiter(this.#window);
+		this.#queue = new ReadQueue(ports, this.#window);
+		this.#cache = new ProofCache(options.cacheBytes);
+	}
+
+	serveOn(streams: Streams): void {
+		serveVanilla(streams, this);
+	}
+
+	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<readonly VanillaRecord[]> {
+		const missing = new FolderQueues<SectorRead>(({ folder }) => folder);
+		const ready: VanillaRecord[] = [];
+		for (const sector of interleave(request.sectors)) {
+			const wanted = readOf(this.#source, request, sector);
+			const proof = this.#cache.take(wanted.key);
+			const known = proof === undefined ? this.#queue.failureOf(wanted.key) : { proof };
+			if (known === undefined) missing.add([wanted]);
+			else ready.push(this.#served(recordOf(sector, known), 'cache'));
+			if (ready.length === limits.vanillaWindow) yield ready.splice(0);
+		}
+		// Served proofs are now evictable, so more prefetches may fit.
+		this.#pumpPrefetch();
+		let wake = Promise.withResolvers<void>();
+		const limiter = new ReadLimiter(this.#window);
+		const read = async (next: SectorRead): Promise<void> => {
+			limiter.enter(next.folder);
+			const outcome = await this.#read(next, true);
+			limiter.leave(next.folder);
+			ready.push(this.#served(recordOf(next.sector, outcome), 'disk'));
+			wake.resolve();
+		};
+		const abort = (): void => wake.resolve();
+		signal.addEventListener('abort', abort, { once: true });
+		try {
+			for (;;) {
+				signal.throwIfAborted();
+				while (ready.length < this.#window) {
+					const next = missing.take(limiter);
+					if (next === undefined) break;
+					void read(next);
+				}
+				if (ready.length > 0) {
+					yield ready.splice(0);
+					continue;
+				}
+				if (limiter.isEmpty) return;
+				await wake.promise;
+				wake = Promise.withResolvers<void>();
+			}
+		} finally {
+			signal.removeEventListener('abort', abort);
+		}
+	}
+
+	/** Reads the sector from disk at the lowest priority. */
+	check(challenge: SectorChallenge, sector: CommittedSector): Promise<ReadOutcome> {
+		return this.#queue.check(readOf(this.#source, challenge, sector));
+	}
+
+	/** Replaces the prefetch list, most urgent first. Drops the proofs of partitions that left it. */
+	prefetch(works: readonly PrefetchWork[]): void {
+		this.#plan.replace(works);
+		this.#cache.retain((read) => this.#plan.wants(read));
+		const ids = new Set(works.map(({ work }) => work.id));
+		for (const [id, batch] of this.#batches) {
+			if (ids.has(id)) continue;
+			batch.drop();
+			this.#batches.delete(id);
+			this.#logged.delete(id);
+		}
+		this.#pumpPrefetch();
+	}
+
+	/** Call once per epoch to retry failed sectors. */
+	epochPassed(): void {
+		this.#queue.clearFailures();
+		this.#plan.retryFailed();
+		this.#pumpPrefetch();
+	}
+
+	async stop(): Promise<void> {
+		this.#plan.replace([]);
+		await this.#queue.stop();
+		for (const batch of this.#batches.values()) batch.drop();
+	}
+
+	#pumpPrefetch(): void {
+		const bytesOf = ({ proofType }: Pick<WorkItem, 'proofType'>): number => proofShape(proofType).vanillaBytes;
+		const fits = (work: WorkItem): boolean => this.#cache.fits(this.#prefetchBytes + bytesOf(work));
+		for (;;) {
+			const next = this.#plan.next(this.#prefetchLimiter, fits);
+			if (next === undefined) return;
+			if (!this.#cache.has(next.key)) void this.#prefetchSector(next, bytesOf(next.challenge));
+		}
+	}
+
+	async #prefetchSector(next: SectorRead, vanillaBytes: number): Promise<void> {
+		this.#prefetchLimiter.enter(next.folder);
+		this.#prefetchBytes += vanillaBytes;
+		const outcome = await this.#read(next, false);
+		this.#prefetchLimiter.leave(next.folder);
+		this.#prefetchBytes -= vanillaBytes;
+		if ('proof' in outcome && this.#plan.wants(next) && !this.#cache.has(next.key)) {
+			this.#cache.put(next, outcome.proof);
+			this.#metrics.gauge('poster_vanilla_cache_bytes', this.#cache.bytes);
+		}
+		this.#pumpPrefetch();
+	}
+
+	async #read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
+		const outcome = await this.#queue.read(read, urgent);
+		for (const work of this.#plan.settle(read, outcome)) {
+			if ('proof' in outcome) this.#batch(work.id).add(read.sector.number);
+			else if (outcome.failure !== 'unavailable') {
+				this.#batch(work.id).add(read.sector.number, outcome.failure);
+				this.#logFailure(work, read.sector.number, outcome);
+			}
+		}
+		return outcome;
+	}
+
+	/** Logs a sector once per partition, although it is retried every epoch. */
+	#logFailure(
+		{ id, miner, deadline, partition }: WorkItem,
+		sector: SectorNumber,
+		{ failure, detail }: ReadFailure,
+	): void {
+		const named = this.#logged.get(id) ?? new Set();
+		if (named.size >= limits.sectorsNamed || named.has(sector)) return;
+		this.#logged.set(id, named.add(sector));
+		this.#log.warn({ miner, deadline, partition, sector, reason: failure, detail }, 'cannot generate a vanilla proof');
+	}
+
+	#batch(work: WorkId): SectorBatch {
+		let batch = this.#batches.get(work);
+		if (batch === undefined) {
+			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
+			this.#batches.set(work, batch);
+		}
+		return batch;
+	}
+
+	#served(record: VanillaRecord, from: 'cache' | 'disk'): VanillaRecord {
+		this.#metrics.count('poster_vanilla_served_total', { outcome: 'proof' in record ? from : record.failure });
+		return record;
+	}
+}
+
+export function serveVanilla(streams: Streams, local: LocalSectors): void {
+	streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
+		const request = asRequest(() => decodeVanillaRequest(bytes));
+		await pipe(local.generate(request, signal), (groups) => writeRecords(groups, bulk));
+	});
+}
+
+/** Applies the stream's backpressure to `groups`. */
+async function writeRecords(groups: AsyncIterable<readonly VanillaRecord[]>, bulk: BulkWriter): Promise<void> {
+	const writer = new RecordWriter(bulk);
+	for await (const records of groups) {
+		for (const record of records) await writer.write(record);
+		await writer.flush();
+	}
+	await writer.end();
+}
+
+function recordOf({ number }: CommittedSector, outcome: ReadOutcome): VanillaRecord {
+	if ('proof' in outcome) return { sector: number, proof: outcome.proof };
+	return { sector: number, failure: outcome.failure };
+}

@@ -1,0 +1,75 @@
+/** Pauses this machine's WindowPoSt slots during a WinningPoSt. They resume without losing work. */
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { ProverSlot } from '../../../ports/prover.ts';
+
+type Slot = Pick<ProverSlot, 'name' | 'pause'>;
+
+export class WindowPause {
+	readonly #clock: Clock;
+	readonly #slots: readonly Slot[];
+	readonly #report: (slots: ReadonlySet<string>) => void;
+	/** Total length of the finished pauses, by slot. */
+	readonly #pausedMs = new Map<string, number>();
+	/** The active pause. */
+	#current: { readonly slots: ReadonlySet<string>; readonly sinceMs: number } | undefined;
+	/** The earliest start of the next pause. */
+	#earliestMs = Number.NEGATIVE_INFINITY;
+
+	/** `report` is called when a pause starts, every `limits.pausedProgressMs` during it, and when it ends. */
+	constructor(clock: Clock, slots: readonly Slot[], report: (slots: ReadonlySet<string>) => void) {
+		this.#clock = clock;
+		this.#slots = slots;
+		this.#report = report;
+	}
+
+	/** Whether a pause is active. */
+	get isOn(): boolean {
+		return this.#current !== undefined;
+	}
+
+	/** Total time that the slot has been paused. */
+	pausedMs(slot: string): number {
+		const beforeMs = this.#pausedMs.get(slot) ?? 0;
+		return this.#current?.slots.has(slot) === true ? beforeMs + this.#clock.now() - this.#current.sinceMs : beforeMs;
+	}
+
+	/**
+	 * Pauses until the returned function is called, at most for `limits.winningPauseMs`. Each pause is followed by an
+	 * equally long time without one, so WindowPoSt always gets half of the time.
+	 */
+	begin(): () => void {
+		const startedMs = this.#clock.now();
+		if (this.isOn || startedMs < this.#earliestMs) return () => undefined;
+		const resumes = new Map<string, () => void>();
+		for (const slot of this.#slots) {
+			const resume = slot.pause?.();
+			if (resume !== undefined) resumes.set(slot.name, resume);
+		}
+		const slots = new Set(resumes.keys());
+		this.#current = { slots, sinceMs: startedMs };
+		let isOver = false;
+		const end = (): void => {
+			if (isOver) return;
+			isOver = true;
+			cancelTimeout();
+			cancelTick();
+			for (const [slot, resume] of resumes) {
+				resume();
+				this.#pausedMs.set(slot, this.pausedMs(slot));
+			}
+			this.#current = undefined;
+			const endedMs = this.#clock.now();
+			this.#earliestMs = endedMs + (endedMs - startedMs);
+			this.#report(slots);
+		};
+		const cancelTimeout = this.#clock.after(limits.winningPauseMs, end);
+		let cancelTick = (): void => undefined;
+		const tick = (): void => {
+			cancelTick = this.#clock.after(limits.pausedProgressMs, tick);
+			this.#report(slots);
+		};
+		tick();
+		return end;
+	}
+}

@@ -1,0 +1,244 @@
+/**
+ * Proves WinningPoSt in a separate worker with resident parameters, so that a block never waits for a WindowPoSt. The
+ * WindowPoSt slots are paused meanwhile. One proof runs at a time, and one more may queue.
+ */
+import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
+import type { Event } from '../../../core/api.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { WinningChallenge } from '../../../domain/winning.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import { Semaphore } from '../../../ports/semaphore.ts';
+import type { VanillaChecker } from '../../../ports/vanilla.ts';
+import { dropJob } from '../prover/drop-job.ts';
+import { PhaseWatch } from '../prover/phase-watch.ts';
+import type { ProofTimes } from '../prover/proof-times.ts';
+import { engineEvents } from '../prover/proving.ts';
+import { withChecked } from './checked-spool.ts';
+import type { WindowPause } from './window-pause.ts';
+
+export interface WinningProverPorts {
+	readonly slot: ProverSlot;
+	readonly checker: VanillaChecker;
+	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
+	readonly pause: WindowPause;
+	readonly proofTimes: ProofTimes;
+	readonly clock: Clock;
+	readonly log: Log;
+}
+
+export interface WinningProverOptions {
+	readonly proofTypes: readonly PoStProofType[];
+	/** Folder for spool files. */
+	readonly folder: string;
+	readonly enqueue: (event: Event) => void;
+}
+
+const ignore = (): void => undefined;
+/** Proofs of a type after which a worker is warm. */
+const WARM = 2;
+/** After this many crashes, a type uses the stock engine until the node restarts. */
+const DEATHS_TO_STOCK = 2;
+const HUNG = 'The worker is being restarted. If this repeats, check the memory of this machine.';
+
+export class WinningProver {
+	readonly #ports: WinningProverPorts;
+	readonly #options: WinningProverOptions;
+	readonly #turn = new Semaphore(1);
+	readonly #stop = new AbortController();
+	/** Proofs per type by the current engine and process. Read it through `#madeOf`. */
+	readonly #made = new Map<PoStProofType, number>();
+	/** The worker's exit count when `#made` was last read. */
+	#deaths = 0;
+	/** Consecutive hung proofs. Each doubles the timeout, because the machine may only be slow. */
+	#hung = 0;
+	/** Crashes per type that the own engine may have caused. */
+	readonly #killed = new Map<PoStProofType, number>();
+	/** Running and queued jobs. */
+	#jobs = 0;
+	#files = 0;
+	#warming: Promise<void> = Promise.resolve();
+
+	constructor(ports: WinningProverPorts, options: WinningProverOptions) {
+		this.#ports = ports;
+		this.#options = options;
+	}
+
+	/** Warms up each type in the background, so that the first block finds its parameters in memory. */
+	start(fatal: (error: unknown) => void): void {
+		this.#warming = this.#warmUp().catch(fatal);
+	}
+
+	async stop(): Promise<void> {
+		this.#stop.abort(new PosterError('prover-cancelled', 'the node stops'));
+		await this.#warming;
+	}
+
+	warmTypes(): readonly PoStProofType[] {
+		return this.#options.proofTypes.filter((type) => this.#isWarm(type));
+	}
+
+	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
+	offer(proofType: PoStProofType): number {
+		if (!this.#options.proofTypes.includes(proofType))
+			throw refusal('winning-no-params', 'no parameters for this sector size');
+		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
+		const usual = this.#ports.proofTimes.whole(this.#ports.slot.name, proofType);
+		if (usual === undefined || !this.#isWarm(proofType)) throw refusal('winning-cold', 'not warm yet');
+		return usual.p95Ms;
+	}
+
+	/** Rejects like `offer` (but a cold prover proves), `winning-vanilla`, `prover-…`, `check-…`, or the signal's reason. */
+	async prove(challenge: WinningChallenge, vanilla: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+		signal.throwIfAborted();
+		const { proofType, miner, randomness, sector } = challenge;
+		if (!this.#options.proofTypes.includes(proofType))
+			throw refusal('winning-no-params', 'no parameters for this sector size');
+		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
+		this.#jobs++;
+		const path = join(this.#options.folder, `winning-${this.#files++}.vanilla`);
+		const statement = { proofType, miner, randomness, sectors: [sector] };
+		const run = withChecked(this.#ports.checker, path, challenge, vanilla, (spool) =>
+			this.#run({ statement, spool }, signal),
+		).finally(() => this.#jobs--);
+		// An abandoned proof runs to completion. Cancelling it would kill the worker, and warming up again costs more.
+		run.catch(ignore);
+		return (await raceSignal(run, signal)).proof;
+	}
+
+	/** WindowPoSt resumes as soon as `signal` aborts. */
+	async #run(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
+		const { pause } = this.#ports;
+		// Pause before queueing, so that a running warm-up also gets all cores.
+		const resumes = [pause.begin()];
+		const resume = (): void => {
+			for (const each of resumes) each();
+		};
+		signal.addEventListener('abort', resume, { once: true });
+		let releasePermit = ignore;
+		try {
+			releasePermit = await this.#turn.acquire(signal);
+			signal.throwIfAborted();
+			resumes.push(pause.begin());
+			return await this.#prove(job, this.#stop.signal);
+		} finally {
+			signal.removeEventListener('abort', resume);
+			resume();
+			releasePermit();
+		}
+	}
+
+	async #prove(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
+		const { slot, clock, proofTimes, pause } = this.#ports;
+		const { proofType } = job.statement;
+		const hung = new AbortController();
+		const giveUp = (): void =>
+			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
+		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+		// The timings apply only to a warm worker that has the CPU to itself.
+		const hasTimeouts = pause.isOn && this.#isWarm(proofType);
+		const watch = new PhaseWatch(clock, {
+			known: (engine) => (hasTimeouts ? proofTimes.bounds(slot.name, proofType, engine) : {}),
+			attempts: this.#hung,
+			activity: () => slot.activity,
+			hung: () => {
+				if (!pause.isOn) return;
+				this.#hung++;
+				giveUp();
+			},
+		});
+		const onPhase = (phase: ProofPhase): void => {
+			watch.onPhase(phase);
+			if (phase.state !== 'progress') return;
+			cancelTimeout();
+			cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+		};
+		const startedMs = clock.now();
+		try {
+			const stock = (this.#killed.get(proofType) ?? 0) >= DEATHS_TO_STOCK;
+			const ends = AbortSignal.any([signal, hung.signal]);
+			const made = await slot.prove({ ...job, stock }, onPhase, ends);
+			if (hasTimeouts) this.#hung = 0;
+			const before = this.#madeOf(proofType);
+			// After a fallback, this was the stock engine's first proof.
+			const isFirst = before === 0 || made.alarm !== undefined;
+			this.#made.set(proofType, isFirst ? 1 : before + 1);
+			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
+			// A first proof includes reading the parameters, so its time is not representative.
+			if (!isFirst) await proofTimes.learn(slot.name, proofType, { ms: clock.now() - startedMs, ...made });
+			return made;
+		} catch (error) {
+			const isOwnEngine = isPosterError(error, 'prover-crashed') && error.meta['ownEngine'] === true;
+			if (isOwnEngine) this.#killed.set(proofType, (this.#killed.get(proofType) ?? 0) + 1);
+			throw error;
+		} finally {
+			cancelTimeout();
+			watch.end();
+		}
+	}
+
+	/** A restarted worker is cold, so its counts reset. */
+	#madeOf(proofType: PoStProofType): number {
+		const { deaths = 0 } = this.#ports.slot;
+		if (deaths !== this.#deaths) this.#made.clear();
+		this.#deaths = deaths;
+		return this.#made.get(proofType) ?? 0;
+	}
+
+	/** The first proof reads the parameters, and the second is timed. */
+	#isWarm(proofType: PoStProofType): boolean {
+		return this.#madeOf(proofType) >= WARM;
+	}
+
+	/** Keeps running, because a restarted worker needs a new warm-up. */
+	async #warmUp(): Promise<void> {
+		const { clock, log } = this.#ports;
+		const { signal } = this.#stop;
+		while (!signal.aborted) {
+			const cold = this.#options.proofTypes.find((type) => !this.#isWarm(type));
+			try {
+				if (cold === undefined || this.#jobs > 0) await clock.sleep(limits.tickMs, signal);
+				else await this.#warmOne(cold, signal);
+			} catch (error) {
+				if (signal.aborted) return;
+				if (!isPosterError(error)) throw error;
+				log.warn({ error, code: error.code, proofType: cold }, 'WinningPoSt warm-up failed');
+				await clock.sleep(limits.winningWarmMs, signal).catch(ignore);
+			}
+		}
+	}
+
+	async #warmOne(proofType: PoStProofType, signal: AbortSignal): Promise<void> {
+		const job = await this.#ports.sample(proofType, signal);
+		let alarm: string | undefined;
+		try {
+			// Warm-ups do not pause WindowPoSt. A block waits for at most one of them, because cancelling it would kill the
+			// worker.
+			for (let i = 0; i < WARM; i++) alarm = await this.#warmOnce(job, signal);
+		} finally {
+			await dropJob(job, this.#ports.log);
+		}
+		if (alarm !== undefined) throw refusal('winning-cold', alarm);
+		this.#ports.log.info({ proofType }, 'WinningPoSt warm-up finished');
+	}
+
+	/** Proves the sample unless a real block has warmed the worker meanwhile. Returns the alarm of an engine fallback. */
+	async #warmOnce(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
+		const releasePermit = await this.#turn.acquire(signal);
+		try {
+			return this.#isWarm(job.statement.proofType) ? undefined : (await this.#prove(job, signal)).alarm;
+		} finally {
+			releasePermit();
+		}
+	}
+}
+
+function refusal(code: string, why: string): PosterError {
+	return new PosterError(code, `this node cannot prove the WinningPoSt: ${why}`, {
+		advice: 'Other provers are tried. See the [winning] section and docs/winning-post.md.',
+	});
+}

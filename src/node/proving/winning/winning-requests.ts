@@ -1,0 +1,248 @@
+/**
+ * Gets a WinningPoSt from the mesh: fetches the vanilla proof, asks two warm provers, and returns the first proof that
+ * verifies. Signing the block is the caller's job.
+ */
+import { join } from 'node:path';
+import {
+	decodeOfferAnswer,
+	decodeProofAnswer,
+	decodeVanillaAnswer,
+	encodeWinningRequest,
+	WINNING_PROTOCOL,
+} from '../../../codec/winning-wire.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import type { Metrics } from '../../../ports/metrics.ts';
+import type { Streams } from '../../../ports/streams.ts';
+import type { VanillaChecker } from '../../../ports/vanilla.ts';
+import type { Verifier } from '../../../ports/verifier.ts';
+import type { LocalSectors } from '../gather/work-gather.ts';
+import { withChecked } from './checked-spool.ts';
+import type { EpochBudget } from './epoch-budget.ts';
+import { type Attempt, firstGood } from './first-good.ts';
+import type { WinningProver } from './winning-prover.ts';
+import { generateVanilla } from './winning-server.ts';
+
+export interface WinningRequestsParts {
+	readonly self: NodeId;
+	readonly streams: Streams;
+	readonly checker: VanillaChecker;
+	readonly verifier: Verifier;
+	/** This node's storage and prover, if it has those roles. */
+	readonly local: LocalSectors | undefined;
+	readonly prover: WinningProver | undefined;
+	/** Rate limit per miner. */
+	readonly budget: EpochBudget;
+	/** Types whose verifying key is here. */
+	readonly proofTypes: readonly PoStProofType[];
+	/** The nodes that store the sector, and those that may prove for the miner. Both may include this node. */
+	readonly holders: (challenge: WinningChallenge) => readonly NodeId[];
+	readonly provers: (miner: ActorId) => readonly NodeId[];
+	/** Folder for spool files. */
+	readonly folder: string;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: Metrics;
+}
+
+export interface WinningProof {
+	readonly proof: Uint8Array;
+	readonly prover: NodeId;
+	readonly ms: number;
+}
+
+interface Offer {
+	readonly peer: NodeId;
+	readonly usualMs: number;
+}
+
+const SECOND_MS = 1000;
+
+export class WinningRequests {
+	readonly #parts: WinningRequestsParts;
+	#running = 0;
+	#files = 0;
+
+	constructor(parts: WinningRequestsParts) {
+		this.#parts = parts;
+	}
+
+	/**
+	 * Rejects `winning-no-key`, `winning-too-many`, `winning-budget`, `winning-no-holder`, `winning-no-prover`,
+	 * `winning-failed`, `winning-timeout`, or the signal's reason. `supplied` is the caller's own vanilla proof.
+	 */
+	async prove(challenge: WinningChallenge, outer: AbortSignal, supplied?: Uint8Array): Promise<WinningProof> {
+		const { clock, metrics, log } = this.#parts;
+		this.#admit(challenge);
+		const startedMs = clock.now();
+		const timeout = new AbortController();
+		const cancelTimeout = clock.after(limits.winningMs, () => timeout.abort(tooLate()));
+		const signal = AbortSignal.any([outer, timeout.signal]);
+		this.#running++;
+		let outcome = 'good';
+		try {
+			const checked = supplied === undefined ? this.#vanilla(challenge, signal) : this.#check(challenge, supplied);
+			const [vanilla, offers] = await Promise.all([checked, this.#offers(challenge, signal)]);
+			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
+			const ms = clock.now() - startedMs;
+			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
+			log.info({ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms }, 'WinningPoSt computed');
+			return { proof, prover: peer, ms };
+		} catch (error) {
+			const reason: unknown = signal.aborted ? signal.reason : error;
+			outcome = isPosterError(reason) ? reason.code : 'error';
+			throw reason;
+		} finally {
+			this.#running--;
+			cancelTimeout();
+			metrics.count('poster_winning_asked_total', { outcome });
+		}
+	}
+
+	#admit({ proofType, miner }: WinningChallenge): void {
+		const { proofTypes, budget } = this.#parts;
+		if (!proofTypes.includes(proofType)) {
+			throw new PosterError('winning-no-key', `this node cannot verify proofs of type ${proofType}`, {
+				advice: 'Run `poster-node params fetch --kind winning --for verify` to download the verifying keys.',
+				meta: { proofType },
+			});
+		}
+		if (this.#running >= limits.winningRequests) {
+			throw new PosterError('winning-too-many', `${this.#running} WinningPoSt requests are already running`, {
+				advice: 'Retry when one of them has finished.',
+			});
+		}
+		if (budget.take(String(miner))) return;
+		throw new PosterError('winning-budget', 'too many WinningPoSt requests for this miner in one epoch', {
+			advice: 'A miner needs one proof per epoch that it wins. [winning] per_epoch sets the limit.',
+			meta: { miner },
+		});
+	}
+
+	/** Fetches and checks the vanilla proof. An invalid one would waste the time of two provers. */
+	async #vanilla(challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
+		const { holders } = this.#parts;
+		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> =>
+			this.#check(challenge, await this.#fetchVanilla(peer, challenge, until));
+		const patienceMs = limits.winningPatienceMs;
+		const attempts = holders(challenge).map((peer) => ({ go: (until: AbortSignal) => open(peer, until), patienceMs }));
+		return this.#first(
+			attempts,
+			limits.winningHolders,
+			signal,
+			'winning-no-holder',
+			'no storage node supplied the vanilla proof',
+		);
+	}
+
+	#check(challenge: WinningChallenge, vanilla: Uint8Array): Promise<Uint8Array> {
+		const { checker, folder } = this.#parts;
+		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
+		return withChecked(checker, path, challenge, vanilla, async () => vanilla);
+	}
+
+	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
+		const { self, local, clock } = this.#parts;
+		if (peer === self) return generateVanilla(local, challenge, clock, signal);
+		return decodeVanillaAnswer(await this.#ask(peer, { kind: 'open', challenge }, signal), challenge);
+	}
+
+	/** The warm provers, fastest first. */
+	async #offers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
+		const { self, provers, prover, log } = this.#parts;
+		const asked = provers(miner).slice(0, limits.winningOffers);
+		const answers = asked.map(async (peer): Promise<Offer[]> => {
+			try {
+				if (peer === self) return prover === undefined ? [] : [{ peer, usualMs: prover.offer(proofType) }];
+				const answer = await this.#ask(peer, { kind: 'offer', proofType, miner }, signal, limits.winningOfferMs);
+				return [{ peer, usualMs: decodeOfferAnswer(answer) }];
+			} catch (error) {
+				if (!isPosterError(error)) throw error;
+				log.debug({ peer, code: error.code, meta: error.meta }, 'peer cannot prove a WinningPoSt now');
+				return [];
+			}
+		});
+		return (await Promise.all(answers)).flat().sort((a, b) => a.usualMs - b.usualMs);
+	}
+
+	async #proof(
+		challenge: WinningChallenge,
+		vanilla: Uint8Array,
+		offers: readonly Offer[],
+		signal: AbortSignal,
+	): Promise<{ readonly proof: Uint8Array; readonly peer: NodeId }> {
+		const attempts = offers.map(({ peer, usualMs }) => ({
+			go: async (until: AbortSignal) => {
+				const proof = await this.#ofProver(peer, challenge, vanilla, until);
+				await this.#verify(peer, challenge, proof, until);
+				return { proof, peer };
+			},
+			patienceMs: Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
+		}));
+		const code = offers.length === 0 ? 'winning-no-prover' : 'winning-failed';
+		return this.#first(attempts, limits.winningProvers, signal, code, 'no prover returned a valid proof');
+	}
+
+	async #ofProver(
+		peer: NodeId,
+		challenge: WinningChallenge,
+		vanilla: Uint8Array,
+		signal: AbortSignal,
+	): Promise<Uint8Array> {
+		const { self, prover } = this.#parts;
+		if (peer === self && prover !== undefined) return prover.prove(challenge, vanilla, signal);
+		return decodeProofAnswer(await this.#ask(peer, { kind: 'prove', challenge, vanilla }, signal));
+	}
+
+	async #verify(peer: NodeId, challenge: WinningChallenge, proof: Uint8Array, signal: AbortSignal): Promise<void> {
+		const { proofType, miner, randomness, sector } = challenge;
+		const statement = { proofType, miner, randomness, sectors: [sector] };
+		const { ok, detail } = await this.#parts.verifier.verifyPost(statement, proof, signal);
+		if (ok) return;
+		this.#parts.log.error({ peer, detail }, "a peer's WinningPoSt does not verify");
+		throw new PosterError('winning-bad-proof', `the proof of ${peer} does not verify`, {
+			advice: "Check that machine's parameters, memory and GPU.",
+			meta: { peer },
+		});
+	}
+
+	#ask(
+		peer: NodeId,
+		ask: WinningRequest,
+		signal: AbortSignal,
+		timeoutMs: number = limits.winningMs,
+	): Promise<Uint8Array> {
+		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes };
+		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);
+	}
+
+	async #first<T>(
+		attempts: readonly Attempt<T>[],
+		width: number,
+		signal: AbortSignal,
+		code: string,
+		message: string,
+	): Promise<T> {
+		try {
+			return await firstGood(this.#parts.clock, attempts, width, signal);
+		} catch (cause) {
+			signal.throwIfAborted();
+			if (!isPosterError(cause)) throw cause;
+			throw new PosterError(code, `${message}: ${cause.message}`, { cause, advice: ADVICE });
+		}
+	}
+}
+
+const ADVICE =
+	'Check that a connected node stores the sector, and that a prover with a [winning] section is warm (docs/winning-post.md).';
+
+function tooLate(): PosterError {
+	return new PosterError('winning-timeout', `no WinningPoSt within ${limits.winningMs} ms`, {
+		advice: 'That is too late for a block. `poster-node status` on each prover shows its proof times.',
+	});
+}

@@ -1,0 +1,102 @@
+/** The worker processes and slots for `[prover] slots`. */
+import { availableParallelism } from 'node:os';
+import { GpuDevice } from '../../../adapters/native/gpu-device.ts';
+import type { NativeComponents } from '../../../adapters/native/native-child.ts';
+import { NativeProverSlot } from '../../../adapters/native/prover.ts';
+import { assert } from '../../../domain/errors.ts';
+import type { ProverSlot } from '../../../ports/prover.ts';
+import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
+import { coresOf } from '../../base/config/cpu-list.ts';
+import type { OpenChild } from './external-provers.ts';
+
+export interface NativeCommands {
+	readonly config: Config;
+	/** The native worker without its mode. */
+	readonly command: readonly string[];
+	/** The same for GPU slots. @default command */
+	readonly gpuCommand?: readonly string[] | undefined;
+	/** Default folder for self-test records. */
+	readonly decoded: string;
+}
+
+export interface OwnProver {
+	readonly config: ProverSlotConfig;
+	readonly first: NativeProverSlot;
+	/** The main slot and, for a GPU, the spare slot. */
+	readonly slots: readonly ProverSlot[];
+	/** The same slots without the GPU's fault handling. */
+	readonly natives: readonly NativeProverSlot[];
+}
+
+/** One process for each entry of the config. */
+export function ownProvers(
+	{ clock, log }: NativeComponents,
+	commands: NativeCommands,
+	open: OpenChild,
+): readonly OwnProver[] {
+	const { config, command, gpuCommand = command } = commands;
+	return (config.prover?.slots ?? []).map((slot, index, all) => {
+		const { kind, cpus, nice, lockDir, worker } = slot;
+		const threads = slot.threads ?? coresOf(cpus) ?? Math.max(1, Math.floor(availableParallelism() / all.length));
+		const program = kind === 'gpu' ? [...gpuCommand, 'prove', '--gpu'] : [...command, 'prove'];
+		const line = worker ?? [...program, ...proverArguments(commands), '--threads', String(threads)];
+		const isForeign = worker !== undefined;
+		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
+		const place = { env: deviceEnv(slot), cpus, nice, tmpDir: lockDir, isForeign, isStoppable };
+		const child = open(`prove-${index}`, line, place);
+		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
+		assert(first !== undefined, 'a slot has a name');
+		const slots = [first, ...others] as const;
+		return {
+			config: slot,
+			first,
+			natives: slots,
+			slots: kind === 'gpu' ? new GpuDevice(slots, clock, log).slots : slots,
+		};
+	});
+}
+
+export function proverArguments(commands: NativeCommands): readonly string[] {
+	const { config } = commands;
+	const own = ['--engine', config.proofs.engine, '--own-dir', decodedFolder(commands), ...multiplesArguments(config)];
+	return [...own, ...keyArguments(config)];
+}
+
+export function multiplesArguments({ proofs: { multiplesBytes } }: Pick<Config, 'proofs'>): readonly string[] {
+	return multiplesBytes === 0 ? [] : ['--multiples', String(multiplesBytes)];
+}
+
+/** The worker's arguments for parameters and keys. */
+export function keyArguments({ proofs: { params, testParameters } }: Pick<Config, 'proofs'>): readonly string[] {
+	return testParameters === undefined ? ['--params', params] : ['--params', testParameters, '--test-params'];
+}
+
+/** The folder of the self-test records. */
+export function decodedFolder({ config, decoded }: Pick<NativeCommands, 'config' | 'decoded'>): string {
+	return config.proofs.decoded ?? decoded;
+}
+
+export function slotName({ kind, device }: ProverSlotConfig, index: number): string {
+	return device === undefined ? `${kind}-${index}` : `${kind}-${index}-device-${device}`;
+}
+
+/** The slot names of one config entry, including a GPU's spare slot. */
+export function slotNames(config: Pick<Config, 'proofs'>, slot: ProverSlotConfig, index: number): readonly string[] {
+	const name = slotName(slot, index);
+	return hasSpare(config, slot) ? [name, `${name}-ahead`] : [name];
+}
+
+/** Only the own engine can synthesize the next job while the GPU is busy. */
+export function hasSpare({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: ProverSlotConfig): boolean {
+	return kind === 'gpu' && worker === undefined && proofs.engine !== 'stock';
+}
+
+/** Restricts a worker to its own device. */
+export function deviceEnv({ kind, device }: Pick<ProverSlotConfig, 'kind' | 'device'>): Record<string, string> {
+	if (kind === 'cpu') return { BELLMAN_NO_GPU: '1' };
+	// Number devices as nvidia-smi does. By default, CUDA puts the fastest first. AMD's OpenCL reads GPU_DEVICE_ORDINAL.
+	return {
+		CUDA_DEVICE_ORDER: 'PCI_BUS_ID',
+		...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device), GPU_DEVICE_ORDINAL: String(device) }),
+	};
+}

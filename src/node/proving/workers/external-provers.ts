@@ -1,0 +1,57 @@
+/** The processes and slots of external provers (docs/prover-protocol.md). */
+import { basename } from 'node:path';
+import { DAMOCLES_LINES } from '../../../adapters/native/damocles-lines.ts';
+import { damoclesDialect } from '../../../adapters/native/damocles-prover.ts';
+import type { NativeChild } from '../../../adapters/native/native-child.ts';
+import { FOREIGN_DIALECT, NativeProverSlot } from '../../../adapters/native/prover.ts';
+import type { WorkerOptions } from '../../../adapters/native/worker-process.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { ExternalProverConfig } from '../../base/config/config.ts';
+
+export type OpenChild = (
+	name: string,
+	line: readonly string[],
+	options: Pick<WorkerOptions, 'readyMs' | 'format' | 'tmpDir' | 'isForeign' | 'isStoppable' | 'isReplaceable'> & {
+		readonly env?: Readonly<Record<string, string>>;
+		readonly cpus?: string | undefined;
+		readonly nice?: number | undefined;
+	},
+) => NativeChild;
+
+/**
+ * Creates `concurrency` slots for one entry. With the frame protocol they share a process. Each Damocles slot has its
+ * own, because cancelling a proof means killing the process.
+ */
+export function externalSlots(
+	entry: ExternalProverConfig,
+	index: number,
+	folders: readonly string[],
+	open: OpenChild,
+	clock: Clock,
+): readonly NativeProverSlot[] {
+	const { bin, args, protocol, readyTimeoutMs, cpus, nice } = entry;
+	const env = Object.fromEntries(entry.env as readonly (readonly [string, string])[]);
+	const isDamocles = protocol === 'damocles';
+	const options = {
+		env,
+		readyMs: readyTimeoutMs,
+		cpus,
+		nice,
+		tmpDir: env['TMPDIR'],
+		isForeign: true,
+		...(isDamocles && { format: DAMOCLES_LINES }),
+	};
+	const names = externalSlotNames(entry, index);
+	const openNamed = (name: string): NativeChild => open(name, [bin, ...args], options);
+	const shared = isDamocles ? undefined : openNamed(`external-${index}`);
+	return names.map((name, k) => {
+		const child = shared ?? openNamed(`external-${index}-${k}`);
+		return new NativeProverSlot(name, child, clock, isDamocles ? damoclesDialect(folders) : FOREIGN_DIALECT);
+	});
+}
+
+/** The names used in records, claims and logs. */
+export function externalSlotNames({ bin, concurrency }: ExternalProverConfig, index: number): readonly string[] {
+	const name = `external-${index}-${basename(bin).slice(0, 32)}`;
+	return Array.from({ length: concurrency }, (_, k) => (concurrency === 1 ? name : `${name}-${k}`));
+}

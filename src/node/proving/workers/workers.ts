@@ -1,0 +1,171 @@
+/** Creates the worker processes that a node's roles need. */
+import { join } from 'node:path';
+import { NativeChecker } from '../../../adapters/native/checker.ts';
+import { NativeChild, type NativeComponents } from '../../../adapters/native/native-child.ts';
+import { NativeProverSlot } from '../../../adapters/native/prover.ts';
+import { makeSample } from '../../../adapters/native/sample.ts';
+import { NativeVanillaSource } from '../../../adapters/native/vanilla-source.ts';
+import { NativeVerifier } from '../../../adapters/native/verifier.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
+import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Verifier } from '../../../ports/verifier.ts';
+import { type Config, type ExternalProverConfig, storagePaths } from '../../base/config/config.ts';
+import { GrowingSource } from '../storage/growing-source.ts';
+import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
+import { externalSlots, type OpenChild } from './external-provers.ts';
+import { probeProvers, requireProvers } from './require-provers.ts';
+
+export interface Workers {
+	readonly verifier: Verifier;
+	/** Empty without the prover role. */
+	readonly slots: readonly ProverSlot[];
+	/** The separate WinningPoSt worker. It needs both [prover] and [winning]. */
+	readonly winning: ProverSlot | undefined;
+	/** Creates a benchmark job. The caller removes its spool file. Rejects with `sample-failed`. */
+	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
+	/** Checks vanilla proofs from peers for the prover, the submitter and WinningPoSt. Starts on first use. */
+	readonly checker: VanillaChecker | undefined;
+	/** Undefined without the storage role. */
+	readonly source: VanillaSource | undefined;
+	/**
+	 * Waits for the built-in provers. Rejects with `native-refused` if a worker rejects its arguments, because restarts
+	 * cannot fix that. Rejects with `prover-no-gpu` or the worker's error if the node has only GPU slots, none works, and
+	 * it has no storage or chain role.
+	 */
+	requireProvers(): Promise<void>;
+	readonly probes: ReturnType<typeof probeProvers>;
+	/** Applies to all later proofs in built-in slots. */
+	setMemoryMode(mode: MemoryMode): void;
+	close(): Promise<void>;
+}
+
+export interface WorkersOptions extends NativeCommands {
+	/** Folder for working directories and TMPDIRs, emptied at each start of a child. */
+	readonly scratch: string;
+	/** Directory in which the built-in vanilla worker keeps its sector index. */
+	readonly sectorIndex?: string;
+}
+
+export function startWorkers(components: NativeComponents, options: WorkersOptions): Workers {
+	const { config, command, scratch } = options;
+	const { storage, prover, submitter, winning, chain } = config;
+	const { clock } = components;
+	const open = openerOf(components, options);
+	const verifying = [...command, 'verify', ...keyArguments(config)];
+	const verifier = new NativeVerifier(open('verify', verifying, { isReplaceable: true }));
+	const own = ownProvers(components, options, open);
+	const entries = prover?.external ?? [];
+	const paths = [...(storage?.paths ?? [])];
+	const external = entries.map((entry, index) => externalSlots(entry, index, paths, open, clock));
+	const slots = byWeight(
+		own.flatMap((worker) => worker.slots),
+		external,
+		entries,
+	);
+	const winningSlot = prover && winning && openWinning(options, winning.worker, open, clock);
+	const takesSectors = [prover, submitter, winning, config.lotusWorker, storage?.proxy].some(Boolean);
+	const checker = takesSectors
+		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
+		: undefined;
+	const source = storage?.paths.length ? openSource(options, storage, paths, open, components) : undefined;
+	const requiredWinning = winning?.worker === undefined ? winningSlot : undefined;
+	return {
+		verifier,
+		slots,
+		winning: winningSlot,
+		sample: (proofType, signal) => makeSample(command, join(scratch, 'sample'), proofType, signal),
+		checker,
+		source,
+		requireProvers: () => {
+			const isProverOnly = storage === undefined && chain === undefined;
+			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
+		},
+		probes: probeProvers({ own, external: external.flat() }),
+		setMemoryMode: (memory) => {
+			for (const { config: slot, first, natives } of own) {
+				// A GPU slot always has room for the stock engine.
+				if (slot.worker !== undefined || (slot.kind === 'gpu' && memory === 'low')) continue;
+				for (const native of natives) native.memory = memory;
+				components.log.info({ slot: first.name, memory }, 'chose the memory mode of a prover slot');
+			}
+		},
+		close: async () => {
+			await Promise.all([verifier, ...slots, winningSlot, checker, source].map(async (worker) => worker?.close()));
+		},
+	};
+}
+
+/** Each child has a folder and log lines of its own. */
+function openerOf(components: NativeComponents, { config, scratch }: WorkersOptions): OpenChild {
+	return (name, line, { cpus, nice, env, ...place }) =>
+		new NativeChild(
+			{ ...components, log: components.log.child({ worker: name }) },
+			{
+				...place,
+				command: bound(line as Command, cpus),
+				env: { ...process.env, ...env },
+				scratch: join(scratch, name),
+				nice: nice ?? config.native.nice,
+			},
+		);
+}
+
+function openWinning(
+	options: WorkersOptions,
+	worker: readonly string[] | undefined,
+	open: OpenChild,
+	clock: Clock,
+): NativeProverSlot {
+	const line = worker ?? [...options.command, 'prove', ...proverArguments(options)];
+	const slot = new NativeProverSlot('winning', open('prove-winning', line, { isForeign: worker !== undefined }), clock);
+	// WinningPoSt parameters take under 200 MB, and a block cannot wait for a disk.
+	if (worker === undefined) slot.memory = 'resident';
+	return slot;
+}
+
+function openSource(
+	{ command, sectorIndex }: WorkersOptions,
+	storage: NonNullable<Config['storage']>,
+	paths: string[],
+	open: OpenChild,
+	{ clock, log }: NativeComponents,
+): VanillaSource {
+	const { worker, threads, lotusStorage, damoclesConfig } = storage;
+	const place = { isForeign: worker !== undefined, isReplaceable: true };
+	if (worker !== undefined) return new NativeVanillaSource(open('vanilla', worker, place), clock);
+	const openOn = (current: readonly string[]): VanillaSource => {
+		const folders = current.flatMap((path) => ['--storage', path]);
+		const line = [...command, 'vanilla', ...folders, ...(threads === undefined ? [] : ['--threads', String(threads)])];
+		// A replaced worker removes its scratch folder, so its successor needs another name.
+		const name = current.length === storage.paths.length ? 'vanilla' : `vanilla-${current.length}`;
+		return new NativeVanillaSource(open(name, line, place), clock, sectorIndex);
+	};
+	if (lotusStorage === undefined && damoclesConfig === undefined) return openOn(paths);
+	return new GrowingSource({ listPaths: () => storagePaths(storage), open: openOn, log }, paths);
+}
+
+type Command = readonly [string, ...string[]];
+
+/** `taskset` execs the command, so the process id is the worker's. */
+function bound(line: Command, cpus: string | undefined): Command {
+	return cpus === undefined ? line : ['taskset', '-c', cpus, ...line];
+}
+
+/**
+ * Orders slots as the core should fill them. Built-in slots have weight 1 and win ties. Spare slots lose ties, so that
+ * every device gets a job before any gets a second.
+ */
+function byWeight(
+	own: readonly ProverSlot[],
+	external: readonly (readonly ProverSlot[])[],
+	entries: readonly ExternalProverConfig[],
+): readonly ProverSlot[] {
+	const weighed = [
+		...own.filter(({ spareOf }) => spareOf === undefined).map((slot) => ({ slot, weight: 1 })),
+		...external.flatMap((slots, index) => slots.map((slot) => ({ slot, weight: entries[index]?.weight ?? 1 }))),
+		...own.filter(({ spareOf }) => spareOf !== undefined).map((slot) => ({ slot, weight: 1 })),
+	];
+	return weighed.sort((a, b) => b.weight - a.weight).map(({ slot }) => slot);
+}

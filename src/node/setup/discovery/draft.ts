@@ -1,0 +1,110 @@
+/** Turns a survey into the config of a new home. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { PosterError } from '../../../domain/errors.ts';
+import type { Role, RosterMiner } from '../../../domain/roster.ts';
+import { type Config, resolveConfig } from '../../base/config/config.ts';
+import { overlay } from '../../base/config/layers.ts';
+import { isTable, type Table } from '../../base/config/normalize.ts';
+import { freeListenAddress } from './free-port.ts';
+import { chainSection, compact, flagLayer, submitterMiners } from './machine-flags.ts';
+import type { Survey } from './survey.ts';
+
+/** The default of MaxWindowPoStGasFee in Lotus. */
+const MAX_FEE = '5 FIL';
+
+const NEEDS = {
+	chain: 'Add --full-node with the output of `lotus auth api-info --perm sign`, or set FULLNODE_API_INFO.',
+	storage: 'Add --storage with a directory that contains sealed/ and cache/.',
+	prover: 'Add --gpus all or --slots 1.',
+	submitter: 'Give a miner a sender, and include the chain role.',
+} as const;
+
+export interface DraftOptions {
+	readonly file: string;
+	/** Without them, the machine gets each role that it has the means for. */
+	readonly roles: readonly Role[] | undefined;
+	readonly miners: readonly RosterMiner[];
+	/** Values that apply unless this machine says otherwise. */
+	readonly defaults?: Table;
+}
+
+export interface Draft {
+	/** The content of config.toml. It can still contain tokens. */
+	readonly layer: Table;
+	readonly config: Config;
+	readonly notes: readonly string[];
+}
+
+/** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
+export async function draftConfig(
+	survey: Survey,
+	{ file, roles, miners, defaults = {} }: DraftOptions,
+): Promise<Draft> {
+	const { flags, shared, env, findings } = survey;
+	const notes = [...findings.notes];
+	const given = await flagLayer(flags, miners, env);
+	const winning = findings.get('winning');
+	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));
+	const layer = { ...overlay(without(found, shared), given) };
+	const offered = flags.confDir === undefined ? layer : { ...shared, ...given };
+	for (const role of Object.keys(NEEDS) as (keyof typeof NEEDS)[]) {
+		if (!(roles?.includes(role) ?? isTable(offered[role]))) {
+			if (role in given) notes.push(`This node has no ${role} role, so the flags for that role are not saved.`);
+			layer[role] = role in shared ? false : undefined;
+		} else if (!isTable(layer[role] ?? shared[role])) {
+			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
+		}
+	}
+	const absent = isTable(layer['storage'])
+		? (findings.get('storage')?.paths ?? []).filter(
+				(path) => !['sealed', 'update'].some((name) => existsSync(join(path, name))),
+			)
+		: [];
+	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
+	return { layer, config: await resolveConfig(layer, file), notes };
+}
+
+async function foundLayer(
+	{ findings, flags }: Survey,
+	miners: readonly RosterMiner[],
+	roles: DraftOptions['roles'],
+	notes: string[],
+): Promise<Table> {
+	const chain = chainSection(findings.get('fullNodes'));
+	const storage = findings.get('storage')?.section;
+	const { slots = [], external: wanted = [] } = findings.get('prover') ?? {};
+	const external = storage === undefined || roles?.includes('storage') === false ? [] : wanted;
+	if (external.length < wanted.length)
+		notes.push('A Damocles ext-prover needs --storage, so a built-in slot replaces it.');
+	const entries = chain && submitterMiners(miners);
+	const proves =
+		roles ??
+		chain ??
+		storage ??
+		findings.get('prover') ??
+		findings.get('sectorSizes') ??
+		flags.from ??
+		flags.params ??
+		flags.testParameters;
+	const cpuSlots = external.length === 0 ? 1 : 0;
+	return compact({
+		network: { listen: flags.listen ?? (flags.discover === false ? undefined : await freeListenAddress()) },
+		chain,
+		storage,
+		prover: proves && { slots: slots.length === 0 ? cpuSlots : slots, ...(external.length > 0 && { external }) },
+		submitter: entries && { miners: entries, max_fee_fil: findings.get('maxFee') ?? MAX_FEE },
+		proofs: { params: findings.get('params'), sector_sizes: findings.get('sectorSizes') },
+	});
+}
+
+/** Drops what the shared config sets, so that a later change there reaches this node. */
+function without(table: Table, shared: Table): Table {
+	const entries = Object.entries(table).flatMap(([key, value]) => {
+		const other = shared[key];
+		if (other === undefined) return [[key, value]];
+		const rest = isTable(value) && isTable(other) && key !== 'prover' ? without(value, other) : {};
+		return Object.keys(rest).length === 0 ? [] : [[key, rest]];
+	});
+	return Object.fromEntries(entries);
+}

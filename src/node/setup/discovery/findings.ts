@@ -1,0 +1,96 @@
+/** What one source, such as a Lotus repo or an environment variable, says about this machine. */
+import type { z } from 'zod';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { SectorSizeName } from '../../../domain/parameters.ts';
+import { decodeText } from '../../../domain/values.ts';
+import { parseToml } from '../../base/config/layers.ts';
+import type { Table } from '../../base/config/normalize.ts';
+import { readSmallFile } from '../../base/home/files.ts';
+
+export interface Endpoint {
+	/** A URL or API info, which can contain the token. */
+	readonly url: string;
+	readonly tokenFile?: string | undefined;
+}
+
+export interface Facts {
+	readonly network: string;
+	readonly miners: readonly ActorId[];
+	readonly sectorSizes: readonly SectorSizeName[];
+	readonly fullNodes: readonly Endpoint[];
+	readonly minerApi: Endpoint;
+	/** The [storage] section, and the directories that it names today. */
+	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
+	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
+	readonly params: string;
+	readonly maxFee: string;
+	/** The [winning] section. */
+	readonly winning: Table;
+}
+
+export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
+	/** Shown to the operator. */
+	readonly origin: string;
+};
+
+/** Sources in order of precedence. */
+export class Findings {
+	readonly #sources: Source[] = [];
+	readonly notes: string[] = [];
+
+	add(...sources: readonly Source[]): void {
+		this.#sources.push(...sources);
+	}
+
+	override(source: Source): void {
+		this.#sources.unshift(source);
+	}
+
+	get<K extends keyof Facts>(key: K): Facts[K] | undefined {
+		return this.#first(key)?.[key] as Facts[K] | undefined;
+	}
+
+	origin(key: keyof Facts): string {
+		return this.#first(key)?.origin ?? 'default';
+	}
+
+	/** Runs a step that setup can do without. Its error becomes a note. */
+	async optional<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
+		try {
+			return await step();
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.notes.push(`Skipped ${what}: ${error.message}`);
+			return undefined;
+		}
+	}
+
+	#first(key: keyof Facts): Source | undefined {
+		return this.#sources.find((source) => [source[key] ?? []].flat().length > 0);
+	}
+}
+
+export async function readText(file: string): Promise<string | undefined> {
+	const bytes = await readSmallFile(file, limits.configFileBytes);
+	return bytes && decodeText(bytes);
+}
+
+/** A missing file counts as empty. Keys become lower case, because Go's TOML decoder ignores their case. */
+export async function readForeignToml<T>(file: string, schema: z.ZodType<T>): Promise<T> {
+	const { data, error } = schema.safeParse(lowerKeys(parseToml((await readText(file)) ?? '', file)));
+	if (error === undefined) return data;
+	throw new PosterError('config-invalid', `${file}: ${error.issues[0]?.path.join('.')}: ${error.issues[0]?.message}`, {
+		advice: 'Correct the file, or give the values as flags. See `poster-node init --help`.',
+	});
+}
+
+function lowerKeys(value: unknown): unknown {
+	if (Array.isArray(value)) return value.map(lowerKeys);
+	if (typeof value !== 'object' || value === null) return value;
+	// The names of environment variables keep their case.
+	return Object.fromEntries(
+		Object.entries(value).map(([key, item]) => [key.toLowerCase(), /^envs$/i.test(key) ? item : lowerKeys(item)]),
+	);
+}

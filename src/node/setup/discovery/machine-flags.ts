@@ -1,0 +1,77 @@
+/** The flags of `init` and `start` that stand for config options. */
+import { join, resolve } from 'node:path';
+import { minerAddress } from '../../../codec/address.ts';
+import type { SectorSizeName } from '../../../domain/parameters.ts';
+import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
+import { isTable, type Table } from '../../base/config/normalize.ts';
+import type { Endpoint } from './findings.ts';
+import { gpuSlots } from './gpus.ts';
+
+export interface MachineFlags {
+	readonly confDir?: string;
+	readonly fullNode?: readonly string[];
+	readonly tokenFile?: string;
+	readonly wallet?: readonly string[];
+	readonly storage?: readonly string[];
+	readonly gpus?: 'all' | readonly number[];
+	readonly slots?: number;
+	readonly sectorSize?: readonly SectorSizeName[];
+	readonly params?: string;
+	readonly testParameters?: string;
+	readonly listen?: readonly string[];
+	readonly announce?: readonly string[];
+	readonly epoch?: number;
+}
+
+/** The flags as a config layer. `miners` are those that this node serves. */
+export async function flagLayer(
+	flags: MachineFlags,
+	miners: readonly RosterMiner[],
+	env: NodeJS.ProcessEnv,
+): Promise<Table> {
+	const absolute = (path: string | undefined): string | undefined => path && resolve(path);
+	return compact({
+		extends: absolute(flags.confDir && join(flags.confDir, 'config.toml')),
+		epoch_ms: flags.epoch,
+		network: { listen: flags.listen, announce: flags.announce },
+		chain: { ...chainSection(flags.fullNode?.map((url) => ({ url }))), token_file: absolute(flags.tokenFile) },
+		storage: { paths: flags.storage?.map(absolute) },
+		prover: { slots: await slotsOf(flags, env) },
+		submitter: { miners: flags.wallet && submitterMiners(miners, flags.wallet) },
+		proofs: {
+			params: absolute(flags.params),
+			test_parameters: absolute(flags.testParameters),
+			sector_sizes: flags.sectorSize,
+		},
+	});
+}
+
+export function chainSection(endpoints: readonly Endpoint[] = []): Table | undefined {
+	const [first, ...fallback] = endpoints.map(({ url, tokenFile }) => compact({ url, token_file: tokenFile }));
+	return fallback.length === 0 ? first : { ...first, fallback };
+}
+
+/** Wallets pair with the miners that have a sender, in order. The last wallet also serves the remaining miners. */
+export function submitterMiners(miners: readonly RosterMiner[], wallets: readonly string[] = []): Table[] | undefined {
+	const entries = miners.filter(hasSender).map(({ miner }, index) => {
+		const wallet = wallets[index] ?? wallets.at(-1) ?? 'node';
+		return { miner: minerAddress(miner), wallet: wallet === 'node' ? wallet : resolve(wallet) };
+	});
+	return entries.length === 0 ? undefined : entries;
+}
+
+/** Drops undefined values and empty tables. An empty section would enable its role. */
+export function compact(table: Table): Table {
+	const entries = Object.entries(table).map(([key, value]) => [key, isTable(value) ? compact(value) : value] as const);
+	return Object.fromEntries(
+		entries.filter(([, value]) => (isTable(value) ? Object.keys(value).length > 0 : value !== undefined)),
+	);
+}
+
+async function slotsOf({ gpus, slots }: MachineFlags, env: NodeJS.ProcessEnv): Promise<number | Table[] | undefined> {
+	if (gpus === undefined) return slots;
+	const onGpus = await gpuSlots(gpus, env);
+	return onGpus.length === 0
+		? (slots ?? 1)
+		: [...onGpus, ...Array.from({ length: slots ?? 0 }, () => ({ kind: 'cpu' }))];
+}

@@ -1,0 +1,96 @@
+/** Asks a running full node or lotus-miner, and looks at sector files. Nothing here writes. */
+import { existsSync } from 'node:fs';
+import { opendir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
+import { createClock } from '../../../adapters/observe/clock.ts';
+import { createMetrics } from '../../../adapters/observe/metrics.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { readString } from '../../../codec/json-read.ts';
+import { minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { canonicalNetwork } from '../../../domain/network.ts';
+import { SECTOR_SIZES, type SectorSizeName } from '../../../domain/parameters.ts';
+import { parseMiner, parseSectorSize, parseSize } from '../../../domain/values.ts';
+import { readToken } from '../../base/config/token-file.ts';
+import { fileError } from '../../base/home/files.ts';
+import type { Endpoint, Findings, Source } from './findings.ts';
+
+type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
+
+async function connect({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
+	const { href, token: inline } = parseApiInfo(url, version);
+	const token = tokenFile === undefined ? inline : await readToken(tokenFile);
+	const components = { clock: createClock(), metrics: createMetrics(), reader: new BulkDecoder() };
+	const endpoint = new RpcEndpoint(components, { url: href, ...(token && { token }) }, limits.discoveryMs);
+	return (method, params, read) => endpoint.call({ method, params, read }, new AbortController().signal);
+}
+
+/** Uses the first full node that answers. Rejects with `chain-…`, or `config-miner` for a miner that is not on chain. */
+export async function askFullNode(
+	[first, ...others]: readonly Endpoint[],
+	miners: readonly ActorId[],
+): Promise<Source> {
+	const origin = 'the full node';
+	if (first === undefined) return { origin };
+	try {
+		const call = await connect(first, 'v1');
+		const network = canonicalNetwork(await call('StateNetworkName', [], (name) => readString(name, 'network name')));
+		const sizes = new Set<SectorSizeName>();
+		for (const miner of miners) sizes.add(await sectorSize(call, minerAddress(miner), network));
+		return { origin, network, sectorSizes: [...sizes] };
+	} catch (error) {
+		if (others.length === 0 || !isPosterError(error, 'chain-unreachable', 'chain-timeout')) throw error;
+		return askFullNode(others, miners);
+	}
+}
+
+async function sectorSize(call: Call, miner: string, network: string): Promise<SectorSizeName> {
+	try {
+		return parseSectorSize(String((await call('StateMinerInfo', [miner, []], minerInfoFromJson)).sectorSize));
+	} catch (error) {
+		if (!isPosterError(error, 'chain-rpc')) throw error;
+		throw new PosterError('config-miner', `the full node on ${network} does not know ${miner}: ${error.message}`, {
+			advice: 'Check --miner, and check that the full node is in sync.',
+		});
+	}
+}
+
+/** The methods are those of lotus `api/api_storage.go`. Only StorageLocal needs an admin token. */
+export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<Source> {
+	const call = await connect(endpoint, 'v0');
+	const address = await call('ActorAddress', [], (result) => readString(result, 'miner address'));
+	const size = await call('ActorSectorSize', [address], String);
+	const source = { origin: 'lotus-miner', miners: [parseMiner(address)], sectorSizes: [parseSectorSize(size)] };
+	if (findings.get('storage') !== undefined) return source;
+	const listed = await findings.optional("lotus-miner's storage paths", () =>
+		call('StorageLocal', [], (result) => Object.values(result ?? {}).map(String)),
+	);
+	const { here: paths, away } = Object.groupBy(listed ?? [], (path) => (existsSync(path) ? 'here' : 'away'));
+	if (away !== undefined) findings.notes.push(`These paths of lotus-miner are not on this machine: ${away.join(', ')}`);
+	return { ...source, storage: paths && { section: { paths }, paths } };
+}
+
+/** A sealed file is named after its miner and is as long as its sector. Rejects `file-io`. */
+export async function readSectorFiles(paths: readonly string[]): Promise<Source> {
+	const samples = new Map<ActorId, string>();
+	for (const folder of paths
+		.flatMap((path) => [join(path, 'sealed'), join(path, 'update')])
+		.filter((path) => existsSync(path))) {
+		let seen = 0;
+		for await (const { name } of await opendir(folder).catch((error: unknown) =>
+			Promise.reject(fileError(folder, error)),
+		)) {
+			const miner = /^s-([ft]0\d+)-\d+$/.exec(name)?.[1];
+			if (miner !== undefined) samples.set(parseMiner(miner), join(folder, name));
+			if (++seen >= limits.discoverySectors) break;
+		}
+	}
+	const files = await Promise.all([...samples.values()].map((file) => stat(file).catch(() => undefined)));
+	const sectorSizes = SECTOR_SIZES.filter((name) => files.some((file) => file?.size === parseSize(name)));
+	return { origin: 'the sector files', miners: [...samples.keys()], sectorSizes };
+}

@@ -1,0 +1,35 @@
+/** Writes the config of a new home. */
+import { dirname, join } from 'node:path';
+import { stringify } from 'smol-toml';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { isTable, type Table } from '../../base/config/normalize.ts';
+import { type ConfigValues, commentedConfig } from '../../base/config/template.ts';
+import { writeFileAtomic } from '../../base/home/files.ts';
+
+/** A hosted endpoint's URL or an external prover's environment can hold a secret. */
+const MODE = 0o600;
+
+/** Moves each token into a file of its own, which the node reloads when the token is replaced. */
+export async function saveConfig(file: string, { chain, ...others }: Table): Promise<void> {
+	const layer: Table = {
+		...others,
+		chain: isTable(chain) ? await extractTokens(chain, dirname(file), 'chain-token') : chain,
+	};
+	const text =
+		layer['extends'] === undefined
+			? commentedConfig({ ...layer, '': layer } as ConfigValues)
+			: `# This node's differences from the shared config. See docs/config.md.\n${stringify(layer)}`;
+	await writeFileAtomic(file, text, MODE);
+}
+
+async function extractTokens(section: Table, folder: string, name: string): Promise<Table> {
+	const { url, fallback } = section;
+	if (typeof url !== 'string') return section;
+	const { href, token } = parseApiInfo(url);
+	const isInline = token !== undefined && section['token_file'] === undefined;
+	if (isInline) await writeFileAtomic(join(folder, name), `${token}\n`, MODE);
+	const others =
+		Array.isArray(fallback) &&
+		(await Promise.all(fallback.map((entry, index) => extractTokens(entry, folder, `${name}-${index + 2}`))));
+	return { ...section, url: href, ...(isInline && { token_file: name }), ...(others && { fallback: others }) };
+}

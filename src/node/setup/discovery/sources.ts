@@ -1,0 +1,73 @@
+/** Collects what the given files, the environment and the usual repos say about this machine. */
+import { existsSync, statSync } from 'node:fs';
+import { basename, dirname, join, resolve } from 'node:path';
+import { parseApiInfo, splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { fromEnv } from '../../base/config/environment.ts';
+import { expandPath } from '../../base/config/paths.ts';
+import { readDamoclesFile } from './damocles.ts';
+import type { Endpoint, Findings, Source } from './findings.ts';
+import { readLotusRepo } from './lotus.ts';
+
+/** Each repo's default location, and the variables that move it (lotus `cli/`, damocles `internal/global.go`). */
+const DAEMON_REPO = ['~/.lotus', 'LOTUS_PATH'] as const;
+const MINER_REPOS = [
+	['~/.lotusminer', 'LOTUS_MINER_PATH', 'LOTUS_STORAGE_PATH'],
+	['~/.lotusworker', 'LOTUS_WORKER_PATH', 'WORKER_PATH'],
+	['~/.damocles-manager', 'DAMOCLES_PATH', 'VENUS_SECTOR_MANAGER_PATH', 'VSM_PATH'],
+] as const;
+const DAMOCLES_FILES = ['sector-manager.cfg', 'ext-prover.cfg'];
+
+/** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only a note. */
+export async function addSources(findings: Findings, from: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+	for (const path of from) {
+		const sources = await readPath(resolve(path), findings);
+		if (sources.length === 0) {
+			throw new PosterError(
+				'config-missing',
+				`--from ${path} ${existsSync(path) ? 'is not a Lotus or Damocles config' : 'does not exist'}`,
+				{
+					advice:
+						'Give a Lotus repo, its config.toml or storage.json, a Damocles home, its sector-manager.cfg or ext-prover.cfg, or a damocles-worker config.',
+				},
+			);
+		}
+		findings.add(...sources);
+	}
+	// The machine's default miner may not be the one that --from names.
+	const hasMiner = (findings.get('miners') ?? findings.get('minerApi')) !== undefined && from.length > 0;
+	const endpoints = (name: string): Endpoint[] | undefined => fromEnv(env, name, parseEndpoints);
+	findings.add({ origin: 'FULLNODE_API_INFO', fullNodes: findings.get('fullNodes') ?? endpoints('FULLNODE_API_INFO') });
+	for (const origin of hasMiner ? [] : ['MINER_API_INFO', 'STORAGE_API_INFO'])
+		findings.add({ origin, minerApi: endpoints(origin)?.[0] });
+	findings.add({
+		origin: 'FIL_PROOFS_PARAMETER_CACHE',
+		params: fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', expandPath),
+	});
+	const repos = [...(findings.get('fullNodes') === undefined ? [DAEMON_REPO] : []), ...(hasMiner ? [] : MINER_REPOS)];
+	for (const [usual, ...variables] of repos) {
+		const repo = variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
+		findings.add(...((await findings.optional(repo, () => readPath(repo, findings))) ?? []));
+	}
+}
+
+function parseEndpoints(text: string): Endpoint[] {
+	const urls = splitApiInfos(text);
+	for (const url of urls) parseApiInfo(url);
+	return urls.map((url) => ({ url }));
+}
+
+/** A file implies the other files of its repo. */
+async function readPath(path: string, findings: Findings): Promise<Source[]> {
+	if (!existsSync(path)) return [];
+	const isFolder = statSync(path).isDirectory();
+	const folder = isFolder ? path : dirname(path);
+	const config = isFolder || ['api', 'token', 'storage.json'].includes(basename(path)) ? undefined : path;
+	const siblings =
+		isFolder || DAMOCLES_FILES.includes(basename(path)) ? DAMOCLES_FILES.map((name) => join(folder, name)) : [];
+	const files = siblings.length === 0 && config !== undefined ? [config] : siblings;
+	const damocles = (await Promise.all(files.map((file) => readDamoclesFile(file, findings)))).filter(
+		(source) => source !== undefined,
+	);
+	return damocles.length > 0 ? damocles : [(await readLotusRepo(folder, findings, config)) ?? []].flat();
+}

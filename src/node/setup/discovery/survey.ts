@@ -1,0 +1,125 @@
+/** Finds out what this machine has, and which miners and network it belongs to. */
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { withBases } from '../../base/config/layers.ts';
+import type { Table } from '../../base/config/normalize.ts';
+import { configSchema } from '../../base/config/schema.ts';
+import { Findings, type Source } from './findings.ts';
+import { findGpus, gpuSlots } from './gpus.ts';
+import { flagLayer, type MachineFlags } from './machine-flags.ts';
+import { askFullNode, askMiner, readSectorFiles } from './probes.ts';
+import { addSources } from './sources.ts';
+
+export const COMMAND_LINE = 'the command line';
+
+export interface SurveyFlags extends MachineFlags {
+	/** If false, only the flags count. */
+	readonly discover?: boolean;
+	readonly from?: readonly string[];
+	readonly network?: string;
+	readonly miner?: readonly ActorId[];
+	readonly sender?: readonly string[];
+}
+
+export interface Survey {
+	readonly flags: SurveyFlags;
+	readonly env: NodeJS.ProcessEnv;
+	readonly findings: Findings;
+	/** The config that --conf-dir names, or an empty table. */
+	readonly shared: Table;
+}
+
+/** Precedence: flags, the shared config, --from, the environment, the usual repos. `file` is the config to be written. */
+export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, file: string): Promise<Survey> {
+	const { network, miner: miners, sectorSize: sectorSizes, params, storage: paths } = flags;
+	const findings = new Findings();
+	const given = await flagLayer(flags, [], env);
+	findings.add({
+		...{ origin: COMMAND_LINE, network, miners, sectorSizes, params },
+		fullNodes: flags.fullNode?.map((url) => ({ url })),
+		storage: paths && { section: {}, paths },
+		prover: 'prover' in given ? { slots: [], external: [] } : undefined,
+	});
+	const { table: shared } = await withBases({ extends: given['extends'] }, file);
+	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
+	if (flags.discover === false) return { flags, env, findings, shared };
+	await addSources(findings, flags.from ?? [], env);
+	const gpus = findings.get('prover') === undefined ? await findGpus(env) : [];
+	if (gpus.length > 0)
+		findings.add({ origin: 'nvidia-smi', prover: { slots: await gpuSlots(gpus, env), external: [] } });
+	return { flags, env, findings, shared };
+}
+
+/** A shared file can be incomplete, so only its valid sections count here. The finished config is checked as a whole. */
+function sharedSource(shared: Table, origin: string): Source {
+	const { shape } = configSchema;
+	const chain = shape.chain.safeParse(shared['chain']).data;
+	const storage = shape.storage.safeParse(shared['storage']).data;
+	const proofs = shape.proofs.safeParse(shared['proofs']).data;
+	return {
+		origin,
+		fullNodes: chain && [chain, ...chain.fallback].map(({ url, token_file: tokenFile }) => ({ url, tokenFile })),
+		miners: shape.submitter.safeParse(shared['submitter']).data?.miners.map(({ miner }) => miner),
+		storage: storage && { section: {}, paths: storage.paths },
+		prover: 'prover' in shared ? { slots: [], external: [] } : undefined,
+		params: proofs?.params,
+		sectorSizes: proofs?.sector_sizes,
+	};
+}
+
+/** Asks lotus-miner, if the miner or the storage paths are still unknown. */
+export async function surveyMiner({ findings }: Survey): Promise<void> {
+	const api = findings.get('minerApi');
+	if (api === undefined || (findings.get('miners') !== undefined && findings.get('storage') !== undefined)) return;
+	const source = await findings.optional(`lotus-miner (${findings.origin('minerApi')})`, () => askMiner(api, findings));
+	if (source !== undefined) findings.add(source);
+}
+
+/** Completes the miners, their sector sizes and the network. */
+export async function surveyChain(survey: Survey): Promise<void> {
+	const { findings } = survey;
+	const files = await findings.optional('the sector files', () =>
+		readSectorFiles(findings.get('storage')?.paths ?? []),
+	);
+	const chain = await askChain(survey, findings.get('miners') ?? files?.miners ?? []);
+	findings.add(...[chain, files].filter((source) => source !== undefined));
+}
+
+async function askChain({ flags, findings }: Survey, miners: readonly ActorId[]): Promise<Source | undefined> {
+	const origin = findings.origin('fullNodes');
+	const endpoints = (findings.get('fullNodes') ?? []).map(({ url, tokenFile }) => ({
+		url,
+		tokenFile: flags.tokenFile ?? tokenFile,
+	}));
+	try {
+		return agreeing(await askFullNode(endpoints, miners), flags);
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		const isDown = ['chain-unreachable', 'chain-timeout'].includes(error.code);
+		// --miner and --sender are a complete command, which a full node that nobody asked for must not fail.
+		const isUnasked =
+			origin !== COMMAND_LINE && flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
+		if (isUnasked || (isDown && flags.network !== undefined)) {
+			findings.notes.push(`Check the full node from ${origin} before you start: ${error.message}`);
+			return undefined;
+		}
+		throw new PosterError(error.code, `${error.message} (the full node comes from ${origin})`, {
+			advice: isDown
+				? 'Start it, name another with --full-node, or continue without asking it: --network mainnet.'
+				: error.advice,
+		});
+	}
+}
+
+function agreeing(chain: Source, { network, sectorSize }: SurveyFlags): Source {
+	if (network !== undefined && (chain.network ?? network) !== network) {
+		throw new PosterError('chain-network', `the full node is on ${chain.network}, but --network is ${network}`, {
+			advice: 'Omit --network, or name another full node with --full-node.',
+		});
+	}
+	const other = chain.sectorSizes?.find((size) => sectorSize?.includes(size) === false);
+	if (other === undefined) return chain;
+	throw new PosterError('usage', `--sector-size differs from the miner's ${other} on chain`, {
+		advice: 'Omit --sector-size.',
+	});
+}

@@ -1,0 +1,80 @@
+/** The host's side of a join: it checks the invitation and signs a roster with the new member. */
+import type { z } from 'zod';
+import type { GuestHandler } from '../../../adapters/libp2p/connections/guests.ts';
+import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Log } from '../../../ports/log.ts';
+import { Semaphore } from '../../../ports/semaphore.ts';
+import { type Home, readOperatorKey } from '../../base/home/home.ts';
+import { withPeer } from '../../base/membership/roster-changes.ts';
+import { signRoster } from '../../base/membership/roster-file.ts';
+import type { RosterKeeper } from '../../base/membership/roster-keeper.ts';
+import { readInvitation, saveInvitation } from './invitations.ts';
+import { JoinRequest, type MeshSettings } from './messages.ts';
+import { alteredError, REINVITE, requireUnexpired } from './ticket.ts';
+
+export interface AdmissionParts {
+	readonly home: Home;
+	readonly keeper: Pick<RosterKeeper, 'current' | 'accept'>;
+	readonly clock: Pick<Clock, 'wallMs'>;
+	readonly log: Log;
+	readonly settings: () => Promise<MeshSettings>;
+}
+
+export function admission(parts: AdmissionParts): GuestHandler {
+	const { home, keeper, log } = parts;
+	// One join at a time, so that each builds on the previous roster. `limits.guestConnections` bounds the queue.
+	const turn = new Semaphore(1);
+	return {
+		// A used or expired invitation can still connect, to learn why it is refused.
+		isInvited: async (guest) => (await readInvitation(home, guest)) !== undefined,
+		async answer(guest, bytes, signal) {
+			const request = JoinRequest.parse(decodeCbor(bytes, limits.joinRequestBytes, 'join request'));
+			const settings = await parts.settings();
+			const release = await turn.acquire(signal);
+			try {
+				await admit(parts, guest, request);
+				return encodeCbor({ operator: home.operatorId, roster: keeper.current.bytes, settings });
+			} catch (error) {
+				if (!isPosterError(error)) throw error;
+				log.warn({ peer: request.id, error }, 'join refused');
+				return encodeCbor({ code: error.code, message: error.message, advice: error.advice ?? REINVITE });
+			} finally {
+				release();
+			}
+		},
+	};
+}
+
+async function admit(
+	{ home, keeper, clock, log }: AdmissionParts,
+	guest: NodeId,
+	{ id, digest, slots }: z.infer<typeof JoinRequest>,
+): Promise<void> {
+	const invitation = await readInvitation(home, guest);
+	if (invitation?.digest !== digest || id === guest) throw alteredError();
+	const { member, state } = invitation;
+	// The machine is already listed if it missed the response. A roster from a peer can also win against ours.
+	while (!keeper.current.roster.peers.some((peer) => peer.id === id && peer.name === member.name)) {
+		if (state === 'used') {
+			throw new PosterError('invite-used', `the invitation for ${member.name} was already used`, {
+				advice: `If none of your machines used it, run \`poster-node roster remove ${member.name}\`. ${REINVITE}`,
+			});
+		}
+		if (state === 'revoked') {
+			throw new PosterError('invite-revoked', `the invitation for ${member.name} was revoked or replaced`, {
+				advice: REINVITE,
+			});
+		}
+		requireUnexpired(invitation.expiresWallMs, clock.wallMs());
+		const operator = await readOperatorKey(home);
+		const peer = { ...member, id, slots: member.slots ?? slots };
+		await keeper.accept(signRoster(withPeer(keeper.current.roster, peer), operator).bytes);
+	}
+	// After a crash at this point, the unique name in the roster keeps a second machine out.
+	await saveInvitation(home, { ...invitation, state: 'used' });
+	log.info({ peer: id, member: member.name, roles: member.roles }, 'member joined by invitation');
+}

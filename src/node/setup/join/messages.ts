@@ -1,0 +1,28 @@
+/** The CBOR messages of `/poster/join/1`. Unknown fields are ignored, so that a later release can add some. */
+import { z } from 'zod';
+import { nodeId } from '../../../domain/ids.ts';
+import { SECTOR_SIZES } from '../../../domain/parameters.ts';
+import { bytesField } from './ticket.ts';
+
+export const MAX_SLOTS = 64;
+
+export const JoinRequest = z.object({
+	/** The new member's own peer id. */
+	id: z.string().transform(nodeId),
+	digest: z.string(),
+	slots: z.int().min(0).max(MAX_SLOTS),
+});
+
+/** The settings that must agree across a mesh. They never include a token, a path or a command. */
+const MeshSettings = z.object({
+	sectorSizes: z.array(z.enum(SECTOR_SIZES)).readonly(),
+	testParameters: z.boolean(),
+	winning: z.boolean(),
+	epochMs: z.int().nullable(),
+});
+export type MeshSettings = z.infer<typeof MeshSettings>;
+
+export const JoinResponse = z.union([
+	z.object({ operator: z.string().transform(nodeId), roster: bytesField, settings: MeshSettings }),
+	z.object({ code: z.string(), message: z.string(), advice: z.string() }),
+]);

@@ -1,0 +1,64 @@
+/** The new machine's side of a join. */
+import { callAsGuest } from '../../../adapters/libp2p/connections/guests.ts';
+import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Identity } from '../../../ports/identity.ts';
+import { type SignedRoster, verifyRoster } from '../../base/membership/roster-file.ts';
+import { JoinResponse, type MeshSettings } from './messages.ts';
+import { requireUnexpired, type Ticket, ticketDigest } from './ticket.ts';
+
+export interface Welcome {
+	readonly operator: NodeId;
+	readonly roster: SignedRoster;
+	readonly settings: MeshSettings;
+}
+
+export interface RedeemOptions {
+	readonly identity: Identity;
+	readonly slots: number;
+	/** Tried before the addresses in the ticket. */
+	readonly bootstrap: readonly string[];
+	readonly clock: Clock;
+	readonly signal: AbortSignal;
+}
+
+/** Idempotent for one identity. Rejects with `invite-unreachable` or the host's refusal. */
+export async function redeem(ticket: Ticket, options: RedeemOptions): Promise<Welcome> {
+	const response = JoinResponse.parse(decodeCbor(await callHost(ticket, options), limits.inviteBytes, 'join response'));
+	if ('code' in response) {
+		throw new PosterError(response.code, `the inviting node refused: ${response.message}`, { advice: response.advice });
+	}
+	return {
+		...response,
+		roster: verifyRoster(response.roster, response.operator, options.identity, 'the inviting node'),
+	};
+}
+
+async function callHost(
+	ticket: Ticket,
+	{ identity, slots, bootstrap, clock, signal }: RedeemOptions,
+): Promise<Uint8Array> {
+	const request = encodeCbor({ id: identity.id, digest: ticketDigest(ticket), slots });
+	for (let attempt = 1; ; attempt++) {
+		try {
+			return await callAsGuest({ ...ticket, addresses: [...bootstrap, ...ticket.addresses] }, request, signal);
+		} catch (error) {
+			if (!isPosterError(error, 'mesh-unreachable')) throw error;
+			requireUnexpired(ticket.expiresWallMs, clock.wallMs());
+			if (attempt >= limits.joinTries) {
+				throw new PosterError(
+					'invite-unreachable',
+					`the node that created the invitation does not answer\n  ${error.message}`,
+					{
+						advice:
+							'Start that node, open its port, or give its address with --bootstrap. Then run this command again.',
+					},
+				);
+			}
+		}
+		await clock.sleep(limits.joinRetryMs, signal);
+	}
+}

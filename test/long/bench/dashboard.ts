@@ -1,0 +1,61 @@
+/** Times the dashboard of a busy node in Chromium, and measures what an open page costs the node. */
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cachedTightest } from '../../../src/node/compose/open-dashboard.ts';
+import { startDashboard } from '../../../src/node/operations/dashboard/server.ts';
+import { launchBrowser, screenshot } from '../../support/browser.ts';
+import { silentLog as log } from '../../support/silent-log.ts';
+import { startBusyNode } from './busy-node.ts';
+
+const [LOADS, OPEN_MS] = [3, 30_000];
+
+await using stack = new AsyncDisposableStack();
+const { home, source, summaries } = await startBusyNode(stack);
+/** Each load skips ahead, so that it finds no cached response. */
+let skippedMs = 0;
+const { operations, alerts } = source;
+const tightest = cachedTightest(operations, { now: () => performance.now() + skippedMs });
+const { url } = stack.use(
+	await startDashboard({
+		file: join(home, 'dashboard.json'),
+		clock: { now: () => performance.now() + skippedMs, wallMs: Date.now },
+		log,
+		reports: () => ({
+			claims: operations.claims(),
+			...operations.nodes(),
+			alerts: alerts.report(),
+			miners: summaries,
+			modes: [],
+			tightest,
+			takeovers: new Map(),
+		}),
+		history: () => operations.history({}),
+	}),
+);
+const browser = stack.use(await launchBrowser());
+const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, locale: 'en-US' });
+page.setDefaultTimeout(120_000);
+const devtools = await page.context().newCDPSession(page);
+// CPU time shows the cost even on a busy machine. The node's share includes the browser's driver.
+const cpuMs = ({ user, system }) => Math.round((user + system) / 1000);
+for (let load = 0; load < LOADS; load++) {
+	await page.goto('about:blank');
+	skippedMs += 3_600_000;
+	await devtools.send('Performance.enable', { timeDomain: 'threadTicks' });
+	const cpu = process.cpuUsage();
+	await page.goto(url);
+	// The plots are drawn last.
+	const drawn = await page.waitForFunction(() => document.querySelector('canvas') && Math.round(performance.now()));
+	const { metrics } = await devtools.send('Performance.getMetrics');
+	await devtools.send('Performance.disable');
+	const pageCpuMs = Math.round(1000 * metrics.find(({ name }) => name === 'TaskDuration').value);
+	console.log(
+		JSON.stringify({ load, wallMs: await drawn.jsonValue(), pageCpuMs, nodeCpuMs: cpuMs(process.cpuUsage(cpu)) }),
+	);
+}
+let requests = 0;
+page.on('request', () => requests++);
+const cpu = process.cpuUsage();
+await sleep(OPEN_MS);
+console.log(JSON.stringify({ requests, percentOfCore: (100 * cpuMs(process.cpuUsage(cpu))) / OPEN_MS }));
+await screenshot(page, 'busy');

@@ -1,0 +1,201 @@
+/** Drives one deadline from the challenge to the disputes. Epochs in which nothing happens are skipped. */
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { median } from '../../../src/cli/demo/summary.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { COMPUTE_STEPS, type StepMs } from '../../../src/node/operations/control/api.ts';
+import type { Mesh } from './mesh.ts';
+import { SHAPE } from './options.ts';
+import {
+	CHAIN_NODE,
+	CHALLENGE,
+	CLOSE,
+	DEADLINE,
+	dueSectorsOn,
+	EPOCH_MS,
+	MINER,
+	OPEN,
+	proverNames,
+	STORAGE_NODES,
+	VICTIM,
+} from './plan.ts';
+import { note } from './report.ts';
+import { sum, usageOf } from './usage.ts';
+
+const PRINTED_EVENTS = ['claim', 'takeover', 'hedge', 'release', 'skip', 'prove', 'progress', 'sign', 'alarm'];
+const PROGRESS_MS = 60_000;
+
+/** Resolves when every partition has a verified proof. */
+export async function proveDeadline(mesh: Mesh) {
+	const { cluster, options } = mesh;
+	const provers = proverNames(options);
+	// A single partition may be a real SNARK, which should have the machine to itself.
+	const exclusive = options.partitions === 1;
+	const counts = watchEvents(mesh);
+	if (!exclusive) await mesh.start(provers);
+	await mesh.untilConnected();
+	await mesh.sample();
+	note(`Epoch ${CHALLENGE}: the challenge is known.`);
+	const startMs = performance.now();
+	await skipTo(mesh, CHALLENGE);
+	await cluster.chain.call('Devnet.Resume');
+	if (exclusive) {
+		// A prover benchmarks itself until its first job is ready, so start it as late as possible.
+		await untilPrefetched(mesh);
+		await mesh.start(provers);
+	}
+	const killedAtSectors = await killMidway(mesh);
+	let noteAtMs = 0;
+	const failure = await mesh.until(
+		'the proofs',
+		async () => {
+			const rows = await proverClaims(mesh);
+			if (rows.filter(({ result }) => result !== null).length === options.partitions * provers.length) return null;
+			if (counts.failed >= options.partitions) return 'Proving failed. See the logs of the provers.';
+			if (exclusive && rows.some(({ phase }) => phase === 'prove')) await mesh.end(STORAGE_NODES, 'stop');
+			if (performance.now() >= noteAtMs) {
+				noteAtMs = performance.now() + PROGRESS_MS;
+				const { cpuSeconds, peakRssMb } = await proverUsage(mesh);
+				note(`Provers: ${cpuSeconds} CPU s, peak RSS ${peakRssMb} MB. ${exclusive ? counts.progress : ''}`);
+			}
+			return false;
+		},
+		// The exit of another node must not cancel a running proof. The next stage reports it.
+		{ pollMs: 2_000, timeoutMs: (CLOSE - CHALLENGE) * EPOCH_MS, needed: exclusive ? provers : mesh.running },
+	);
+	if (failure !== null) throw new Error(failure);
+	const challengeToProofs = Math.round(performance.now() - startMs);
+	await mesh.sample();
+	const { cpuSeconds, peakRssMb } = await proverUsage(mesh);
+	note(`All proofs are verified. Provers: ${cpuSeconds} CPU s, peak RSS ${peakRssMb} MB.`);
+	const steps = await mesh.until('the step times', () => medianSteps(mesh));
+	return {
+		killedAtSectors,
+		proofsStarted: counts.started,
+		proverCpuSeconds: cpuSeconds,
+		stageMs: { ...steps, challengeToProofs },
+	};
+}
+
+/** Mines until every message is confirmed, then saves the messages with their proofs. */
+export async function submitProofs(mesh: Mesh) {
+	const { chain, folder } = mesh.cluster;
+	const confirmed = await mesh.until(
+		'the messages to land',
+		async () => {
+			await chain.call('Devnet.Pause');
+			await skipTo(mesh, OPEN + limits.submitDelayEpochs);
+			const { epoch, claims } = await mesh.cluster.node(CHAIN_NODE).claims();
+			const done = claims.filter(({ phase }) => phase === 'done');
+			if (done.length === mesh.options.partitions || epoch >= CLOSE) return done;
+			// The chain stays at most one epoch ahead of the submitter.
+			await skipTo(mesh, epoch + 1);
+			return false;
+		},
+		{ pollMs: 2_000 },
+	);
+	const messages = await mesh.until('the confirmed messages', () =>
+		Promise.all(confirmed.map(({ submission }) => chain.call('Filecoin.ChainGetMessage', [{ '/': submission?.cid }]))),
+	);
+	await writeFile(join(folder, 'messages.json'), JSON.stringify(messages, null, '\t'));
+	note(`Confirmed SubmitWindowedPoSt messages: ${messages.length}.`);
+}
+
+/** Closes the deadline and disputes every proof. All figures come from the chain. */
+export async function disputeProofs(mesh: Mesh) {
+	const { chain, chainProcess } = mesh.cluster;
+	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
+	await mesh.end(mesh.running, 'stop');
+	// The API reports a tipset's parent state, so a close during null rounds shows one tipset later.
+	for (const epoch of [CLOSE, CLOSE + 1]) await mesh.until('the close', () => skipTo(mesh, epoch));
+	const faults = await mesh.until('the faults', () => chain.faults(MINER));
+	const { length: made } = await mesh.until('the mpool', () => chain.pushDisputes(MINER, DEADLINE));
+	const stats = await mesh.until('the disputes', async () => {
+		await chain.call('Devnet.Mine', [1, 0]);
+		const report = await chain.stats();
+		return sum(Object.values(report.disputes)) >= made && report;
+	});
+	const { acceptedPartitions, missedPartitions: missed, paidTwice } = stats;
+	const disputes = { made, ...stats.disputes };
+	await mesh.peaks.readMemory(chainProcess);
+	const { partitionSectors } = mesh.options;
+	const skipped = faults.size - missed * partitionSectors;
+	return { provenSectors: acceptedPartitions * partitionSectors - skipped, skipped, missed, paidTwice, disputes };
+}
+
+async function skipTo({ cluster: { chain } }: Mesh, epoch: number) {
+	const nullRounds = epoch - (await chain.height()) - 1;
+	if (nullRounds >= 0) await chain.call('Devnet.Mine', [1, nullRounds]);
+}
+
+function watchEvents({ cluster }: Mesh) {
+	const counts = { started: 0, failed: 0, progress: '' };
+	for (const node of cluster.nodes.values()) {
+		node.onEvent(({ type, facts: { work, ...facts } }) => {
+			if (type === 'progress') counts.progress = `Phase ${facts['phase']}, ${Number(facts['permille']) / 10} %.`;
+			if (type === 'prove') counts.started++;
+			// A failed fetch before the first proof is cheap to retry.
+			const failed = type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']));
+			if (failed && counts.started > 0) counts.failed++;
+			if (!PRINTED_EVENTS.includes(type) || (type === 'progress' && facts['state'] !== 'start')) return;
+			const details = Object.entries(facts).flatMap(([key, value]) => (value === null ? [] : `${key}=${value}`));
+			note(`  ${node.name}: ${type} ${String(work ?? '').slice(0, 8)} ${details.join(' ')}`);
+		});
+	}
+	return counts;
+}
+
+async function untilPrefetched(mesh: Mesh) {
+	for (const [i, name] of STORAGE_NODES.entries()) {
+		const bytes = dueSectorsOn(i, mesh.options).length * SHAPE.vanillaBytes;
+		const isCached = async () =>
+			(await mesh.peaks.scrape(mesh.cluster.node(name)))('poster_vanilla_cache_bytes') >= bytes;
+		await mesh.until(`the vanilla proofs of ${name}`, isCached, { pollMs: 10_000 });
+	}
+	note('The storage nodes have generated all vanilla proofs.');
+}
+
+/** Kills the victim once a third of the vanilla proofs has arrived. Returns how many had arrived when it was dead. */
+async function killMidway(mesh: Mesh) {
+	const due = mesh.options.partitions * mesh.options.partitionSectors;
+	const fetched = async () => {
+		const partitions = Map.groupBy(await proverClaims(mesh), ({ partition }) => partition);
+		return sum(
+			[...partitions.values()].map((rows) =>
+				Math.max(...rows.map((row) => (row.result === null ? row.gathered : row.sectors))),
+			),
+		);
+	};
+	await mesh.until('the first vanilla proofs', async () => (await fetched()) >= due / 3);
+	await mesh.end([VICTIM], 'kill');
+	const count = await mesh.until('the provers', fetched);
+	note(`Killed ${VICTIM} with ${count} of ${due} vanilla proofs fetched.`);
+	return count;
+}
+
+function proversOf({ cluster, options }: Mesh) {
+	return proverNames(options).map((name) => cluster.node(name));
+}
+
+async function proverClaims(mesh: Mesh) {
+	const reports = await Promise.all(proversOf(mesh).map((node) => node.claims()));
+	return reports.flatMap(({ claims }) => claims).filter(({ deadline }) => deadline === DEADLINE);
+}
+
+/** The CPU time is that of the workers: Merkle checks, SNARK and verification. */
+async function proverUsage(mesh: Mesh) {
+	const usages = await Promise.all(proversOf(mesh).map(({ process }) => usageOf(process)));
+	return {
+		cpuSeconds: Math.round(sum(usages.map(({ workerCpuMs }) => workerCpuMs)) / 1000),
+		peakRssMb: Math.max(...usages.map(({ peakRssMb }) => peakRssMb)),
+	};
+}
+
+/** The median time of each step per partition, as measured by the node that proved it. */
+async function medianSteps(mesh: Mesh) {
+	const reports = await Promise.all(
+		proversOf(mesh).map((node) => node.get<{ times: Record<string, StepMs> }>('/times')),
+	);
+	const proofs = reports.flatMap(({ times }) => Object.values(times)).filter(({ prove }) => prove !== undefined);
+	return Object.fromEntries(COMPUTE_STEPS.map((step) => [step, median(proofs.flatMap((times) => times[step] ?? []))]));
+}

@@ -1,0 +1,98 @@
+/** `npm run rehearsal`: proves one deadline of a mainnet-size miner. See `--help`. */
+import { execFile } from 'node:child_process';
+import { join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import { raceSignal } from 'race-signal';
+import { onEnd } from '../../../src/cli/end-signals.ts';
+import { openScratch } from '../../../src/cli/scratch.ts';
+import { isPosterError } from '../../../src/domain/errors.ts';
+import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
+import { Mesh } from './mesh.ts';
+import { type Options, parseOptions, USAGE } from './options.ts';
+import { prepare } from './prepare.ts';
+import { makeReport, note, type Results, reportText, SNARK_NOTICE } from './report.ts';
+
+async function rehearse(folder: string, options: Options, results: Results, signal: AbortSignal) {
+	const { stageMs } = results;
+	const timed = async <T>(stage: string, run: () => Promise<T>) => {
+		const startMs = performance.now();
+		const result = await run();
+		stageMs[stage] = Math.round(performance.now() - startMs);
+		return result;
+	};
+	const tools = await timed('prepare', () => prepare(folder, options, signal));
+	{
+		await using mesh = await timed('fixture', () => Mesh.create(folder, tools, options));
+		results.peaks = mesh.peaks;
+		results.index = await mesh.index();
+		stageMs['index'] = results.index.ms;
+		stageMs['warmRestart'] = await mesh.warmRestart('storage-1');
+		const { stageMs: steps, ...proving } = await proveDeadline(mesh);
+		results.proving = proving;
+		Object.assign(stageMs, steps);
+		await timed('submit', () => submitProofs(mesh));
+		results.chain = await timed('dispute', () => disputeProofs(mesh));
+	}
+	if (!options.benchmarks) return;
+	note('Benchmark: the index at a tenth of the size.');
+	results.baseline = await timed('baseline', async () => {
+		const tenth = {
+			sectors: Math.ceil(options.sectors / 10),
+			partitionSectors: Math.ceil(options.partitionSectors / 10),
+		};
+		await using mesh = await Mesh.create(join(folder, 'baseline'), tools, { ...options, ...tenth });
+		return await mesh.index();
+	});
+	note('Benchmark: checked streams against plain HTTP.');
+	results.streamPercent = await timed('streams', () => benchmarkStreams(signal));
+}
+
+async function benchmarkStreams(signal: AbortSignal): Promise<number> {
+	const program = resolve(import.meta.dirname, '../bench/streams.ts');
+	const { stdout } = await promisify(execFile)(process.execPath, [program], { signal });
+	return JSON.parse(stdout.trim().split('\n').at(-1) ?? '').checkedPercentOfHttp;
+}
+
+function describe(error: unknown) {
+	if (isPosterError(error) && error.advice !== undefined) return `${error.message}. ${error.advice}`;
+	return error instanceof Error ? error.message : String(error);
+}
+
+async function main() {
+	const options = parseOptions(process.argv.slice(2));
+	if (options.help) {
+		console.log(USAGE);
+		return 0;
+	}
+	// The nodes and their workers inherit this setting of rust-fil-proofs.
+	process.env['FIL_PROOFS_ROWS_TO_DISCARD'] = String(options.rowsToDiscard);
+	const scratch = await openScratch('poster-rehearsal-', options.dir);
+	// Without this, the next run would delete the logs and proofs of one that was killed.
+	await scratch.keep();
+	note(SNARK_NOTICE[options.snark]);
+	note(`Files of this run: ${scratch.path}`);
+	const interrupt = new AbortController();
+	onEnd(() => interrupt.abort(new Error('Interrupted.')));
+	const results: Results = { stageMs: {} };
+	try {
+		await raceSignal(rehearse(scratch.path, options, results, interrupt.signal), interrupt.signal);
+	} catch (error) {
+		results.error = describe(error);
+	}
+	results.stageMs['total'] = Math.round(performance.now());
+	const report = makeReport(options, results);
+	console.log(reportText(report));
+	if (options.keep || !report.ok) console.log(`Logs, homes and proofs are kept in ${scratch.path}`);
+	// fs.rm would start millions of unlink calls at once.
+	else await promisify(execFile)('rm', ['-rf', scratch.path]);
+	if (options.json) console.log(JSON.stringify(report));
+	return report.ok ? 0 : 1;
+}
+
+// Exiting kills any node that an interrupt left running.
+try {
+	process.exit(await main());
+} catch (error) {
+	console.error(`${describe(error)}\nSee \`npm run rehearsal -- --help\`.`);
+	process.exit(2);
+}

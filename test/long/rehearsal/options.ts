@@ -1,0 +1,79 @@
+/** Command-line options of the rehearsal. */
+import { resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+import { limits } from '../../../src/domain/limits.ts';
+import { proofShape } from '../../../src/domain/proof.ts';
+import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
+import { ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
+
+export const SHAPE = proofShape(ZERO_SECTOR_TYPE);
+
+export const USAGE = `npm run rehearsal -- [options]
+
+Proves one deadline of a mainnet-size miner with real node processes and the embedded chain. Linux only.
+
+  --snark stand-in|real  stand-in: a test program makes each SNARK from the test trapdoor (default)
+                         real: the built-in prover proves one partition; needs 61 GB of disk and can take hours
+  --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
+  --sectors N            sectors that are indexed but not due (default 1300000)
+  --partitions N         partitions in the deadline (default 4, or 1 with --snark real)
+  --partition-sectors N  sectors per partition (default ${SHAPE.partitionSectors})
+  --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 1, because one machine runs all
+                         storage nodes; rust-fil-proofs seals with 2, which needs more hashing)
+  --delay-ms N           minimum time of a stand-in proof (default 0)
+  --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real)
+  --dir DIR              parent of the run's temporary folder (default /var/tmp)
+  --sector-cache DIR     keep the indexed sectors here and reuse them in later runs
+  --keep                 keep logs, homes and proofs; a failed run always keeps them
+  --json                 print the report as one JSON line at the end
+
+Exit code 1 means that the rehearsal failed, 2 that an option is invalid. A missed performance target is no failure.`;
+
+export type Options = ReturnType<typeof parseOptions>;
+
+export function parseOptions(args: string[]) {
+	const { values } = parseArgs({
+		args,
+		options: {
+			snark: { type: 'string', default: 'stand-in' },
+			params: { type: 'string' },
+			sectors: { type: 'string' },
+			partitions: { type: 'string' },
+			'partition-sectors': { type: 'string' },
+			'rows-to-discard': { type: 'string' },
+			'delay-ms': { type: 'string' },
+			'skip-benchmarks': { type: 'boolean', default: false },
+			dir: { type: 'string', default: '/var/tmp' },
+			'sector-cache': { type: 'string' },
+			keep: { type: 'boolean', default: false },
+			json: { type: 'boolean', default: false },
+			help: { type: 'boolean', default: false },
+		},
+	});
+	const integer = (name: keyof typeof values, fallback: number, min: number, max: number) => {
+		const text = String(values[name] ?? fallback);
+		if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
+		throw new Error(`--${name}: expected an integer from ${min} to ${max}, got "${text}"`);
+	};
+	const { snark, keep, json, help } = values;
+	if (snark !== 'stand-in' && snark !== 'real') throw new Error(`--snark: expected stand-in or real, got "${snark}"`);
+	const real = snark === 'real';
+	const partitions = integer('partitions', real ? 1 : 4, 1, Math.floor(FIRST_FARM_SECTOR / SHAPE.partitionSectors));
+	if (real && partitions > 1) throw new Error('--snark real proves one partition. Remove --partitions.');
+	const path = (given?: string) => (given === undefined ? undefined : resolve(given));
+	return {
+		snark,
+		params: path(values.params),
+		sectors: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
+		partitions,
+		partitionSectors: integer('partition-sectors', SHAPE.partitionSectors, 8, SHAPE.partitionSectors),
+		rowsToDiscard: integer('rows-to-discard', 1, 1, 2),
+		delayMs: integer('delay-ms', 0, 0, 3_600_000),
+		benchmarks: !real && !values['skip-benchmarks'],
+		dir: resolve(values.dir),
+		sectorCache: path(values['sector-cache']),
+		keep,
+		json,
+		help,
+	} as const;
+}

@@ -1,0 +1,118 @@
+/** The miner, chain and mesh of the rehearsal. */
+import { join, resolve } from 'node:path';
+import type { Cluster } from '../../../src/cli/demo/cluster.ts';
+import type { GenesisFile } from '../../../src/cli/demo/genesis-file.ts';
+import type { MemberPlan, MeshPlan } from '../../../src/cli/demo/mesh-homes.ts';
+import { REAL_POLICY } from '../../../src/devnet/policy.ts';
+import { actorId, deadlineIndex } from '../../../src/domain/ids.ts';
+import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
+import { ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
+import type { Options } from './options.ts';
+
+export const NETWORK = 'poster-rehearsal';
+export const MINER = actorId(1000);
+export const DEADLINE = deadlineIndex(1);
+export const EPOCH_MS = 30_000;
+/**
+ * The deadline stays open for 7.5 hours instead of 30 minutes, so a slow machine only takes longer. Pausing the chain
+ * would not do: nodes extrapolate the epoch and cancel their proofs at the expected close.
+ */
+const WINDOW = 900;
+export const OPEN = DEADLINE * WINDOW;
+export const CLOSE = OPEN + WINDOW;
+export const CHALLENGE = OPEN - REAL_POLICY.challengeLookback;
+
+export const CHAIN_NODE = 'chain-1';
+export const VICTIM = 'storage-4';
+export const STORAGE_NODES = ['storage-1', 'storage-2', 'storage-3', VICTIM];
+
+/** StackedDrg32GiBV1_1. */
+const SEAL_PROOF = 8;
+const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
+
+/** A single partition gets a single prover: an idle second one would start a backup copy of a slow proof. */
+export function proverNames({ partitions }: Options) {
+	return partitions === 1 ? ['prover-1'] : ['prover-1', 'prover-2'];
+}
+
+/** The numbers have gaps, so a partition's bitfield has one run per sector. */
+export function dueSectors({ partitions, partitionSectors }: Options) {
+	const length = partitions * partitionSectors;
+	return Array.from({ length }, (_, i) => Math.floor((i * FIRST_FARM_SECTOR) / length));
+}
+
+/** Every partition spans all storage nodes. Each due sector of the victim has a copy on one other node. */
+export function dueSectorsOn(node: number, options: Options) {
+	const victim = STORAGE_NODES.length - 1;
+	return dueSectors(options).filter((_, i) => {
+		const holder = i % STORAGE_NODES.length;
+		return holder === node || (holder === victim && i % victim === node);
+	});
+}
+
+/** Sectors that are not due fill the later deadlines. Deadline 0 is open at the challenge and stays empty. */
+export function genesis(options: Options): GenesisFile {
+	const sector = { commR: ZERO_COMM_R, sealProof: SEAL_PROOF };
+	const due = dueSectors(options).map((number) => ({ ...sector, number, deadline: DEADLINE }));
+	const length = REAL_POLICY.periodDeadlines - DEADLINE - 1;
+	const first = (i: number) => FIRST_FARM_SECTOR + Math.floor((i * options.sectors) / length);
+	const later = Array.from({ length }, (_, i) => ({
+		...sector,
+		number: first(i),
+		count: first(i + 1) - first(i),
+		deadline: DEADLINE + 1 + i,
+	}));
+	const { partitionSectors } = options;
+	return {
+		miners: [
+			{ id: MINER, proofType: ZERO_SECTOR_TYPE, periodOffset: 0, partitionSectors, sectors: [...due, ...later] },
+		],
+		policy: { challengeWindow: WINDOW },
+	};
+}
+
+/** `paths` holds the storage paths of each storage node. */
+export function meshPlan({ folder, chain }: Cluster, paths: string[][], options: Options): MeshPlan {
+	const { url, dir, testParameters, miners } = chain.started;
+	const args = [STAND_IN, '--params', testParameters, '--delay-ms', String(options.delayMs)];
+	const proverConfig =
+		options.snark === 'real'
+			? { prover: { slots: 1 }, proofs: { engine: 'own' }, native: { nice: 0 } }
+			: { prover: { slots: 0, external: [{ bin: process.execPath, args, ready_timeout_ms: 120_000 }] } };
+	return {
+		root: join(folder, 'homes'),
+		network: NETWORK,
+		miners: miners.map(({ sender }) => ({ miner: MINER, sender })),
+		config: {
+			epoch_ms: EPOCH_MS,
+			// The sectors that are not due are placeholders, which a pre-check would report as damaged.
+			precheck: { sectors_per_minute: 0 },
+			// The workers of all nodes share this machine, and together they would outweigh an event loop.
+			native: { nice: 19 },
+			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+			proofs: { test_parameters: testParameters },
+		},
+		members: [
+			{
+				name: CHAIN_NODE,
+				example: 'chain-submitter',
+				roles: ['bootstrap', 'chain', 'submitter'],
+				config: {
+					chain: { url: url.replace(/^http/, 'ws'), token_file: join(dir, 'token-write') },
+					submitter: { miners: miners.map(({ miner, keyFile }) => ({ miner, wallet: keyFile })) },
+				},
+			},
+			...STORAGE_NODES.map(
+				(name, i): MemberPlan => ({
+					name,
+					example: 'storage',
+					roles: ['storage'],
+					config: { storage: { paths: paths[i] ?? [] } },
+				}),
+			),
+			...proverNames(options).map(
+				(name): MemberPlan => ({ name, example: 'prover', roles: ['prover'], slots: 1, config: proverConfig }),
+			),
+		],
+	};
+}

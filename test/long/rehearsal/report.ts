@@ -1,0 +1,133 @@
+/** The rehearsal's verdict, performance targets and output. A figure that was not measured is null. */
+import type { Disputes } from '../../../src/cli/demo/devnet-client.ts';
+import { duration } from '../../../src/cli/render/duration.ts';
+import { REAL_POLICY } from '../../../src/devnet/policy.ts';
+import { type Options, SHAPE } from './options.ts';
+import { CHAIN_NODE, EPOCH_MS, STORAGE_NODES } from './plan.ts';
+
+export interface IndexCost {
+	readonly sectors: number;
+	readonly ms: number;
+	/** Of the largest storage node. */
+	readonly peakRssMb: number;
+	readonly idleRescanCpuMs: number | null;
+}
+
+/** Filled in stage by stage, so that a failed run still reports what it measured. */
+export interface Results {
+	error?: string;
+	stageMs: Record<string, number | null>;
+	index?: IndexCost;
+	/** The same with a tenth of the sectors. */
+	baseline?: IndexCost;
+	streamPercent?: number;
+	peaks?: { rssMb: Record<string, number>; loopP99Ms: Record<string, number> };
+	proving?: { killedAtSectors: number; proofsStarted: number; proverCpuSeconds: number };
+	chain?: { provenSectors: number; skipped: number; missed: number; paidTwice: number; disputes: Disputes };
+}
+
+export const SNARK_NOTICE = {
+	'stand-in': 'SNARK: stand-in. A test program makes each proof from the test trapdoor. Every other step is real.',
+	real: 'SNARK: real, with test parameters. The sectors are all zeros, which prove faster than sealed data.',
+};
+
+export function note(text: string) {
+	console.log(`${duration(performance.now()).padStart(6)}  ${text}`);
+}
+
+export function makeReport(options: Options, results: Results) {
+	const { chain, index, baseline, peaks, proving, stageMs } = results;
+	const failures = failuresOf(options, results);
+	return {
+		ok: failures.length === 0,
+		snark: options.snark,
+		sectorSize: SHAPE.sectorSize,
+		rowsToDiscard: options.rowsToDiscard,
+		indexedSectors: index?.sectors ?? null,
+		partitions: options.partitions,
+		provenSectors: null,
+		skipped: null,
+		missed: null,
+		...chain,
+		stageMs,
+		peakRssMb: peaks?.rssMb ?? {},
+		eventLoopP99Ms: highest(peaks?.loopP99Ms),
+		eventLoopP99MsByNode: peaks?.loopP99Ms ?? {},
+		...proving,
+		indexCost: [baseline, index].filter((cost) => cost !== undefined),
+		targets: targetsOf(results),
+		failures,
+	};
+}
+
+function failuresOf({ partitions, partitionSectors }: Options, { chain, error }: Results) {
+	if (chain === undefined) return [error ?? 'The deadline did not finish.'];
+	const { provenSectors, skipped, missed, paidTwice, disputes } = chain;
+	const due = partitions * partitionSectors;
+	return [
+		error ?? false,
+		provenSectors !== due && `${provenSectors} of ${due} sectors were proven.`,
+		skipped > 0 && `${skipped} sectors were skipped.`,
+		missed > 0 && `${missed} partitions were missed.`,
+		paidTwice > 0 && `${paidTwice} duplicate messages landed.`,
+		disputes.survived !== partitions && `${disputes.survived} of ${partitions} proofs survived a dispute.`,
+	].filter((failure) => failure !== false);
+}
+
+function targetsOf({ chain, index, baseline, peaks, stageMs, streamPercent }: Results) {
+	type Value = number | null | undefined;
+	const atMost = (name: string, max: number, value: Value = null) => ({
+		name,
+		value,
+		target: `<= ${max}`,
+		met: value === null ? null : value <= max,
+	});
+	const atLeast = (name: string, min: number, value: Value = null) => ({
+		name,
+		value,
+		target: `>= ${min}`,
+		met: value === null ? null : value >= min,
+	});
+	const growth = (key: 'ms' | 'peakRssMb') => index && baseline && Number((index[key] / baseline[key]).toFixed(1));
+	const mainnetMs = (REAL_POLICY.challengeLookback + REAL_POLICY.challengeWindow) * EPOCH_MS;
+	// "Near constant" allows twice the baseline, plus 100 ms because the CPU clock ticks in steps of 10 ms per process.
+	const idleMs = 2 * (baseline?.idleRescanCpuMs ?? 0) + 100;
+	return [
+		atMost('skipped sectors', 0, chain?.skipped),
+		atMost('missed partitions', 0, chain?.missed),
+		atMost('challenge to last proof, ms', mainnetMs, stageMs['challengeToProofs']),
+		atMost('non-prover node with workers, peak RSS, MB', 600, highest(peaks?.rssMb, [CHAIN_NODE, ...STORAGE_NODES])),
+		atMost('event loop p99, worst node and stage, ms', 50, highest(peaks?.loopP99Ms)),
+		atMost('warm restart to serving, ms', 10_000, stageMs['warmRestart']),
+		atMost('index time at 10x the sectors, factor', 10, growth('ms')),
+		atMost('memory at 10x the sectors, factor', 10, growth('peakRssMb')),
+		atMost('idle rescan at 10x the sectors, CPU ms', idleMs, baseline && index?.idleRescanCpuMs),
+		atLeast('structure-checked streams, % of plain HTTP', 15, streamPercent),
+	];
+}
+
+function highest(byNode: Record<string, number> = {}, names = Object.keys(byNode)) {
+	const values = names.flatMap((name) => byNode[name] ?? []);
+	return values.length === 0 ? null : Math.max(...values);
+}
+
+export function reportText(report: ReturnType<typeof makeReport>) {
+	const { ok, provenSectors, indexedSectors, partitions, failures } = report;
+	const stages = Object.entries(report.stageMs).map(([name, ms]) => `${name} ${ms === null ? '-' : duration(ms)}`);
+	const memory = Object.entries(report.peakRssMb).map(([name, mb]) => `${name} ${mb}`);
+	const targets = report.targets.map(({ name, value, target, met }) => {
+		const verdict = met === null ? 'not measured' : met ? 'met' : 'MISSED';
+		return `  ${name.padEnd(44)}${String(value ?? '-').padStart(9)}  ${target.padEnd(12)}${verdict}`;
+	});
+	return [
+		'',
+		ok
+			? `Passed: ${indexedSectors} sectors indexed, ${provenSectors} proven, ${partitions} of ${partitions} disputes survived.`
+			: `FAILED: ${failures.join(' ')}`,
+		SNARK_NOTICE[report.snark],
+		`Stages: ${stages.join(', ')}`,
+		`Peak RSS in MB: ${memory.join(', ')}`,
+		'Targets:',
+		...targets,
+	].join('\n');
+}

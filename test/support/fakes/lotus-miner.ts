@@ -1,0 +1,93 @@
+/** The side of lotus-miner that a PoSt worker sees, after node/impl/remoteworker.go and storage/sealer/sched_post.go. */
+import assert from 'node:assert/strict';
+import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { recordedCall, recording } from '../lotus-recordings.ts';
+import { dispatch, jsonServer, post } from './json-server.ts';
+
+const jwt = (claims: object) =>
+	[{ alg: 'HS256', typ: 'JWT' }, claims, randomUUID()]
+		.map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+		.join('.');
+export const ADMIN_TOKEN = jwt({ Allow: ['read', 'write', 'sign', 'admin'] });
+/** The miner calls its workers with a token of its own, which has no read permission. */
+export const CALLBACK_TOKEN = jwt({ Allow: ['admin'] });
+export const READ_TOKEN = jwt({ Allow: ['read'] });
+
+export async function callWorker(url: string, method: string, params: unknown[] = [], signal?: AbortSignal) {
+	const response = await post(
+		url,
+		CALLBACK_TOKEN,
+		{ jsonrpc: '2.0', id: 7, method: `Filecoin.${method}`, params },
+		signal,
+	);
+	const { id, result, error } = await response.json();
+	assert.equal(id, 7);
+	if (error) throw new Error(error.message);
+	return result;
+}
+
+export async function fakeLotusMiner() {
+	const methods = {
+		Session: () => miner.session,
+		ActorAddress: () => 'f01002',
+		ActorSectorSize: (_address) => 2048,
+		AuthVerify: (token) => {
+			assert.ok([ADMIN_TOKEN, CALLBACK_TOKEN, READ_TOKEN].includes(token), 'JWT Verification failed');
+			return JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).Allow;
+		},
+		WorkerConnect: async (url) => {
+			assert.equal((await callWorker(url, 'Version')) >> 8, 0x0107);
+			const session = await callWorker(url, 'Session');
+			assert.doesNotMatch(session, /^[0-]+$/);
+			assert.ok(!miner.workers.has(session));
+			const info = await callWorker(url, 'Info');
+			const kind = 'post/v0/windowproof' in (await callWorker(url, 'TaskTypes')) ? 'window' : 'winning';
+			miner.workers.set(session, { url, session, info, kind, enabled: true });
+		},
+		StorageList: () => miner.index,
+		StorageFindSector: (id, files, _size, _fetch) =>
+			Object.values(miner.index)
+				.flat()
+				.filter(
+					(entry) => entry?.Miner === id.Miner && entry.Number === id.Number && (entry.SectorFileType & files) !== 0,
+				)
+				.map(() => ({ BaseURLs: miner.machines })),
+	};
+	const server = await jsonServer((body, { url, headers }) => {
+		if (headers.authorization !== `Bearer ${ADMIN_TOKEN}`) return { status: 401, text: '' };
+		if (url === '/remote/vanilla/single') return miner.vanilla(body);
+		return url === '/rpc/v0' ? dispatch('Filecoin', methods, body) : { status: 404, text: '' };
+	});
+	const miner = {
+		close: server.close,
+		methods,
+		apiInfo: `${ADMIN_TOKEN}:/ip4/127.0.0.1/tcp/${server.port}/http`,
+		target: { href: `${server.url}/rpc/v0`, label: `${server.url}/rpc/v0`, token: ADMIN_TOKEN },
+		session: randomUUID(),
+		workers: new Map(),
+		index: recordedCall('miner-storage', 'StorageList').response.json.result,
+		machines: [`${server.url}/remote`],
+		/** Knows only the requests that Lotus's own worker sent, field for field. */
+		vanilla: (body) => {
+			const known = ['window-post', 'winning-post']
+				.flatMap(recording)
+				.find(({ request }) => isDeepStrictEqual(request.json, body));
+			return (known ?? recording('vanilla-missing-sector')[0]).response;
+		},
+		worker: (kind: string) => [...miner.workers.values()].findLast((worker) => worker.kind === kind && worker.enabled),
+		restart: () => {
+			miner.session = randomUUID();
+			miner.workers.clear();
+		},
+		/** One round of `poStScheduler.watch`. */
+		heartbeat: async () => {
+			for (const worker of miner.workers.values()) {
+				const session = await callWorker(worker.url, 'Session').catch(() => undefined);
+				worker.enabled = session !== undefined;
+				if (worker.enabled && session !== worker.session) miner.workers.delete(worker.session);
+			}
+		},
+	};
+	return miner;
+}

@@ -1,0 +1,305 @@
+import assert from 'node:assert/strict';
+import { readdirSync } from 'node:fs';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { homedir, tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { after, test } from 'node:test';
+import { inspect } from 'node:util';
+import fc from 'fast-check';
+import { isPosterError } from '../../../../../src/domain/errors.ts';
+import {
+	checkNetwork,
+	configuredEpochMs,
+	configuredRoles,
+	loadConfig,
+	parseConfig,
+} from '../../../../../src/node/base/config/config.ts';
+import { commentedConfig, configReference } from '../../../../../src/node/base/config/template.ts';
+
+const repository = resolve(import.meta.dirname, '../../../../..');
+const root = await mkdtemp(join(tmpdir(), 'poster-config-'));
+after(() => rm(root, { recursive: true, force: true }));
+
+const parse = (text: string): ReturnType<typeof parseConfig> => parseConfig(text, '/etc/poster/config.toml');
+
+/** Invalid configs and their expected errors. */
+const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
+	['[network]\nlisten = []', 'config-invalid', /network\.listen: length must be at least 1/],
+	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /network\.listen\[0\]: expected a multiaddr/],
+	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1/p2p/12D3KooW"]', 'config-invalid', /peer id is incomplete/],
+	['[network]\nlistn = []', 'config-invalid', /network: unknown option "listn"; did you mean "listen"\?/],
+	['[chian]\n', 'config-invalid', /unknown option or section "chian"; did you mean "chain"\?/],
+	['[networks]\n', 'config-invalid', /unknown option or section "networks"; did you mean "network"\?/],
+	['[wallet]\n', 'config-invalid', /"wallet"; expected one of extends, log_level, epoch_ms, network, chain/],
+	[
+		'[prover]\nslots = [{ knd = "cpu" }]',
+		'config-invalid',
+		/prover\.slots\[0\]: unknown option "knd"; did you mean "kind"\?/,
+	],
+	['[prover]\nslots = 0', 'config-invalid', /prover\.slots: must be at least 1/],
+	['[prover]\nslots = "two"', 'config-invalid', /prover\.slots: expected a count from 1 to 64/],
+	[
+		'[prover]\nslots = [{ kind = "gpu", device = 0, lock_dir = "t" }, { kind = "gpu", device = 1, lock_dir = "t" }]',
+		'config-invalid',
+		/prover\.slots: two GPUs must not share a lock_dir/,
+	],
+	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
+	['[chain]\nurl = "lotus"', 'config-invalid', /chain\.url: expected a URL/],
+	['[storage]\npaths = []', 'config-invalid', /storage\.paths: is required/],
+	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
+	[
+		'[submitter]\nminers = [{ miner = "f1abc", wallet = "node" }]',
+		'config-invalid',
+		/submitter\.miners\[0\]\.miner: expected a miner address/,
+	],
+	['[submitter]\nmax_fee_fil = "1e3"\nminers = []', 'config-invalid', /max_fee_fil: expected an amount such as/],
+	['[submitter]\nmax_fee_fil = "0.0"\nminers = []', 'config-invalid', /max_fee_fil: must be greater than 0/],
+	['[control]\naddress = "0.0.0.0:4150"', 'config-invalid', /control\.address: expected a loopback address/],
+	['[control]\naddress = "127.0.0.1:70000"', 'config-invalid', /above 65535/],
+	['epoch_ms = 1.5', 'config-invalid', /epoch_ms: the smallest unit is 1 ms/],
+	['epoch_ms = 1', 'config-invalid', /epoch_ms/],
+	['log_level = "loud"', 'config-invalid', /log_level/],
+	['[network\n', 'config-syntax', /config\.toml:1:/],
+	['[chain]\nurl = http://x', 'config-syntax', /config\.toml:2:/],
+];
+
+for (const [text, code, names] of bad) {
+	test(`refused with the place and the reason: ${text.replaceAll('\n', ' ')}`, () => {
+		assert.throws(
+			() => parse(text),
+			(error) => {
+				assert.ok(isPosterError(error, code), String(error));
+				assert.match(error.message, names);
+				assert.ok(error.advice);
+				return true;
+			},
+		);
+	});
+}
+
+test('a name with a missing letter gets the right suggestion', () => {
+	const names = configReference()
+		.split(/^## /m)
+		.flatMap((part) => {
+			const section = /^`\[(\w+)\]`/.exec(part)?.[1];
+			const keys = [...part.matchAll(/^### `(\w+)`$/gm)].map((match) => ({ section, key: match[1] as string }));
+			return section === undefined ? keys : [...keys, { section: undefined, key: section }];
+		});
+	assert.ok(names.length > 25);
+	fc.assert(
+		fc.property(fc.constantFrom(...names), fc.nat({ max: 20 }), ({ section, key }, at) => {
+			fc.pre(key[at % key.length] !== '_');
+			const typo = key.slice(0, at % key.length) + key.slice((at % key.length) + 1);
+			const text = `${section === undefined ? '' : `[${section}]\n`}${typo} = 1`;
+			assert.throws(() => parse(text), new RegExp(`unknown option.* "${typo}"; did you mean "${key}"`));
+		}),
+	);
+});
+
+test('errors beyond the limit are only counted', () => {
+	const text = Array.from({ length: 30 }, (_, i) => `zzzz${i} = 1`).join('\n');
+	assert.throws(
+		() => parse(text),
+		(error) => isPosterError(error) && error.message.includes('and 20 more') && error.meta['issues'] === 30,
+	);
+});
+
+test('an empty file is a node without roles, with every default', () => {
+	const config = parse('');
+	assert.deepEqual(configuredRoles(config), []);
+	assert.deepEqual(config.network, { listen: ['/ip4/0.0.0.0/tcp/4101'], announce: [], bootstrap: [], dht: true });
+	assert.equal(config.control.address, '127.0.0.1:0');
+	assert.equal(config.epochMs, undefined);
+});
+
+test('sections enable roles, and amounts, ids, slots and paths are parsed', () => {
+	const config = parse(`
+[chain]
+url = "ws://127.0.0.1:1234/rpc/v1"
+token_file = "~/token"
+[storage]
+paths = ["sectors", "/mnt/x"]
+[prover]
+slots = 2
+[submitter]
+max_fee_fil = "0.25"
+miners = [{ miner = "t01000", wallet = "key" }, { miner = "f02", wallet = "node" }]
+[proofs]
+test_parameters = "./test"`);
+	assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover', 'submitter']);
+	assert.equal(config.chain?.tokenFile, join(homedir(), 'token'));
+	assert.deepEqual(config.storage?.paths, ['/etc/poster/sectors', '/mnt/x']);
+	assert.deepEqual(config.prover?.slots, [{ kind: 'cpu' }, { kind: 'cpu' }]);
+	assert.equal(config.submitter?.maxFeeFil, 250_000_000_000_000_000n);
+	assert.deepEqual(config.submitter?.miners, [
+		{ miner: 1000, wallet: '/etc/poster/key' },
+		{ miner: 2, wallet: 'node' },
+	]);
+	assert.equal(config.proofs.testParameters, '/etc/poster/test');
+});
+
+test('a source of parameters is a gateway, a folder or the mesh', () => {
+	const sourcesOf = (...sources: string[]) => parse(`[proofs]\nsources = ${JSON.stringify(sources)}`).proofs.sources;
+	assert.deepEqual(sourcesOf('https://h/ipfs/', 'HTTPS://h/ipfs/', 'mesh', 'share', '/c:/x'), [
+		'https://h/ipfs/',
+		'HTTPS://h/ipfs/',
+		'mesh',
+		'/etc/poster/share',
+		'/c:/x',
+	]);
+	for (const source of ['ftp://h/', 'file:///mnt/share', 's3://bucket', 'HTTPS+x://h', '']) {
+		assert.throws(() => sourcesOf(source), { code: 'config-invalid' }, source);
+	}
+});
+
+test('test parameters are refused only on public networks', () => {
+	const config = parse('[proofs]\ntest_parameters = "x"');
+	for (const network of ['mainnet', 'testnetnet', 'calibrationnet']) {
+		assert.throws(
+			() => checkNetwork(config, network),
+			(error) => isPosterError(error, 'config-test-parameters'),
+		);
+	}
+	checkNetwork(config, 'testing');
+	checkNetwork(parse(''), 'mainnet');
+});
+
+test('the epoch duration comes from the config, the network name or measurement', () => {
+	assert.equal(configuredEpochMs(parse('epoch_ms = 400'), 'mainnet'), 400);
+	assert.equal(configuredEpochMs(parse(''), 'calibrationnet'), 30_000);
+	assert.equal(configuredEpochMs(parse(''), 'testing'), undefined);
+});
+
+test('the commented template parses to the defaults plus the given values', () => {
+	assert.deepEqual(parse(commentedConfig({})), parse(''));
+	const text = commentedConfig({ chain: { url: 'ws://h/rpc/v1' }, prover: { slots: [{ kind: 'gpu', device: 1 }] } });
+	const config = parse(text);
+	assert.equal(config.chain?.url, 'ws://h/rpc/v1');
+	assert.deepEqual(config.prover?.slots, [{ kind: 'gpu', device: 1 }]);
+});
+
+test('every commented option is valid when its comment sign is removed', () => {
+	const text = commentedConfig({}).replace(/^# (\[\w+\]|\w+ = .*)$/gm, '$1');
+	const config = parse(text.replaceAll('12D3KooW…', '12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'));
+	assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover', 'submitter']);
+});
+
+test('docs/config.md is up to date', async () => {
+	const page = await readFile(join(repository, 'docs/config.md'), 'utf8');
+	assert.ok(page.includes(configReference()), 'run npm run docs:config');
+});
+
+test('every example config in bootstrap/ is valid', async () => {
+	const folder = join(repository, 'bootstrap');
+	const examples = (await readdir(folder)).filter((name) => name.endsWith('.toml'));
+	assert.deepEqual(examples.sort(), [
+		'all-in-one.toml',
+		'bootstrap.toml',
+		'chain-submitter.toml',
+		'prover.toml',
+		'storage.toml',
+	]);
+	const roles = await Promise.all(
+		examples.map(async (name) => configuredRoles(parseConfig(await readFile(join(folder, name), 'utf8'), name))),
+	);
+	assert.deepEqual(roles, [
+		['chain', 'storage', 'prover', 'submitter'],
+		[],
+		['chain', 'submitter'],
+		['prover'],
+		['storage'],
+	]);
+});
+
+test('a missing required file is an error, but a missing storage path is not', async () => {
+	const file = join(root, 'config.toml');
+	await assert.rejects(loadConfig(file), (error) => {
+		assert.ok(isPosterError(error, 'config-missing'));
+		const [examples = ''] = /\/\S+/.exec(error.advice ?? '') ?? [];
+		assert.ok(readdirSync(examples).includes('all-in-one.toml'), error.advice);
+		assert.doesNotMatch(error.advice ?? '', /init/, 'it refuses a folder with keys');
+		return true;
+	});
+	await writeFile(file, '[storage]\npaths = ["/not/mounted"]');
+	await loadConfig(file);
+	await writeFile(file, '[chain]\nurl = "http://x"\ntoken_file = "none"');
+	await assert.rejects(
+		loadConfig(file),
+		(error) => isPosterError(error, 'config-path') && /token_file/.test(error.message),
+	);
+	await writeFile(file, '[chain]\nurl = "http://x"\n[submitter]\nminers = [{ miner = "f01", wallet = "none" }]');
+	await assert.rejects(
+		loadConfig(file),
+		(error) => isPosterError(error, 'config-path') && /wallet/.test(error.message),
+	);
+	await writeFile(file, '[prover]\nslots = [{ kind = "gpu" }, { kind = "gpu", lock_dir = "none" }]');
+	await assert.rejects(
+		loadConfig(file),
+		(error) => isPosterError(error, 'config-path') && /lock_dir/.test(error.message),
+	);
+});
+
+test('a worker program must exist and must not be a relative path', async () => {
+	const file = join(root, 'config.toml');
+	const sections = {
+		'prover.slots.worker': '[prover]\nslots = [{}, { worker = WORKER }]',
+		'storage.worker': '[storage]\npaths = ["/x"]\nworker = WORKER',
+		'winning.worker': '[winning]\nworker = WORKER',
+		'native.worker': '[native]\nworker = WORKER',
+		'native.gpu_worker': '[native]\ngpu_worker = WORKER',
+	};
+	for (const [option, text] of Object.entries(sections)) {
+		const withWorker = async (...words: string[]): Promise<unknown> => {
+			await writeFile(file, text.replace('WORKER', JSON.stringify(words)));
+			return loadConfig(file);
+		};
+		await withWorker(process.execPath, 'x');
+		await withWorker('poster-native');
+		const missing = `${option}: ${join(root, 'none')} cannot be read`;
+		await assert.rejects(withWorker(join(root, 'none')), { code: 'config-path', message: missing });
+		for (const words of [['./x'], ['bin/x'], [''], []]) {
+			await assert.rejects(withWorker(...words), { code: 'config-invalid' }, `${option} ${words.join()}`);
+		}
+	}
+});
+
+test('syntax errors contain no control characters', () => {
+	assert.throws(
+		() => parse('\u0007\u001b[31m = 1\n'),
+		(error) => isPosterError(error, 'config-syntax') && !/[\p{Cc}--\n]/v.test(error.message),
+	);
+});
+
+test('no config error shows a token or key, whichever option it was pasted into', async () => {
+	const file = join(root, 'secret.toml');
+	const token = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
+	const apiInfo = `${token}:/ip4/127.0.0.1/tcp/1234/http`;
+	const chain = '[chain]\nurl = "ws://127.0.0.1:1234"\n';
+	const urls = [`${apiInfo}x`, `ws://${apiInfo}`, 'ws://user:s3cret@127.0.0.1', 'ws://127.0.0.1/rpc/v1?key=s3cret'];
+	const keys = [`${'7b22'.repeat(30)}s3cret`, '{"Type":"bls","PrivateKey":"a/s3cret="}'];
+	for (const text of [
+		...urls.flatMap((url) => [`[chain]\nurl = "${url}"`, `${chain}fallback = [{ url = "${url}" }]`]),
+		...keys.map((key) => `${chain}[submitter]\nminers = [{ miner = "f01", wallet = '${key}' }]`),
+		`${chain}token_file = "${token}"`,
+		`${chain}token_file = "${apiInfo}"`,
+		`${chain}token = "${token}"`,
+		`${chain}"${token}" = true`,
+		`${chain}fallback = ["${apiInfo}x"]`,
+		`chain = "${apiInfo}"`,
+		`[chain]\nurl = ${apiInfo}`,
+		`# ${apiInfo}\n[chain`,
+		`[network]\nbootstrap = ["${apiInfo}"]`,
+		'[prover]\nexternal = [{ bin = "x", env = "KEY=s3cret" }]',
+		token,
+	]) {
+		await writeFile(file, text);
+		await assert.rejects(
+			loadConfig(file),
+			(error) => {
+				assert.doesNotMatch(inspect(error, { depth: null }), /s3cret/);
+				return isPosterError(error, 'config-invalid', 'config-syntax', 'config-path');
+			},
+			text,
+		);
+	}
+});

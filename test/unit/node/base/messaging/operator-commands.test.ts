@@ -1,0 +1,73 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { z } from 'zod';
+import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { OperatorCommands, signCommand } from '../../../../../src/node/base/messaging/operator-commands.ts';
+import { Queries } from '../../../../../src/node/base/messaging/queries.ts';
+import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
+import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { member } from '../../../../support/operations.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
+
+const operator = Ed25519Identity.generate();
+const MODE = { name: 'mode', schema: z.string(), durable: true };
+const signed = (value: string, version: number, key = operator) =>
+	signCommand(key, MODE, { subject: 'f01000', value, version });
+
+function mesh() {
+	const clock = new ManualClock();
+	const keys = { a: Ed25519Identity.generate(), b: Ed25519Identity.generate(), c: Ed25519Identity.generate() };
+	const peers = Object.entries(keys).map(([name, { id }]) => member(name, [], { id }));
+	const online = new Map<string, MemoryStreams>();
+	const published: { value: unknown }[] = [];
+	const start = async (name: keyof typeof keys, store = new MemoryStore()) => {
+		const identity = keys[name];
+		const streams = new MemoryStreams(identity.id, (peer) => online.get(peer));
+		online.set(identity.id, streams);
+		const commands = await OperatorCommands.open({
+			identity,
+			operatorId: operator.id,
+			store,
+			clock,
+			log: silentLog,
+			values: { list: () => published as never, publish: (_type, _subject, value) => void published.push({ value }) },
+			queries: new Queries(streams, identity.id),
+			roster: () => ({ network: 'testing', version: 1, miners: [], peers }),
+		});
+		const applied: string[] = [];
+		commands.handle(MODE, (value) => applied.push(value));
+		return { commands, applied, store };
+	};
+	return { clock, keys, published, start };
+}
+
+test("a command without the operator's signature changes nothing", async () => {
+	const { keys, published, start } = mesh();
+	const { commands, applied } = await start('a');
+	for (const bytes of [signed('active', 1, keys.a), signed('active', 1).subarray(0, -1), new Uint8Array()]) {
+		await assert.rejects(commands.submit(bytes), { code: 'operator-signature' });
+	}
+	assert.deepEqual([applied, published], [[], []]);
+});
+
+test('the newest setting reaches every member, including one that was down', async () => {
+	const { start } = mesh();
+	const [a, b] = [await start('a'), await start('b')];
+	assert.deepEqual(await a.commands.submit(signed('shadow', 5)), { applied: ['a', 'b'], unreached: ['c'] });
+	await assert.rejects(b.commands.submit(signed('active', 4)), { code: 'operator-older' });
+	await b.commands.submit(signed('standby', b.commands.nextVersion()));
+	assert.deepEqual([a.applied, (await start('c')).applied], [['shadow', 'standby'], ['standby']]);
+});
+
+test('a setting outlives its statement and a restart', async () => {
+	const { clock, published, start } = mesh();
+	const a = await start('a');
+	await a.commands.submit(signed('shadow', 1));
+	a.commands[Symbol.dispose]();
+	published.length = 0;
+	assert.deepEqual((await start('a', a.store)).applied, ['shadow']);
+	clock.advance(limits.operationsPollMs);
+	assert.deepEqual((await start('b')).applied, ['shadow']);
+});

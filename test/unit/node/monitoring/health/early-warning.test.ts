@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { LOCATE, SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
+import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
+
+const a = { path: '/a', sectors: [1, 2] };
+const b = { path: '/b', sectors: [3, 70_000] };
+const layout = () => ({ 2: [partition([1, 2])], 5: [partition([3])], 9: [partition([70_000])] });
+
+test('an unavailable path raises an alarm with miner, sectors, node, path, power and time, until it returns', async () => {
+	const world = healthWorld(layout());
+	const store = world.storage('s1', a, b);
+	assert.deepEqual(await world.pass(9), []);
+	store.scan(a, { ...b, problem: 'not mounted' });
+	const facts = {
+		miner: 'f01000',
+		sectors: '3,70000',
+		node: 's1',
+		path: '/b',
+		powerBytes: 2 ** 36,
+		deadline: 5,
+		epochsLeft: 350,
+	};
+	assert.partialDeepStrictEqual(await world.pass(1), [{ code: 'sectors-at-risk', facts }]);
+	store.scan(a, b);
+	assert.deepEqual(await world.pass(1), []);
+});
+
+test('sectors that were never seen are blamed on the empty path', async () => {
+	const world = healthWorld(layout());
+	world.storage('s1', a, { ...b, sectors: [] });
+	assert.partialDeepStrictEqual(await world.pass(4), [{ facts: { sectors: '3,70000', node: 's1', path: '/b' } }]);
+});
+
+test('a deleted sector is reported with its last place', async () => {
+	const world = healthWorld(layout());
+	const store = world.storage('s1', a, b);
+	await world.pass(1);
+	store.scan(a, { ...b, sectors: [3] });
+	assert.partialDeepStrictEqual(await world.pass(4), [{ facts: { sectors: '70000', node: 's1', path: '/b' } }]);
+});
+
+test('a node that stays down raises one alarm, and a restart raises none', async () => {
+	const world = healthWorld(layout());
+	world.storage('s1', a, b);
+	await world.pass(1);
+	world.stores.set('s1', { reachable: false, listed: Bitfield.empty });
+	assert.deepEqual(await world.pass(2), []);
+	assert.partialDeepStrictEqual(await world.pass(2), [{ facts: { count: 4, node: 's1', path: '/a,/b' } }]);
+	world.storage('s1', b, a);
+	assert.deepEqual(await world.pass(1), []);
+});
+
+test('paths with one storage id are one copy, and a release 0.1 node counts by its published holdings', async () => {
+	const world = healthWorld(layout());
+	world.storage('s1', { ...a, id: 'nfs' }, b, { path: '/c', sectors: [3] });
+	world.storage('s2', { ...a, path: '/mnt', id: 'nfs' });
+	world.stores.set('old', { reachable: true, listed: Bitfield.of([2]) });
+	await world.pass(1);
+	assert.partialDeepStrictEqual(world.onProver.summaries(), [{ noHolder: 0, oneHolder: 2, lostWith: { s1: 2 } }]);
+	const found = await world.onProver.ask(LOCATE, { miner: MINER, sectors: [1, 2, 3, 4] });
+	assert.deepEqual(
+		found.map(({ copies, holders }) => `${copies}/${holders.length}`),
+		['1/2', '2/3', '2/2', '0/0'],
+	);
+	for (const [filter, sectors] of [
+		['one-holder', [1, 70_000]],
+		[{ lose: 's1' }, [3, 70_000]],
+		[{ lose: 's2' }, []],
+	] as const) {
+		const rows = await world.onProver.ask(SELECT, { miner: MINER, filter });
+		assert.deepEqual(
+			rows.flatMap((row) => row.sectors),
+			sectors,
+		);
+	}
+});
+
+test('faults from before the start are reported, and are not at risk a second time', async () => {
+	const world = healthWorld({ 1: [partition([1, 2, 3], [2, 3])] });
+	world.storage('s1', a);
+	const alarms = await world.pass(10);
+	assert.equal(alarms.length, 1);
+	assert.partialDeepStrictEqual(alarms, [{ code: 'sectors-faulty', facts: { sectors: '2-3', epochsLeft: 2860 } }]);
+});
+
+test('a closed deadline is read at once and any other within 8 epochs, with at most 8 calls per epoch', async () => {
+	const deadlines = { 0: [partition([1])], 40: [partition([2])] };
+	const world = healthWorld(deadlines);
+	await world.pass(60);
+	world.script.partitionCalls = 0;
+	deadlines[0] = [partition([1], [1])];
+	await world.pass(1);
+	assert.equal(world.onProver.summaries()[0]?.faulty, 1);
+	deadlines[40] = [partition([2], [2])];
+	await world.pass(8);
+	assert.equal(world.onProver.summaries()[0]?.faulty, 2);
+	assert.ok(world.script.partitionCalls <= 9 * 8);
+});
+
+test('a head that stands still is stalled after 10 epochs, until it moves', async () => {
+	const world = healthWorld(layout());
+	world.storage('s1', a, b);
+	await world.pass(2);
+	assert.deepEqual(await world.pass(9, 0), []);
+	assert.partialDeepStrictEqual(await world.pass(1, 0), [
+		{ code: 'chain-stalled', facts: { node: 'chain', deadline: 2, epochsLeft: 168 } },
+	]);
+	assert.deepEqual(await world.pass(1), []);
+});
+
+test('a head that moves is stalled if it lags the other chain nodes or, on a public network, the clock', async () => {
+	const [lagging, syncing] = [healthWorld({}), healthWorld({}, true)];
+	lagging.script.meshEpoch = 120;
+	syncing.clock.advance(3_600_000);
+	for (const world of [lagging, syncing]) {
+		assert.partialDeepStrictEqual(await world.pass(1), [{ code: 'chain-stalled' }]);
+		assert.deepEqual(await world.pass(1, 120), []);
+	}
+});
+
+test('an unknown network version raises a warning', async () => {
+	const world = healthWorld({});
+	world.script.version = 99;
+	assert.partialDeepStrictEqual(await world.pass(1), [{ code: 'network-version-unknown', facts: { version: 99 } }]);
+});
+
+test('a miner whose sectors another system reads is not at risk', async () => {
+	assert.deepEqual(await healthWorld(layout()).pass(5), []);
+});

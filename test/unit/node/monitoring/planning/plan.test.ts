@@ -1,0 +1,133 @@
+/** A deadline has 36 minutes from its challenge to the safety margin. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { actorId } from '../../../../../src/domain/ids.ts';
+import { nextDeadline } from '../../../../../src/node/monitoring/planning/forecast.ts';
+import { maintenance } from '../../../../../src/node/monitoring/planning/maintenance.ts';
+import { plan } from '../../../../../src/node/monitoring/planning/plan.ts';
+import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
+
+const two = [prover('a', 10), prover('b', 10)];
+
+test('the plan covers 48 deadlines and names the one with the least time to spare', () => {
+	const { fits, deadlines, tightest } = plan(situationOf([minerWith(1000, { 3: 2, 9: 5 })], two), {});
+	assert.deepEqual([fits, deadlines.length], [true, 48]);
+	assert.partialDeepStrictEqual(tightest, { deadline: 9, slots: 2, neededMs: 30 * MINUTE, spareMs: 6 * MINUTE });
+});
+
+test('two miners that fit alone do not fit when their deadlines overlap', () => {
+	const withOffset = (epochs: number) =>
+		plan(situationOf([minerWith(1000, { 0: 6 }), minerWith(2000, { 0: 6 }, 100 + epochs)], two), {});
+	assert.partialDeepStrictEqual(withOffset(10).tightest, {
+		miner: 'f02000',
+		problems: ['too-slow'],
+		spareMs: -19 * MINUTE,
+	});
+	assert.deepEqual([withOffset(47).fits, withOffset(48).fits], [false, true]);
+});
+
+test('a prover counts only if it is up, timed, fast enough and allowed for the miner', () => {
+	const fitsWith = (other: ReturnType<typeof prover>) =>
+		plan(situationOf([minerWith(1000, { 0: 4 })], [prover('a', 10), other]), {}).fits;
+	assert.equal(fitsWith(prover('b', 36)), true);
+	assert.equal(fitsWith(prover('b', 37)), false);
+	const untimed = { record: { slots: 1, leases: [], estimates: [] } };
+	for (const change of [
+		{ state: 'down' },
+		{ state: 'draining' },
+		{ slots: 0 },
+		{ miners: [actorId(7)] },
+		untimed,
+	] as const) {
+		assert.equal(fitsWith(prover('b', 10, change)), false, JSON.stringify(change));
+	}
+});
+
+test('losing a member shows what depends on it', () => {
+	const situation = situationOf([minerWith(1000, { 0: 4 })], [...two, member('constructor', ['bootstrap'])]);
+	const problems = (lose: string) => plan(situation, { lose }).tightest?.problems;
+	assert.deepEqual(['a', 'store', 'CHAIN', 'constructor'].map(problems), [
+		['too-slow'],
+		['sectors-lost'],
+		['no-chain', 'no-submitter'],
+		[],
+	]);
+	assert.deepEqual(plan({ ...situation, shadowed: situation.miners }, { lose: 'chain' }).tightest?.problems, [
+		'no-chain',
+	]);
+	assert.throws(() => problems('nobody'), { code: 'member-unknown' });
+});
+
+test('added storage fills the emptiest deadlines first', () => {
+	const situation = situationOf([minerWith(1000, { 0: 5, 1: 1 })], two);
+	const { add, deadlines, fits } = plan(situation, { addBytes: 5 * 2 ** 50 });
+	assert.deepEqual([add?.partitions, fits], [70, true]);
+	assert.deepEqual(
+		deadlines.map(({ partitions }) => partitions).sort((a, b) => b - a),
+		[5, ...Array(24).fill(2), ...Array(23).fill(1)],
+	);
+	assert.equal(plan(situation, { addBytes: 2 ** 66 }).fits, false);
+});
+
+test('nothing is promised while the deadlines of a miner are unknown', () => {
+	const situation = { ...situationOf([minerWith(1000, {})], two), miners: [actorId(1000), actorId(2000)] };
+	assert.throws(() => plan(situation, {}), { code: 'plan-no-deadlines' });
+	assert.throws(() => maintenance(situation, 'a', 1), { code: 'plan-no-deadlines' });
+});
+
+test('the next deadline skips empty ones and wraps into the next proving period', () => {
+	const at = (epoch: number) => nextDeadline(situationOf([minerWith(1000, { 2: 3 })], [], epoch));
+	assert.partialDeepStrictEqual(at(190), {
+		deadline: 2,
+		partitions: 3,
+		challengeInMs: 5 * MINUTE,
+		openInMs: 15 * MINUTE,
+	});
+	assert.equal(at(200)?.challengeInMs, 1440 * MINUTE);
+});
+
+test('maintenance takes the first gap that is long enough, and ends before a challenge', () => {
+	const situation = situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two);
+	const interval = (node: string, minutes: number) => maintenance(situation, node, minutes).interval;
+	assert.partialDeepStrictEqual(interval('store', 39), { startInMs: 0, endWallMs: 39.5 * MINUTE });
+	assert.partialDeepStrictEqual(interval('store', 40), { startInMs: 88.5 * MINUTE, endedBy: { deadline: 5 } });
+	assert.partialDeepStrictEqual(interval('a', 9999), { startInMs: 0, endWallMs: null });
+	assert.partialDeepStrictEqual(maintenance(situation, 'chain', 1440), {
+		interval: null,
+		longest: { endedBy: { deadline: 0 } },
+	});
+});
+
+test('an open deadline needs its members until its proofs are on chain', () => {
+	const miner = minerWith(1000, { 0: 1 });
+	const startInMs = () =>
+		maintenance({ ...situationOf([miner], two, 130), proofsMade: () => 1 }, 'chain', 40).interval?.startInMs;
+	assert.equal(startInMs(), 6.5 * MINUTE);
+	for (const deadline of miner.deadlines) deadline.provenPartitions = deadline.partitions;
+	assert.equal(startInMs(), 0);
+});
+
+test('a prover is needed from the first of the deadlines that form a backlog', () => {
+	const situation = situationOf([minerWith(1000, { 0: 3 }), minerWith(2000, { 0: 3 }, 130)], two);
+	assert.deepEqual(maintenance(situation, 'a', 10).interval?.endedBy, { miner: 'f01000', deadline: 0 });
+});
+
+test('a member whose full node, sender or store has failed is no substitute', () => {
+	const situation = situationOf([minerWith(1000, { 0: 1 })], [...two, member('spare', ['chain', 'submitter'])]);
+	const without = (node, code, subject, ...nodes) =>
+		maintenance({ ...situation, incidents: [{ code, subject, nodes }] }, node, 40).problems;
+	assert.deepEqual(without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
+	assert.deepEqual(without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
+	assert.deepEqual(without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);
+	assert.deepEqual(without('chain', 'sender-refused', 'f02000', 'spare'), []);
+	assert.deepEqual(without('a', 'store-stalled', 'b', 'b'), ['no-prover']);
+});
+
+test('a mirror that drains or has only just stopped is no substitute', () => {
+	const paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
+	const miner = { ...minerWith(1000, { 0: 1 }), paths };
+	for (const deadline of miner.deadlines) deadline.lostWith = {};
+	const problems = (state) =>
+		maintenance(situationOf([miner], [...two, member('mirror', ['storage'], { state })]), 'store', 40).problems;
+	assert.deepEqual(['up', 'draining', 'down'].map(problems), [[], ['sectors-lost'], ['sectors-lost']]);
+});

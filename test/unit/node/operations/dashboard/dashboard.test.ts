@@ -1,0 +1,83 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { get } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { startDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
+import { trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
+import { verdictOf } from '../../../../../src/node/operations/dashboard/verdict.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
+
+async function optionsFor(t) {
+	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
+	t.after(() => rm(folder, { recursive: true }));
+	return {
+		file: join(folder, 'dashboard.json'),
+		clock: new ManualClock(),
+		log: silentLog,
+		history: () => ({ totals: { landed: 0 }, rows: [] }),
+	};
+}
+
+test('power is called safe only with current data, readable sectors and no critical alarm', () => {
+	const level = (node, miner, ...severities) =>
+		verdictOf({
+			claims: { synced: true, inRoster: true, epoch: 100, ...node },
+			alerts: { incidents: severities.map((severity) => ({ severity })) },
+			miners: [{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
+			modes: [{ miner: 'f01000', mode: 'active' }],
+			nodes: [{ roles: ['chain'], state: 'up', ...node }],
+			tightest: () => ({ fits: true, ...miner }),
+		}).level;
+	assert.equal(level({}, { fits: false }), 'warning');
+	assert.equal(level({ state: 'down' }), 'warning');
+	assert.equal(level(), 'ok');
+	assert.equal(level({}, {}, 'warning'), 'warning');
+	assert.equal(level({}, {}, 'warning', 'critical'), 'critical');
+	for (const miner of [{ atRisk: 1 }, { faulty: 1 }]) assert.equal(level({}, miner), 'critical');
+	for (const node of [{ synced: false }, { inRoster: false }, { epoch: 1000 }, { epoch: -1 }])
+		assert.equal(level(node), 'unknown');
+	assert.equal(level({}, { miner: 'f02000' }), 'unknown');
+});
+
+test('a plot has a bounded number of points, and keeps the closest call and every miss', () => {
+	const rows = Array.from({ length: 5000 }, (_, wallMs) => ({ wallMs, outcome: 'landed', marginMs: 900, gasUsed: 7 }));
+	rows[1234].marginMs = 30;
+	rows[4321] = { wallMs: 4321, outcome: 'missed', marginMs: null, gasUsed: null };
+	const { points } = trendOf({ rows });
+	assert.equal(points.length, limits.dashboardPoints);
+	assert.partialDeepStrictEqual(points, [{ marginMs: 30 }, { marginMs: 900, gas: 7, missed: 1 }]);
+});
+
+test("data needs the token, a tunnel's Host header works, and only the page's files are served", async (t) => {
+	await using dashboard = await startDashboard(await optionsFor(t));
+	const { origin, hash } = new URL(dashboard.url);
+	const status = async (path, token) => {
+		const headers = { host: 'localhost:9999', ...(token && { authorization: `Bearer ${token}` }) };
+		const [response] = await once(get(origin + path, { headers }), 'response');
+		return response.resume().statusCode;
+	};
+	assert.equal(await status('/api/trend/7', hash.slice(1)), 200);
+	assert.equal(await status('/api/trend/7', '0'.repeat(32)), 401);
+	assert.equal(await status('/api/snapshot'), 401);
+	assert.equal(await status('/main.js'), 200);
+	assert.equal(await status('/..%2Fserver.ts'), 404);
+});
+
+test('the URL survives a restart, and only a configured port that is taken stops the node', async (t) => {
+	const options = await optionsFor(t);
+	const first = await startDashboard(options);
+	await first[Symbol.asyncDispose]();
+	await using second = await startDashboard(options);
+	assert.equal(second.url, first.url);
+	await using moved = await startDashboard(options);
+	assert.notEqual(moved.url, first.url);
+	await assert.rejects(startDashboard({ ...options, address: new URL(first.url).host }), { code: 'port-in-use' });
+	await writeFile(options.file, '{"tok');
+	await using renewed = await startDashboard(options);
+	assert.notEqual(new URL(renewed.url).hash, new URL(first.url).hash);
+});

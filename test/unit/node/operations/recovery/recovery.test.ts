@@ -1,0 +1,178 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+import { renderRecover } from '../../../../../src/cli/render/recover.ts';
+import { encodeDeclarations } from '../../../../../src/codec/miner-params.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
+import { AutomaticRecovery } from '../../../../../src/node/operations/recovery/automatic.ts';
+import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
+import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
+import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
+import { nextBatch } from '../../../../../src/node/proving/chain/recovery-batch.ts';
+import { CoreBench, MINER } from '../../../../support/core.ts';
+import { silentLog as log } from '../../../../support/silent-log.ts';
+
+const { signal } = new AbortController();
+
+/** At epoch 0, deadline d has the sectors 10d to 10d + 9 and its fault cutoff at 60d - 70. */
+function setup({ faulty = [], recovering = [], bad = [] }) {
+	const core = new CoreBench({ self: ['chain', 'submitter'] });
+	const view = {
+		miner: MINER,
+		epoch: 0,
+		baseFee: 900_000n,
+		challenges: [],
+		sender: { address: 'f1sender', actor: { balance: 0n } },
+	};
+	core.state.chain.views.set(MINER, view);
+	const world = { recovering, bad, view, available: 0n, checked: [] };
+	const current = { index: 0, faultCutoff: -70, close: 60, challengeWindow: 60, periodDeadlines: 10 };
+	const partitions = (index) => {
+		const live = Bitfield.ofBounds([10 * index, 10 * index + 10]);
+		return [
+			{ live, faulty: live.intersect(Bitfield.of(faulty)), recovering: live.intersect(Bitfield.of(world.recovering)) },
+		];
+	};
+	const chain = {
+		head: async () => ({ height: view.epoch }),
+		provingDeadline: async () => current,
+		partitions: async (_, index) => partitions(index),
+		availableBalance: async () => world.available,
+	};
+	const health = {
+		state: () => ({
+			current,
+			deadlines: Array.from({ length: 10 }, (_, index) => ({
+				index,
+				faultCutoff: 60 * index - 70,
+				partitions: partitions(index),
+			})),
+		}),
+		check: async (_, sectors) => {
+			world.checked.push(...sectors);
+			const failed = sectors.intersect(Bitfield.of(world.bad));
+			const problems = [...failed].map((sector) => ({
+				sector,
+				node: 'store',
+				path: '/mnt/a',
+				cause: 'missing',
+				detail: 'no replica',
+			}));
+			return { good: sectors.subtract(failed), bad: failed, problems };
+		},
+	};
+	const ports = {
+		chain,
+		health,
+		log,
+		clock: { now: () => 0 },
+		state: core.state,
+		enqueue: (event) => core.give(event),
+	};
+	const offered = () => [...Bitfield.of(core.state.recoveries.values().flatMap(({ sectors }) => [...sectors]))];
+	const manual = new ManualRecovery(ports, signal);
+	const recover = async (...sectors) => {
+		const request = { id: `run ${sectors.join()}`, miner: MINER, sectors };
+		await manual.poll(request);
+		await settle();
+		return manual.poll(request);
+	};
+	return { world, ports, offered, recover };
+}
+
+test('only good, undeclared sectors near their cutoff are offered, and a late repair still counts', async () => {
+	const { world, ports, offered } = setup({ faulty: [10, 20, 21, 22, 90], recovering: [21], bad: [22] });
+	const automatic = new AutomaticRecovery(ports);
+	const runUntil = async (end) => {
+		for (; world.view.epoch < end; world.view.epoch++) await automatic.run(MINER, world.view.epoch, signal);
+	};
+	await runUntil(10);
+	assert.deepEqual([world.checked, offered()], [[20, 22], [20]]);
+	await runUntil(43);
+	world.bad = [];
+	await runUntil(47);
+	assert.deepEqual(offered(), [20, 22]);
+});
+
+test('recover waits for the chain and explains each sector that it did not declare', async () => {
+	const { world, offered, recover } = setup({ faulty: [10, 20, 90, 91], bad: [20] });
+	assert.equal((await recover(10, 20, 30, 90)).state, 'running');
+	assert.deepEqual(offered(), [90]);
+	world.recovering = [90];
+	world.view.epoch++;
+	const report = await recover(10, 20, 30, 90);
+	assert.deepEqual([report.state, report.notFaulty], ['incomplete', [30]]);
+	assert.deepEqual(
+		report.deadlines.map(({ state }) => state),
+		['past-cutoff', 'bad', 'declared'],
+	);
+	assert.match(renderRecover(report), /from epoch 120.*Sector 20 on store in \/mnt\/a: missing/s);
+	assert.equal((await recover(90)).state, 'done');
+});
+
+test('recover declares nothing for an unknown sector or a miner in debt', async () => {
+	const { world, offered, recover } = setup({ faulty: [20] });
+	await assert.rejects(recover(20, 100), { code: 'recover-sector', message: /no live sector 100$/ });
+	world.available = -(10n ** 18n);
+	await assert.rejects(recover(), { code: 'recover-fee-debt', message: /has 1 FIL of fee debt/ });
+	assert.deepEqual(offered(), []);
+});
+
+test('a miner in shadow or standby mode is not checked, and recover says why', async () => {
+	for (const mode of ['shadow', 'standby']) {
+		const { world, ports, recover } = setup({ faulty: [20] });
+		world.view.mode = { mode };
+		await new AutomaticRecovery(ports).run(MINER, 0, signal);
+		await assert.rejects(recover(), { code: 'recover-mode' });
+		assert.deepEqual(world.checked, []);
+	}
+});
+
+test('recover moves on from a submitter that does not answer', async () => {
+	const queries = {
+		ask: async (id) => (id === 'new' ? 'report' : Promise.reject(new PosterError('stream-reset', 'reset'))),
+	};
+	const ask = (...ids) =>
+		forwardRecover(
+			queries,
+			ids.map((id) => ({ id, name: id })),
+			{ miner: MINER },
+		);
+	assert.equal(await ask('old', 'new'), 'report');
+	await assert.rejects(ask('old'), { code: 'recover-no-submitter', message: /old: reset/ });
+});
+
+test('fee debt and a balance of under seven days raise alarms until they are fixed', async () => {
+	const { world, ports } = setup({});
+	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
+	const funds = new FundsWatch(ports, alarms, () => undefined);
+	const alarmsAt = async (days, available = 0n) => {
+		world.view.sender.actor.balance = days * 10n * 24_000_000n * 1_000_000n;
+		world.available = available;
+		await funds.update([MINER], {});
+		return alarms.list().map(({ code, facts }) => `${code} ${facts.daysLeft ?? facts.debtFil}`);
+	};
+	assert.deepEqual(await alarmsAt(7n), []);
+	assert.deepEqual(await alarmsAt(6n, -25n * 10n ** 17n), ['low-balance 6', 'fee-debt 2.5']);
+	assert.deepEqual(await alarmsAt(8n), ['low-balance 8']);
+	assert.deepEqual(await alarmsAt(10n), []);
+});
+
+test('a batch keeps to the limits on partitions, sectors and bytes', () => {
+	const partitions = Array.from({ length: 10 }, (_, index) => ({
+		faulty: Bitfield.of(Array.from({ length: 2349 }, (_, i) => 1_000 * i + index)),
+		recovering: Bitfield.empty,
+	}));
+	const batch = (maxPartitions, maxSectors) =>
+		nextBatch(2, partitions, Bitfield.ofBounds([0, 10 ** 7]), { maxPartitions, maxSectors });
+	assert.equal(batch(2, 25_000).length, 2);
+	assert.deepEqual(
+		batch(10, 2_350).map(({ sectors }) => sectors.size),
+		[2349, 1],
+	);
+	assert.equal(batch(10, 25_000).length, 5);
+	assert.ok(encodeDeclarations(batch(10, 25_000)).length <= limits.recoveryBytes);
+});

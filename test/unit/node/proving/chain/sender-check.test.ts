@@ -1,0 +1,112 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { startDevnet } from '../../../../../src/devnet/devnet.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
+import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
+import type { Chain } from '../../../../../src/ports/chain.ts';
+import type { Wallet } from '../../../../../src/ports/wallet.ts';
+import { BENCH_MINER, MINER, SHORT_POLICY } from '../../../../support/devnet-bench.ts';
+import { TagVerifier } from '../../../../support/fakes/tag-verifier.ts';
+import { memoryMetrics } from '../../../../support/memory-metrics.ts';
+import { silentLog as log } from '../../../../support/silent-log.ts';
+import { systemClock as clock } from '../../../../support/system-clock.ts';
+
+const ABSENT = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
+
+/** A paused chain that counts lookups of the miner's addresses. */
+async function setup(t: { after(run: () => Promise<void>): void }) {
+	const devnet = await startDevnet(
+		{ miners: [BENCH_MINER], policy: SHORT_POLICY, running: false, networkName: 'bench' },
+		{ clock, log, verifier: new TagVerifier() },
+	);
+	const endpoints = [{ url: devnet.url, token: devnet.tokens.read }];
+	const real = new LotusChain({ clock, log, metrics: memoryMetrics() }, { endpoints });
+	t.after(async () => {
+		await real.close();
+		await devnet.close();
+	});
+	let infos = 0;
+	const chain = new Proxy<Chain>(real, {
+		get: (target, name) => {
+			if (name === 'minerInfo') infos++;
+			const value: unknown = Reflect.get(target, name);
+			return typeof value === 'function' ? value.bind(target) : value;
+		},
+	});
+	const { key: at } = await chain.head();
+	const worker = devnet.workers.get(MINER)?.address ?? '';
+	const check = (maxFee?: AttoFil, wallet?: Pick<Wallet, 'checkKey'>) => new SenderCheck(chain, () => maxFee, wallet);
+	const ask = (sender: string, periodStart = 0) => ({
+		miner: MINER,
+		sender,
+		periodStart: epoch(periodStart),
+		at,
+		baseFee: 100n,
+	});
+	return {
+		worker,
+		faucet: devnet.faucet,
+		check,
+		ask,
+		infos: () => infos,
+		balance: (await chain.actor(worker, at)).balance,
+	};
+}
+
+test('a valid sender is checked once per proving period', async (t) => {
+	const { worker, check, ask, infos } = await setup(t);
+	const senders = check();
+	for (const period of [0, 0, 60, 60]) {
+		assert.equal((await senders.read(ask(worker, period))).fault, null);
+	}
+	assert.equal(infos(), 2);
+});
+
+test('a sender that the miner does not authorize is a fault, rechecked at each head', async (t) => {
+	const { faucet, worker, check, ask, infos } = await setup(t);
+	const senders = check();
+	for (let head = 1; head <= 2; head++) {
+		const { fault } = await senders.read(ask(faucet));
+		assert.match(fault?.reason ?? '', /is not the owner, the worker or a control address of f01001/);
+		assert.match(fault?.advice ?? '', /roster miner sender/);
+		assert.equal(infos(), head);
+	}
+	assert.equal((await senders.read(ask(worker))).fault, null, 'the roster names another one');
+});
+
+test('a sender that is not on chain is a fault and does not fail the read', async (t) => {
+	const { check, ask } = await setup(t);
+	const { nonce, fault } = await check().read(ask(ABSENT));
+	assert.equal(nonce, 0);
+	assert.match(fault?.reason ?? '', /does not exist on the chain/);
+	assert.match(fault?.advice ?? '', /Fund the address/);
+});
+
+test('only a signing node requires funds for one message', async (t) => {
+	const { worker, balance, check, ask } = await setup(t);
+	assert.equal((await check(attoFil(2n * balance)).read(ask(worker))).fault, null, 'the limit may exceed the balance');
+	const expensive = { ...ask(worker), baseFee: balance / 1_000_000n };
+	assert.match((await check(balance).read(expensive)).fault?.reason ?? '', /has 10000 FIL, which does not pay for one/);
+	assert.equal((await check().read(expensive)).fault, null);
+});
+
+test('a missing key or a wallet error is a fault and does not fail the read', async (t) => {
+	const { worker, check, ask } = await setup(t);
+	let trouble: PosterError | undefined = new PosterError('wallet-no-key', 'no key of it', { advice: 'import it' });
+	const wallet = {
+		checkKey: async () => {
+			if (trouble !== undefined) throw trouble;
+		},
+	};
+	assert.equal((await check(undefined, wallet).read(ask(worker))).fault, null, 'others sign for the miner');
+	const senders = check(attoFil(0n), wallet);
+	assert.deepEqual((await senders.read(ask(worker))).fault, { reason: 'no key of it', advice: 'import it' });
+	trouble = new PosterError('chain-rpc', 'the wallet is locked');
+	assert.equal((await senders.read(ask(worker))).fault?.reason, 'the wallet is locked');
+	trouble = undefined;
+	assert.equal((await senders.read(ask(worker))).fault, null, 'looked at again at each head');
+	trouble = new PosterError('chain-timeout', 'nobody answers');
+	await assert.rejects(senders.read(ask(worker, 60)), trouble);
+});

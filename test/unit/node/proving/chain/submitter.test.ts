@@ -1,0 +1,237 @@
+/** The chain reads before a message is signed and after it lands. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { PostPolicy } from '../../../../../src/adapters/chain/post-policy.ts';
+import { secpAddress } from '../../../../../src/codec/address.ts';
+import type { Event, EventOf } from '../../../../../src/core/api.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import type { TipSetKey } from '../../../../../src/domain/chain.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { attoFil, cidText, epoch, hex32 } from '../../../../../src/domain/ids.ts';
+import type { Message, SignedMessage } from '../../../../../src/domain/message.ts';
+import { Submitter } from '../../../../../src/node/proving/chain/submitter.ts';
+import type { Chain } from '../../../../../src/ports/chain.ts';
+import type { Wallet } from '../../../../../src/ports/wallet.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+import { fakeManifest, workOf } from '../../../../support/work-items.ts';
+
+const BASE_FEE = 150n;
+const SENDER = secpAddress(new Uint8Array(65));
+const work = workOf(fakeManifest(1, 2));
+const key = (name: string): TipSetKey => [cidText(name)] as unknown as TipSetKey;
+const [PARENT, HEAD, INCLUDED] = [key('parent'), key('head'), key('included')];
+
+/** A chain in which the partition is in PostSubmissions of these tipsets only. */
+async function look(
+	postedAt: readonly TipSetKey[],
+	ask: (submitter: Submitter) => Promise<void>,
+	change: Partial<Chain> = {},
+): Promise<Event> {
+	const chain: Partial<Chain> = {
+		head: () =>
+			Promise.resolve({
+				key: HEAD,
+				parents: PARENT,
+				height: epoch(work.close + 3),
+				parentBaseFee: BASE_FEE,
+			} as never),
+		deadlines: (_miner, at) => {
+			const postSubmissions = postedAt.includes(at) ? Bitfield.of([work.partition]) : Bitfield.empty;
+			return Promise.resolve(Array.from({ length: 48 }, () => ({ postSubmissions }) as never));
+		},
+		searchMessage: () =>
+			Promise.resolve({ message: cidText('m'), height: epoch(work.open + 5), exitCode: 0, tipSet: INCLUDED } as never),
+		postRandomness: () => Promise.resolve(work.randomness),
+		commitRandomness: () => Promise.resolve(hex32('00'.repeat(32))),
+		estimateGas: (message) => Promise.resolve(message),
+		tipSetByHeight: () => Promise.reject(new PosterError('chain-timeout', 'no answer')),
+		pending: () => Promise.resolve([]),
+		nextNonce: () => Promise.resolve(7),
+		...change,
+	};
+	const events: Event[] = [];
+	const submitter = new Submitter(
+		{ chain: chain as Chain, wallet: undefined, log: memoryLog() },
+		{
+			sender: () => SENDER,
+			isOptimistic: ({ partition }) => partition === work.partition,
+			maxFee: attoFil(1n),
+			enqueue: (event) => void events.push(event),
+		},
+	);
+	await ask(submitter);
+	return events.at(-1) as Event;
+}
+
+test("PostSubmissions is read at the message's tipset, because the actor clears it at the close", async () => {
+	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
+	const after = (await look([INCLUDED], search)) as EventOf<'searched'>;
+	assert.equal(after.posted, true);
+	const elsewhere = (await look([HEAD], search)) as EventOf<'searched'>;
+	assert.equal(elsewhere.posted, false);
+});
+
+test('the exit code decides for a message that lands in the last epoch', async () => {
+	const search = (submitter: Submitter) => submitter.search({ type: 'search', cid: cidText('m'), work });
+	for (const exitCode of [0, 16]) {
+		const lookup = { message: cidText('m'), height: work.close, exitCode, tipSet: INCLUDED } as never;
+		const searched = await look([], search, { searchMessage: () => Promise.resolve(lookup) });
+		assert.equal((searched as EventOf<'searched'>).posted, exitCode === 0);
+	}
+});
+
+const PREPARE = {
+	type: 'prepare',
+	work,
+	proof: new Uint8Array(192),
+	skipped: Bitfield.empty,
+	readsPool: true,
+} as const;
+
+test('prepare checks PostSubmissions at the head and its parent', async () => {
+	for (const [at, posted] of [
+		[[HEAD], true],
+		[[PARENT], true],
+		[[INCLUDED], false],
+	] as const) {
+		const prepared = (await look(at, (submitter) => submitter.prepare(PREPARE))) as EventOf<'prepared'>;
+		assert.equal(prepared.posted, posted);
+	}
+});
+
+test('a message that arrives between the nonce and mpool reads keeps its nonce', async () => {
+	const message = { to: SENDER, from: SENDER, nonce: 7, value: 0n, method: 0, params: new Uint8Array() };
+	const gas = { version: 0, gasLimit: 1, gasFeeCap: 1n, gasPremium: 1n };
+	const signed = { message: { ...message, ...gas }, signatureType: 1, signature: new Uint8Array(65) } as SignedMessage;
+	let asked = 0;
+	const prepared = (await look([], (submitter) => submitter.prepare(PREPARE), {
+		nextNonce: async () => (asked++ === 0 ? 7 : 8),
+		pending: async () => (asked++ === 0 ? [] : [signed]),
+	})) as EventOf<'prepared'>;
+	assert.deepEqual([prepared.pool.map((waiting) => waiting.signed), prepared.nextNonce], [[signed], 8]);
+});
+
+test('prepare succeeds when the mpool is unreadable', async () => {
+	const pending = (): Promise<never> => Promise.reject(new PosterError('chain-timeout', 'no answer', { advice: '' }));
+	const prepared = (await look([], (submitter) => submitter.prepare(PREPARE), { pending })) as EventOf<'prepared'>;
+	assert.deepEqual(prepared.pool, []);
+});
+
+test('a gas estimation timeout falls back to the previous estimate plus a margin', async () => {
+	const gas = { gasLimit: 1_000, gasFeeCap: attoFil(300n), gasPremium: attoFil(100n) };
+	const answers = async (count: number): Promise<Event> => {
+		let left = count;
+		const estimateGas = async (message: Message): Promise<Message> => {
+			if (left-- > 0) return { ...message, ...gas };
+			throw new PosterError('chain-timeout', 'no answer', { advice: '' });
+		};
+		const prepareTwice = async (submitter: Submitter): Promise<void> => {
+			for (let i = 0; i < 2; i++) await submitter.prepare(PREPARE);
+		};
+		return look([], prepareTwice, { estimateGas });
+	};
+	assert.deepEqual(((await answers(1)) as EventOf<'prepared'>).gas, {
+		limit: 1_250,
+		feeCap: 2n * BASE_FEE + 100n,
+		premium: 100n,
+	});
+	assert.equal((await answers(0)).type, 'prepare-failed', 'nobody knows what it needs');
+});
+
+test('a recovering partition neither uses nor replaces the estimate of a plain one', async () => {
+	const recovering = { ...PREPARE, work: { ...work, partition: work.partition + 1 } };
+	const after = (effects, gasLimits: number[]) =>
+		look(
+			[],
+			async (submitter) => {
+				for (const effect of effects) await submitter.prepare(effect);
+			},
+			{
+				estimateGas: async (message) => {
+					if (gasLimits.length === 0) throw new PosterError('chain-timeout', 'no answer');
+					return { ...message, gasLimit: gasLimits.shift() };
+				},
+			},
+		);
+	assert.equal((await after([PREPARE, recovering], [20])).type, 'prepare-failed');
+	assert.equal((await after([PREPARE, recovering, PREPARE], [20, 145])).gas.limit, 25);
+});
+
+test('the fee of a landed message has the base fee, the overestimation burn and the tip', async () => {
+	const message = { gasLimit: 1_250, gasFeeCap: 107n, gasPremium: 10n };
+	const { fee } = await look([], (submitter) => submitter.search({ type: 'search', cid: 'm', work, message }), {
+		searchMessage: async () => ({ message: 'm', height: 50, exitCode: 0, gasUsed: 1_000, tipSet: INCLUDED }),
+		tipSetByHeight: async (height) => ({ parentBaseFee: height === 49 ? 100n : 1n }),
+	});
+	assert.equal(fee, 100n * (1_000n + 37n) + 7n * 1_250n);
+});
+
+test('fees above max_fee_fil are lowered to it', async () => {
+	const allowed = attoFil(1_000_000n);
+	const miners = new Map([[work.miner, { sender: secpAddress(new Uint8Array(65)) }]]);
+	const policy = new PostPolicy({ miners, maxFee: allowed });
+	const wallet: Wallet = {
+		sender: (miner) => policy.sender(miner),
+		checkKey: async () => undefined,
+		sign: async (...call) => ({
+			message: policy.message(...call),
+			signatureType: 1,
+			signature: new Uint8Array(65),
+		}),
+	};
+	const events: Event[] = [];
+	const submitter = new Submitter(
+		{ chain: {} as Chain, wallet, log: memoryLog() },
+		{ sender: () => undefined, maxFee: allowed, enqueue: (event) => void events.push(event) },
+	);
+	const params = {
+		deadline: work.deadline,
+		partition: work.partition,
+		skipped: Bitfield.empty,
+		proofType: work.proofType,
+		proof: new Uint8Array(192),
+		commitEpoch: work.challenge,
+		commitRandomness: hex32('00'.repeat(32)),
+	};
+	for (const [limit, feeCap, premium, ...signed] of [
+		[1_000, 900n, 125n, 900n, 125n],
+		// A replacement, for twice the base fee.
+		[1_000, 1_600n, 125n, 1_000n, 125n],
+		// More gas than was estimated, after a message that ran out of it.
+		[1_250, 1_000n, 100n, 800n, 100n],
+		// Near the close, with a premium above the affordable fee cap.
+		[1_000, 1_600n, 1_001n, 1_000n, 1_000n],
+	] as const) {
+		const gas = { limit, feeCap: attoFil(feeCap), premium: attoFil(premium) };
+		const sender = policy.sender(work.miner);
+		await submitter.sign({
+			type: 'sign',
+			work: work.id,
+			miner: work.miner,
+			sender,
+			call: { kind: 'submit-post', params },
+			nonce: 0,
+			gas,
+		});
+		const { message } = (events.pop() as EventOf<'signed'>).submission.signed;
+		assert.deepEqual([message.gasFeeCap, message.gasPremium], signed);
+	}
+});
+
+test('a message that could not be prepared is logged with its reason', async () => {
+	const log = memoryLog();
+	const failure = new PosterError('chain-timeout', 'GasEstimateMessageGas did not answer');
+	const chain: Partial<Chain> = { head: () => Promise.reject(failure) };
+	const events: Event[] = [];
+	const submitter = new Submitter(
+		{ chain: chain as Chain, wallet: undefined, log },
+		{ sender: () => 'f1sender', maxFee: attoFil(1n), enqueue: (event) => void events.push(event) },
+	);
+	await submitter.prepare(PREPARE);
+	const [event] = events;
+	assert.ok(event?.type === 'prepare-failed');
+	assert.equal(event.refused, false);
+	const [entry] = log.entries;
+	assert.equal(entry?.level, 'warn');
+	assert.equal((entry.facts as { code?: string }).code, 'chain-timeout');
+});

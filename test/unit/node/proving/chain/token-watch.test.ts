@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { watchTokens } from '../../../../../src/node/proving/chain/token-watch.ts';
+import { requiredPermission } from '../../../../../src/node/proving/chain/wallets.ts';
+import { recordedAlarms } from '../../../../support/alarms.ts';
+import { startChain } from '../../../../support/chain-bench.ts';
+import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { until } from '../../../../support/until.ts';
+
+const submitter = (wallet: string) => `[submitter]\nminers = [{ miner = "f01000", wallet = "${wallet}" }]`;
+
+/** Watches a token with the given permission, and resolves after the first check. */
+async function watch(t: TestContext, section: string, granted: 'invalid' | 'read' | 'write') {
+	const { devnet, ports, close } = await startChain(BENCH_MINER);
+	const file = { token: granted === 'invalid' ? 'expired' : devnet.tokens[granted] };
+	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, ...file, readToken: async () => file.token }] });
+	t.after(() => Promise.all([chain.close(), close()]));
+	const { alarms, changes } = recordedAlarms();
+	const clock = new ManualClock();
+	const config = parseConfig(`[chain]\nurl = "${devnet.url}"\n${section}`, 'config.toml');
+	watchTokens({ chain, clock, alarms }, requiredPermission(config), t.signal).catch(assert.ifError);
+	const nextCheck = () => {
+		clock.advance(limits.tokenCheckMs);
+		return until('the check has run', () => clock.timers === 1);
+	};
+	await nextCheck();
+	return { devnet, file, alarms, changes, nextCheck };
+}
+
+for (const [who, section, granted, needed] of [
+	['a chain node', '', 'invalid', 'read'],
+	['a key-file submitter', submitter('key'), 'read', 'write'],
+	['a submitter that signs in the full node', submitter('node'), 'write', 'sign'],
+] as const) {
+	test(`${who} raises an alarm until its token file grants ${needed}`, async (t) => {
+		const { devnet, file, alarms, changes, nextCheck } = await watch(t, section, granted);
+		assert.equal(alarms.list()[0]?.facts['permission'], needed);
+		assert.ok(!JSON.stringify(alarms.list()).includes(devnet.tokens.read));
+		file.token = devnet.tokens[needed];
+		await nextCheck();
+		await nextCheck();
+		assert.deepEqual(changes, [`+chain-permission ${devnet.url}`, `-chain-permission ${devnet.url}`]);
+	});
+}
+
+test('an outage of the full node neither raises nor clears the alarm', async (t) => {
+	for (const [granted, active] of [
+		['read', 1],
+		['write', 0],
+	] as const) {
+		const { devnet, alarms, nextCheck } = await watch(t, submitter('key'), granted);
+		await devnet.close();
+		await nextCheck();
+		assert.equal(alarms.list().length, active);
+	}
+});

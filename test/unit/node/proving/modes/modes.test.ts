@@ -1,0 +1,54 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bulkReaders } from '../../../../../src/adapters/chain/responses.ts';
+import { signedMessageToJson } from '../../../../../src/codec/lotus-json.ts';
+import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../../../../src/codec/miner-params.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { withoutSender } from '../../../../../src/domain/roster.ts';
+import { parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { missingRoles } from '../../../../../src/node/base/config/roles.ts';
+import { MinerModes } from '../../../../../src/node/proving/modes/miner-modes.ts';
+import { PendingPosts } from '../../../../../src/node/proving/modes/pending-posts.ts';
+import { DUE_CHALLENGE as challenge, MINER } from '../../../../support/core.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
+import { dueOf, messageOf, paramsOf } from '../../../../support/submit-bench.ts';
+
+function post(partitions, { from = 'f0101', to = 'f01000', deadline = challenge.deadline } = {}) {
+	const { signed } = messageOf({ sender: from }, paramsOf(0, { deadline }), { to });
+	const params = encodeSubmitWindowedPoSt({
+		...decodeSubmitWindowedPoSt(signed.message.params),
+		partitions: partitions.map((index) => ({ index, skipped: Bitfield.empty })),
+	});
+	return signedMessageToJson({ ...signed, message: { ...signed.message, params } });
+}
+
+test("every partition of the miner's own pending message counts, until the state can show it", async () => {
+	let mpool = [post([0, 1, 2]), post([3], { from: 'f0666' }), post([4], { deadline: 9 }), post([5], { to: 'f02000' })];
+	const chain = {
+		pending: async (addresses) => bulkReaders.pool(mpool, addresses),
+		minerInfo: async () => ({ owner: 'f0100', worker: 'f0100', controlAddresses: ['f0101'] }),
+		lookupId: async (address) => address,
+	};
+	const posts = new PendingPosts(chain, silentLog);
+	const challenges = [{ challenge, due: [dueOf(0)], posted: Bitfield.empty }];
+	const read = (left) => posts.read({ miner: MINER, epoch: challenge.close - left, challenges }, 15, { key: [] });
+	assert.equal(await read(17), undefined);
+	assert.deepEqual([...(await read(16))], [0, 1, 2]);
+	mpool = [];
+	for (const left of [15, 15]) assert.deepEqual([...(await read(left))], [0, 1, 2]);
+	assert.deepEqual([...(await read(14))], []);
+});
+
+test('a miner is active by default, and always in shadow mode without a sender', () => {
+	const modes = new MinerModes({
+		handle: (_command, apply) => apply({ mode: 'standby', beforeCloseEpochs: 9 }, 'f01000'),
+	});
+	assert.equal(modes.of({ miner: 2000, sender: 'f1a' }).mode, 'active');
+	assert.equal(modes.of({ miner: MINER, sender: 'f1a' }).mode, 'standby');
+	assert.equal(modes.of(withoutSender(MINER)).mode, 'shadow');
+});
+
+test('a miner without a sender needs only a prover', () => {
+	const missing = missingRoles(parseConfig('', 'config.toml'), { miners: [withoutSender(MINER)], peers: [] }, 'self');
+	assert.deepEqual([...missing.keys()], ['f01000/prover']);
+});

@@ -1,0 +1,125 @@
+import assert from 'node:assert/strict';
+import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { folderSource } from '../../../../../src/adapters/params/source.ts';
+import { isPosterError } from '../../../../../src/domain/errors.ts';
+import { type ParameterFile, PUBLISHED_PARAMETERS, parameterFiles } from '../../../../../src/domain/parameters.ts';
+import { lockHome } from '../../../../../src/node/base/home/lock.ts';
+import { fetchParameters, verifyParameters } from '../../../../../src/node/proving/params/params.ts';
+import { madeKey, madeParameters } from '../../../../support/parameter-file.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'poster-fetch-'));
+after(() => rm(root, { recursive: true, force: true }));
+let folders = 0;
+
+const made = [madeKey('one'), madeParameters('one')];
+const files = made.map(({ entry }) => entry);
+
+async function newFolder(...present: readonly number[]): Promise<string> {
+	const folder = join(root, `folder-${folders++}`);
+	await mkdir(folder);
+	for (const index of present) {
+		const { entry, bytes } = made[index] as (typeof made)[number];
+		await writeFile(join(folder, entry.name), bytes);
+	}
+	return folder;
+}
+
+const options = (folder: string, wanted: readonly ParameterFile[] = files) => ({
+	folder,
+	files: wanted,
+	onStep: () => undefined,
+	signal: new AbortController().signal,
+});
+
+test('only missing files are fetched, and no temporary files remain', async () => {
+	const [folder, source] = [await newFolder(0), await newFolder(0, 1)];
+	const fetched = await fetchParameters(systemClock, [folderSource(source)], options(folder));
+	assert.deepEqual(
+		fetched.map((file) => file.source),
+		[null, source],
+	);
+	assert.deepEqual((await readdir(folder)).sort(), files.map(({ name }) => name).sort());
+});
+
+test('a complete folder may be read-only', async (t) => {
+	const folder = await newFolder(0, 1);
+	await chmod(folder, 0o555);
+	// Restore write access so that cleanup works without root.
+	t.after(() => chmod(folder, 0o755));
+	const fetched = await fetchParameters(systemClock, [], options(folder));
+	assert.ok(fetched.every(({ source }) => source === null));
+	assert.equal((await readdir(folder)).length, files.length);
+});
+
+test('an invalid existing file is never overwritten', async () => {
+	const [folder, source] = [await newFolder(), await newFolder(0, 1)];
+	await writeFile(join(folder, files[1]?.name ?? ''), 'something else');
+	await assert.rejects(fetchParameters(systemClock, [folderSource(source)], options(folder)), (error) =>
+		isPosterError(error, 'params-truncated'),
+	);
+	assert.equal(await readFile(join(folder, files[1]?.name ?? ''), 'utf8'), 'something else');
+});
+
+test('a fetch does not start without enough disk space', async () => {
+	const folder = await newFolder();
+	const huge = { ...(files[1] as ParameterFile), bytes: 1e18 };
+	await assert.rejects(fetchParameters(systemClock, [], options(folder, [huge])), (error) => {
+		assert.ok(isPosterError(error, 'params-no-space'));
+		assert.match(error.message, /free but needs 1000000000\.\d GB/);
+		return true;
+	});
+});
+
+test('a folder that cannot be created is reported at once', { skip: process.platform !== 'linux' }, async () => {
+	await assert.rejects(fetchParameters(systemClock, [], options('/proc/poster')), { code: 'params-io' });
+});
+
+test('the folder and its parents are created world-readable', async () => {
+	const [folder, source] = [join(root, 'above', 'new'), await newFolder(0, 1)];
+	await fetchParameters(systemClock, [folderSource(source)], options(folder));
+	const mode = (await stat(folder)).mode & 0o777;
+	assert.equal(mode, 0o755 & ~process.umask());
+});
+
+test('only one process fetches into a folder at a time', async () => {
+	const folder = await newFolder();
+	const lock = await lockHome(join(folder, '.poster-fetch.lock'));
+	await assert.rejects(fetchParameters(systemClock, [], options(folder)), (error) => {
+		assert.ok(isPosterError(error, 'params-in-use'));
+		assert.equal(error.meta['pid'], process.pid);
+		return true;
+	});
+	await lock.release();
+});
+
+test('verify checks every file, even after a failure', async () => {
+	const folder = await newFolder(1);
+	const findings = await verifyParameters(options(folder));
+	assert.deepEqual(
+		findings.map(({ problem }) => problem?.code),
+		['params-missing', undefined],
+	);
+});
+
+test('a verifier needs only the verifying keys', () => {
+	const keys = parameterFiles([13], false);
+	assert.deepEqual(
+		keys.map(({ part, bytes }) => [part, bytes]),
+		[['key', 2_481_508]],
+	);
+	assert.deepEqual(
+		parameterFiles([13], true).map(({ part }) => part),
+		['key', 'parameters'],
+	);
+});
+
+test('the published list names each circuit once', () => {
+	assert.equal(PUBLISHED_PARAMETERS.length, 20);
+	for (const field of ['name', 'cid', 'digest'] as const) {
+		assert.equal(new Set(PUBLISHED_PARAMETERS.map((file) => file[field])).size, 20, field);
+	}
+});

@@ -1,0 +1,317 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { resultHash } from '../../../../../src/codec/work-id.ts';
+import type { Event } from '../../../../../src/core/api.ts';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
+import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-store.ts';
+import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
+import { Proving, type ProvingOptions } from '../../../../../src/node/proving/prover/proving.ts';
+import type { Clock } from '../../../../../src/ports/clock.ts';
+import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
+import { FakeProverSlot, FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
+import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
+import { until } from '../../../../support/until.ts';
+import { fakeManifest, workOf } from '../../../../support/work-items.ts';
+
+/** The slot events sent to the core. */
+async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event[]> {
+	const events: Event[] = [];
+	const proving = new Proving(
+		{
+			slots,
+			verifier: new FakeVerifier(),
+			book: new ManifestStore(new MemoryStore()),
+			clock: systemClock,
+			log: memoryLog(),
+		},
+		{
+			spool: () => Promise.reject(new PosterError('spool-missing', 'none')),
+			times: new StepTimes(),
+			proofTimes: await ProofTimes.load(new MemoryStore(), memoryLog()),
+			enqueue: (event) => events.push(event),
+			progressed: { emit: () => undefined },
+		},
+	);
+	proving.watchSlots();
+	return events;
+}
+
+test('the core gets every change of the slots’ service state, with reasons', async () => {
+	const slots = ['a', 'b', 'c'].map((name) => new FakeProverSlot(name));
+	const events = await watched(slots);
+	slots[1]?.setInService(false, new PosterError('native-refused', 'no', { advice: 'build' }));
+	slots[0]?.setInService(false, new Error('gone'));
+	slots[0]?.setInService(false, new Error('gone for good'));
+	slots[1]?.setInService(true);
+	slots[0]?.setInService(true);
+	const refused = { slot: 'b', reason: 'no', advice: 'build' };
+	const gone = { slot: 'a', reason: 'gone' };
+	const forGood = { slot: 'a', reason: 'gone for good' };
+	assert.deepEqual(events, [
+		{ type: 'slots', slots: ['a', 'c'], out: [refused] },
+		{ type: 'slots', slots: ['c'], out: [refused, gone] },
+		// An alarm keeps the reason that it was raised for: it ends, and a new one is raised.
+		{ type: 'slots', slots: ['c'], out: [refused] },
+		{ type: 'slots', slots: ['c'], out: [refused, forGood] },
+		{ type: 'slots', slots: ['b', 'c'], out: [forGood] },
+		{ type: 'slots', slots: ['a', 'b', 'c'], out: [] },
+	]);
+});
+
+test('an unusable spare slot is withdrawn without an alarm', async () => {
+	const slots = ['a', 'b'].map((name) => new FakeProverSlot(name));
+	const events = await watched(slots);
+	const [, spare] = slots;
+	spare?.setInService(false);
+	spare?.setInService(false, new Error('gone'));
+	spare?.setInService(false);
+	spare?.setInService(true);
+	const out = (reasons: readonly string[]): Event => ({
+		type: 'slots',
+		slots: ['a'],
+		out: reasons.map((reason) => ({ slot: 'b', reason })),
+	});
+	const back: Event = { type: 'slots', slots: ['a', 'b'], out: [] };
+	assert.deepEqual(events, [out([]), out(['gone']), out([]), out([]), back]);
+});
+
+test('a proof cancelled while waiting for its spool ends at once', async () => {
+	const events: Event[] = [];
+	const log = memoryLog();
+	const work = workOf(fakeManifest(1, 2));
+	const proving = new Proving(
+		{
+			slots: [new FakeProverSlot('a')],
+			verifier: new FakeVerifier(),
+			book: new ManifestStore(new MemoryStore()),
+			clock: systemClock,
+			log,
+		},
+		{
+			spool: () => new Promise<never>(() => undefined),
+			times: new StepTimes(),
+			proofTimes: await ProofTimes.load(new MemoryStore(), memoryLog()),
+			enqueue: (event) => events.push(event),
+			progressed: { emit: () => undefined },
+		},
+	);
+	for (const [hung, code] of [
+		[{}, 'prover-cancelled'],
+		[{ hung: true }, 'prover-hung'],
+	] as const) {
+		const job = { work, slot: 'a', skipped: Bitfield.empty, stock: false, attempts: 0, spareMs: 0 } as const;
+		const ended = proving.prove({ type: 'prove', ...job });
+		proving.cancel({ type: 'prove-cancel', work: work.id, slot: 'a', ...hung });
+		await ended;
+		assert.deepEqual(events.splice(0), [{ type: 'prove-failed', work: work.id, slot: 'a', code }]);
+	}
+	assert.deepEqual(
+		log.entries.map(({ message }) => message),
+		['a proof was cancelled', 'a proof failed'],
+	);
+});
+
+/** One slot with a gathered job, and the events sent to the core. */
+async function oneSlot(
+	t: TestContext,
+	clock: Clock,
+	{ others = [], ...options }: Pick<ProvingOptions, 'pausedMs'> & { readonly others?: readonly FakeProverSlot[] } = {},
+) {
+	const events: Event[] = [];
+	const manifest = fakeManifest(1, 2);
+	const work = workOf(manifest);
+	const slot = new FakeProverSlot('a');
+	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
+	const book = new ManifestStore(new MemoryStore());
+	await book.put(manifest);
+	const folder = await mkdtemp(join(tmpdir(), 'poster-proving-'));
+	t.after(() => rm(folder, { recursive: true, force: true }));
+	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
+	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
+	const proving = new Proving(
+		{ slots: [slot, ...others], verifier: new FakeVerifier(), book, clock, log: memoryLog() },
+		{
+			spool: async () => spool,
+			times: new StepTimes(),
+			proofTimes,
+			enqueue: (event) => events.push(event),
+			progressed: { emit: () => undefined },
+			...options,
+		},
+	);
+	/** Verifies the proof, as the core would. */
+	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
+		const told = events.length;
+		const job = { work, slot: 'a', skipped: Bitfield.empty, stock: false } as const;
+		await proving.prove({ type: 'prove', ...job, attempts, spareMs });
+		const proved = events.slice(told).find((event) => event.type === 'proved');
+		if (proved === undefined) return;
+		const { proof } = proved;
+		await proving.verify({
+			type: 'verify',
+			work,
+			hash: resultHash(proof, Bitfield.empty),
+			proof,
+			skipped: Bitfield.empty,
+		});
+	};
+	return { events, work, slot, proofTimes, proving, prove };
+}
+
+/** A clock that fires timers at once and records their delays. */
+function hastyClock() {
+	const waits: number[] = [];
+	const clock: Clock = {
+		...systemClock,
+		after: (ms, run) => {
+			waits.push(ms);
+			const timer = setImmediate(run);
+			return () => clearImmediate(timer);
+		},
+	};
+	return { clock, waits };
+}
+
+test('a phase that hangs when another attempt would come too late is left to run', async (t) => {
+	const { clock, waits } = hastyClock();
+	const { slot, proofTimes, work, events, prove } = await oneSlot(t, clock);
+	slot.hold();
+	await proofTimes.learn('a', work.proofType, { ms: 60_000, phaseMs: { prove: 60_000 }, device: 'cpu' });
+	const ended = prove(0);
+	await until('its patience is over', () => waits.length === 1);
+	await new Promise(setImmediate);
+	slot.release();
+	await ended;
+	assert.deepEqual(
+		events.slice(-2).map(({ type }) => type),
+		['proved', 'verified'],
+	);
+});
+
+test('a hung proof is aborted, frees its slot, and doubles the next timeout', async (t) => {
+	const { clock, waits } = hastyClock();
+	const { slot, proofTimes, work, events, prove } = await oneSlot(t, clock);
+	slot.hold();
+	await proofTimes.learn('a', work.proofType, { ms: 60_000, phaseMs: { prove: 60_000 }, device: 'cpu' });
+	for (const attempts of [0, 1]) await prove(undefined, attempts);
+	const ends = events.filter(({ type }) => type !== 'prove-progress');
+	assert.deepEqual(
+		ends.map((event) => (event.type === 'prove-failed' ? event.code : event.type)),
+		['prover-hung', 'prover-hung'],
+	);
+	assert.deepEqual(waits, [120_000, 240_000]);
+});
+
+test('the own engine’s timings do not apply to a stock proof', async (t) => {
+	const { slot, proofTimes, work, events, prove } = await oneSlot(t, systemClock);
+	const { prove: make } = slot;
+	const anew = (): unknown[] => events.splice(0).flatMap((event) => ('anew' in event ? [event.type] : []));
+	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), engine: 'own' });
+	await prove();
+	assert.deepEqual(anew(), []);
+	await prove();
+	assert.deepEqual(new Set(anew()), new Set(['prove-progress']), 'only its end tells who made it');
+	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), engine: 'stock' });
+	await prove();
+	assert.deepEqual(new Set(anew()), new Set(['prove-progress', 'proved']));
+	assert.equal(proofTimes.isOwn('a', work.proofType), false);
+	await prove();
+	assert.deepEqual(anew(), []);
+});
+
+test('timings are saved only after the proof verifies', async (t) => {
+	const { slot, proofTimes, work, prove } = await oneSlot(t, systemClock);
+	const { prove: make } = slot;
+	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), proof: new Uint8Array(192) });
+	await prove();
+	assert.equal(proofTimes.whole('a', work.proofType), undefined);
+	slot.prove = make;
+	await prove();
+	assert.equal(proofTimes.whole('a', work.proofType)?.proofs, 1);
+});
+
+test('with several slots, the core leaves hang detection to each slot', async (t) => {
+	for (const [others, hasTimeouts] of [
+		[[], true],
+		[[new FakeProverSlot('b')], false],
+	] as const) {
+		const { events, prove } = await oneSlot(t, systemClock, { others });
+		await prove();
+		const told = events.filter((event) => event.type === 'prove-progress');
+		assert.ok(told.length > 0 && told.every((event) => (event.anew === undefined) === hasTimeouts));
+	}
+});
+
+test('a pause is reported to the core and excluded from timings', async (t) => {
+	const clock = new ManualClock();
+	const pausedMs = new Map<string, number>();
+	const { slot, proofTimes, proving, work, events, prove } = await oneSlot(t, clock, {
+		pausedMs: (name) => pausedMs.get(name) ?? 0,
+	});
+	const proveMs = async (meanwhile: () => void): Promise<unknown[]> => {
+		slot.hold();
+		const run = prove();
+		await until('it is in its last phase', () =>
+			events.some((event) => event.type === 'prove-progress' && event.phase === 'prove'),
+		);
+		meanwhile();
+		clock.advance(5_000);
+		proving.stoodStill(new Set(pausedMs.keys()));
+		slot.release();
+		await run;
+		return events.splice(0).flatMap((event): unknown[] => {
+			if (event.type === 'proved') return [event.proveMs, event.untimed === true];
+			return event.type === 'prove-progress' && event.phase === 'paused' ? ['told'] : [];
+		});
+	};
+	pausedMs.set('a', 1_000);
+	assert.deepEqual(await proveMs(() => void pausedMs.set('a', 4_000)), ['told', 2_000, true]);
+	assert.equal(proofTimes.whole('a', work.proofType), undefined);
+	pausedMs.clear();
+	assert.deepEqual(await proveMs(() => undefined), [5_000, false], 'a slot that goes on');
+	assert.equal(proofTimes.whole('a', work.proofType)?.p95Ms, 5_000);
+});
+
+test('a damaged parameter file raises the slot’s alarm at the first failure, and a bad job does not', async (t) => {
+	const { slot, events, prove } = await oneSlot(t, systemClock);
+	for (const code of ['bad-vanilla', 'bad-params']) {
+		slot.failNext.push(new PosterError('prover-failed', `reason of ${code}`, { advice: 'fix it', meta: { code } }));
+		await prove();
+	}
+	assert.deepEqual(
+		events.filter(({ type }) => type === 'measure-failed'),
+		[{ type: 'measure-failed', slot: 'a', reason: 'reason of bad-params', advice: 'fix it' }],
+	);
+});
+
+test('a fast proof of a partly filled partition never lowers the estimates', async (t) => {
+	const clock = new ManualClock();
+	const { slot, proofTimes, proving, work, events } = await oneSlot(t, clock);
+	const proof = new Uint8Array(192);
+	t.mock.method(FakeVerifier.prototype, 'verifyPost', async () => ({ ok: true }));
+	const prove = async (ms: number, skipped: Bitfield) => {
+		let merged: boolean | undefined;
+		slot.prove = async ({ mergePadding }) => {
+			merged = mergePadding;
+			clock.advance(ms);
+			return { proof, phaseMs: {}, device: 'cpu', engine: 'own' };
+		};
+		await proving.prove({ type: 'prove', work, slot: 'a', skipped, stock: false, attempts: 0, spareMs: 0 });
+		await proving.verify({ type: 'verify', work, hash: resultHash(proof, skipped), proof, skipped });
+		const timed = events.findLast((event) => event.type === 'proved')?.untimed !== true;
+		return { merged, timed, samples: proofTimes.whole('a', work.proofType)?.proofs };
+	};
+	const half = Bitfield.of([1]);
+	assert.deepEqual(await prove(900, half), { merged: false, timed: true, samples: 1 }, 'the first proof');
+	assert.deepEqual(await prove(300, half), { merged: true, timed: false, samples: 1 });
+	assert.deepEqual(await prove(800, Bitfield.empty), { merged: true, timed: true, samples: 2 }, 'a full partition');
+	assert.deepEqual(await prove(2_000, half), { merged: true, timed: true, samples: 3 }, 'the slot became slower');
+});

@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { actorId } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { HoldingsWatch } from '../../../../../src/node/proving/storage/holdings-watch.ts';
+import type { Holdings } from '../../../../../src/ports/vanilla.ts';
+import { recordedAlarms } from '../../../../support/alarms.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+import { until } from '../../../../support/until.ts';
+
+function held(sectors: number[], problems: Holdings['problems'] = []) {
+	const pages = [...Map.groupBy(sectors, (sector) => sector >> 16)];
+	return { pages: new Map(pages.map(([page, numbers]) => [page, Bitfield.of(numbers)])), problems };
+}
+
+function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1001]) {
+	const [clock, log] = [new ManualClock(), memoryLog()];
+	const events: { miner: number }[] = [];
+	const blocks: unknown[] = [];
+	const { alarms, changes } = recordedAlarms();
+	const directory = { provide: (_miner: number, provided: unknown) => blocks.push(provided) };
+	const watch = new HoldingsWatch(
+		{ source: { holdings }, directory, alarms, clock, log },
+		{ miners: () => miners.map(actorId), enqueue: (event) => events.push(event) },
+	);
+	watch.start(assert.ifError);
+	t.after(() => watch.stop());
+	const idle = () => until('the scan has ended', () => clock.timers === 1);
+	const rescans = async (count: number) => {
+		await idle();
+		for (let i = 0; i < count; i++) {
+			clock.advance(limits.holdingsScanMs);
+			await idle();
+		}
+	};
+	return { watch, log, events, blocks, changes, rescans };
+}
+
+test('the first scan reports all sectors, and later scans report only changes', async (t) => {
+	const scans = [held([1, 1023, 1024, 70_000]), held([1, 1023, 1024, 70_000]), held([2, 1023])];
+	const { events, blocks, log, rescans } = watching(t, async () => scans.shift() ?? assert.fail());
+	await rescans(2);
+	assert.deepEqual(events, [
+		{ type: 'holdings', miner: 1001, sectors: Bitfield.of([1, 1023, 1024, 70_000]) },
+		{ type: 'holdings-changed', miner: 1001, added: Bitfield.of([2]), removed: Bitfield.of([1, 1024, 70_000]) },
+	]);
+	assert.deepEqual(blocks, [[0, 1, 68], [0]]);
+	assert.deepEqual(
+		log.entries.filter(({ level }) => level === 'warn').map(({ facts }) => facts),
+		[{ miner: 1001, gone: 3, first: [1, 1024, 70_000] }],
+	);
+});
+
+test('a new miner is scanned at once, even if it was added during a scan', async (t) => {
+	const miners = [1001];
+	const { watch, events } = watching(t, async () => held([1]), miners);
+	for (const miner of [1002, 1003]) {
+		miners.push(miner);
+		watch.rescan();
+		await until('the miner is reported', () => events.at(-1)?.miner === miner);
+	}
+	assert.equal(events.length, 3);
+});
+
+test('a storage problem raises an alarm until it ends, and the holdings stay', async (t) => {
+	const troubled = (kind: string) => held([1], [{ path: '/nfs', kind, reason: 'test' }]);
+	const scans = [troubled('slow'), troubled('unavailable'), undefined, held([1])];
+	const dead = new PosterError('vanilla-unavailable', 'test');
+	const { changes, events, rescans } = watching(t, async () => scans.shift() ?? Promise.reject(dead));
+	await rescans(3);
+	assert.deepEqual(changes, [
+		'+storage-slow /nfs',
+		'+storage-unavailable /nfs',
+		'-storage-slow /nfs',
+		'-storage-unavailable /nfs',
+		'+storage-unavailable worker',
+		'-storage-unavailable worker',
+	]);
+	assert.equal(events.length, 1);
+});
+
+test('a hung scan does not block shutdown', async (t) => {
+	const { watch, events } = watching(t, () => new Promise(() => undefined), [1001, 1002]);
+	await watch.stop();
+	assert.deepEqual(events, []);
+});

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import type { SectorChallenge } from '../../../../../src/domain/vanilla.ts';
+import { challengeGroup, readOf, sectorKey } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
+import { type ReadOutcome, ReadQueue } from '../../../../../src/node/proving/storage/read-queue.ts';
+import { MINER } from '../../../../support/core.ts';
+import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+import { until } from '../../../../support/until.ts';
+import { fakeManifest, workOf } from '../../../../support/work-items.ts';
+
+/** `opened` collects the sectors that were read. */
+function setUp(sectors: number) {
+	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
+	const source = new FakeVanillaSource(MINER, manifest);
+	const queue = new ReadQueue({ source, log: memoryLog() }, limits.vanillaWindow);
+	const opened = new Set<SectorNumber>();
+	const { proofType, miner, randomness } = workOf(manifest);
+	const challenge = { proofType, miner, randomness };
+	const read = (index: number, of: SectorChallenge): Promise<ReadOutcome> => {
+		const sector = manifest[index] as (typeof manifest)[number];
+		const group = challengeGroup(of);
+		const folder = source.folderOf(miner, sector.number);
+		return queue.read({ group, key: sectorKey(group, sector), challenge: of, sector, folder }, true);
+	};
+	const ask = (from: number, to: number): void => {
+		for (const { number } of manifest.slice(from, to)) {
+			void read(number, challenge).then((outcome) => 'proof' in outcome && opened.add(number));
+		}
+	};
+	/** Reads a WinningPoSt sector. */
+	const win = (index: number): Promise<ReadOutcome> => read(index, { ...challenge, proofType: 3 });
+	const keyOf = (index: number): string =>
+		sectorKey(challengeGroup(challenge), manifest[index] as (typeof manifest)[number]);
+	const check = (index: number) => queue.check(readOf(source, challenge, manifest[index] ?? assert.fail()));
+	return { check, source, queue, opened, ask, win, keyOf };
+}
+
+test('hung reads block their own storage path only when they are many, and never another path', async () => {
+	const { source, queue, opened, ask } = setUp(200);
+	for (let sector = 0; sector < 100; sector++) {
+		source.folders.set(sectorNumber(sector), 1);
+		if (sector < limits.vanillaWindow - 1) source.hung.add(sectorNumber(sector));
+	}
+	ask(0, 200);
+	await until('all others are opened', () => opened.size === 200 - source.hung.size);
+	source.die();
+	await until('those that hung are tried again', () => opened.size === 200);
+	await queue.stop();
+});
+
+test('a hung disk does not delay other disks', async () => {
+	const { source, queue, opened, ask } = setUp(200);
+	for (let sector = 0; sector < 100; sector++) {
+		source.folders.set(sectorNumber(sector), 1);
+		source.hung.add(sectorNumber(sector));
+	}
+	ask(0, 200);
+	await until('all others are opened', () => opened.size === 100);
+	assert.equal(source.attempts.filter((sector) => sector < 100).length, limits.vanillaWindow);
+	await queue.stop();
+});
+
+test('reads are retried after a worker crash, and a sector that keeps crashing it fails alone', async () => {
+	const { source, queue, opened, ask, keyOf } = setUp(100);
+	source.fatal.add(sectorNumber(4));
+	ask(0, 100);
+	await until(
+		'all others are opened, and it is set aside',
+		() => opened.size === 99 && queue.failureOf(keyOf(4)) !== undefined,
+	);
+	assert.equal(source.attempts.filter((sector) => sector === 4).length, 3);
+	await queue.stop();
+});
+
+test('a WinningPoSt sector never waits for WindowPoSt sectors, even after a worker crash', async () => {
+	const { source, queue, opened, ask, win } = setUp(100);
+	const all = Array.from({ length: limits.vanillaWindow }, (_, i) => sectorNumber(i));
+	for (const sector of all) source.hung.add(sector);
+	ask(0, 98);
+	source.fatal.add(sectorNumber(99));
+	await win(99);
+	assert.ok('proof' in (await win(98)));
+	assert.deepEqual(source.attempts, [...all, ...[99, 99, 99, 98].map(sectorNumber)]);
+	assert.equal(opened.size, 0);
+	await queue.stop();
+});
+
+test('missing is cached for an epoch, and unavailable is not cached', async () => {
+	const { source, queue, keyOf, ask } = setUp(2);
+	source.failures.set(sectorNumber(0), 'unavailable');
+	source.failures.set(sectorNumber(1), 'missing');
+	ask(0, 2);
+	await until('it is known', () => queue.failureOf(keyOf(1)) !== undefined);
+	assert.equal(queue.failureOf(keyOf(0)), undefined);
+	await queue.stop();
+});
+
+test('a full queue answers unavailable, except for a WinningPoSt sector', async () => {
+	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + limits.vanillaAsked + 2);
+	source.hold();
+	ask(0, limits.vanillaWindow + limits.vanillaAsked + 1);
+	const won = win(limits.vanillaWindow + limits.vanillaAsked + 1);
+	source.release();
+	assert.ok('proof' in (await won));
+	await until('all others are opened', () => opened.size === limits.vanillaWindow + limits.vanillaAsked);
+	await queue.stop();
+});
+
+test('checks wait behind requested sectors, and run one at a time while a proof reads', async () => {
+	const { source, queue, opened, ask, check } = setUp(200);
+	for (const sector of [0, 101]) source.hung.add(sectorNumber(sector));
+	ask(0, 100);
+	const openedBefore: number[] = [];
+	const checks = [100, 101, 102].map((index) => check(index).then(() => openedBefore.push(opened.size)));
+	await until('the requests and one check are done', () => opened.size === 99 && openedBefore.length > 0);
+	ask(110, 200);
+	await until('later requests are done', () => opened.size === 189);
+	assert.equal(openedBefore.length, 1);
+	assert.ok((openedBefore[0] ?? 0) >= 100 - limits.vanillaWindow);
+	source.die();
+	await Promise.all(checks);
+	await queue.stop();
+});

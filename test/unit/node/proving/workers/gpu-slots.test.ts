@@ -1,0 +1,170 @@
+/** How GPU workers are started, and how two jobs share one process. */
+import assert from 'node:assert/strict';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { after, type TestContext, test } from 'node:test';
+import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
+import { parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { startWorkers, type Workers } from '../../../../../src/node/proving/workers/workers.ts';
+import type { ProofJob, ProofPhase, ProverSlot } from '../../../../../src/ports/prover.ts';
+import type { Told } from '../../../../support/fakes/told-worker.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
+import { until } from '../../../../support/until.ts';
+
+const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
+const root = await mkdtemp(join(tmpdir(), 'poster-gpu-slots-'));
+after(() => rm(root, { recursive: true, force: true }));
+const never = new AbortController().signal;
+let homes = 0;
+
+function workers(t: TestContext, text: string, gpuCommand: readonly string[]): Workers {
+	const home = join(root, String(homes++));
+	const started = startWorkers(
+		{ clock: systemClock, log: memoryLog() },
+		{
+			config: parseConfig(text, join(home, 'config.toml')),
+			command: ['/nowhere'],
+			gpuCommand: [process.execPath, ...gpuCommand],
+			scratch: join(home, 'scratch'),
+			decoded: join(home, 'decoded'),
+		},
+	);
+	t.after(() => started.close());
+	return started;
+}
+
+function jobOf(fate: 'quick' | 'held' | 'dies' | 'leaves'): ProofJob {
+	return {
+		statement: {
+			proofType: 10,
+			miner: actorId(1000),
+			randomness: hex32(`${'5b'.repeat(31)}1b`),
+			sectors: [{ number: sectorNumber(1), commR: hex32('11'.repeat(32)) }],
+		},
+		spool: { path: join(root, fate), slotOf: () => 0 },
+	};
+}
+
+test('a GPU worker gets only its device, the engine setting and an empty directory', async (t) => {
+	const file = join(root, 'told');
+	const slots = '[{ kind = "gpu", device = 2 }, { kind = "gpu", device = 0, lock_dir = "/locks" }]';
+	const text = `[prover]\nslots = ${slots}\n[proofs]\nengine = "own"\ndecoded = "/decoded"\n`;
+	await workers(t, text, [join(FAKES, 'told-worker.ts'), file]).requireProvers();
+	const lines = (await readFile(file, 'utf8')).trimEnd().split('\n');
+	const told = lines.map((line) => JSON.parse(line) as Told);
+	assert.deepEqual(
+		new Map(told.map(({ env }) => [env.devices, env.tmp === '/locks'])),
+		new Map([
+			['2', false],
+			['0', true],
+		]),
+	);
+	for (const { args, env, cwd } of told) {
+		assert.deepEqual(args.slice(0, 6), ['prove', '--gpu', '--engine', 'own', '--own-dir', '/decoded']);
+		assert.deepEqual([env.order, env.noGpu, cwd], ['PCI_BUS_ID', undefined, []]);
+	}
+});
+
+test('spare slots come last and do not exist with the stock engine', (t) => {
+	const names = (text: string): unknown =>
+		workers(t, text, [join(FAKES, 'gpu-worker.ts')]).slots.map(({ name, spareOf }) => [name, spareOf]);
+	const slots = '[prover]\nslots = [{ kind = "gpu", device = 0 }, { kind = "gpu", device = 1 }]\n';
+	assert.deepEqual(names(slots), [
+		['gpu-0-device-0', undefined],
+		['gpu-1-device-1', undefined],
+		['gpu-0-device-0-ahead', 'gpu-0-device-0'],
+		['gpu-1-device-1-ahead', 'gpu-1-device-1'],
+	]);
+	const own = [
+		['gpu-0-device-0', undefined],
+		['gpu-1-device-1', undefined],
+	];
+	assert.deepEqual(names(`${slots}[proofs]\nengine = "stock"\n`), own);
+	assert.deepEqual(names('[prover]\nslots = [{ kind = "gpu", worker = ["/w"] }]\n'), [['gpu-0', undefined]]);
+});
+
+/** Two slots of one device, and the processes that were there. */
+function device(t: TestContext): readonly [ProverSlot, ProverSlot] {
+	const [first, spare] = workers(t, '[prover]\nslots = [{ kind = "gpu" }]\n', [join(FAKES, 'gpu-worker.ts')]).slots;
+	assert.ok(first !== undefined && spare !== undefined);
+	return [first, spare];
+}
+
+/** Resolves with the proof and the phases that began, or with the code of what failed. */
+async function outcome(slot: ProverSlot, job: ProofJob, phases: string[] = [], signal = never): Promise<unknown> {
+	const heard = ({ phase, state }: ProofPhase): void => void (state === 'start' && phases.push(phase));
+	return slot.prove(job, heard, signal).then(
+		({ engine, device: on }) => [engine, on],
+		(error: { code: string }) => error.code,
+	);
+}
+
+test('the next job is prepared while one is on the device, and goes there when that one is cancelled', async (t) => {
+	const [first, spare] = device(t);
+	const inService: boolean[] = [];
+	spare.watch((is) => inService.push(is));
+	await outcome(first, jobOf('quick'));
+	assert.deepEqual(inService, [false, true], 'our prover made a proof');
+	const stop = new AbortController();
+	const [held, next]: [string[], string[]] = [[], []];
+	const cancelled = outcome(first, jobOf('held'), held, stop.signal);
+	await until('it is on the device', () => held.includes('prove'));
+	const proven = outcome(spare, jobOf('quick'), next);
+	await until('the next one is prepared', () => next.includes('synthesis'));
+	assert.ok(!next.includes('prove'), 'the device is busy');
+	stop.abort();
+	assert.equal(await cancelled, 'prover-cancelled');
+	assert.deepEqual(await proven, ['own', 'a GPU']);
+	assert.deepEqual(next, ['synthesis', 'synthesis', 'prove'], 'the process of the cancelled one has ended');
+});
+
+test('a job that is cancelled while it waits for the device costs the other one nothing', async (t) => {
+	const [first, spare] = device(t);
+	const [stopFirst, stopNext] = [new AbortController(), new AbortController()];
+	const [held, next]: [string[], string[]] = [[], []];
+	const stays = outcome(first, jobOf('held'), held, stopFirst.signal);
+	await until('it is on the device', () => held.includes('prove'));
+	const waits = outcome(spare, jobOf('quick'), next, stopNext.signal);
+	await until('the next one is prepared', () => next.includes('synthesis'));
+	stopNext.abort();
+	assert.equal(await waits, 'prover-cancelled');
+	stopFirst.abort();
+	assert.equal(await stays, 'prover-cancelled');
+	assert.deepEqual(held, ['synthesis', 'prove'], 'in the same process');
+});
+
+test('pausing either slot pauses the GPU', async (t) => {
+	const [first, spare] = device(t);
+	await outcome(first, jobOf('quick'));
+	const [resumeFirst, resumeSpare] = [first.pause?.(), spare.pause?.()];
+	const phases: string[] = [];
+	const proven = outcome(first, jobOf('quick'), phases);
+	resumeFirst?.();
+	await until('it is prepared', () => phases.includes('synthesis'));
+	assert.ok(!phases.includes('prove'));
+	resumeSpare?.();
+	assert.deepEqual(await proven, ['own', 'a GPU']);
+});
+
+for (const [fate, code] of [
+	['dies', 'prover-crashed'],
+	['leaves', 'prover-failed'],
+] as const) {
+	test(`a job that ${fate} fails alone, and the other job is proven`, async (t) => {
+		const [first, spare] = device(t);
+		const stop = new AbortController();
+		const phases: string[] = [];
+		const front = outcome(spare, jobOf('held'), phases, stop.signal);
+		await until('it is on the device', () => phases.includes('prove'));
+		const [bad, held]: [string[], string[]] = [[], []];
+		const told = outcome(first, jobOf(fate), bad);
+		await until('it is prepared', () => bad.includes('synthesis'));
+		stop.abort();
+		assert.equal(await front, 'prover-cancelled');
+		const beside = outcome(spare, jobOf('quick'), held);
+		assert.equal(await told, code);
+		assert.deepEqual(await beside, ['own', 'a GPU']);
+	});
+}

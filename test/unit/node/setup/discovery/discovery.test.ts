@@ -1,0 +1,181 @@
+/** Discovery from repos on disk, and from a server with the recorded answers of Lotus. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { json } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { startConfig } from '../../../../../src/cli/commands/start.ts';
+import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
+import { configuredRoles, loadConfig } from '../../../../../src/node/base/config/config.ts';
+import { readToken } from '../../../../../src/node/base/config/token-file.ts';
+import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
+import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
+import { surveyChain, surveyMachine, surveyMiner } from '../../../../../src/node/setup/discovery/survey.ts';
+import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
+import { SENDER } from '../../../../support/founder.ts';
+import { recordedResult } from '../../../../support/lotus-replay.ts';
+
+const TOKEN = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
+const root = await mkdtemp(join(tmpdir(), 'poster-discovery-'));
+const at = (path) => join(root, path);
+const answers = {
+	'/rpc/v1 Filecoin.StateNetworkName': 'calibrationnet',
+	'/rpc/v1 Filecoin.StateMinerInfo': recordedResult('026'),
+	'/rpc/v0 Filecoin.ActorAddress': 't01234',
+	'/rpc/v0 Filecoin.ActorSectorSize': 2048,
+	'/rpc/v0 Filecoin.StorageLocal': { a: at('disk'), b: at('elsewhere') },
+};
+async function respond(request, response) {
+	if (request.url === '/down') return void request.socket.destroy();
+	if (request.headers.authorization !== `Bearer ${TOKEN}`) return void response.writeHead(401).end();
+	const { id, method, params } = await json(request);
+	const answer =
+		params[0] === 'f09'
+			? { error: { code: 1, message: `\u001b[2J${TOKEN} not found` } }
+			: { result: answers[`${request.url} ${method}`] };
+	response.end(JSON.stringify({ jsonrpc: '2.0', id, ...answer }));
+}
+const server = createServer((request, response) => void respond(request, response)).listen(0, '127.0.0.1');
+await once(server, 'listening');
+const API = `/ip4/127.0.0.1/tcp/${server.address().port}/http`;
+const DOWN = `http://127.0.0.1:${server.address().port}/down`;
+after(async () => {
+	server.close();
+	await rm(root, { recursive: true, force: true });
+});
+
+for (const [path, text] of Object.entries({
+	'disk/sealed/s-t01777-3': 'x'.repeat(2048),
+	'lotus/api': API,
+	'lotus/token': TOKEN,
+	'miner/config.toml': '[API]\n[Proving]\n[Sealing]\n[Fees]\n  MaxWindowPoStGasFee = "2 FIL"',
+	'miner/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
+	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
+	'damocles/ext-prover.cfg': `[[WdPost]]\n[WdPost.Envs]\nCUDA_VISIBLE_DEVICES = "3"\nTMPDIR = "${root}"\nFIL_PROOFS_PARAMETER_CACHE = "/params"\n[[WdPost]]\nBin = "${process.execPath}"\nArgs = ["a,b"]\nConcurrent = 2\nEnvs = { My_Key = "1" }`,
+	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
+	'worker.toml': '[sealing]\nallowed_miners = [1003]\nallowed_sizes = ["64GiB"]\n[[attached]]\nlocation = "./disk"',
+	'bin/nvidia-smi': '#!/bin/sh\necho "0, GPU-aa"; echo "1, GPU-bb"; echo "2, GPU-cc"',
+})) {
+	await mkdir(dirname(at(path)), { recursive: true });
+	await writeFile(at(path), text, { mode: 0o700 });
+}
+
+/** Returns the findings, and the config as a node would load it. */
+async function discover(flags, env = {}) {
+	const file = join(await mkdtemp(at('home-')), 'config.toml');
+	const survey = await surveyMachine(flags, { ...NOTHING_TO_DISCOVER, ...env }, file);
+	await surveyMiner(survey);
+	await surveyChain(survey);
+	const miners = survey.findings.get('miners') ?? [];
+	const entries = miners.map((miner) => (flags.sender ? { miner, sender: SENDER } : withoutSender(miner)));
+	const { layer, notes } = await draftConfig(survey, { file, roles: flags.roles, miners: entries });
+	await saveConfig(file, layer);
+	return { config: await loadConfig(file), miners, notes, network: survey.findings.get('network') };
+}
+
+test('init needs only the two variables of Lotus, and writes the token only into a file of its own', async () => {
+	const env = { FULLNODE_API_INFO: `${DOWN},${TOKEN}:${API}`, MINER_API_INFO: `${TOKEN}:${API}` };
+	const { stdout, stderr } = await cliWith(env, 'init', '--home', at('home'), '--json');
+	const { network, roles, chosen, notes } = JSON.parse(stdout);
+	assert.deepEqual([network, roles], ['calibrationnet', ['chain', 'storage', 'prover']], stdout);
+	assert.deepEqual(chosen[1], { setting: 'miners', value: 'f01234', source: 'lotus-miner' });
+	assert.match(notes.join(), /not on this machine: .*elsewhere/);
+	const { chain, storage, proofs } = await loadConfig(at('home/config.toml'));
+	assert.deepEqual([storage.paths, proofs.sectorSizes], [[at('disk')], ['2KiB']]);
+	assert.equal(await readToken(chain.fallback[0].tokenFile), TOKEN);
+	assert.doesNotMatch(stdout + stderr + (await readFile(at('home/config.toml'))), /s3cret/);
+});
+
+test('the repo of a stopped lotus-miner gives the miner, the storage paths and the fee limit', async () => {
+	for (const from of [undefined, [at('miner')], [at('miner/config.toml')], [at('miner/storage.json')]]) {
+		const env = { LOTUS_PATH: at('lotus'), ...(!from && { LOTUS_MINER_PATH: at('miner') }) };
+		const { config, miners } = await discover({ from, sender: [SENDER] }, env);
+		assert.deepEqual([miners, config.chain.tokenFile], [[1777], at('lotus/token')]);
+		assert.deepEqual([config.storage.lotusStorage].flat(), [at('miner/storage.json')]);
+		assert.equal(config.submitter.maxFeeFil, 2n * 10n ** 18n);
+	}
+});
+
+test('a Damocles home gives the full node, miners, stores, GPUs and external provers', async () => {
+	for (const path of ['damocles', 'damocles/ext-prover.cfg']) {
+		const { config, miners, network } = await discover({ from: [at(path)] });
+		assert.deepEqual([miners, network, config.proofs.params], [[1001, 1002], 'calibrationnet', '/params']);
+		assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover']);
+		assert.deepEqual(config.prover.slots, [{ kind: 'gpu', device: 3, lockDir: root }]);
+		assert.partialDeepStrictEqual(config.prover.external, [
+			{ protocol: 'damocles', args: ['a,b'], concurrency: 2, env: [['My_Key', '1']] },
+		]);
+	}
+	const { config, miners } = await discover({ from: [at('worker.toml')] });
+	assert.deepEqual([miners, config.proofs.sectorSizes, config.storage.paths], [[1003], ['64GiB'], [at('disk')]]);
+});
+
+test('flags win over discovered values', async () => {
+	const { config, miners } = await discover({ from: [at('damocles')], miner: [5], gpus: [], roles: ['prover'] });
+	assert.deepEqual([miners, configuredRoles(config), config.prover.slots], [[5], ['prover'], [{ kind: 'cpu' }]]);
+});
+
+test('each visible GPU becomes a slot', async () => {
+	const devices = async (flags, visible) =>
+		(await discover(flags, { PATH: at('bin'), CUDA_VISIBLE_DEVICES: visible })).config.prover.slots.map(
+			({ device }) => device,
+		);
+	assert.deepEqual(await devices({}, undefined), [0, 1, 2]);
+	assert.deepEqual(await devices({ gpus: 'all' }, '0,GPU-c'), [0, 2]);
+	await assert.rejects(devices({ gpus: 'all' }, ''), { code: 'prover-no-gpu' });
+});
+
+test('a contradiction or an unusable source stops init instead of being guessed', async () => {
+	const fullNode = [`${TOKEN}:${API}`];
+	await assert.rejects(discover({ fullNode, network: 'mainnet' }), { code: 'chain-network' });
+	await assert.rejects(discover({ fullNode, miner: [5], sectorSize: ['32GiB'] }), /2KiB on chain/);
+	await assert.rejects(discover({ fullNode, miner: [9] }), /does not know f09: \\u001b\[2J\[hidden\] not found/);
+	await assert.rejects(discover({ fullNode: [DOWN] }), { code: 'chain-unreachable' });
+	await assert.rejects(discover({ from: [at('disk')] }), /is not a Lotus or Damocles config/);
+	await assert.rejects(discover({}, { FULLNODE_API_INFO: TOKEN }), /FULLNODE_API_INFO: expected a URL/);
+});
+
+test('a miner and a sender are enough while the full node is down', async () => {
+	const { notes } = await discover({ miner: [5], sender: [SENDER] }, { FULLNODE_API_INFO: DOWN });
+	assert.match(notes.join(), /Check the full node from FULLNODE_API_INFO/);
+});
+
+test('the init command of release 0.1 grants every role and configures none, whatever the machine has', async () => {
+	const env = { FULLNODE_API_INFO: `${TOKEN}:${API}`, LOTUS_MINER_PATH: at('miner') };
+	const init = ['init', '--network', 'calibrationnet', '--miner', 'f01000', '--sender', SENDER, '--json', '--home'];
+	const { code, stdout } = await cliWith({ ...env, MINER_API_INFO: '?' }, ...init, at('script'));
+	assert.deepEqual([code, JSON.parse(stdout).roles], [0, ROLES]);
+	await appendFile(at('script/config.toml'), '[prover]\n');
+	assert.deepEqual(configuredRoles(await loadConfig(at('script/config.toml'))), ['prover']);
+	await cliWith(env, ...init, at('asked'), '--discover');
+	assert.deepEqual(configuredRoles(await loadConfig(at('asked/config.toml'))), [
+		'chain',
+		'storage',
+		'prover',
+		'submitter',
+	]);
+});
+
+test('--gpus all without a driver stops only a node that has no other role', async () => {
+	const home = { paths: { config: at('driverless.toml') }, identity: { id: 'self' } };
+	const devices = async (roles, text) => {
+		await writeFile(home.paths.config, text);
+		const roster = { miners: [], peers: [{ id: 'self', roles, miners: [] }] };
+		const { prover } = await startConfig({ gpus: 'all' }, home, roster, { PATH: at('disk') });
+		return prover?.slots.map(({ device }) => device);
+	};
+	const [storage, prover] = ['storage.paths = "disk"\n', 'prover.slots = [{ kind = "gpu", device = 2 }]\n'];
+	assert.equal(await devices(['storage'], storage), undefined);
+	assert.deepEqual(await devices(['storage', 'prover'], storage + prover), [2]);
+	assert.deepEqual(await devices(['storage', 'prover'], storage), [0]);
+	await assert.rejects(devices(['prover'], prover), { code: 'prover-no-gpu' });
+});
+
+test('only a WinPost entry enables WinningPoSt', async () => {
+	const { config } = await discover({ from: [at('winning')] });
+	assert.deepEqual([config.winning !== undefined, config.proofs.params], [true, '/winning']);
+	assert.equal((await discover({ from: [at('damocles')] })).config.winning, undefined);
+});
