@@ -19,7 +19,7 @@ export interface VanillaRequest extends SectorChallenge {
 }
 
 /**
- * The native worker's failure reasons (docs/native-protocol.md), in wire order. `unavailable` says nothing about the
+ * The native worker's failure reasons (docs/worker-protocol.md), in wire order. `unavailable` says nothing about the
  * sector's health: retry, or ask another holder.
  */
 export const SECTOR_FAILURES = ['missing', 'short', 'unreadable', 'mismatch', 'failed', 'unavailable'] as const;

@@ -70,6 +70,6 @@ function readLine(line: string): z.infer<typeof Line> {
 	const parsed = Line.safeParse(line.length > limits.externalLineBytes ? undefined : parseJson(line));
 	if (parsed.success) return parsed.data;
 	throw new PosterError('winning-line', 'a line on stdin is not a Damocles ext-prover request', {
-		advice: 'See docs/winning-post.md for the format.',
+		advice: 'See docs/proving.md#winningpost for the format.',
 	});
 }

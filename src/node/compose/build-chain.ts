@@ -6,9 +6,9 @@ import { servedMiners } from '../base/config/served-miners.ts';
 import { type DryRun, type DryRunRequest, makeDryRun } from '../proving/chain/dry-run.ts';
 import { DuePartitions } from '../proving/chain/due-partitions.ts';
 import { ChainFollower } from '../proving/chain/follower.ts';
+import { startFullNodeChecks } from '../proving/chain/full-node-checks.ts';
 import { SenderCheck } from '../proving/chain/sender-check.ts';
 import { Submitter } from '../proving/chain/submitter.ts';
-import { watchTokens } from '../proving/chain/token-watch.ts';
 import { ViewReader } from '../proving/chain/view-reader.ts';
 import { requiredPermission } from '../proving/chain/wallets.ts';
 import { withModes } from '../proving/modes/mode-views.ts';
@@ -19,18 +19,15 @@ import type { ChainParts, Context } from './context.ts';
 export function buildChain({
 	options,
 	services,
-	stack,
+	tasks,
 	keeper,
 	modes,
 	alarms,
 	enqueue,
-	fatal,
 }: Context): ChainParts | undefined {
 	const { chain, wallet, clock, log, metrics, book } = services;
 	if (chain === undefined) return undefined;
-	const stopping = new AbortController();
-	stack.defer(() => stopping.abort());
-	watchTokens({ chain, clock, alarms }, requiredPermission(options.config), stopping.signal).catch(fatal);
+	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(options.config));
 	const miners = () => servedMiners(keeper.current.roster, options.home.identity.id);
 	const partitions = new DuePartitions(chain, book, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),

@@ -13,6 +13,7 @@ import type { NodeAlarms } from '../base/runtime/alarms.ts';
 import type { EventHub } from '../base/runtime/event-hub.ts';
 import type { Loop } from '../base/runtime/loop.ts';
 import type { StepTimes } from '../base/runtime/step-times.ts';
+import type { Tasks } from '../base/runtime/tasks.ts';
 import type { HealthMonitor } from '../monitoring/health/monitor.ts';
 import type { DryRun, DryRunRequest } from '../proving/chain/dry-run.ts';
 import type { DuePartitions } from '../proving/chain/due-partitions.ts';
@@ -29,6 +30,7 @@ export interface Context {
 	readonly state: State;
 	readonly hub: EventHub;
 	readonly alarms: NodeAlarms;
+	readonly tasks: Tasks;
 	readonly values: SharedValues;
 	readonly queries: Queries;
 	readonly operator: OperatorCommands;

@@ -20,6 +20,7 @@ import { EventHub } from '../base/runtime/event-hub.ts';
 import { guardedLoop } from '../base/runtime/guarded-loop.ts';
 import { StepTimes } from '../base/runtime/step-times.ts';
 import { startCore } from '../base/runtime/stored-entries.ts';
+import { Tasks } from '../base/runtime/tasks.ts';
 import { HealthMonitor } from '../monitoring/health/monitor.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import { membersOf } from './build-health.ts';
@@ -84,7 +85,7 @@ export async function openContext(
 	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const values = stack.use(new SharedValues(state, clock, enqueue));
-	const queries = new Queries(net.streams, home.identity.id);
+	const queries = new Queries(net.streams, home.identity.id, () => keeper.current.roster);
 	const operator = await OperatorCommands.open({
 		...services,
 		...home,
@@ -99,6 +100,7 @@ export async function openContext(
 		state,
 		hub,
 		alarms,
+		tasks: stack.use(new Tasks({ clock, log, alarms })),
 		values,
 		queries,
 		operator: stack.use(operator),

@@ -148,6 +148,6 @@ async function setRoster(keeper: RosterKeeper, bytes: Uint8Array): Promise<Signe
 
 function winningOff(): PosterError {
 	return new PosterError('winning-off', 'WinningPoSt is not enabled on this node', {
-		advice: 'Add a [winning] section to config.toml and restart the node (docs/winning-post.md).',
+		advice: 'Add a [winning] section to config.toml and restart the node (docs/proving.md#winningpost).',
 	});
 }

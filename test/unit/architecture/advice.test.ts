@@ -27,7 +27,7 @@ const INTERNAL: readonly RegExp[] = [
 const WRAPPED: readonly string[] = [
 	'adapters/identity/ed25519.ts key-bad',
 	'adapters/chain/lotus-chain.ts chain-unreachable',
-	'node/gather/spool-folder.ts spool-io',
+	'node/proving/gather/spool-folder.ts spool-io',
 	'cli/demo/cluster-node.ts demo-cluster',
 	'cli/demo/cluster.ts demo-cluster',
 	'cli/demo/control-experiment.ts demo-cluster',

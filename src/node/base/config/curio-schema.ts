@@ -35,5 +35,5 @@ export const curio = z
 		when: ({ issues }) => issues.length === 0,
 	})
 	.register(sectionDocs, {
-		what: "Serves Curio's WindowPoSt and WinningPoSt in place of a cuzk daemon. See docs/curio.md.",
+		what: "Serves Curio's WindowPoSt and WinningPoSt in place of a cuzk daemon. See docs/adapters.md#curio.",
 	});

@@ -8,6 +8,7 @@ import { cborText } from '../../../codec/mesh-cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
@@ -35,7 +36,7 @@ export class Queries {
 	readonly #self: NodeId;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
 
-	constructor(streams: Streams, self: NodeId) {
+	constructor(streams: Streams, self: NodeId, _roster?: () => Roster) {
 		this.#streams = streams;
 		this.#self = self;
 		streams.onCall(QUERY_PROTOCOL, limits.queryBytes, (peer, bytes, signal) => this.#answer(peer, bytes, signal));

@@ -12,6 +12,8 @@ export type NodeAlarmCode =
 	| 'chain-permission'
 	/** A full node answers, but its head is old. */
 	| 'chain-stalled'
+	/** Two full nodes of one chain node follow different forks. */
+	| 'full-nodes-disagree'
 	/** The network has upgraded beyond the versions that this release knows. */
 	| 'network-version-unknown'
 	/** Sectors that are due to be proven have no usable copy. */
@@ -27,7 +29,9 @@ export type NodeAlarmCode =
 	/** Scans or sector reads of a storage path take too long. */
 	| 'storage-slow'
 	/** A storage path hangs, returns I/O errors or is not mounted. */
-	| 'storage-unavailable';
+	| 'storage-unavailable'
+	/** A background task threw an unexpected error. */
+	| 'task-failed';
 
 /** What is wrong, how to fix it, and any figures that help. */
 export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };

@@ -29,6 +29,7 @@ export const ALARMS: Readonly<Record<AnyAlarm['code'] | DerivedAlarmCode, Entry>
 	'entries-set-aside': ['warning', 'node', 'Store entries could not be loaded', 'Look for disk errors in `dmesg`, then restart the node.'],
 	'fee-debt': ['critical', 'mesh', 'Fee debt blocks the recovery of sectors', 'Send funds to the miner.'],
 	'foreign-message': ['warning', 'mesh', "Another program uses the mesh's sender", 'Give the mesh its own control address.'],
+	'full-nodes-disagree': ['warning', 'node', 'Full nodes follow different chains'],
 	'holdings-too-large': ['warning', 'node', 'A sector list is too large to publish', 'Divide the storage paths among several nodes.'],
 	infeasible: ['critical', 'mesh', 'The provers cannot finish before the close', 'Restore or add provers or slots.'],
 	'key-cloned': ['critical', 'node', 'Two processes use one identity', 'Stop one process and restart the other.'],
@@ -54,6 +55,7 @@ export const ALARMS: Readonly<Record<AnyAlarm['code'] | DerivedAlarmCode, Entry>
 	'submission-fails': ['critical', 'mesh', 'Messages land on chain and fail', 'Look up the exit code, and fix the cause that the miner actor reports.'],
 	'submission-refused': ['critical', 'mesh', 'A message cannot be signed or pushed', 'Fund the sender, raise `[submitter] max_fee_fil`, or repair the wallet or full node.'],
 	'submission-stuck': ['critical', 'mesh', 'A message is stuck in the mpool', 'Replace the message that blocks it, or raise `[submitter] max_fee_fil` and restart.'],
+	'task-failed': ['warning', 'node', 'A background task fails'],
 	'unbacked-skip': ['critical', 'mesh', 'A proof skips sectors whose storage did not answer', 'Restore the offline storage node or hung mount before the message is sent.'],
 	'verifier-unavailable': ['critical', 'node', 'A node cannot verify proofs', 'Run `poster-node params verify`, and free memory.'],
 };

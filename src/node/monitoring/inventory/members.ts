@@ -1,5 +1,4 @@
 /** Combines the roster, the heartbeats and the profiles into one description of each member. */
-import { z } from 'zod';
 import { isPresent, isReachable } from '../../../core/membership/index.ts';
 import type { State } from '../../../core/poster.ts';
 import { inspect } from '../../../core/runtime/index.ts';
@@ -11,17 +10,16 @@ import { isWindowProofType } from '../../../domain/proof.ts';
 import type { NodeRecord } from '../../../domain/record.ts';
 import { ROLES, type Role, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { Queries, Query } from '../../base/messaging/queries.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeRow, NodesReport } from './report.ts';
+import { WALL_CLOCK } from './wall-clock.ts';
 
 export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs'> {
 	readonly profile: Profile | null;
 	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
 }
-
-const WALL_CLOCK: Query<null, number> = { name: 'clock', request: z.null(), response: z.int() };
 
 export class Members {
 	readonly #state: State;

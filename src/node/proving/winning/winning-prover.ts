@@ -239,6 +239,6 @@ export class WinningProver {
 
 function refusal(code: string, why: string): PosterError {
 	return new PosterError(code, `this node cannot prove the WinningPoSt: ${why}`, {
-		advice: 'Other provers are tried. See the [winning] section and docs/winning-post.md.',
+		advice: 'Other provers are tried. See the [winning] section and docs/proving.md#winningpost.',
 	});
 }

@@ -239,7 +239,7 @@ export class WinningRequests {
 }
 
 const ADVICE =
-	'Check that a connected node stores the sector, and that a prover with a [winning] section is warm (docs/winning-post.md).';
+	'Check that a connected node stores the sector, and that a prover with a [winning] section is warm (docs/proving.md#winningpost).';
 
 function tooLate(): PosterError {
 	return new PosterError('winning-timeout', `no WinningPoSt within ${limits.winningMs} ms`, {

@@ -105,6 +105,6 @@ function present(prover: WinningProver | undefined): WinningProver {
 
 function refused(code: string, message: string): PosterError {
 	return new PosterError(code, message, {
-		advice: 'Check the roster, the [winning] section and the disks (docs/winning-post.md).',
+		advice: 'Check the roster, the [winning] section and the disks (docs/proving.md#winningpost).',
 	});
 }

@@ -52,7 +52,7 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 	const { common, miners, wdpost, winpost = [], processors } = config;
 	if (winpost.length > 0) {
 		findings.notes.push(
-			`WinPost in ${file} enables [winning] with the built-in CPU worker, not with its Bin or GPU. See docs/winning-post.md.`,
+			`WinPost in ${file} enables [winning] with the built-in CPU worker, not with its Bin or GPU. See docs/proving.md#winningpost.`,
 		);
 	}
 	// An entry that calls this mesh must not become one of its provers.

@@ -2,21 +2,17 @@
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
+import type { Tasks } from '../../base/runtime/tasks.ts';
 
-export interface TokenWatchParts {
+export interface FullNodeCheckParts {
 	readonly chain: LotusChain;
-	readonly clock: Clock;
+	readonly tasks: Tasks;
 	readonly alarms: NodeAlarms;
 }
 
-/** Keeps the `chain-permission` alarm of each full node up to date until the signal aborts. */
-export async function watchTokens(
-	{ chain, clock, alarms }: TokenWatchParts,
-	permission: string,
-	signal: AbortSignal,
-): Promise<void> {
+/** Keeps the `chain-permission` alarm of each full node up to date. */
+export function startFullNodeChecks({ chain, tasks, alarms }: FullNodeCheckParts, permission: string): void {
 	const update = async (url: string, check: () => Promise<void>): Promise<void> => {
 		try {
 			await check();
@@ -28,8 +24,7 @@ export async function watchTokens(
 			alarms.raise('chain-permission', url, { permission, reason: error.message, advice: error.advice ?? '' });
 		}
 	};
-	while (!signal.aborted) {
+	tasks.every('full-node-tokens', limits.tokenCheckMs, async () => {
 		await Promise.all([...chain.tokenChecks(permission)].map(([url, check]) => update(url, check)));
-		await clock.sleep(limits.tokenCheckMs, signal).catch(() => undefined);
-	}
+	});
 }

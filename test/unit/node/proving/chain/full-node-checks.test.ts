@@ -3,12 +3,14 @@ import { type TestContext, test } from 'node:test';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { watchTokens } from '../../../../../src/node/proving/chain/token-watch.ts';
+import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
+import { startFullNodeChecks } from '../../../../../src/node/proving/chain/full-node-checks.ts';
 import { requiredPermission } from '../../../../../src/node/proving/chain/wallets.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
 import { until } from '../../../../support/until.ts';
 
 const submitter = (wallet: string) => `[submitter]\nminers = [{ miner = "f01000", wallet = "${wallet}" }]`;
@@ -22,7 +24,9 @@ async function watch(t: TestContext, section: string, granted: 'invalid' | 'read
 	const { alarms, changes } = recordedAlarms();
 	const clock = new ManualClock();
 	const config = parseConfig(`[chain]\nurl = "${devnet.url}"\n${section}`, 'config.toml');
-	watchTokens({ chain, clock, alarms }, requiredPermission(config), t.signal).catch(assert.ifError);
+	const tasks = new Tasks({ clock, alarms, log: silentLog });
+	t.after(() => tasks[Symbol.dispose]());
+	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(config));
 	const nextCheck = () => {
 		clock.advance(limits.tokenCheckMs);
 		return until('the check has run', () => clock.timers === 1);
