@@ -4,17 +4,17 @@ import { UNSENT, WHY } from '../../../src/cli/render/claims.ts';
 import { namesIn, page, rowsOf } from '../../support/pages.ts';
 import { literalsIn, sourceOf, unionOf } from './source.ts';
 
-const written = page('decisions');
+const written = page('reason-codes');
 const core = sourceOf('src/core/**/*.ts');
 
-test('docs/decisions.md lists every reason not to claim, as the CLI prints it', () => {
+test('docs/reason-codes.md lists every reason not to claim, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why not us').map(([why, words]) => [namesIn(why)[0], words]);
 	const reasons = unionOf('WaitReason');
 	assert.ok(reasons.length > 20);
 	assert.deepEqual(Object.fromEntries(rows), Object.fromEntries(reasons.map((why) => [why, WHY[why]])));
 });
 
-test('docs/decisions.md lists every reason not to send, as the CLI prints it', () => {
+test('docs/reason-codes.md lists every reason not to send, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why no message').flatMap(([codes, words = '']) =>
 		words === '' ? [] : namesIn(codes).map((reason) => [reason, words]),
 	);
@@ -28,7 +28,7 @@ test('docs/decisions.md lists every reason not to send, as the CLI prints it', (
 	);
 });
 
-test('docs/decisions.md lists every decision and every literal reason in the core', () => {
+test('docs/reason-codes.md lists every decision and every literal reason in the core', () => {
 	const rows = rowsOf(written, 'What was decided');
 	const documented = new Map<string, Set<string>>();
 	for (const [decision, reason] of rows) {
@@ -54,5 +54,5 @@ test('docs/decisions.md lists every decision and every literal reason in the cor
 	}
 	assert.ok(logged.length > 30, `${logged.length} reasons are found in the core`);
 	const missing = logged.filter(([name = '', why = '']) => documented.get(name)?.has(why) !== true);
-	assert.deepEqual(missing, [], 'missing from docs/decisions.md');
+	assert.deepEqual(missing, [], 'missing from docs/reason-codes.md');
 });
