@@ -227,9 +227,9 @@ describe('a native child', { concurrency: 4 }, () => {
 		const { native: none } = childOf(t, [join(root, 'none')], systemClock, { isForeign: true });
 		await assert.rejects(none.start(), { code: 'native-spawn', advice: /`worker` or `bin`/ });
 		const { native: other } = childOf(t, [process.execPath, WORKER, 'no-ready'], systemClock, { isForeign: true });
-		await assert.rejects(other.start(), { code: 'native-protocol', advice: /prover-protocol/ });
+		await assert.rejects(other.start(), { code: 'native-protocol', advice: /worker-protocol/ });
 		const { native: garbage } = childOf(t, ['/bin/sh', '-c', 'yes'], systemClock, { isForeign: true });
-		await assert.rejects(garbage.start(), { code: 'native-protocol', advice: /prover-protocol/ });
+		await assert.rejects(garbage.start(), { code: 'native-protocol', advice: /worker-protocol/ });
 	});
 
 	test('a missing command is reported', async (t) => {
