@@ -1,0 +1,5 @@
+/** Runs rustfmt and Clippy. */
+import { run } from './cargo.ts';
+
+run('cargo', 'fmt', '--all', '--check');
+run('cargo', 'clippy', '--release', '--locked', '--all-targets', '--', '-D', 'warnings');
