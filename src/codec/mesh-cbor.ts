@@ -18,7 +18,7 @@ import { isWindowProofType, type PoStProofType } from '../domain/proof.ts';
 import { type ChallengeKey, challengeKeyOf } from '../domain/work.ts';
 import { badCbor, cborBytes, cborInteger, cborList } from './cbor.ts';
 import { toHex } from './hex.ts';
-import { type BitfieldBounds, decodeBitfield } from './rle-plus.ts';
+import { type BitfieldBounds, decodeMeshBitfield } from './rle-plus.ts';
 
 export const U32_MAX = 0xffff_ffff;
 export const U53_MAX = Number.MAX_SAFE_INTEGER;
@@ -79,7 +79,7 @@ export function cborNodeId(value: unknown, what: string): NodeId {
 }
 
 export function cborBitfield(value: unknown, bounds: BitfieldBounds, what: string): Bitfield {
-	return decodeBitfield(cborBytes(value, 0, bounds.maxBytes, what), bounds);
+	return decodeMeshBitfield(cborBytes(value, 0, bounds.maxBytes, what), bounds);
 }
 
 /** Reads a list with strictly ascending keys, so that a set has exactly one encoding. */

@@ -19,7 +19,7 @@ import type { MinerCall, PostParams, SectorDeclaration } from '../domain/message
 import type { PoStProofType } from '../domain/proof.ts';
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
 import { toHex } from './hex.ts';
-import { decodeBitfield, encodeBitfield } from './rle-plus.ts';
+import { decodeBitfield, decodeEitherBitfield, encodeBitfield } from './rle-plus.ts';
 
 /** Method numbers of the miner actor (go-state-types `builtin/methods.go`). */
 export const minerMethod = {
@@ -62,16 +62,16 @@ export function encodeMinerCall(call: MinerCall): { readonly method: number; rea
 /**
  * Decodes a call of the kind that poster-node sends. Throws `bad-params` for other methods, and for a submission
  * without exactly one partition, one proof and 32 bytes of randomness. Throws `bad-cbor` or `bad-bitfield` for
- * malformed parameters.
+ * malformed parameters. It accepts the bitfields of releases 0.1 and 0.2, which the chain may refuse.
  */
 export function decodeMinerCall(method: number, params: Uint8Array): MinerCall {
 	switch (method) {
 		case minerMethod.submitWindowedPoSt:
-			return { kind: 'submit-post', params: onePartition(decodeSubmitWindowedPoSt(params)) };
+			return { kind: 'submit-post', params: onePartition(decodeSubmitWindowedPoSt(params, decodeEitherBitfield)) };
 		case minerMethod.declareFaults:
-			return { kind: 'declare-faults', declarations: decodeDeclarations(params) };
+			return { kind: 'declare-faults', declarations: decodeDeclarations(params, decodeEitherBitfield) };
 		case minerMethod.declareFaultsRecovered:
-			return { kind: 'declare-recovered', declarations: decodeDeclarations(params) };
+			return { kind: 'declare-recovered', declarations: decodeDeclarations(params, decodeEitherBitfield) };
 		default:
 			throw new PosterError('bad-params', `unsupported miner actor method ${method}`, { meta: { method } });
 	}
@@ -88,7 +88,7 @@ export function encodeSubmitWindowedPoSt(params: SubmitWindowedPoStParams): Uint
 }
 
 /** Throws `bad-cbor`, `bad-bitfield`. */
-export function decodeSubmitWindowedPoSt(bytes: Uint8Array): SubmitWindowedPoStParams {
+export function decodeSubmitWindowedPoSt(bytes: Uint8Array, readBitfield = decodeBitfield): SubmitWindowedPoStParams {
 	const value = decodeCbor(bytes, limits.messageBytes, 'SubmitWindowedPoSt');
 	const [deadline, partitions, proofs, commitEpoch, randomness] = cborTuple(value, 5, 'SubmitWindowedPoSt');
 	return {
@@ -97,7 +97,7 @@ export function decodeSubmitWindowedPoSt(bytes: Uint8Array): SubmitWindowedPoStP
 			const [index, skipped] = cborTuple(entry, 2, 'partition');
 			return {
 				index: partitionIndex(cborInteger(index, 0, U53, 'partition')),
-				skipped: decodeBitfield(cborBytes(skipped, 0, limits.bitfieldBytes, 'skipped')),
+				skipped: readBitfield(cborBytes(skipped, 0, limits.bitfieldBytes, 'skipped')),
 			};
 		}),
 		proofs: cborList(proofs, limits.addressedPartitions, 'proofs').map((entry) => {
@@ -120,14 +120,14 @@ export function encodeDeclarations(declarations: readonly SectorDeclaration[]): 
 }
 
 /** Throws `bad-cbor`, `bad-bitfield`. */
-export function decodeDeclarations(bytes: Uint8Array): readonly SectorDeclaration[] {
+export function decodeDeclarations(bytes: Uint8Array, readBitfield = decodeBitfield): readonly SectorDeclaration[] {
 	const [list] = cborTuple(decodeCbor(bytes, limits.messageBytes, 'declarations'), 1, 'declarations');
 	return cborList(list, limits.addressedPartitions, 'declarations').map((entry) => {
 		const [deadline, partition, sectors] = cborTuple(entry, 3, 'declaration');
 		return {
 			deadline: deadlineIndex(cborInteger(deadline, 0, U53, 'deadline')),
 			partition: partitionIndex(cborInteger(partition, 0, U53, 'partition')),
-			sectors: decodeBitfield(cborBytes(sectors, 0, limits.bitfieldBytes, 'sectors')),
+			sectors: readBitfield(cborBytes(sectors, 0, limits.bitfieldBytes, 'sectors')),
 		};
 	});
 }

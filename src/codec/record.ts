@@ -18,7 +18,7 @@ import {
 	hexBytes,
 	U32_MAX,
 } from './mesh-cbor.ts';
-import { encodeBitfield } from './rle-plus.ts';
+import { encodeMeshBitfield } from './rle-plus.ts';
 
 const PERMILLE_MAX = 1000;
 /** A deadline has at most 3,000 partitions. */
@@ -37,7 +37,7 @@ export function recordTuple(record: NodeRecord): readonly unknown[] {
 		record.estimates.map(({ proofType, device, p50Ms, p95Ms, p99Ms }) => [proofType, device, p50Ms, p95Ms, p99Ms]),
 		record.leases.map(leaseTuple),
 		record.ended.map(({ work, reason }) => [hexBytes(work), RELEASE_REASONS.indexOf(reason)]),
-		record.have.map(({ key, partitions }) => [hexBytes(key), encodeBitfield(partitions)]),
+		record.have.map(({ key, partitions }) => [hexBytes(key), encodeMeshBitfield(partitions)]),
 		record.submissions.map(hexBytes),
 		record.objections.map(({ work, sector, holder }) => [hexBytes(work), sector, holder]),
 		record.suspects,

@@ -18,7 +18,7 @@ import {
 	U53_MAX,
 } from './mesh-cbor.ts';
 import { PARTITION_BOUNDS } from './result.ts';
-import { encodeBitfield } from './rle-plus.ts';
+import { encodeMeshBitfield } from './rle-plus.ts';
 import { workItem } from './work-id.ts';
 
 export const OPEN_REQUESTS_KEY = 'requests/open';
@@ -87,7 +87,7 @@ export function decodeOpenRequests(extension: Extension | undefined): readonly O
 export function encodeUnreadable(reports: readonly Unreadable[]): Extension {
 	let room = limits.extensionBytes - ENTRY_BYTES;
 	const entries = reports.slice(0, limits.openRequests).flatMap(({ work, sectors }) => {
-		const bytes = encodeBitfield(sectors);
+		const bytes = encodeMeshBitfield(sectors);
 		room -= ENTRY_BYTES + bytes.length;
 		return room < 0 ? [] : [[hexBytes(work), bytes]];
 	});

@@ -5,7 +5,7 @@ import { PROOF_BYTES } from '../domain/proof.ts';
 import type { Holdings, Refusal, Result } from '../domain/result.ts';
 import { cborBytes, cborInteger, cborList, cborTuple } from './cbor.ts';
 import { cborBitfield, cborEpoch, cborWorkId, hexBytes, U32_MAX, U53_MAX } from './mesh-cbor.ts';
-import { encodeBitfield } from './rle-plus.ts';
+import { encodeMeshBitfield } from './rle-plus.ts';
 
 /** Sets of sectors of one partition. */
 export const PARTITION_BOUNDS = {
@@ -20,7 +20,7 @@ const HOLDINGS_BOUNDS = {
 };
 
 export function resultTuple({ work, proof, skipped, refusals, proveMs }: Result): readonly unknown[] {
-	return [hexBytes(work), proof, encodeBitfield(skipped), refusals, proveMs];
+	return [hexBytes(work), proof, encodeMeshBitfield(skipped), refusals, proveMs];
 }
 
 export function readResult(value: unknown): Result {
@@ -37,7 +37,7 @@ export function readResult(value: unknown): Result {
 }
 
 export function refusalTuple({ work, sectors, first }: Refusal): readonly unknown[] {
-	return [hexBytes(work), encodeBitfield(sectors), first];
+	return [hexBytes(work), encodeMeshBitfield(sectors), first];
 }
 
 export function readRefusal(value: unknown): Refusal {
@@ -50,7 +50,7 @@ export function readRefusal(value: unknown): Refusal {
 }
 
 export function holdingsTuple({ miner, sectors }: Holdings): readonly unknown[] {
-	return [miner, encodeBitfield(sectors)];
+	return [miner, encodeMeshBitfield(sectors)];
 }
 
 export function readHoldings(value: unknown): Holdings {

@@ -2,6 +2,7 @@
  * RLE+, the wire form of Filecoin bitfields, version 0, and Lotus's JSON form of them (run lengths, zeros first).
  * Bits are read from the low end of each byte: version 00, value of the first run, then one block for each run:
  * `1` = length 1; `01` + 4 bits = length 2..15; `00` + uvarint = length 16 and more.
+ * The chain's form omits trailing zero bytes. The mesh form keeps the byte in which the last block ends.
  * Source: spec "RLE+ Bitset Encoding", go-bitfield `rle/rleplus.go`.
  */
 import { Bitfield, type Run } from '../domain/bitfield.ts';
@@ -22,8 +23,17 @@ const DEFAULT_BOUNDS: BitfieldBounds = {
 	maxSize: limits.bitfieldMembers,
 };
 
-/** The canonical encoding. The empty set has no bytes. */
+/** The chain's minimal encoding. The empty set has no bytes. */
 export function encodeBitfield(field: Bitfield): Uint8Array {
+	const bytes = encodeMeshBitfield(field);
+	return bytes.subarray(0, bytes.findLastIndex((byte) => byte !== 0) + 1);
+}
+
+/**
+ * The encoding in work ids, statements and the store. It may end in a zero byte, which the chain refuses, so it must
+ * never go into a message. Releases 0.1 and 0.2 read only this form.
+ */
+export function encodeMeshBitfield(field: Bitfield): Uint8Array {
 	const lengths = runLengths(field);
 	if (lengths.length === 0) return new Uint8Array();
 	const writer = new BitWriter();
@@ -34,8 +44,22 @@ export function encodeBitfield(field: Bitfield): Uint8Array {
 	return writer.finish();
 }
 
-/** Throws `bad-bitfield` unless the bytes are canonical and within the bounds. Members are u53. */
+/** Throws `bad-bitfield` unless the bytes are in the chain's form and within the bounds. Members are u53. */
 export function decodeBitfield(bytes: Uint8Array, bounds: BitfieldBounds = DEFAULT_BOUNDS): Bitfield {
+	return decodeAs([encodeBitfield], bytes, bounds);
+}
+
+/** Like `decodeBitfield`, for the mesh form. */
+export function decodeMeshBitfield(bytes: Uint8Array, bounds: BitfieldBounds = DEFAULT_BOUNDS): Bitfield {
+	return decodeAs([encodeMeshBitfield], bytes, bounds);
+}
+
+/** Accepts both forms, because releases 0.1 and 0.2 signed messages with the mesh form. */
+export function decodeEitherBitfield(bytes: Uint8Array): Bitfield {
+	return decodeAs([encodeBitfield, encodeMeshBitfield], bytes, DEFAULT_BOUNDS);
+}
+
+function decodeAs(forms: readonly (typeof encodeBitfield)[], bytes: Uint8Array, bounds: BitfieldBounds): Bitfield {
 	if (bytes.length > bounds.maxBytes) throw badBitfield(`${bytes.length} bytes, at most ${bounds.maxBytes} allowed`);
 	if (bytes.length === 0) return Bitfield.empty;
 	const reader = new BitReader(bytes);
@@ -46,7 +70,7 @@ export function decodeBitfield(bytes: Uint8Array, bounds: BitfieldBounds = DEFAU
 		lengths.push(readRun(reader));
 	}
 	const field = bitfieldOfRunLengths(lengths, bounds);
-	if (!equalBytes(encodeBitfield(field), bytes)) throw badBitfield('it is not in canonical form');
+	if (!forms.some((encode) => equalBytes(encode(field), bytes))) throw badBitfield('it is not minimally encoded');
 	return field;
 }
 
@@ -159,12 +183,11 @@ class BitReader {
 		);
 	}
 
-	/** At most 8 bits. */
+	/** At most 8 bits. Bits beyond the end are zero. */
 	read(count: number): number {
 		const byte = this.#bits >>> 3;
 		const shift = this.#bits & 7;
 		this.#bits += count;
-		if (this.#bits > this.#bytes.length * 8) throw badBitfield('it ends within a run');
 		const two = (this.#bytes[byte] ?? 0) | ((this.#bytes[byte + 1] ?? 0) << 8);
 		return (two >>> shift) & ((1 << count) - 1);
 	}

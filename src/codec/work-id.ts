@@ -15,7 +15,7 @@ import {
 import { encodeCbor } from './cbor.ts';
 import { toHex } from './hex.ts';
 import { CHALLENGE_KEY_BYTES, hexBytes, SHORT_HASH_BYTES } from './mesh-cbor.ts';
-import { encodeBitfield } from './rle-plus.ts';
+import { encodeMeshBitfield } from './rle-plus.ts';
 import { sha256, sha256Text } from './sha256.ts';
 
 const CHALLENGE_DOMAIN = 'poster-node/challenge/1';
@@ -39,7 +39,7 @@ export function shortHash(bytes: Uint8Array): string {
  * wrong skip list is a different result.
  */
 export function resultHash(proof: Uint8Array, skipped: Bitfield): Hex32 {
-	return sha256Hex(encodeCbor([proof, encodeBitfield(skipped)]));
+	return sha256Hex(encodeCbor([proof, encodeMeshBitfield(skipped)]));
 }
 
 export function challengeTuple(challenge: Challenge): readonly unknown[] {

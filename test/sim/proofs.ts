@@ -1,7 +1,7 @@
 /** Stand-ins for proofs and signatures: tags that only this file can create. */
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { encodeBitfield } from '../../src/codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../src/codec/rle-plus.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';
@@ -16,7 +16,7 @@ const TAGS_MOST = 1_000;
 
 /** The prefix of a valid proof. */
 function proofTag(work: WorkId, skipped: Bitfield): Uint8Array {
-	if (skipped.size > 0) return sha256(utf8ToBytes(`proof/${work}/${bytesToHex(encodeBitfield(skipped))}`));
+	if (skipped.size > 0) return sha256(utf8ToBytes(`proof/${work}/${bytesToHex(encodeMeshBitfield(skipped))}`));
 	const known = tags.get(work);
 	if (known !== undefined) return known;
 	const tag = sha256(utf8ToBytes(`proof/${work}/`));

@@ -43,16 +43,17 @@ export function restore(state: Runtime, stored: Recovered, readers: readonly Sto
 		.map(({ key }) => key);
 }
 
-/** Builds a `restore` function for statements of one kind. It skips any stored before the mesh changed networks. */
+/** Builds a `restore` function for statements of the given kinds. It skips any stored before the mesh changed networks. */
 export function storedStatements<K extends Envelope['kind']>(
 	state: Runtime,
-	kind: K,
+	kinds: K | readonly K[],
 	apply: (statement: StatementOf<K>) => void,
 ): StoreReader['restore'] {
 	return (value) => {
 		const statement = readStatement(value);
 		const { envelope } = statement;
-		if (envelope.kind === kind && envelope.network === state.config.network) apply(statement as StatementOf<K>);
+		const isWanted = [kinds].flat().some((kind) => kind === envelope.kind);
+		if (isWanted && envelope.network === state.config.network) apply(statement as StatementOf<K>);
 	};
 }
 

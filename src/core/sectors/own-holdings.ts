@@ -5,7 +5,7 @@
 
 import { equalBytes } from '../../codec/cbor.ts';
 import { encodePages } from '../../codec/holdings-page.ts';
-import { encodeBitfield } from '../../codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type ActorId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -84,7 +84,7 @@ function publishHold(state: Uses<'identity' | 'extensions' | 'holdings'>, miner:
 		sectors.size <= limits.bitfieldMembers &&
 		sectors.runCount <= limits.bitfieldRuns &&
 		totalRunsWith(state, self, { miner, sectors }) <= limits.holdingsRuns &&
-		encodeBitfield(sectors).length <= limits.bitfieldBytes;
+		encodeMeshBitfield(sectors).length <= limits.bitfieldBytes;
 	if (!fits) return false;
 	const statement = { envelope: publish(state, { kind: 'hold', body: { miner, sectors } }), raw: null };
 	state.holdings.statements.set(key, statement);

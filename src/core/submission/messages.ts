@@ -1,5 +1,6 @@
 /** The table of signed messages, with its indexes and status predicates. */
 
+import { isMisencoded, readSubmissionExtension } from '../../codec/submission.ts';
 import { resultHash, shortHash } from '../../codec/work-id.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -9,8 +10,13 @@ import { isReplicated } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, clearAlarmsOf, del, derived, keys, type Runtime, SortedMap } from '../runtime/index.ts';
-import { type Message, senderAt, type Target, type Uses } from './state.ts';
+import { type Message, type MessageStatement, senderAt, type Target, type Uses } from './state.ts';
 import { carriesProof, isRecovery } from './targets.ts';
+
+/** The message in a SUB or in the extension that replaces one. Null for other extensions. */
+export function submissionIn({ envelope }: MessageStatement): Submission | null {
+	return envelope.kind === 'sub' ? envelope.body : readSubmissionExtension(envelope.body);
+}
 
 /** Adds an unvalidated message, or returns the identical known one. The caller enforces quotas. */
 export function addMessage(
@@ -48,7 +54,8 @@ export function addMessage(
 		searchedEpoch: -1,
 		lookedUpEpoch: -1,
 		cappedEpoch: null,
-		dead: null,
+		// Nobody pushes a message that must fail, and the next message takes its nonce.
+		dead: isMisencoded(submission) ? 'misencoded' : null,
 		done: false,
 		alternatives: new SortedMap(),
 		refuted: new SortedMap(),

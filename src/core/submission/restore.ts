@@ -1,15 +1,15 @@
 import type { CidText } from '../../domain/ids.ts';
 import { partitionReader } from '../deadlines/index.ts';
-import { type StatementOf, type StoreReader, storedStatements } from '../runtime/index.ts';
-import { addMessage, noteStored } from './messages.ts';
+import { type StoreReader, storedStatements } from '../runtime/index.ts';
+import { addMessage, noteStored, submissionIn } from './messages.ts';
 import { onRecoveryStatement } from './recoveries.ts';
-import { progressOf, type SubmissionContext } from './state.ts';
+import { type MessageStatement, progressOf, type SubmissionContext } from './state.ts';
 
 export function submissionReaders(state: SubmissionContext): readonly StoreReader[] {
 	return [
 		{
 			prefix: 's',
-			restore: storedStatements(state, 'sub', (statement) => restoreMessage(state, statement)),
+			restore: storedStatements(state, ['sub', 'ext'], (statement) => restoreMessage(state, statement)),
 			isOrphan: ([, , cid]) => !state.messages.has(cid as CidText),
 		},
 		{ prefix: 'ext', restore: storedStatements(state, 'ext', (statement) => onRecoveryStatement(state, statement)) },
@@ -19,12 +19,13 @@ export function submissionReaders(state: SubmissionContext): readonly StoreReade
 	];
 }
 
-function restoreMessage(state: SubmissionContext, statement: StatementOf<'sub'>): void {
+function restoreMessage(state: SubmissionContext, statement: MessageStatement): void {
 	const { envelope, raw } = statement;
-	const partition = state.partitions.get(envelope.body.work);
-	if (partition === undefined) return;
+	const submission = submissionIn(statement);
+	const partition = submission === null ? undefined : state.partitions.get(submission.work);
+	if (submission === null || partition === undefined) return;
 	// No head is known yet, so date the message by its envelope.
-	const message = addMessage(state, partition, envelope.body, envelope.epoch);
+	const message = addMessage(state, partition, submission, envelope.epoch);
 	message.statement = statement;
 	// Only validated messages are stored.
 	message.proofValid = true;

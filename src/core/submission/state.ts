@@ -21,13 +21,15 @@ export interface Recovery {
 
 export type Target = Partition | Recovery;
 
+export type MessageStatement = StatementOf<'sub' | 'ext'>;
+
 /** A signed message from this node, a peer or the mpool. */
 export interface Message {
 	readonly submission: Submission;
 	readonly sender: string;
 	readonly nonce: number;
 	/** Null until a submitter publishes the message to the mesh. */
-	statement: StatementOf<'sub'> | StatementOf<'ext'> | null;
+	statement: MessageStatement | null;
 	/** The first 8 bytes of the SHA-256 of the signed bytes. */
 	readonly shortHash: string;
 	/** The result hash of its proof and skipped sectors. Null for a recovery. */
@@ -66,7 +68,7 @@ export interface Message {
 	/**
 	 * Peers' statements that attribute it to other partitions (validate.ts). `refuted` lists those its proof failed for.
 	 */
-	readonly alternatives: SortedMap<NodeId, StatementOf<'sub'>>;
+	readonly alternatives: SortedMap<NodeId, MessageStatement>;
 	readonly refuted: SortedMap<WorkId, true>;
 }
 

@@ -6,6 +6,7 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import { recoveryExtension } from '../../codec/recovery.ts';
+import { submissionExtension } from '../../codec/submission.ts';
 import { shortHash } from '../../codec/work-id.ts';
 import type { CidText, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -25,19 +26,20 @@ import {
 	markRecordChanged,
 	put,
 	type Runtime,
-	type StatementOf,
 	writeStatement,
 } from '../runtime/index.ts';
-import { addMessage, awaitsValidation, isAccepted, markDead, noteStored, viewEpoch } from './messages.ts';
-import { type Message, type SubmissionContext, senderAt, type Uses } from './state.ts';
+import { addMessage, awaitsValidation, isAccepted, markDead, noteStored, submissionIn, viewEpoch } from './messages.ts';
+import { type Message, type MessageStatement, type SubmissionContext, senderAt, type Uses } from './state.ts';
 import { ranksBeforeSelf } from './turns.ts';
 
 /** The method number, from go-state-types `builtin/methods.go`. */
 const SUBMIT_WINDOWED_POST = 5;
 
-/** Handles a message published by a peer. */
-export function onSubmission(state: SubmissionContext, statement: StatementOf<'sub'>): void {
-	const { from, body } = statement.envelope;
+/** Handles a proof's message published by a peer, and ignores other extension types. */
+export function onSubmission(state: SubmissionContext, statement: MessageStatement): void {
+	const { from } = statement.envelope;
+	const body = submissionIn(statement);
+	if (body === null) return;
 	const partition = state.partitions.get(body.work);
 	if (partition === undefined) {
 		ignore(state, 'submission-of-unknown-work');
@@ -53,7 +55,7 @@ export function onSubmission(state: SubmissionContext, statement: StatementOf<'s
 		// A BLS message's CID does not cover its signature, so these bytes may be the valid ones. Sync fetches them again
 		// later.
 		if (known.shortHash !== short) ignore(state, 'submission-known-otherwise');
-		else if (known.submission.work !== body.work) onConflictingSubmission(state, known, partition, statement);
+		else if (known.submission.work !== body.work) onConflictingSubmission(state, known, partition, body, statement);
 		else if (known.statement === null) {
 			known.statement = statement;
 			state.digestRevision++;
@@ -221,7 +223,12 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	if (message.statement === null) {
 		const partition = state.partitions.get(submission.work);
 		if (partition === undefined || !selfHasRole(state, 'submitter', partition.item.miner)) return;
-		message.statement = { envelope: publish(state, { kind: 'sub', body: submission }), raw: null };
+		// The extension is not added to this node's extensions, which would serve a withheld message after a restart.
+		const extension = submissionExtension(submission, partition.item.close);
+		message.statement =
+			extension === null
+				? { envelope: publish(state, { kind: 'sub', body: submission }), raw: null }
+				: { envelope: publish(state, { kind: 'ext', body: extension }), raw: null };
 	}
 	put(state, keys.submission(message.sender, message.nonce, cid), writeStatement(message.statement));
 	noteStored(state, message);
@@ -248,14 +255,14 @@ function onConflictingSubmission(
 	state: Uses<'roster'>,
 	message: Message,
 	partition: Partition,
-	statement: StatementOf<'sub'>,
+	body: Submission,
+	statement: MessageStatement,
 ): void {
-	const { from, body } = statement.envelope;
 	if (message.proofValid || message.refuted.has(body.work) || findMismatch(state, partition, body) !== null) {
 		ignore(state, 'submission-known-otherwise');
 		return;
 	}
-	message.alternatives.set(from, statement);
+	message.alternatives.set(statement.envelope.from, statement);
 	state.dirty = true;
 }
 
@@ -272,14 +279,13 @@ function reattribute(state: SubmissionContext, message: Message): Message {
 	const current = state.partitions.get(message.submission.work);
 	if (!isRefuted(message) && current !== undefined && manifestOf(state, current) !== null) return message;
 	for (const [author, statement] of message.alternatives) {
-		const { body } = statement.envelope;
-		const partition = state.partitions.get(body.work);
-		if (partition === undefined || message.refuted.has(body.work)) message.alternatives.delete(author);
+		const body = submissionIn(statement);
+		const partition = body === null ? undefined : state.partitions.get(body.work);
+		if (body === null || partition === undefined || message.refuted.has(body.work)) message.alternatives.delete(author);
 		else if (manifestOf(state, partition) !== null) {
 			message.alternatives.delete(author);
 			const { statement: before } = message;
-			if (before?.envelope.kind === 'sub')
-				message.alternatives.set(before.envelope.from, { ...before, envelope: before.envelope });
+			if (before !== null) message.alternatives.set(before.envelope.from, before);
 			const proofValid = bestResult(state, partition)?.hash === message.hash;
 			const updated = { ...message, submission: body, statement, proofValid, checkingProof: false, dead: null };
 			state.messages.set(body.cid, updated);

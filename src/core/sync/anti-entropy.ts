@@ -173,6 +173,8 @@ export function onPullAsked(state: SyncContext, { request, pull }: EventOf<'pull
 	const offer = (statement: Statement | null, ageMs = 0): void => {
 		if (statement === null || more) return;
 		const { envelope, raw } = statement;
+		// Release 0.1 asks for no extensions and cannot decode one that carries a message.
+		if (envelope.kind === 'ext' && pull.extensions === undefined) return;
 		bytes += raw?.length ?? OWN_STATEMENT_BYTES + (envelope.kind === 'ext' ? envelope.body.data.length : 0);
 		more = bytes > limits.pullAnswerBytes / 2 || statements.length >= limits.pullAnswerStatements;
 		if (!more) statements.push({ statement, ageMs });

@@ -1,6 +1,6 @@
 /** Builds and publishes this node's heartbeat record, which also renews its leases. */
 
-import { encodeBitfield } from '../../codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -142,7 +142,7 @@ function buildHaveList(state: Uses<'partitions' | 'results'>): NodeRecord['have'
 	let bytes = 0;
 	for (const [key, { partitions, lacking }] of newest) {
 		const whole = Bitfield.of(partitions.filter((partition) => !lacking.has(partition)));
-		const size = encodeBitfield(whole).length;
+		const size = encodeMeshBitfield(whole).length;
 		bytes += HAVE_FRAME_BYTES + size;
 		if (bytes > limits.recordHavesBytes) break;
 		if (size <= limits.recordHaveBytes) reported.push({ key, partitions: whole });

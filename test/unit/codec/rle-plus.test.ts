@@ -1,8 +1,16 @@
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { hexToBytes } from '@noble/hashes/utils.js';
 import fc from 'fast-check';
-import { bitfieldFromJson, bitfieldToJson, decodeBitfield, encodeBitfield } from '../../../src/codec/rle-plus.ts';
+import {
+	bitfieldFromJson,
+	bitfieldToJson,
+	decodeBitfield,
+	decodeMeshBitfield,
+	encodeBitfield,
+	encodeMeshBitfield,
+} from '../../../src/codec/rle-plus.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { findObjects } from '../../vectors/lotus-rpc.ts';
@@ -26,10 +34,35 @@ test('known fields have the bytes of go-bitfield', () => {
 	assert.deepEqual(encodeBitfield(Bitfield.empty), new Uint8Array());
 });
 
+test('scattered sector sets have the bytes that Lotus encoded', () => {
+	const cases = JSON.parse(readFileSync(new URL('../../vectors/lotus-bitfields.json', import.meta.url), 'utf8'));
+	assert.ok(cases.length > 20);
+	for (const { runs, hex } of cases) {
+		assert.deepEqual(encodeBitfield(bitfieldFromJson(runs)), hexToBytes(hex));
+		assert.deepEqual(bitfieldToJson(decodeBitfield(hexToBytes(hex))), runs);
+	}
+});
+
+test('the chain form never ends in a zero byte, and the mesh form keeps the bytes of releases 0.1 and 0.2', () => {
+	for (const [runs, hex] of [
+		[[0, 2], '54'],
+		[[4711, 1, 5, 2], 'e09ca4a5'],
+		[[100000, 1, 50, 16], '00b4d1203240'],
+	]) {
+		const field = bitfieldFromJson(runs);
+		const [chain, mesh] = [hexToBytes(hex), hexToBytes(`${hex}00`)];
+		assert.deepEqual([encodeBitfield(field), encodeMeshBitfield(field)], [chain, mesh]);
+		assert.ok(decodeBitfield(chain).equals(field) && decodeMeshBitfield(mesh).equals(field));
+		assert.throws(() => decodeBitfield(mesh), /not minimally encoded/);
+		assert.throws(() => decodeMeshBitfield(chain), refused);
+	}
+});
+
 test('bytes and JSON round trip', () => {
 	fc.assert(
 		fc.property(fields, (field) => {
 			assert.ok(decodeBitfield(encodeBitfield(field)).equals(field));
+			assert.ok(decodeMeshBitfield(encodeMeshBitfield(field)).equals(field));
 			assert.ok(bitfieldFromJson(bitfieldToJson(field)).equals(field));
 		}),
 	);

@@ -1,6 +1,6 @@
 /** The queries that storage nodes and chain nodes answer about sectors (docs/protocol.md). */
 import { z } from 'zod';
-import { decodeBitfield, encodeBitfield } from '../../../codec/rle-plus.ts';
+import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { actorId, deadlineIndex, epoch, hex32, partitionIndex, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -28,8 +28,9 @@ const bitfield = z.codec(
 	bytes,
 	z.custom<Bitfield>((value) => value instanceof Bitfield),
 	{
-		decode: (value) => decodeBitfield(value, { maxBytes: value.length, maxRuns: 8 * value.length, maxSize: 2 ** 32 }),
-		encode: (value) => encodeBitfield(value),
+		decode: (value) =>
+			decodeMeshBitfield(value, { maxBytes: value.length, maxRuns: 8 * value.length, maxSize: 2 ** 32 }),
+		encode: (value) => encodeMeshBitfield(value),
 	},
 );
 const miner = branded(count, actorId);

@@ -15,6 +15,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import type { Result } from '../../../../src/domain/result.ts';
 import type { DuePartition } from '../../../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
+import { messageOf, paramsOf } from '../../../support/submit-bench.ts';
 
 const SECTORS = 2_000;
 const EPOCH_MS = 30_000;
@@ -183,12 +184,9 @@ test('skips are not checked once a message is signed', () => {
 	prove(bench, Bitfield.of([7]));
 	const work = bench.state.partitions.get(item.id);
 	assert.ok(work !== undefined);
-	const signed = {
-		message: { from: senderOf(bench.state, item.miner), nonce: 0, gasPremium: 0n },
-	};
-	const call = { kind: 'submit-post', params: { proof: new Uint8Array(192), skipped: Bitfield.of([7]) } };
-	const submission = { work: item.id, bytes: new Uint8Array(1), cid: 'bafy', signed, call };
-	const message: Message = addMessage(bench.state, work, submission as never);
+	const params = paramsOf(0, { skipped: Bitfield.of([7]) });
+	const submission = { ...messageOf({ sender: senderOf(bench.state, item.miner) }, params), work: item.id };
+	const message: Message = addMessage(bench.state, work, submission);
 	Object.assign(message, { proofValid: true, signatureValid: true });
 	answer(bench, 'store', Bitfield.empty);
 	assert.deepEqual(questions(wait(bench)), []);
