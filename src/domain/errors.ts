@@ -30,6 +30,12 @@ export function isPosterError(error: unknown, ...codes: readonly string[]): erro
 	return error instanceof PosterError && (codes.length === 0 || codes.includes(error.code));
 }
 
+/** For `catch`: returns an expected error and rethrows a bug. */
+export function expected(error: unknown): PosterError {
+	if (isPosterError(error)) return error;
+	throw error;
+}
+
 /** True for a system error with this code, such as `ENOENT`. */
 export function hasCode(error: unknown, code: string): boolean {
 	return error instanceof Error && 'code' in error && error.code === code;

@@ -47,3 +47,12 @@ export interface Roster {
 	/** Ascending by id. */
 	readonly peers: readonly RosterPeer[];
 }
+
+/** True if the member works for the miner, which must be in the roster. */
+export function isAssigned({ miners }: Pick<RosterPeer, 'miners'>, miner: ActorId): boolean {
+	return miners.length === 0 || miners.includes(miner);
+}
+
+export function isGranted(peer: Pick<RosterPeer, 'roles' | 'miners'>, role: Role, miner: ActorId): boolean {
+	return peer.roles.includes(role) && isAssigned(peer, miner);
+}

@@ -1,11 +1,12 @@
 /** The node's copy of the worker's sector index for one miner, built from `holdings` frames. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
+import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame } from './frame.ts';
 
-const PAGE_SECTORS = 2 ** 16;
 /** u64 page number and u32 run count. */
 const PAGE_HEAD_BYTES = 12;
 /** u64 sector number and u64 storage path. */

@@ -7,13 +7,13 @@ import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
 import { provingPeriod, REAL_POLICY } from '../../devnet/policy.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
+import { duration } from '../../domain/text.ts';
 import { makeWritableFolder } from '../../node/base/home/files.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
 import { type PreparationProgress, prepareNative, prepareParameters, prepareSectors } from '../demo/preparation.ts';
 import { progressText } from '../demo/progress-text.ts';
 import { untilShutdown } from '../end-signals.ts';
 import { printJson, printRemark, printText } from '../output.ts';
-import { duration } from '../render/duration.ts';
 import { shellCommand } from '../render/shell.ts';
 import { openScratch } from '../scratch.ts';
 

@@ -1,4 +1,5 @@
 /** `params fetch`, `params verify` and `params generate-test`. */
+
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { runNative } from '../../adapters/native/one-shot.ts';
@@ -7,6 +8,7 @@ import { folderSource, gatewaySource, httpSource, type ParameterSource } from '.
 import type { PeerView } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
+import { bytesText } from '../../domain/text.ts';
 import {
 	type Config,
 	defaultParams,
@@ -16,7 +18,6 @@ import {
 	parseConfig,
 } from '../../node/base/config/config.ts';
 import { homePaths } from '../../node/base/home/home.ts';
-import { bytesText } from '../../node/base/runtime/bytes-text.ts';
 import {
 	fetchParameters,
 	type ParamsFinding,

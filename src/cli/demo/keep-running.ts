@@ -1,7 +1,8 @@
 /** `demo --keep`: leaves the mesh running after the demo exits, and suggests commands to try on it. */
+
 import { resolve } from 'node:path';
 import { limits } from '../../domain/limits.ts';
-import { duration } from '../render/duration.ts';
+import { duration } from '../../domain/text.ts';
 import { shellCommand } from '../render/shell.ts';
 import type { Cluster } from './cluster.ts';
 import { BOOTSTRAP, DEADLINE, FULL_NODES } from './plan.ts';

@@ -1,5 +1,5 @@
 /** Formats the progress of the devnet's preparation. */
-import { duration } from '../render/duration.ts';
+import { duration } from '../../domain/text.ts';
 import type { PreparationProgress } from './preparation.ts';
 
 const WHOLE = 100;

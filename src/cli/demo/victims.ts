@@ -2,10 +2,11 @@
  * Kills nodes during the demo. The default victim is the first prover to start a proof. Before that kill, a key selects
  * another kind. After it, each key kills one more node if the mesh has a spare.
  */
+
 import { limits } from '../../domain/limits.ts';
+import { duration } from '../../domain/text.ts';
 import type { ControlEvent } from '../../node/operations/control/api.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { duration } from '../render/duration.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { ObservedClaim, Observer } from './observer.ts';

@@ -1,16 +1,17 @@
 /** Checks this node's place in the mesh: its roles, its peers, their clocks and the active alarms. */
+
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { minerAddress } from '../../codec/address.ts';
 import type { TipSet } from '../../domain/chain.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
+import { duration } from '../../domain/text.ts';
 import { missingRoles, ownRoles } from '../../node/base/config/roles.ts';
 import { unnamedMiners } from '../../node/base/config/served-miners.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
 import { headline } from '../../node/monitoring/alerts/incident.ts';
 import type { NodeRow } from '../../node/monitoring/inventory/report.ts';
-import { duration } from '../render/duration.ts';
 import { type ExaminedNode, type Findings, fail, ok, skip, warn } from './finding.ts';
 
 const CLOCK_TOLERANCE_MS = 5_000;

@@ -1,9 +1,10 @@
 /** Checks the parameters, the proving slots and the machine's resources, with the rules that a node applies at start. */
+
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { circuitName, sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { bytesText } from '../../node/base/runtime/bytes-text.ts';
+import { bytesText } from '../../domain/text.ts';
 import { NO_KEYS, readProofKeys, readWinningTypes } from '../../node/proving/params/proof-keys.ts';
 import { checkGpuLocks } from '../../node/proving/workers/gpu-locks.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';

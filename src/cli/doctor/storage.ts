@@ -1,11 +1,12 @@
 /** Checks the storage paths, the coverage of the miners' sectors and the free disk space. */
+
 import { access, constants, opendir, readdir, statfs } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { hasCode } from '../../domain/errors.ts';
-import { bytesText } from '../../node/base/runtime/bytes-text.ts';
+import { bytesText } from '../../domain/text.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import type { ChainChecks } from './chain.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok, skip, warn } from './finding.ts';

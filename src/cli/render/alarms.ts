@@ -1,8 +1,9 @@
 /** Formats alarms for `status` and `claims`. */
+
 import { styleText } from 'node:util';
+import { duration } from '../../domain/text.ts';
 import { headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
-import { duration } from './duration.ts';
 
 type Alarm = StatusReport['alarms'][number];
 

@@ -1,6 +1,6 @@
 /** The text of `poster-node bans`. */
+import { duration } from '../../domain/text.ts';
 import type { BanRow } from '../../node/operations/control/api.ts';
-import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 
 const columns: readonly Column<BanRow>[] = [

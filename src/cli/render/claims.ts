@@ -1,11 +1,11 @@
 /** The table of `poster-node claims`. */
+
 import { safeText } from '../../domain/safe-text.ts';
+import { countOf, duration, epochText } from '../../domain/text.ts';
 import type { Attempt } from '../../node/operations/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { renderAlarms } from './alarms.ts';
-import { countOf } from './count.ts';
 import { dateText } from './date.ts';
-import { duration, epochText } from './duration.ts';
 import { notReadyReason } from './readiness.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 

@@ -1,8 +1,7 @@
 /** The table of `poster-node compute`: one line per partition with the time of each step. */
 
-import { sectorsText } from '../../node/monitoring/health/text.ts';
+import { countOf, duration } from '../../domain/text.ts';
 import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/operations/control/api.ts';
-import { duration } from './duration.ts';
 import { renderCheckedSectors } from './sectors.ts';
 import { type Column, renderTable } from './table.ts';
 
@@ -33,8 +32,12 @@ export function renderCompute(state: ComputeState, width?: number): string {
 	const notes = [
 		// While the run lasts, the text is redrawn and must fit the screen.
 		...(badSectors.length > 0 && state.state !== 'running' ? [renderCheckedSectors(badSectors), ''] : []),
-		...(check?.ms ? [`Reading ${sectorsText(check.total)} from disk before the run took ${duration(check.ms)}.`] : []),
-		...(faultyOmitted > 0 ? [`Not tested: ${sectorsText(faultyOmitted)} faulty on chain. Add --include-faulty.`] : []),
+		...(check?.ms
+			? [`Reading ${countOf(check.total, 'sector')} from disk before the run took ${duration(check.ms)}.`]
+			: []),
+		...(faultyOmitted > 0
+			? [`Not tested: ${countOf(faultyOmitted, 'sector')} faulty on chain. Add --include-faulty.`]
+			: []),
 	];
 	return [head, '', ...why, renderTable(columns, partitions, width), '', ...notes, foot].join('\n');
 }

@@ -1,4 +1,1 @@
-/** `1 proof`, `2 proofs`. */
-export function countOf(count: number, noun: string): string {
-	return `${count} ${noun}${count === 1 ? '' : 's'}`;
-}
+export { countOf } from '../../domain/text.ts';

@@ -1,8 +1,8 @@
 /** The tables of `deadlines` and `faults`. */
+import { duration, powerText } from '../../domain/text.ts';
 import type { DeadlineSummary, MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { PartitionRow } from '../../node/monitoring/health/reports.ts';
-import { powerText, rangesText } from '../../node/monitoring/health/text.ts';
-import { duration } from './duration.ts';
+import { rangesText } from '../../node/monitoring/health/text.ts';
 import { type Column, renderTable } from './table.ts';
 
 export interface FaultRow {

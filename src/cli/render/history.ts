@@ -1,9 +1,8 @@
 /** The table and the CSV of `poster-node history`. */
+import { countOf, duration } from '../../domain/text.ts';
 import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/history/row.ts';
-import { countOf } from './count.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
-import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 
 const OUTCOME_STYLE = { proven: 'cyan', missed: 'red', posted: 'green', landed: 'green' } as const;

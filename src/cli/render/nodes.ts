@@ -1,7 +1,6 @@
 /** The tables of `poster-node nodes`. */
+import { countOf, duration } from '../../domain/text.ts';
 import type { NodeProofTime, NodeRow, NodesReport } from '../../node/monitoring/inventory/report.ts';
-import { countOf } from './count.ts';
-import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 
 const GIB = 2 ** 30;

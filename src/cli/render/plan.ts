@@ -1,12 +1,12 @@
 /** The output of `plan` and `maintenance`. */
+
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
+import { countOf, duration } from '../../domain/text.ts';
 import type { Problem } from '../../node/monitoring/planning/forecast.ts';
 import type { Interval, MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
 import type { PlannedDeadline, PlanReport } from '../../node/monitoring/planning/plan.ts';
-import { countOf } from './count.ts';
 import { dateText } from './date.ts';
-import { duration } from './duration.ts';
 import { type Column, renderTable } from './table.ts';
 
 const PROBLEMS: Readonly<Record<Problem, { readonly text: string; readonly fix: string }>> = {

@@ -1,4 +1,5 @@
 /** The tables of `sectors` and `check`. */
+import { countOf, powerText } from '../../domain/text.ts';
 import type { MinerSummary, PathSummary } from '../../node/monitoring/health/api.ts';
 import type {
 	CheckedSector,
@@ -7,7 +8,7 @@ import type {
 	SectorLocation,
 	SelectedSectors,
 } from '../../node/monitoring/health/reports.ts';
-import { powerText, rangesText, sectorsText } from '../../node/monitoring/health/text.ts';
+import { rangesText } from '../../node/monitoring/health/text.ts';
 import { minerText, numberColumn, textColumn } from './deadlines.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 
@@ -27,7 +28,7 @@ export function renderCoverage(summary: MinerSummary): string {
 		minerText(summary),
 		`Usable copies: ${noHolder} with none (--no-holder), ${oneHolder} with one (--one-holder), ${live - noHolder - oneHolder} with several.`,
 		...Object.entries(lostWith).map(
-			([node, count]) => `Lost if ${node} dies: ${sectorsText(count)} (${powerText(count * sectorSize)}).`,
+			([node, count]) => `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`,
 		),
 		'',
 		paths.length === 0 ? 'The miner has no storage node.' : renderTable(columns, paths),
@@ -63,7 +64,7 @@ export function renderSelection(
 		typeof filter === 'string'
 			? { 'no-holder': 'without a usable copy', 'one-holder': 'with only one copy' }[filter]
 			: `lost if ${filter.lose} dies`;
-	const head = `${miner}: ${sectorsText(count)} (${powerText(count * sectorSize)}) ${what}`;
+	const head = `${miner}: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}) ${what}`;
 	const columns: readonly Column<SelectedSectors>[] = [
 		numberColumn('Deadline', (row) => row.deadline),
 		numberColumn('Count', (row) => row.count),
@@ -77,7 +78,7 @@ export function renderCheck(
 	kind: 'live' | 'faulty',
 ): string {
 	if (checked === 0) return `Deadline ${deadline} of ${miner} has no ${kind} sectors.`;
-	const foot = `Deadline ${deadline} of ${miner}: ${sectorsText(checked)} checked, ${good} good, ${bad} bad.`;
+	const foot = `Deadline ${deadline} of ${miner}: ${countOf(checked, 'sector')} checked, ${good} good, ${bad} bad.`;
 	return sectors.length === 0 ? foot : `${renderCheckedSectors(sectors)}\n\n${foot}`;
 }
 

@@ -1,9 +1,9 @@
 /** The text of `poster-node status`. */
 
+import { duration, epochText } from '../../domain/text.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { minerText } from './deadlines.ts';
-import { duration, epochText } from './duration.ts';
 import { notReadyReason } from './readiness.ts';
 
 const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {

@@ -80,7 +80,7 @@ export class DamoclesWorker {
 		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
 		try {
 			const outcome = await this.#prove(job, input, signal);
-			while (!(await this.#tell('WdPoStFinishJob', [job, ...outcome], signal))) {
+			while (!(await this.#report('WdPoStFinishJob', [job, ...outcome], signal))) {
 				await clock.sleep(limits.compatRetryMs, signal);
 			}
 			if (outcome[0] === null) log.warn({ job, reason: outcome[1] }, 'a Damocles job failed');
@@ -112,12 +112,12 @@ export class DamoclesWorker {
 	async #heartbeat(job: string, signal: AbortSignal): Promise<never> {
 		for (;;) {
 			await this.#ports.clock.sleep(limits.damoclesHeartbeatMs, signal);
-			await this.#tell('WdPoStHeartbeatJobs', [[job], this.#name], signal);
+			await this.#report('WdPoStHeartbeatJobs', [[job], this.#name], signal);
 		}
 	}
 
 	/** Returns false if the call is worth repeating. Rejects if the job was removed or finished by another worker. */
-	async #tell(method: string, params: readonly unknown[], signal: AbortSignal): Promise<boolean> {
+	async #report(method: string, params: readonly unknown[], signal: AbortSignal): Promise<boolean> {
 		try {
 			await this.#rpc.call(method, params, z.unknown(), signal);
 			return true;

@@ -1,14 +1,14 @@
 /** A copy of the sector index of a lotus-miner or Curio cluster, from `StorageList`. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
+import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import { SEALED_FILES, UPDATE_FILES } from './remote-reader.ts';
 
-/** The page size of local holdings, so that both can be merged page by page. */
-const PAGE_SECTORS = 2 ** 16;
 const FILE_BITS = 5;
 const PROVING_FILES = SEALED_FILES | UPDATE_FILES;
 const ENTRIES_PER_TURN = 4096;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
 import { SpoolFolder } from '../proving/gather/spool-folder.ts';
-import type { LocalSectors } from '../proving/gather/work-gather.ts';
+import type { LocalVanilla } from '../proving/gather/work-gather.ts';
 import type { Context } from './context.ts';
 
 export interface Gathering {
@@ -16,7 +16,7 @@ export interface Gathering {
 /** `local`: undefined without the storage role. Rejects `spool-io`. */
 export async function buildGathering(
 	{ options, services, stack, times, enqueue, fatal }: Context,
-	local: LocalSectors | undefined,
+	local: LocalVanilla | undefined,
 ): Promise<Gathering> {
 	const { home, config } = options;
 	const { workers, net, book, clock, log, metrics } = services;

@@ -12,7 +12,7 @@ import type { Chain } from '../../ports/chain.ts';
 import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import { FullNodeWatch } from '../monitoring/health/full-node-watch.ts';
 import { LocalMiners, notFollowed } from '../monitoring/health/local-miners.ts';
-import type { Members } from '../monitoring/health/members.ts';
+import type { MinerMembers } from '../monitoring/health/members.ts';
 import { Precheck } from '../monitoring/health/precheck.ts';
 import { CANCEL_DRY_RUN, DRY_RUN } from '../monitoring/health/wire.ts';
 import { makeDryRun } from '../proving/chain/dry-run.ts';
@@ -23,7 +23,7 @@ const RAMP = 1.2;
 
 type Tasks = readonly (readonly [name: string, run: () => Promise<void>])[];
 
-export function membersOf(state: State, keeper: RosterKeeper, now: () => number): Members {
+export function membersOf(state: State, keeper: RosterKeeper, now: () => number): MinerMembers {
 	const { self } = state.config;
 	const epochOf = (id: NodeId): number => state.peers.get(id)?.mark?.epoch ?? -1;
 	return {

@@ -24,7 +24,7 @@ export function buildProving(
 	gatherer: Gatherer | undefined,
 ): BuiltProving {
 	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = services;
-	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.stoodStill(slots));
+	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
 	const measuring = new SlotBenchmark(
 		{ ...workers, clock, log, metrics },

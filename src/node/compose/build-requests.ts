@@ -9,7 +9,7 @@ import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
-import type { LocalSectors } from '../proving/gather/work-gather.ts';
+import type { LocalVanilla } from '../proving/gather/work-gather.ts';
 import { RequestService } from '../proving/requests/request-service.ts';
 import { RequestSlots } from '../proving/requests/request-slots.ts';
 import { WindowRequests } from '../proving/requests/window-requests.ts';
@@ -19,13 +19,13 @@ import type { Context } from './context.ts';
 
 export interface Requests {
 	/** The vanilla proofs that this node serves: those that callers supplied, or else those of its storage. */
-	readonly vanilla: LocalSectors;
+	readonly vanilla: LocalVanilla;
 	readonly createService: (winning: Winning | undefined) => Promise<RequestService>;
 	/** Starts the periodic checks. The loop must be running. */
 	readonly start: (winning: Winning | undefined) => void;
 }
 
-export function buildRequests(context: Context, storage: LocalSectors | undefined): Requests {
+export function buildRequests(context: Context, storage: LocalVanilla | undefined): Requests {
 	const { options, services, stack, state, values, hub, keeper, enqueue } = context;
 	const { workers, book, clock, log, metrics } = services;
 	const { self } = state.config;
@@ -37,7 +37,7 @@ export function buildRequests(context: Context, storage: LocalSectors | undefine
 		enqueue,
 		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
 	});
-	const vanilla: LocalSectors = {
+	const vanilla: LocalVanilla = {
 		async *generate(request, signal) {
 			const supplied = window.supplied(request);
 			if (supplied !== undefined) yield supplied;

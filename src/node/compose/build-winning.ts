@@ -9,7 +9,7 @@ import type { ActorId, NodeId } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
 import { makeFolder } from '../base/home/files.ts';
-import type { LocalSectors } from '../proving/gather/work-gather.ts';
+import type { LocalVanilla } from '../proving/gather/work-gather.ts';
 import { budgetWindowMs, EpochBudget } from '../proving/winning/epoch-budget.ts';
 import type { WindowPause } from '../proving/winning/window-pause.ts';
 import { WinningProver } from '../proving/winning/winning-prover.ts';
@@ -26,7 +26,7 @@ export interface Winning {
 
 export interface WinningParts {
 	/** Undefined without the storage role. */
-	readonly local: LocalSectors | undefined;
+	readonly local: LocalVanilla | undefined;
 	readonly pause: WindowPause;
 }
 

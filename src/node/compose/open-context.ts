@@ -84,11 +84,13 @@ export async function openContext(
 	};
 	const keeper = new RosterKeeper({ home, mesh: net.mesh, log, enqueue, changed, moved: fatal }, roster);
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
+	const tasks = stack.use(new Tasks({ clock, log, alarms }));
 	const values = stack.use(new SharedValues(state, clock, enqueue));
 	const queries = new Queries(net.streams, home.identity.id, () => keeper.current.roster);
 	const operator = await OperatorCommands.open({
 		...services,
 		...home,
+		...{ tasks },
 		values,
 		queries,
 		roster: () => keeper.current.roster,
@@ -100,7 +102,7 @@ export async function openContext(
 		state,
 		hub,
 		alarms,
-		tasks: stack.use(new Tasks({ clock, log, alarms })),
+		tasks,
 		values,
 		queries,
 		operator: stack.use(operator),

@@ -15,10 +15,12 @@ import type {
 	Operations,
 	StepMs,
 } from '../../../src/node/operations/control/api.ts';
+import { startControl } from '../../../src/node/operations/control/server.ts';
 import { claimsReport, shownItems } from '../../../src/node/operations/control/views.ts';
 import type { PeerFile } from '../../../src/node/proving/params/exchange.ts';
 import type { WinningProof } from '../../../src/node/proving/winning/winning-requests.ts';
 import type { Ban } from '../../../src/ports/mesh.ts';
+import { silentLog } from '../silent-log.ts';
 import { viewOf } from '../views.ts';
 
 const CHUNK = 65_000;
@@ -164,4 +166,9 @@ export class FakeControlSource implements ControlSource {
 	stop(): void {
 		this.stops++;
 	}
+}
+
+/** Serves the control API of the fake on a free loopback port, and writes `file`. */
+export function serveFakeControl(source: FakeControlSource, file: string) {
+	return startControl(source, { address: '127.0.0.1:0', file }, silentLog);
 }

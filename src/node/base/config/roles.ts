@@ -1,7 +1,7 @@
 /** A role is effective on a node only if the node's config enables it and the roster grants it. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
-import { hasSender, type Role, type Roster, type RosterPeer } from '../../../domain/roster.ts';
+import { hasSender, isGranted, type Role, type Roster } from '../../../domain/roster.ts';
 import type { AlarmFacts } from '../runtime/alarms.ts';
 import { type Config, configuredRoles } from './config.ts';
 
@@ -34,18 +34,15 @@ export function missingRoles(config: Config, roster: Roster, self: NodeId): Map<
 	const missing = new Map<string, AlarmFacts>();
 	for (const { miner, sender } of roster.miners) {
 		for (const role of hasSender({ miner, sender }) ? REQUIRED_ROLES : ROLES_WITHOUT_SENDER) {
-			const granted = roster.peers.filter((peer) => isGranted(peer, role, miner));
+			const granted = roster.peers.filter(
+				(peer) => isGranted(peer, role, miner) && (role !== 'prover' || peer.slots > 0),
+			);
 			if (granted.some(({ id }) => id !== self || isConfigured(config, role, miner))) continue;
 			const address = minerAddress(miner);
 			missing.set(`${address}/${role}`, (granted.length === 0 ? notGranted : notConfigured)(role, address));
 		}
 	}
 	return missing;
-}
-
-function isGranted({ roles, miners, slots }: RosterPeer, role: Role, miner: ActorId): boolean {
-	if (role === 'prover' && slots === 0) return false;
-	return roles.includes(role) && (miners.length === 0 || miners.includes(miner));
 }
 
 function isConfigured(config: Config, role: (typeof REQUIRED_ROLES)[number], miner: ActorId): boolean {

@@ -4,7 +4,7 @@ import { minerAddress } from '../../../codec/address.ts';
 import type { PeerView } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Role, Roster, RosterPeer } from '../../../domain/roster.ts';
+import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import {
@@ -133,10 +133,9 @@ export class MeshAlarms {
 function memberDown(member: RosterPeer, up: readonly RosterPeer[], { miners }: Roster): ReportedAlarm {
 	const alarm = { code: 'member-down', subject: member.id } as const;
 	for (const { miner } of miners) {
-		const serves = (peer: RosterPeer, role: Role): boolean =>
-			peer.roles.includes(role) && (peer.miners.length === 0 || peer.miners.includes(miner));
 		const lost = member.roles.filter(
-			(role) => role !== 'bootstrap' && serves(member, role) && !up.some((peer) => serves(peer, role)),
+			(role) =>
+				role !== 'bootstrap' && isGranted(member, role, miner) && !up.some((peer) => isGranted(peer, role, miner)),
 		);
 		const reason = `${minerAddress(miner)} has no running ${lost.join(' or ')} node`;
 		if (lost.length > 0) return { ...alarm, severity: 'critical', facts: { reason } };

@@ -83,9 +83,9 @@ export class Notifier {
 			if (status === 'firing' && isOurs && isKnown) changes.set(id, { status: 'resolved', incident });
 		}
 		for (const incident of mesh.incidents) {
-			const told = newest.get(incident.id);
-			const isWorse = told?.incident.severity === 'warning' && incident.severity === 'critical';
-			if (told?.status === 'firing' && !isWorse) changes.delete(incident.id);
+			const delivered = newest.get(incident.id);
+			const isWorse = delivered?.incident.severity === 'warning' && incident.severity === 'critical';
+			if (delivered?.status === 'firing' && !isWorse) changes.delete(incident.id);
 			else changes.set(incident.id, { status: 'firing', incident });
 		}
 		return changes;
@@ -111,9 +111,9 @@ export class Notifier {
 
 	/** The severity is a label, so Alertmanager would keep a warning firing beside the critical alert that replaces it. */
 	#superseded({ status, incident }: Notification, newest: ReadonlyMap<string, Receipt>): Notification[] {
-		const told = newest.get(incident.id);
-		if (this.#receiver.kind !== 'alertmanager' || status !== 'firing' || told?.status !== 'firing') return [];
-		return [{ status: 'resolved', incident: told.incident }];
+		const delivered = newest.get(incident.id);
+		if (this.#receiver.kind !== 'alertmanager' || status !== 'firing' || delivered?.status !== 'firing') return [];
+		return [{ status: 'resolved', incident: delivered.incident }];
 	}
 
 	/** Alertmanager expects firing alerts to be repeated, and merges those with equal labels. */

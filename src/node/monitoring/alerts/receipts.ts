@@ -1,5 +1,5 @@
 /**
- * What one receiver has been told. Each sender replicates a receipt for each notification that it delivered, and the
+ * The notifications that one receiver has accepted. Each sender replicates a receipt for each notification that it delivered, and the
  * newest receipt of an incident wins. So a node that takes over or restarts repeats nothing.
  */
 import { z } from 'zod';

@@ -1,11 +1,12 @@
 /** Detects a full node that answers but does not keep up with the chain, and a network upgrade that this release predates. */
+
 import type { TipSet } from '../../../domain/chain.ts';
 import { limits } from '../../../domain/limits.ts';
+import { coarseDuration, powerText } from '../../../domain/text.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { MinerSummary } from './api.ts';
 import type { HealthAlarm } from './sector-alarms.ts';
-import { powerText, timeText } from './text.ts';
 
 /** The newest network version that this release was tested with. */
 export const KNOWN_NETWORK_VERSION = 28;
@@ -77,7 +78,7 @@ export class FullNodeWatch {
 		const { miner, index: deadline } = next;
 		const count = next.live - next.faulty + next.recovering;
 		const [powerBytes, epochsLeft] = [count * next.sectorSize, next.close - epoch - epochsBehind];
-		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${timeText(epochsLeft * this.#options.epochMs())}.`;
+		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${coarseDuration(epochsLeft * this.#options.epochMs())}.`;
 		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
 	}
 

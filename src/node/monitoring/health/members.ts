@@ -1,6 +1,5 @@
 /** What this folder needs to know about the mesh. */
 import type { Bitfield } from '../../../domain/bitfield.ts';
-import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 
 export interface StorageMember {
@@ -11,7 +10,7 @@ export interface StorageMember {
 	readonly listed: Pick<Bitfield, 'intersect'> | null;
 }
 
-export interface Members {
+export interface MinerMembers {
 	readonly self: NodeId;
 	/** All miners in the roster. */
 	miners(): readonly ActorId[];
@@ -21,8 +20,5 @@ export interface Members {
 	epochMs(): number;
 }
 
-/** For `catch`: returns an expected error and rethrows a bug. */
-export function expected(error: unknown): PosterError {
-	if (isPosterError(error)) return error;
-	throw error;
-}
+export { expected } from '../../../domain/errors.ts';
+export type Members = MinerMembers;

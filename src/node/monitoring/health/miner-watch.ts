@@ -9,7 +9,7 @@ import type { Queries } from '../../base/messaging/queries.ts';
 import type { MinerState, MinerSummary } from './api.ts';
 import { Copies } from './copies.ts';
 import { type CoverageReport, measureCoverage } from './coverage.ts';
-import type { Members } from './members.ts';
+import type { MinerMembers } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
 import { faultAlarm, type HealthAlarm, riskAlarm } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
@@ -17,7 +17,7 @@ import { summarize } from './summary.ts';
 export interface WatchPorts {
 	readonly chain: Chain;
 	readonly queries: Queries;
-	readonly members: Members;
+	readonly members: MinerMembers;
 	readonly clock: Clock;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal;

@@ -2,7 +2,7 @@
 
 import { minerAddress } from '../../../codec/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { PosterError } from '../../../domain/errors.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
@@ -12,7 +12,6 @@ import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, Secto
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
 import type { LocalSectors } from './local-sectors.ts';
-import { expected } from './members.ts';
 import { HEALTH_ALARMS } from './sector-alarms.ts';
 import { COMMITMENTS, MINER, type ResponseOf } from './wire.ts';
 
@@ -39,8 +38,9 @@ export class HealthMonitor implements Health {
 	storage: LocalSectors | undefined;
 	readonly #reports = new Map<ActorId, Omit<ResponseOf<typeof MINER>, 'epochMs'>>();
 
-	constructor(ports: MonitorPorts) {
+	constructor(ports: MonitorPorts, local?: LocalMiners) {
 		this.ports = ports;
+		this.local = local;
 	}
 
 	summaries(): readonly MinerSummary[] {

@@ -2,11 +2,12 @@
  * Challenges the sectors of upcoming deadlines at a limited rate. The storage nodes remember the failures, which
  * thereby reach every chain node's coverage. Per miner, the chain node with the lowest id does the work.
  */
+
 import { Bitfield } from '../../../domain/bitfield.ts';
+import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { DeadlineSectors, Health, MinerState } from './api.ts';
-import { expected } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { PRECHECKS } from './wire.ts';
 

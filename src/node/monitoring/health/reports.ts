@@ -1,11 +1,11 @@
 /** The reports behind `deadlines`, `faults`, `check` and `sectors`. They work on any node. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
-import { PosterError } from '../../../domain/errors.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
-import { expected } from './members.ts';
 import type { HealthMonitor } from './monitor.ts';
 import { type LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, type SELECT } from './wire.ts';
 

@@ -1,10 +1,12 @@
 /** Describes sectors that are at risk or faulty: which, where, why, how much power and how much time is left. */
+
 import { limits } from '../../../domain/limits.ts';
+import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type Copies, FILES_GONE, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
-import { placeText, powerText, rangesText, sectorsText, timeText } from './text.ts';
+import { placeText, rangesText } from './text.ts';
 
 export const HEALTH_ALARMS = ['chain-stalled', 'network-version-unknown', 'sectors-at-risk', 'sectors-faulty'] as const;
 
@@ -41,7 +43,7 @@ export function riskAlarm(
 		subject: place === null ? miner : `${miner} ${placeText(place)}`,
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
-			reason: `${sectorsText(count)} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${timeText(epochsLeft * epochMs)}.`,
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: `Restore the node, mount or files, then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
 			miner,
 			sectors,
@@ -84,7 +86,7 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 		code: 'sectors-faulty',
 		subject: miner,
 		facts: {
-			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${sectorsText(faulty)} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${timeText(epochsLeft * epochMs)}.`,
+			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power.'
 				: `Run \`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` and repair the bad sectors. The mesh declares the good ones recovered, unless [recovery] is off.`,

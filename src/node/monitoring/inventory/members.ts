@@ -8,7 +8,7 @@ import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
 import type { NodeRecord } from '../../../domain/record.ts';
-import { ROLES, type Role, type RosterPeer } from '../../../domain/roster.ts';
+import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
@@ -94,7 +94,7 @@ export class Members {
 
 /** True if the role is effective for the miner. A member without a profile is assumed to match the roster. */
 export function serves(member: Member, role: Role, miner: ActorId): boolean {
-	if (member.miners.length > 0 && !member.miners.includes(miner)) return false;
+	if (!isAssigned(member, miner)) return false;
 	if (role === 'submitter' && member.profile?.submits.includes(miner) === false) return false;
 	return effectiveRoles(member).includes(role);
 }

@@ -6,7 +6,7 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { challengeKey } from '../../../codec/work-id.ts';
 import type { Event, ItemFilter, StoredResult, View } from '../../../core/api.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
@@ -16,7 +16,6 @@ import type { Log } from '../../../ports/log.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { fetchStepTimes, type StepTimes } from '../../base/runtime/step-times.ts';
 import type { Diagnostics } from '../../monitoring/health/diagnostics.ts';
-import { expected } from '../../monitoring/health/members.ts';
 import { chooseMiner } from '../../monitoring/health/reports.ts';
 import type { DryRun, DryRunRequest } from '../../proving/chain/dry-run.ts';
 import { cancelDryRun, requestDryRun } from '../../proving/chain/dry-run-exchange.ts';

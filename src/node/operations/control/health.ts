@@ -1,12 +1,12 @@
 /** The control API's routes for miners and their sectors. */
+
 import type { Context, Hono } from 'hono';
 import { stream } from 'hono/streaming';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
-import { PosterError } from '../../../domain/errors.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { expected } from '../../monitoring/health/members.ts';
 import {
 	type CheckProgress,
 	type CheckReport,

@@ -24,7 +24,7 @@ import { pullVanilla } from './vanilla-stream.ts';
 export type GatherEvent = EventOf<'gathered' | 'gather-ended' | 'gather-lost'>;
 
 /** This node's own storage, see VanillaServer. */
-export interface LocalSectors {
+export interface LocalVanilla {
 	generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<readonly VanillaRecord[]>;
 }
 
@@ -32,7 +32,7 @@ export interface GatherPorts {
 	readonly checker: VanillaChecker;
 	readonly streams: Streams;
 	/** Undefined on a node without the storage role. */
-	readonly local: LocalSectors | undefined;
+	readonly local: LocalVanilla | undefined;
 	readonly spools: SpoolFolder;
 	readonly clock: Clock;
 	readonly log: Log;

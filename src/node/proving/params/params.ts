@@ -1,4 +1,5 @@
 /** Fetches and verifies parameter files. One process at a time may fetch into a folder. */
+
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type FetchStep, fetchParameterFile } from '../../../adapters/params/fetch.ts';
@@ -8,10 +9,10 @@ import type { ParameterSource } from '../../../adapters/params/source.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ParameterFile } from '../../../domain/parameters.ts';
+import { bytesText } from '../../../domain/text.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import { takeLock } from '../../base/home/lock.ts';
-import { bytesText } from '../../base/runtime/bytes-text.ts';
 
 /** The progress of one file. */
 export interface ParamsStep extends Omit<FetchStep, 'what'> {

@@ -169,7 +169,7 @@ export class Proving {
 	}
 
 	/** Reports progress for paused slots, so that the core does not consider them hung. */
-	stoodStill(slots: ReadonlySet<string>): void {
+	onPaused(slots: ReadonlySet<string>): void {
 		for (const [slot, { work }] of this.#running) {
 			if (!slots.has(slot)) continue;
 			this.#options.enqueue({ type: 'prove-progress', work, slot, phase: 'paused', permille: 0 });

@@ -18,7 +18,7 @@ import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import type { VanillaSource } from '../../../ports/vanilla.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
 import { SectorBatch } from '../gather/sector-batch.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
+import type { LocalVanilla } from '../gather/work-gather.ts';
 import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
 import { ProofCache } from './proof-cache.ts';
 import { type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from './read-queue.ts';
@@ -214,7 +214,7 @@ export class VanillaServer {
 	}
 }
 
-export function serveVanilla(streams: Streams, local: LocalSectors): void {
+export function serveVanilla(streams: Streams, local: LocalVanilla): void {
 	streams.onPull(VANILLA_PROTOCOL, limits.vanillaRequestBytes, async (_peer, bytes, bulk, signal) => {
 		const request = asRequest(() => decodeVanillaRequest(bytes));
 		await pipe(local.generate(request, signal), (groups) => writeRecords(groups, bulk));

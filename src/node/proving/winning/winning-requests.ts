@@ -21,7 +21,7 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
+import type { LocalVanilla } from '../gather/work-gather.ts';
 import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import { type Attempt, firstGood } from './first-good.ts';
@@ -34,7 +34,7 @@ export interface WinningRequestsParts {
 	readonly checker: VanillaChecker;
 	readonly verifier: Verifier;
 	/** This node's storage and prover, if it has those roles. */
-	readonly local: LocalSectors | undefined;
+	readonly local: LocalVanilla | undefined;
 	readonly prover: WinningProver | undefined;
 	/** Rate limit per miner. */
 	readonly budget: EpochBudget;

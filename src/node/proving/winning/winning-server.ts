@@ -16,13 +16,13 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
-import type { LocalSectors } from '../gather/work-gather.ts';
+import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import type { WinningProver } from './winning-prover.ts';
 
 export interface WinningServerParts {
 	/** Undefined without the storage role. */
-	readonly local: LocalSectors | undefined;
+	readonly local: LocalVanilla | undefined;
 	/** Undefined without WinningPoSt parameters. */
 	readonly prover: WinningProver | undefined;
 	/** Rate limit per peer and miner. */
@@ -80,7 +80,7 @@ export class WinningServer {
  * spinning up. Rejects with `winning-not-here` or the signal's reason.
  */
 export async function generateVanilla(
-	local: LocalSectors | undefined,
+	local: LocalVanilla | undefined,
 	{ proofType, miner, randomness, sector }: WinningChallenge,
 	clock: Clock,
 	signal: AbortSignal,

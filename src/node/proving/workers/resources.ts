@@ -1,6 +1,7 @@
 /**
  * Checks memory, cores and the open file limit at start-up, so that a shortage does not first show during a deadline.
  */
+
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
 import type { SlotFilter } from '../../../core/api.ts';
@@ -8,11 +9,11 @@ import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import { bytesText } from '../../../domain/text.ts';
 import type { MemoryMode, ProverSlot } from '../../../ports/prover.ts';
 import type { Config } from '../../base/config/config.ts';
 import { coreList } from '../../base/config/cpu-list.ts';
 import { unlessMissing } from '../../base/home/files.ts';
-import { bytesText } from '../../base/runtime/bytes-text.ts';
 import { hasSpare, slotName } from './builtin-provers.ts';
 
 export interface Machine {

@@ -149,9 +149,9 @@ test("replayed statements neither get another peer banned nor use the author's d
 
 test('the relay rate stays within the quota of the receiving peers', () => {
 	const { relayedMessages, relayStatements, pingIntervalMs, pingTimeoutMs } = limits;
-	const stoodStill = (pingIntervalMs + pingTimeoutMs) / 1000;
+	const stalledSeconds = (pingIntervalMs + pingTimeoutMs) / 1000;
 	assert.ok(relayStatements.perSecond >= relayedMessages.perSecond);
-	assert.ok(relayStatements.burst >= relayedMessages.burst + relayedMessages.perSecond * stoodStill);
+	assert.ok(relayStatements.burst >= relayedMessages.burst + relayedMessages.perSecond * stalledSeconds);
 });
 
 test("enclosed refusals are charged to the result's author and not to the holders", () => {

@@ -15,7 +15,7 @@ const item = workItem('testing', DUE_CHALLENGE, due);
 test('each milestone of a partition is logged once at info level, with its miner and deadline', () => {
 	const log = memoryLog();
 	const hub = new EventHub(new ManualClock(), log, memoryMetrics(), (id) => (id === item.id ? item : undefined));
-	const told = (name: Decision['name'], reason: string): unknown => {
+	const logged = (name: Decision['name'], reason: string): unknown => {
 		hub.decision({ name, reason, work: item.id });
 		return log.entries.at(-1);
 	};
@@ -29,13 +29,13 @@ test('each milestone of a partition is logged once at info level, with its miner
 		['done', 'confirmed'],
 	] as const) {
 		const facts = { decision: name, ...place, reason, work: item.id, peer: null };
-		assert.deepEqual(told(name, reason), { level: 'info', message: 'decided', facts });
+		assert.deepEqual(logged(name, reason), { level: 'info', message: 'decided', facts });
 	}
 	for (const [name, reason] of [
 		['result-stored', 'recovered'],
 		['push', 'not-in-pool'],
 		['claim', 'first-in-rank'],
 	] as const) {
-		assert.deepEqual(Object(told(name, reason)).level, 'debug', `${name} ${reason}`);
+		assert.deepEqual(Object(logged(name, reason)).level, 'debug', `${name} ${reason}`);
 	}
 });

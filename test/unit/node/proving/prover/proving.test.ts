@@ -264,7 +264,7 @@ test('a pause is reported to the core and excluded from timings', async (t) => {
 		);
 		meanwhile();
 		clock.advance(5_000);
-		proving.stoodStill(new Set(pausedMs.keys()));
+		proving.onPaused(new Set(pausedMs.keys()));
 		slot.release();
 		await run;
 		return events.splice(0).flatMap((event): unknown[] => {
