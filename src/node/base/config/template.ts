@@ -22,15 +22,21 @@ interface Section {
 	readonly options: readonly Option[];
 }
 
-/** Renders config.toml. Options missing from `values` are commented out and show an example or their default. */
+const HEADER = `# poster-node configuration. A section enables its role. See docs/config.md.
+# To set an option, remove the # from its line and from its [section] line.`;
+
+/**
+ * Renders config.toml. Options missing from `values` are commented out and show an example or their default. So is a
+ * section that changes nothing, because TOML would refuse a second one that the operator appends.
+ */
 export function commentedConfig(values: ConfigValues): string {
 	const parts = sections().map((section) => {
 		const set = values[section.name] ?? {};
-		const isActive = !section.isOptional || values[section.name] !== undefined;
+		const isActive = section.isOptional ? values[section.name] !== undefined : Object.keys(set).length > 0;
 		const head = section.name === '' ? [] : [`# ${section.what}`, `${isActive ? '' : '# '}[${section.name}]`];
 		return [...head, ...section.options.flatMap((option) => optionLines(option, set[option.key]))].join('\n');
 	});
-	return `${['# poster-node configuration. A section enables its role. See docs/config.md.', ...parts].join('\n\n')}\n`;
+	return `${[HEADER, ...parts].join('\n\n')}\n`;
 }
 
 /** Renders all options as Markdown. */
