@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import type { MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
-import type { ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
+import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { countOf } from '../render/count.ts';
@@ -31,15 +31,48 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 	await warnIfNeeded(node, id);
 	const ending = new AbortController();
 	const unproven = watchFailures(await node.events(ending.signal));
-	const { proofs } = await node.post<{ proofs: number }>('/drain', {});
-	if (proofs > 0 && !json) {
-		printRemark(`Waiting for ${countOf(proofs, 'running proof')}. To stop at once, run \`poster-node stop\`.`);
-	}
+	const proofs = await startDrain(node, (count) => {
+		if (count === 0 || json) return;
+		printRemark(`Waiting for ${countOf(count, 'running proof')}. To stop at once, run \`poster-node stop\`.`);
+	}).catch((error: unknown) => {
+		ending.abort();
+		throw error;
+	});
 	while ((await lockHolder(homePaths(home).lock))?.pid === pid) await sleep(limits.watchMs);
 	ending.abort();
 	const failed = await unproven;
 	if (json) printJson({ stopping: true, pid, proofs, failed });
 	else printText(`The node (process ${pid}) has stopped.`);
+}
+
+/** Returns the number of running proofs, once the node will stop by itself. */
+async function startDrain(node: ControlClient, onWait: (proofs: number) => void): Promise<number> {
+	try {
+		const { proofs } = await node.post<{ proofs: number }>('/drain', {});
+		onWait(proofs);
+		return proofs;
+	} catch (error) {
+		if (!isPosterError(error, 'control-not-found')) throw error;
+		return stopWhenIdle(node, onWait);
+	}
+}
+
+/** Release 0.1 has no `/drain`, and keeps claiming partitions until it stops. */
+async function stopWhenIdle(node: ControlClient, onWait: (proofs: number) => void): Promise<number> {
+	const leases = async (): Promise<number> =>
+		(await node.get<ClaimsReport>('/claims')).claims.filter(({ why }) => why === 'own').length;
+	const proofs = await leases();
+	if (proofs > 0) {
+		printRemark('Release 0.1 cannot drain, so this command stops the node when it holds no lease. Keep it running.');
+	}
+	onWait(proofs);
+	try {
+		while ((await leases()) > 0) await sleep(limits.watchMs);
+		await node.post('/stop', {});
+	} catch (error) {
+		if (!isPosterError(error, 'node-not-running')) throw error;
+	}
+	return proofs;
 }
 
 /** Counts the proofs that end without a result. */
@@ -65,7 +98,7 @@ async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {
 		const warning = stopWarning(await node.get<MaintenanceReport>(`/maintenance?node=${id}&minutes=1`));
 		if (warning !== null) printRemark(warning);
 	} catch (error) {
-		if (!isPosterError(error, 'plan-no-deadlines', 'member-unknown')) throw error;
+		if (!isPosterError(error, 'plan-no-deadlines', 'member-unknown', 'control-not-found')) throw error;
 		printRemark('This node cannot tell whether a deadline needs it.');
 	}
 }
