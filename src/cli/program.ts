@@ -3,19 +3,31 @@
 import { Command } from 'commander';
 import { safeLines } from '../domain/safe-text.ts';
 import { programVersion } from '../node/base/runtime/version.ts';
-import { homeOption, jsonOption, relaxChoices } from './options.ts';
+import { jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
-import { addExtProverCommand } from './program/ext-prover.ts';
+import { addExtProverCommands } from './program/ext-prover.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
 import { addModeCommand } from './program/mode.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
-import { addNodeCommands } from './program/node.ts';
+import { addMaintenanceCommands, addReportCommands } from './program/operations.ts';
 import { addParamsCommands } from './program/params.ts';
 import { addRecoverCommand } from './program/recover.ts';
 import { addRosterCommands } from './program/roster.ts';
+import { addTroubleshootingCommands } from './program/troubleshooting.ts';
+
+/** The headings of `--help` in order, each with the functions that declare its commands. */
+const HELP_GROUPS = [
+	['Set up:', addHomeCommands, addRosterCommands, addParamsCommands, addBenchCommands],
+	['Watch the mesh:', addMonitoringCommands, addReportCommands],
+	['Check and recover sectors:', addHealthCommands, addRecoverCommand],
+	['Plan and make changes:', addMaintenanceCommands, addModeCommand],
+	['Troubleshoot:', addTroubleshootingCommands],
+	['Try it without a miner:', addDevnetCommands],
+	['Run by Damocles:', addExtProverCommands],
+] as const;
 
 /** Parse errors reject with `CommanderError`. */
 export function program(): Command {
@@ -28,23 +40,12 @@ export function program(): Command {
 		// Set before adding commands, which inherit it. With --json, `run` prints the error instead.
 		.configureOutput({ writeErr: (text) => void (wantsJson() || process.stderr.write(safeLines(text))) })
 		.exitOverride();
-	addHomeCommands(root);
-	addRosterCommands(root);
-	addNodeCommands(root);
-	addHealthCommands(root);
-	addMonitoringCommands(root);
-	addModeCommand(root);
-	addRecoverCommand(root);
-	addParamsCommands(root);
-	addBenchCommands(root);
-	addDevnetCommands(root);
-	addExtProverCommand(root);
+	for (const [heading, ...declarations] of HELP_GROUPS) {
+		for (const declare of declarations) declare(root.commandsGroup(heading));
+	}
 	root
-		.command('winning-prover')
-		.description('act as a Damocles ext-prover for WinningPoSt (JSON lines on stdin and stdout)')
-		.addOption(homeOption())
-		.action(async (options) => (await import('./commands/winning-prover.ts')).winningProver(options));
-	root
+		.commandsGroup('Other:')
+		.helpCommand(true)
 		.command('version')
 		.description('print the version')
 		.addOption(jsonOption())

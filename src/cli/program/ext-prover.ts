@@ -1,4 +1,4 @@
-/** The command that Damocles runs as a child process. */
+/** Commands that Damocles runs as child processes. */
 import { Argument, type Command } from 'commander';
 import { homeOption } from '../options.ts';
 
@@ -8,7 +8,7 @@ Example:
 
 In ext-prover.cfg, use window_post under [[WdPost]] and winning_post under [[WinPost]]. See docs/migrating.md.`;
 
-export function addExtProverCommand(root: Command): void {
+export function addExtProverCommands(root: Command): void {
 	const stage = new Argument('[stage]', 'the proof to serve').choices(['window_post', 'winning_post']);
 	root
 		.command('ext-prover')
@@ -18,4 +18,9 @@ export function addExtProverCommand(root: Command): void {
 		.option('--json', 'print startup errors as JSON')
 		.addHelpText('after', EXAMPLE)
 		.action(async (name, options) => (await import('../commands/ext-prover.ts')).extProver(name, options));
+	root
+		.command('winning-prover')
+		.description('act as a Damocles ext-prover for WinningPoSt (JSON lines on stdin and stdout)')
+		.addOption(homeOption())
+		.action(async (options) => (await import('../commands/winning-prover.ts')).winningProver(options));
 }

@@ -1,6 +1,6 @@
-/** Commands that show a miner's deadlines and sectors. */
+/** Commands that show and test a miner's deadlines and sectors. */
 import { type Command, Option } from 'commander';
-import { count, homeOption, jsonOption, MAX_INDEX, minerId } from '../options.ts';
+import { count, homeOption, jsonOption, MAX_INDEX, minerId, pathText } from '../options.ts';
 
 export function addHealthCommands(root: Command): void {
 	const command = (name: string, description: string, ...examples: readonly string[]): Command =>
@@ -59,4 +59,17 @@ export function addHealthCommands(root: Command): void {
 			}
 			await (await import('../commands/sectors.ts')).sectors(options, numbers);
 		});
+	root
+		.command('compute')
+		.description('prove a deadline across the mesh now, as a dry run')
+		.addOption(homeOption())
+		.requiredOption('--deadline <index>', 'deadline index', count(0, MAX_INDEX))
+		.option('--partition <index>', 'partition index (default: all)', count(0, MAX_INDEX))
+		.option('--miner <id>', 'miner address (required if the roster has several)', minerId)
+		.option('--submit', 'follow the real proofs until they are on chain (the deadline must be due)')
+		.addOption(new Option('--include-faulty', 'also prove the sectors that are faulty on chain').conflicts('submit'))
+		.option('--strict', 'exit with 1 if a sector is skipped')
+		.option('--out <dir>', 'directory to save the proofs in', pathText)
+		.addOption(jsonOption())
+		.action(async (options) => (await import('../commands/compute.ts')).compute(options));
 }

@@ -59,17 +59,6 @@ export function addHomeCommands(root: Command): void {
 		.addOption(jsonOption())
 		.addHelpText('after', INIT_HELP)
 		.action(async (options) => (await import('../commands/init.ts')).init(options));
-	root
-		.command('doctor')
-		.description('check everything that a deadline needs, and print the fix for each problem')
-		.addOption(homeOption())
-		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-		.addOption(jsonOption())
-		.addHelpText(
-			'after',
-			"\nRun it as the node's user. It exits with 1 if a check fails.\n\nExample:\n  sudo -u poster-node poster-node doctor --home /var/lib/poster-node",
-		)
-		.action(async (options) => (await import('../commands/doctor.ts')).doctor(options));
 	const start = root
 		.command('start')
 		.description('run the node; with an invitation, join a mesh first')

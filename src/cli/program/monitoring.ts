@@ -1,8 +1,14 @@
-/** `alerts` and `dashboard`. */
+/** `status`, `alerts` and `dashboard`. */
 import type { Command } from 'commander';
 import { homeOption, jsonOption } from '../options.ts';
 
 export function addMonitoringCommands(root: Command): void {
+	root
+		.command('status')
+		.description("show the node's state and alarms")
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.action(async (options) => (await import('../commands/status.ts')).status(options));
 	root
 		.command('dashboard')
 		.description("print the URL of the node's live, read-only page")

@@ -6,7 +6,7 @@ import { sinceWallMs } from '../since.ts';
 
 const YEAR_MINUTES = 525_600;
 
-export function addOperationCommands(root: Command): void {
+export function addReportCommands(root: Command): void {
 	addClaimsCommands(root);
 	declare(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes']).action(
 		async (options) => (await import('../commands/reports.ts')).nodes(options),
@@ -24,6 +24,9 @@ export function addOperationCommands(root: Command): void {
 		)
 		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
 		.action(async (options) => (await import('../commands/reports.ts')).history(options));
+}
+
+export function addMaintenanceCommands(root: Command): void {
 	declare(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
 		'plan',
 		'plan --lose prover-2 --add 5PiB',

@@ -1,0 +1,37 @@
+/** Commands that find the cause of a problem on one node. */
+import type { Command } from 'commander';
+import { count, homeOption, jsonOption, pathText } from '../options.ts';
+
+export function addTroubleshootingCommands(root: Command): void {
+	root
+		.command('doctor')
+		.description('check everything that a deadline needs, and print the fix for each problem')
+		.addOption(homeOption())
+		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
+		.addOption(jsonOption())
+		.addHelpText(
+			'after',
+			"\nRun it as the node's user. It exits with 1 if a check fails.\n\nExample:\n  sudo -u poster-node poster-node doctor --home /var/lib/poster-node",
+		)
+		.action(async (options) => (await import('../commands/doctor.ts')).doctor(options));
+	const bans = root.command('bans').description("manage this node's temporary peer bans");
+	bans
+		.command('show', { isDefault: true })
+		.description('list banned peers')
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.action(async (options) => (await import('../commands/bans.ts')).bansShow(options));
+	bans
+		.command('lift <peer>')
+		.description('lift a ban, by member name or peer id')
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.action(async (peer, options) => (await import('../commands/bans.ts')).bansLift(options, peer));
+	root
+		.command('replay <path>')
+		.description('replay a flight recorder file or directory and print the decisions')
+		.option('--from <step>', 'print decisions starting at this step', count(0, Number.MAX_SAFE_INTEGER))
+		.option('--compare', 'accept a recording from another version and show the first difference')
+		.option('--json', 'print one JSON object per decision, then a summary')
+		.action(async (path, options) => (await import('../commands/replay.ts')).replay(path, options));
+}

@@ -1,0 +1,29 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { program } from '../../../src/cli/program.ts';
+
+test('--help lists every command once, under the task that it serves', () => {
+	const root = program();
+	const [, , , ...blocks] = root.helpInformation().trim().split('\n\n');
+	const groups = new Map(
+		blocks.map((block) => [block.split('\n')[0], [...block.matchAll(/^ {2}([a-z-]+)/gm)].map(([, name]) => name)]),
+	);
+	assert.deepEqual(
+		[...groups.values()].flat().toSorted(),
+		[...root.commands.map((command) => command.name()), 'help'].toSorted(),
+	);
+	assert.deepEqual(
+		[...groups].map(([heading, [first]]) => `${heading} ${first}`),
+		[
+			'Set up: init',
+			'Watch the mesh: status',
+			'Check and recover sectors: deadlines',
+			'Plan and make changes: plan',
+			'Troubleshoot: doctor',
+			'Try it without a miner: demo',
+			'Run by Damocles: ext-prover',
+			'Other: version',
+		],
+	);
+	assert.deepEqual(groups.get('Other:'), ['version', 'help']);
+});
