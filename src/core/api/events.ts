@@ -215,6 +215,7 @@ export type Event =
 			readonly code: string;
 			readonly refused: boolean;
 			readonly detail: string;
+			readonly actor?: ActorRefusal;
 	  }
 	/** Answer to `sign`. */
 	| { readonly type: 'signed'; readonly submission: Submission }
@@ -246,6 +247,14 @@ export type Event =
 	/** Requests from a peer. `request` identifies the waiting stream. */
 	| { readonly type: 'sync-asked'; readonly request: number; readonly peer: NodeId; readonly digest: Digest }
 	| { readonly type: 'pull-asked'; readonly request: number; readonly peer: NodeId; readonly pull: Pull };
+
+/** Why the miner actor refused a call. */
+export interface ActorRefusal {
+	readonly exit: number;
+	readonly reason: string;
+	/** The partition of a refused recovery. */
+	readonly partition?: number;
+}
 
 /** `code` comes from the native worker or the stream, for example `missing`, `unreadable` or `merkle`. */
 export interface SectorFault {

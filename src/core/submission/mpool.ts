@@ -2,7 +2,7 @@
 
 import { limits } from '../../domain/limits.ts';
 import type { Submission } from '../../domain/submission.ts';
-import type { ChainView, EventOf, PoolMessage } from '../api.ts';
+import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { clearAlarm, emit, logDecision, type Runtime, raiseAlarm } from '../runtime/index.ts';
@@ -43,6 +43,7 @@ export function noteRejection(
 	target: Target,
 	code: string,
 	detail: string,
+	actor?: ActorRefusal,
 ): void {
 	const {
 		item: { id },
@@ -50,8 +51,16 @@ export function noteRejection(
 	const submission = progressOf(state, target);
 	submission.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
-	if (submission.rejections >= limits.refusalsAlarming)
-		raiseTargetAlarm(state, 'submission-refused', target, { code, detail });
+	if (submission.rejections < limits.refusalsAlarming) return;
+	const cause = actor && {
+		...actor,
+		reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
+		advice: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
+	};
+	// The actor's reason replaces an earlier cause, such as a timeout.
+	if (actor && state.alarms.get(`submission-refused/${id}`)?.alarm.facts['exit'] !== actor.exit)
+		clearAlarm(state, 'submission-refused', id);
+	raiseTargetAlarm(state, 'submission-refused', target, { code, detail, ...cause });
 }
 
 /**

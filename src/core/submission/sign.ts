@@ -158,7 +158,7 @@ function hasNewMpoolMessage(
 
 export function onPrepareFailed(
 	state: Uses<'partitions' | 'recoveries' | 'chain' | 'submissions' | 'senders'>,
-	{ work: id, code, refused, detail }: EventOf<'prepare-failed'>,
+	{ work: id, code, refused, detail, actor }: EventOf<'prepare-failed'>,
 ): void {
 	const sender = senderBusyWith(state, id);
 	if (sender !== undefined) sender.busy = null;
@@ -167,7 +167,7 @@ export function onPrepareFailed(
 	if (isRecovery(target)) target.preparing = false;
 	// A rejection is likely to repeat for a while. A full node that did not answer may be back at the next head.
 	progressOf(state, target).retryEpoch = viewEpoch(state, target) + (refused ? limits.refusedRetryEpochs : 1);
-	noteRejection(state, target, code, detail);
+	noteRejection(state, target, code, detail, actor);
 }
 
 /** Stores, publishes and pushes the message, in that order, so that any node that has it can take over. */

@@ -2,9 +2,11 @@
 import { encodeBitfield } from '../../../codec/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { SectorDeclaration } from '../../../domain/message.ts';
+import type { Gas, SectorDeclaration } from '../../../domain/message.ts';
+import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 
 export interface BatchLimits {
 	readonly maxPartitions: number;
@@ -13,6 +15,8 @@ export interface BatchLimits {
 
 /** The CBOR of a declaration without its bitfield. */
 const DECLARATION_BYTES = 10;
+/** Gas estimates spent on one refused batch. One bad partition takes at most three. */
+const MAX_ESTIMATES = 15;
 
 /** Faulty sectors that nobody has declared recovered. */
 export function undeclared(partitions: readonly PartitionState[]): Bitfield {
@@ -46,4 +50,28 @@ export function nextBatch(
 		room -= sectors.size;
 	}
 	return batch;
+}
+
+/**
+ * Estimates the batch's gas. If the actor refuses the batch, tries its halves, so that one partition does not hold up
+ * the others. If it refuses them all, the error names a partition in `meta`.
+ */
+export async function acceptedPart(
+	batch: readonly SectorDeclaration[],
+	estimate: (declarations: readonly SectorDeclaration[]) => Promise<Gas>,
+): Promise<{ readonly declarations: readonly SectorDeclaration[]; readonly gas: Gas }> {
+	const parts = [batch];
+	for (let tries = 1; ; tries++) {
+		const declarations = parts.shift() ?? [];
+		try {
+			return { declarations, gas: await estimate(declarations) };
+		} catch (error) {
+			if (!isPosterError(error) || actorRefusal(error) === undefined || isOutOfGas(error)) throw error;
+			const half = declarations.length >> 1;
+			if (half > 0) parts.push(declarations.slice(0, half), declarations.slice(half));
+			if (parts.length > 0 && tries < MAX_ESTIMATES) continue;
+			const meta = { ...error.meta, partition: declarations[0]?.partition ?? null };
+			throw new PosterError(error.code, error.message, { meta });
+		}
+	}
 }

@@ -15,9 +15,10 @@ import type { WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
+import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { messageFee } from './message-fee.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
-import { type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
+import { acceptedPart, type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
 
 export interface SubmitterPorts {
@@ -112,10 +113,12 @@ export class Submitter {
 			if (declarations.length === 0) return null;
 			maxSectors = declarations.reduce((sum, { sectors }) => sum + sectors.size, 0) >> 1;
 			try {
-				const gas = await this.#estimate(work.miner, { kind: 'declare-recovered', declarations }, head.key);
-				if (gas.limit <= limits.recoveryGas || maxSectors === 0) return { declarations, gas };
+				const batch = await acceptedPart(declarations, (part) =>
+					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
+				);
+				if (batch.gas.limit <= limits.recoveryGas || maxSectors === 0) return batch;
 			} catch (error) {
-				if (maxSectors === 0 || !isPosterError(error, 'chain-rpc') || !/out ?of ?gas/i.test(error.message)) throw error;
+				if (maxSectors === 0 || !isOutOfGas(error)) throw error;
 			}
 		}
 	}
@@ -124,7 +127,10 @@ export class Submitter {
 		if (!isPosterError(error)) throw error;
 		const { code, message: detail } = error;
 		this.#ports.log.warn({ error, code, work }, 'failed to prepare a message');
-		this.#options.enqueue({ type: 'prepare-failed', work, code, refused: code === 'chain-rpc', detail });
+		const refusal = actorRefusal(error);
+		const { partition } = error.meta;
+		const cause = refusal && { actor: { ...refusal, ...(typeof partition === 'number' && { partition }) } };
+		this.#options.enqueue({ type: 'prepare-failed', work, code, refused: code === 'chain-rpc', detail, ...cause });
 	}
 
 	async #readChainState(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, head: TipSet) {
