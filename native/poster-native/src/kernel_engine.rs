@@ -8,7 +8,7 @@ use proofs_core::{bellperson_kernels, Gpu};
 use serde::{Deserialize, Serialize};
 
 use crate::job_error::JobError;
-use crate::own_engine::{with_blocks, Partition};
+use crate::partition::{with_blocks, Partition};
 
 /// Witness buffers to keep: one for the running proof and one for the next.
 const SPARE_MAX: usize = 2;

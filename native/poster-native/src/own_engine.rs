@@ -9,8 +9,8 @@ use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use frames::{challenges, parse_vanilla, Expected, PostKind, ProofType, Randomness, Sector};
-use post_prover::{Arithmetic, Block, Circuit, Options, ProveError, Prover};
+use frames::ProofType;
+use post_prover::{Arithmetic, Circuit, Options, Prover};
 use proofs_core::{guarded, parameter_stem, Gpu};
 use serde_json::{json, Map, Value};
 
@@ -45,18 +45,6 @@ impl Engine {
             Self::Auto => "auto",
         }
     }
-}
-
-/// The statement, and the vanilla proofs that have passed the strict parser.
-pub struct Partition<'a> {
-    /// Winning or window, and the size.
-    pub proof_type: ProofType,
-    /// The challenge randomness.
-    pub randomness: &'a Randomness,
-    /// Ascending.
-    pub sectors: &'a [Sector],
-    /// One per sector.
-    pub vanilla: &'a [Vec<u8>],
 }
 
 /// A prover with the path of its parameters.
@@ -250,42 +238,6 @@ fn with_path(mut error: JobError, path: &Path) -> JobError {
         error.reason = format!("{}: {}", path.display(), error.reason);
     }
     error
-}
-
-/// Parses the vanilla proofs into the blocks of a circuit.
-pub fn with_blocks<T>(
-    partition: &Partition<'_>,
-    circuit: &Circuit,
-    f: impl FnOnce(&[Block<'_>]) -> Result<T, ProveError>,
-) -> Result<T, JobError> {
-    let mut parsed = Vec::with_capacity(partition.sectors.len());
-    for (sector, bytes) in partition.sectors.iter().zip(partition.vanilla) {
-        let challenges = challenges(partition.proof_type, partition.randomness, sector.number);
-        let expected = Expected {
-            layout: partition.proof_type.layout(),
-            sector: *sector,
-            challenges: &challenges,
-        };
-        let vanilla = parse_vanilla(&expected, bytes)
-            .map_err(|error| JobError::new(Code::BadVanilla, error.to_string()))?;
-        parsed.push((sector, vanilla));
-    }
-    let blocks: Vec<Block<'_>> = parsed
-        .iter()
-        .flat_map(|(sector, vanilla)| {
-            vanilla
-                .inclusions
-                .chunks(circuit.challenges)
-                .map(|inclusions| Block {
-                    comm_r: &sector.comm_r,
-                    comm_c: vanilla.comm_c,
-                    comm_r_last: vanilla.comm_r_last,
-                    inclusions,
-                })
-        })
-        .collect();
-    debug_assert!(partition.proof_type.kind == PostKind::Window || parsed.len() == 1);
-    Ok(f(&blocks)?)
 }
 
 #[cfg(test)]

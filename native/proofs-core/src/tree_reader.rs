@@ -14,7 +14,7 @@ use rayon::prelude::*;
 
 use crate::poseidon::scalar;
 use crate::sample::encode_vanilla;
-use crate::vanilla::{tree_files, VanillaRequest};
+use crate::sector_files::{tree_files, VanillaRequest};
 
 /// Does not check the paths against the root.
 pub(crate) fn read_vanilla(

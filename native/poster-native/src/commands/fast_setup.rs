@@ -11,7 +11,7 @@ use proofs_core::parameter_stem;
 use serde_json::json;
 use test_setup::{file_bytes, memory_bytes, Setup};
 
-use super::params::{print_event, write_file};
+use super::params_output::{print_event, write_file};
 use super::print;
 use crate::error::Failure;
 

@@ -1,7 +1,7 @@
 //! `params generate-test` and `params verify`.
 
 use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::io::{self, Write};
 use std::path::Path;
 use std::time::Instant;
 
@@ -13,6 +13,7 @@ use proofs_core::{
 use serde_json::json;
 
 use super::fast_setup::FastSetup;
+use super::params_output::{print_event, write_file};
 use super::print;
 use crate::arguments::Arguments;
 use crate::error::Failure;
@@ -153,13 +154,6 @@ fn generate_one(folder: &Path, proof_type: ProofType, seed: u64) -> Result<(), F
     Ok(())
 }
 
-pub(super) fn print_event(event: &str, file: &str, proof_type: ProofType, start: Option<Instant>) {
-    print(&json!({
-        "event": event, "file": file, "kind": proof_type.kind.name(),
-        "sectorSize": proof_type.size.bytes(), "ms": start.map(|start| start.elapsed().as_millis() as u64),
-    }));
-}
-
 /// Checks that both files parse.
 fn check_pair(folder: &Path, proof_type: ProofType) -> Result<(), Failure> {
     let mut keys = KeyFolder::open(folder, true)?;
@@ -171,27 +165,6 @@ fn check_pair(folder: &Path, proof_type: ProofType) -> Result<(), Failure> {
             reason: error.reason,
             advice: "remove the damaged file and run the command again",
         })
-}
-
-/// Writes a temporary file, syncs it and renames it, so a crash never leaves a partial file under the final name.
-pub(super) fn write_file(
-    path: &Path,
-    write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
-) -> Result<(), Failure> {
-    let temporary = path.with_extension("tmp");
-    let result = (|| {
-        let mut writer = BufWriter::with_capacity(1 << 20, File::create(&temporary)?);
-        write(&mut writer)?;
-        writer
-            .into_inner()
-            .map_err(|error| error.into_error())?
-            .sync_all()?;
-        fs::rename(&temporary, path)?;
-        // Sync the folder to persist the rename.
-        path.parent()
-            .map_or(Ok(()), |folder| File::open(folder)?.sync_all())
-    })();
-    result.map_err(|error: io::Error| Failure::io(format!("{}: {error}", path.display())))
 }
 
 fn verify(words: &[String]) -> Result<(), Failure> {

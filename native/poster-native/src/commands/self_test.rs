@@ -20,7 +20,8 @@ use crate::kernel_engine::{KernelSet, Witnesses};
 use crate::key_folder::KeyFolder;
 use crate::logger::{on_library_line, LibraryLine};
 use crate::modes::prove::device::Seen;
-use crate::own_engine::{with_blocks, Engine, OpenProver, OwnEngine, Partition};
+use crate::own_engine::{Engine, OpenProver, OwnEngine};
+use crate::partition::{with_blocks, Partition};
 use crate::resident::prepare;
 
 const RANDOMNESS: [u8; 32] = [0x35; 32];

@@ -8,7 +8,7 @@ use proofs_core::{check_merkle, guarded};
 use serde_json::{json, Value};
 
 use super::spool::Spool;
-use super::worker::{Blob, Workers};
+use super::worker::Workers;
 use super::Jobs;
 use crate::output::{shorten, Output};
 use crate::system::spawn_essential;
@@ -19,6 +19,18 @@ pub struct Plan {
     pub randomness: Randomness,
     /// Slot i belongs to sector i.
     pub sectors: Vec<Sector>,
+}
+
+/// One vanilla proof to check.
+pub struct Blob {
+    pub job: Arc<CheckJob>,
+    /// The sector's position in the job's list.
+    pub slot: usize,
+    /// Echoed in the reply.
+    pub tag: u32,
+    pub bytes: Vec<u8>,
+    /// Read from the spool file instead of stdin.
+    pub resumed: bool,
 }
 
 /// A job of mode `check`.
@@ -127,7 +139,7 @@ impl CheckJob {
     }
 
     /// Rechecks an existing spool. A separate thread feeds its slots into the bounded queue.
-    pub fn resume(self: &Arc<Self>, found: bool, workers: &Arc<Workers>) {
+    pub fn resume(self: &Arc<Self>, found: bool, workers: &Arc<Workers<Blob>>) {
         {
             let mut state = self.lock();
             state.resuming = true;
@@ -142,7 +154,7 @@ impl CheckJob {
         });
     }
 
-    fn feed_slots(self: &Arc<Self>, workers: &Workers) {
+    fn feed_slots(self: &Arc<Self>, workers: &Workers<Blob>) {
         for slot in 0..self.spool.slots() {
             if self.is_dropped() {
                 return;

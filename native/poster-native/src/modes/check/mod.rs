@@ -18,13 +18,13 @@ use crate::job_error::{Code, JobError};
 use crate::output::Output;
 use crate::request::{self, Request};
 use crate::resident::{prepare, Mode, Refusal, Started};
-use job::{CheckJob, Plan};
+use job::{Blob, CheckJob, Plan};
 use spool::Spool;
-use worker::{Blob, Workers};
+use worker::Workers;
 
 struct Check {
     output: Arc<Output>,
-    workers: Arc<Workers>,
+    workers: Arc<Workers<Blob>>,
     jobs: Arc<Jobs>,
 }
 
@@ -61,7 +61,7 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
     warm_up();
     let mode = Check {
         output: Arc::clone(output),
-        workers: Arc::new(Workers::spawn(threads)),
+        workers: Arc::new(Workers::spawn(threads, |blob: Blob| blob.job.check(&blob))),
         jobs: Arc::default(),
     };
     Ok(Started {

@@ -26,7 +26,8 @@ use crate::kernel_engine::{KernelSet, Witnesses};
 use crate::key_folder::KeyFolder;
 use crate::logger::{on_library_line, LibraryLine};
 use crate::output::Output;
-use crate::own_engine::{with_blocks, Engine, OpenProver, OwnEngine, Partition};
+use crate::own_engine::{Engine, OpenProver, OwnEngine};
+use crate::partition::{with_blocks, Partition};
 use crate::system::{peak_rss_mib, spawn_essential};
 
 /// Makes one proof after another.
