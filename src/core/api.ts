@@ -9,7 +9,7 @@
  * The runner calls `step` for each event. It writes `persist` in one synced batch, which may combine several steps, and
  * only then executes `after` in order. An effect that names an answer gets exactly one, even if it fails.
  *
- * Only `step` may change the state. To read more than `view` shows, use `inspect` (runtime/timers.ts).
+ * Only `step` may change the state. Other code reads it through `CoreReader` (reader.ts).
  */
 
 import type { Write } from '../domain/write.ts';

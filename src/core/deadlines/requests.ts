@@ -7,6 +7,7 @@ import { decodeOpenRequests, OPEN_REQUESTS_KEY, requestItem } from '../../codec/
 import type { Extension } from '../../domain/envelope.ts';
 import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import { senderOf, type Version } from '../membership/index.ts';
 import { currentEpoch, derived, isReached, longEpochMs, msUntil, type Runtime } from '../runtime/index.ts';
@@ -65,10 +66,7 @@ function listingsOf(state: Uses<'roster' | 'peers' | 'extensions'>, from: NodeId
 			supplied: request.supplied,
 		}));
 	listingsCache.set(body, listings);
-	return listings.filter(
-		({ item: { miner } }) =>
-			senderOf(state, miner) !== undefined && (member.miners.length === 0 || member.miners.includes(miner)),
-	);
+	return listings.filter(({ item: { miner } }) => senderOf(state, miner) !== undefined && isAssigned(member, miner));
 }
 
 /** Returns the request's due time. Each new requester gets the full time, and the last one to leave ends it. */

@@ -81,6 +81,7 @@ export function onDisconnected(state: Uses<'peers' | 'liveness'>, { peer: id, ca
 	const peer = state.peers.get(id);
 	if (peer === undefined) return;
 	peer.connected = false;
+	peer.disconnectedAt = state.now;
 	state.dirty = true;
 	if (cause !== 'reset' || peer.record === null) return;
 	peer.suspect = true;

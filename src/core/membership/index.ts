@@ -31,7 +31,7 @@ export {
 } from './identity.ts';
 export { observePeerEpoch } from './mesh-epoch.ts';
 export { creditPeer, distrustPeer, isDistrusted, updatePeer } from './peers.ts';
-export { ranking } from './ranking.ts';
+export { preference, ranking } from './ranking.ts';
 export { membershipReaders } from './restore.ts';
 export { adoptRoster, hasRole, isNewerRoster, membersWith, nameOf, selfHasRole, senderOf, sendsFor } from './roster.ts';
 export { createMembershipState, type MembershipState, type Peer, peerOf } from './state.ts';

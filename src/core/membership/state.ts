@@ -39,6 +39,8 @@ export interface Peer {
 	suspect: boolean;
 	/** Direct and indirect probes all failed after the last sign of life. */
 	dead: boolean;
+	/** When the last connection to the peer ended. */
+	disconnectedAt: number;
 	/** The peer went silent together with many others, which suggests a network split. */
 	splitOff: boolean;
 	/** Consecutive leases that expired without a result. */
@@ -140,6 +142,7 @@ function createPeer(): Peer {
 		probedAt: Number.MIN_SAFE_INTEGER,
 		suspect: false,
 		dead: false,
+		disconnectedAt: Number.MIN_SAFE_INTEGER,
 		splitOff: false,
 		expiries: 0,
 		idleSince: null,
