@@ -6,7 +6,6 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
 import { defaultCacheDir } from '../../src/adapters/native/build.ts';
-import { toHex } from '../../src/codec/hex.ts';
 
 /** A set as Lotus writes it in JSON: run lengths, zeros first. The empty set is `[0]`. */
 export type RunLengths = readonly number[];
@@ -95,7 +94,7 @@ export async function decodeWithUpstream(
 	await using upstream = await startUpstream();
 	const bytes =
 		signed instanceof Uint8Array
-			? toHex(signed)
+			? Buffer.from(signed).toString('hex')
 			: (await upstream.ask<UpstreamMessage>('encode-message', signed)).bytes;
 	return await upstream.ask('inspect-message', bytes);
 }

@@ -118,7 +118,6 @@ pub fn constants() -> Result<Value> {
         let proof = RegisteredPoStProof::from(number);
         Ok(json!({
             "type": number,
-            "name": format!("{proof:?}"),
             "sectorSize": proof.sector_size().map_err(|text| anyhow!(text))? as u64,
             "partitionSectors": proof.window_post_partition_sectors().map_err(|text| anyhow!(text))?,
             "proofBytes": proof.proof_size().map_err(|text| anyhow!(text))?,
