@@ -12,8 +12,8 @@ import { type Home, readOperatorKey } from '../../base/home/home.ts';
 import { withPeer } from '../../base/membership/roster-changes.ts';
 import { signRoster } from '../../base/membership/roster-file.ts';
 import type { RosterKeeper } from '../../base/membership/roster-keeper.ts';
-import { readInvitation, saveInvitation } from './invitations.ts';
-import { JoinRequest, type MeshSettings } from './messages.ts';
+import { type Invitation, readInvitation, saveInvitation } from './invitations.ts';
+import { JoinRequest, joinStatement, type MeshSettings } from './messages.ts';
 import { alteredError, REINVITE, requireUnexpired } from './ticket.ts';
 
 export interface AdmissionParts {
@@ -52,24 +52,19 @@ export function admission(parts: AdmissionParts): GuestHandler {
 async function admit(
 	{ home, keeper, clock, log }: AdmissionParts,
 	guest: NodeId,
-	{ id, digest, slots }: z.infer<typeof JoinRequest>,
+	{ id, digest, slots, signature }: z.infer<typeof JoinRequest>,
 ): Promise<void> {
 	const invitation = await readInvitation(home, guest);
 	if (invitation?.digest !== digest || id === guest) throw alteredError();
-	const { member, state } = invitation;
-	// The machine is already listed if it missed the response. A roster from a peer can also win against ours.
-	while (!keeper.current.roster.peers.some((peer) => peer.id === id && peer.name === member.name)) {
-		if (state === 'used') {
-			throw new PosterError('invite-used', `the invitation for ${member.name} was already used`, {
-				advice: `If none of your machines used it, run \`poster-node roster remove ${member.name}\`. ${REINVITE}`,
-			});
-		}
-		if (state === 'revoked') {
-			throw new PosterError('invite-revoked', `the invitation for ${member.name} was revoked or replaced`, {
-				advice: REINVITE,
-			});
-		}
-		requireUnexpired(invitation.expiresWallMs, clock.wallMs());
+	const { member } = invitation;
+	const isListed = (): boolean =>
+		keeper.current.roster.peers.some((peer) => peer.id === id && peer.name === member.name);
+	// The machine is already listed if it missed the response. Its id is public, so it must prove that it has the key.
+	const isRepeated =
+		isListed() && signature !== undefined && home.identity.verify(id, joinStatement(digest), signature);
+	if (!isRepeated) requireOpen(invitation, clock.wallMs());
+	// A roster from a peer can win against ours.
+	while (!isListed()) {
 		const operator = await readOperatorKey(home);
 		const peer = { ...member, id, slots: member.slots ?? slots };
 		await keeper.accept(signRoster(withPeer(keeper.current.roster, peer), operator).bytes);
@@ -77,4 +72,18 @@ async function admit(
 	// After a crash at this point, the unique name in the roster keeps a second machine out.
 	await saveInvitation(home, { ...invitation, state: 'used' });
 	log.info({ peer: id, member: member.name, roles: member.roles }, 'member joined by invitation');
+}
+
+function requireOpen({ member, state, expiresWallMs }: Invitation, nowWallMs: number): void {
+	if (state === 'used') {
+		throw new PosterError('invite-used', `the invitation for ${member.name} was already used`, {
+			advice: `If no working machine of yours used it, run \`poster-node roster remove ${member.name}\`. ${REINVITE}`,
+		});
+	}
+	if (state === 'revoked') {
+		throw new PosterError('invite-revoked', `the invitation for ${member.name} was revoked or replaced`, {
+			advice: REINVITE,
+		});
+	}
+	requireUnexpired(expiresWallMs, nowWallMs);
 }

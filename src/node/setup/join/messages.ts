@@ -11,7 +11,11 @@ export const JoinRequest = z.object({
 	id: z.string().transform(nodeId),
 	digest: z.string(),
 	slots: z.int().min(0).max(MAX_SLOTS),
+	/** Of `joinStatement`, by the member's key. Release 0.2 sends none. */
+	signature: bytesField.optional(),
 });
+
+export const joinStatement = (digest: string): Uint8Array => Buffer.from(`poster-node/join/1\0${digest}`);
 
 /** The settings that must agree across a mesh. They never include a token, a path or a command. */
 const MeshSettings = z.object({

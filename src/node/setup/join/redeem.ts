@@ -7,7 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import { type SignedRoster, verifyRoster } from '../../base/membership/roster-file.ts';
-import { JoinResponse, type MeshSettings } from './messages.ts';
+import { JoinResponse, joinStatement, type MeshSettings } from './messages.ts';
 import { requireUnexpired, type Ticket, ticketDigest } from './ticket.ts';
 
 export interface Welcome {
@@ -41,7 +41,8 @@ async function callHost(
 	ticket: Ticket,
 	{ identity, slots, bootstrap, clock, signal }: RedeemOptions,
 ): Promise<Uint8Array> {
-	const request = encodeCbor({ id: identity.id, digest: ticketDigest(ticket), slots });
+	const digest = ticketDigest(ticket);
+	const request = encodeCbor({ id: identity.id, digest, slots, signature: identity.sign(joinStatement(digest)) });
 	for (let attempt = 1; ; attempt++) {
 		try {
 			return await callAsGuest({ ...ticket, addresses: [...bootstrap, ...ticket.addresses] }, request, signal);
