@@ -151,3 +151,24 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 		assert.equal(Buffer.from(await (await send(token, good)).bytes()).toString('base64'), SUCCESS.response.base64);
 	}
 });
+
+test("a miner's token goes only to that miner and reads only its sectors", async (t) => {
+	const [other, own] = [await fakeLotusMiner(), await fakeLotusMiner()];
+	t.after(() => Promise.all([other.close(), own.close()]));
+	const seen = [];
+	other.methods.ActorAddress = () => 'f07';
+	other.methods.AuthVerify = (token) => {
+		seen.push(token);
+		assert.equal(token, 'other');
+		return ['admin'];
+	};
+	const verifiers = [other, own].map(({ target }) => minerVerifier(new RpcClient(target)));
+	const route = vanillaRoute({ source: local, verifiers, miners: () => [7, MINER] });
+	const listener = await serveHttp('listen', '127.0.0.1:0', route);
+	t.after(() => listener.close());
+	const status = async (token) =>
+		(await post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, SUCCESS.request.json)).status;
+	assert.deepEqual([await status(ADMIN_TOKEN), await status('other'), seen], [200, 401, []]);
+	await other.close();
+	assert.deepEqual([await status(ADMIN_TOKEN), await status('other')], [200, 401]);
+});

@@ -4,10 +4,15 @@ import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
 import { isPosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import type { RpcClient } from '../rpc-client.ts';
 
-/** Returns a token's permissions, or undefined for an invalid token. */
-export type VerifyToken = (token: string, signal: AbortSignal) => Promise<readonly string[] | undefined>;
+/** Returns a token's permissions, or undefined if the token is invalid, or is not for `miner` if that is given. */
+export type VerifyToken = (
+	token: string,
+	signal: AbortSignal,
+	miner?: ActorId,
+) => Promise<readonly string[] | undefined>;
 
 const PERMISSIONS = z.array(z.string());
 const CLAIMS = z.object({ Allow: PERMISSIONS });
@@ -17,25 +22,32 @@ export async function permissionsOf(
 	request: IncomingMessage,
 	verifiers: readonly VerifyToken[],
 	signal: AbortSignal,
+	miner?: ActorId,
 ): Promise<readonly string[] | undefined> {
 	const token = /^Bearer (\S+)$/.exec(request.headers.authorization ?? '')?.[1];
 	if (token === undefined) return undefined;
 	const failures: unknown[] = [];
 	for (const verify of verifiers) {
-		const permissions = await verify(token, signal).catch((error: unknown) => void failures.push(error));
+		const permissions = await verify(token, signal, miner).catch((error: unknown) => void failures.push(error));
 		if (permissions !== undefined) return permissions;
 	}
 	if (failures.length > 0) throw failures[0];
 	return undefined;
 }
 
-/** Asks the miner on every request, as lotus-worker does. */
-export function minerVerifier(miner: RpcClient): VerifyToken {
-	return (token, signal) =>
-		miner.call('AuthVerify', [token], PERMISSIONS, signal).catch((error: unknown) => {
+/** Asks the miner on every request, as lotus-worker does. A request for another miner does not reach it. */
+export function minerVerifier(rpc: RpcClient): VerifyToken {
+	let address: string | undefined;
+	return async (token, signal, miner) => {
+		if (miner !== undefined) {
+			address ??= await rpc.call('ActorAddress', [], z.string(), signal);
+			if (address.slice(1) !== `0${miner}`) return undefined;
+		}
+		return rpc.call('AuthVerify', [token], PERMISSIONS, signal).catch((error: unknown) => {
 			if (isPosterError(error, 'adapter-rpc')) return undefined;
 			throw error;
 		});
+	};
 }
 
 /** Curio has no `AuthVerify`. Its machines share the HS256 key `StorageRPCSecret`. */

@@ -22,12 +22,12 @@ const UNUSED_RANDOMNESS = hex32('0'.repeat(64));
 const UNAUTHORIZED: Reply = { status: 401, json: { Error: 'unauthorized: missing write permission' } };
 const MISSING = 'fsstat: path not found';
 
-/** Like Lotus, it answers every failure after authentication with status 500 and a line of text. */
+/** The request's miner verifies the token. Like Lotus, the route answers other failures with status 500 and a text. */
 export function vanillaRoute({ source, verifiers, miners }: VanillaRouteOptions): Handler {
 	const permits = new Semaphore(limits.remoteReads);
 	return async (request, signal) => {
 		if (request.method !== 'POST' || request.url !== '/remote/vanilla/single') return NOT_FOUND;
-		if (!(await permissionsOf(request, verifiers, signal))?.includes('admin')) return UNAUTHORIZED;
+		if (request.headers.authorization === undefined) return UNAUTHORIZED;
 		const body = await readAll(request, limits.remoteRequestBytes);
 		if (body === undefined) throw invalidRequest(`the request exceeds ${limits.remoteRequestBytes} bytes`);
 		const { Miner: miner, Sector, ProofType: proofType } = parseRequest(PARAMS, parseJson(body.toString()));
@@ -37,6 +37,7 @@ export function vanillaRoute({ source, verifiers, miners }: VanillaRouteOptions)
 			throw invalidRequest(`Sector.Challenge: expected ${count} leaves below ${leaves}`);
 		}
 		if (!miners().includes(miner)) return { status: 500, text: `${MISSING}: this node does not serve f0${miner}` };
+		if (!(await permissionsOf(request, verifiers, signal, miner))?.includes('admin')) return UNAUTHORIZED;
 		const read = { proofType, miner, randomness: UNUSED_RANDOMNESS, challenges, sectors: [sector] };
 		const release = await permits.acquire(signal);
 		const [result] = await Array.fromAsync(source.generate(read, signal)).finally(release);
