@@ -6,7 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
+import { callAsGuest } from '../../src/adapters/libp2p/connections/guests.ts';
 import { joinMesh, rejoinMesh } from '../../src/cli/commands/join.ts';
+import { decodeCbor, encodeCbor } from '../../src/codec/cbor.ts';
 import { configuredRoles, loadConfig } from '../../src/node/base/config/config.ts';
 import { createHome, homePaths, isHome, openHome } from '../../src/node/base/home/home.ts';
 import { writeInvite } from '../../src/node/base/membership/invite.ts';
@@ -20,7 +22,7 @@ import { listParameters, PARAMETER_LIST } from '../../src/node/proving/params/li
 import { missingParameters } from '../../src/node/proving/params/required.ts';
 import { admission } from '../../src/node/setup/join/admission.ts';
 import { createInvitation } from '../../src/node/setup/join/invitations.ts';
-import { decodeTicket, encodeTicket } from '../../src/node/setup/join/ticket.ts';
+import { decodeTicket, encodeTicket, ticketDigest } from '../../src/node/setup/join/ticket.ts';
 import { cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
 import { createNode, MESH_KEY } from '../support/libp2p-nodes.ts';
@@ -127,6 +129,21 @@ test('a join that fails after admission resumes as the same member', async () =>
 	assert.equal((await joinAs('resumed', ticket)).id, id);
 });
 
+test("a joiner of release 0.2 is admitted, and the spent invitation gets nothing without the member's key", async () => {
+	const ticket = await invite('spent', 'prover');
+	const { id } = Ed25519Identity.generate();
+	const present = async (fields = {}) => {
+		const request = encodeCbor({ id, digest: ticketDigest(ticket), slots: 1, ...fields });
+		return decodeCbor(await callAsGuest(ticket, request, signal), 1 << 20, 'response');
+	};
+	assert.ok((await present()).roster);
+	assert.equal(member('spent').id, id);
+	for (const fields of [{}, { signature: new Uint8Array(3) }, { signature: identity.sign(Uint8Array.of(1)) }]) {
+		const { code, ...rest } = await present(fields);
+		assert.deepEqual([code, Object.keys(rest).sort()], ['invite-used', ['advice', 'message']]);
+	}
+});
+
 test('a removed member returns only with a new invitation', async () => {
 	const ticket = await invite('gone', 'prover');
 	const { id } = await joinAs('gone', ticket);
@@ -180,7 +197,9 @@ test('a new member fetches a published key from the mesh and refuses a damaged o
 	const published = await readFile(new URL(`../vectors/native/params/${file.name}`, import.meta.url));
 	await mkdir(served);
 	serveParams(host.streams, served);
-	new Queries(host.streams, host.id).handle(PARAMETER_LIST, () => listParameters({ params: served }));
+	new Queries(host.streams, host.id, () => keeper.current.roster).handle(PARAMETER_LIST, () =>
+		listParameters({ params: served }),
+	);
 	const fetchKey = () => fetchOnStart({ home: own, config, bootstrap: host.mesh.addresses(), signal }, [file], ignore);
 	await writeFile(join(served, file.name), published.toReversed());
 	await assert.rejects(fetchKey(), /member host: .* has digest/);

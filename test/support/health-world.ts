@@ -78,8 +78,10 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 	const handlers = new Map<string, Parameters<Streams['onCall']>[2]>();
 	let turn: Promise<unknown> = Promise.resolve();
 	const stores = new Map<string, { reachable: boolean; listed: Bitfield }>();
+	const peers = [];
 	const member = (name: string) => {
 		const self = nodeId(name);
+		peers.push({ id: self, roles: [name === 'prover' ? 'prover' : 'chain'], miners: [] });
 		const streams = {
 			onCall: (_protocol, _max, handler) => void handlers.set(name, handler),
 			call: async (peer, _protocol, bytes) => {
@@ -98,7 +100,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		};
 		return {
 			streams,
-			queries: new Queries(streams, self),
+			queries: new Queries(streams, self, () => ({ peers })),
 			members,
 			alarms: recordedAlarms().alarms,
 			metrics: memoryMetrics(),

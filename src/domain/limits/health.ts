@@ -23,6 +23,8 @@ export const healthLimits = {
 	chainStallStartMs: 60_000,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */
 	inventoryBytes: 1024 * KIB,
+	/** Inventory responses per storage node and poll. The next poll fetches the rest. */
+	inventoryResponses: 64,
 	/** Sectors per check request, at about 90 bytes each. */
 	checkSectors: 128,
 	/** A storage node then reports its unfinished reads, and is asked for them again. */

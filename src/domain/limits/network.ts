@@ -151,6 +151,10 @@ export const networkLimits = {
 	/** Sizes of a query and its response. At `callPace`, queries stay within the `request-bytes` quota. */
 	queryBytes: 16 * KIB,
 	queryResponseBytes: 4 * 1024 * KIB,
+	/** A longer text in a query is cut. This is Linux's longest path. */
+	queryTextChars: 4096,
+	/** Items in a query's list that has no limit of its own, such as storage paths. */
+	queryItems: 16 * KIB,
 	/** DHT provider records per member: one per miner, and the rest for the sector blocks that release 0.1 looks up. */
 	directoryKeys: 4 * KIB,
 	/** Provider records stored for all members, about 300 bytes each. */

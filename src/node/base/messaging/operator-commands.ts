@@ -9,6 +9,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Store } from '../../../ports/store.ts';
+import { bytes as Bytes } from './bounds.ts';
 import type { Queries, Query } from './queries.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
 
@@ -17,7 +18,7 @@ export interface OperatorCommand<T> {
 	readonly schema: z.ZodType<T>;
 	/**
 	 * A durable command is a setting: members store the newest value for each subject, and absent members receive it
-	 * later. Any other command reaches only the members that are up.
+	 * later. Any other command reaches only the members that are up, and applies once.
 	 */
 	readonly durable: boolean;
 }
@@ -43,8 +44,13 @@ const word = z.string().regex(/^[\w.-]{0,48}$/);
 const Payload = z.object({ name: word, subject: word, version: z.int(), durable: z.boolean(), value: z.unknown() });
 type Verified = z.infer<typeof Payload> & { readonly key: string; readonly bytes: Uint8Array };
 
-const Bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
-const COMMAND: Query<Uint8Array, null> = { name: 'operator', request: Bytes, response: z.null() };
+/** Any member may deliver a command, because the signature authorizes it. */
+export const COMMAND: Query<Uint8Array, null> = {
+	name: 'operator',
+	callers: 'members',
+	request: Bytes,
+	response: z.null(),
+};
 const SETTING: ValueType<Uint8Array> = {
 	name: 'operator',
 	schema: Bytes,
@@ -52,6 +58,8 @@ const SETTING: ValueType<Uint8Array> = {
 	renew: true,
 };
 const STORE_PREFIX = 'operator/';
+/** Holds `#lastVersion`. No setting has this key, and release 0.2 skips the entry because it is unsigned. */
+const LAST_KEY = `${STORE_PREFIX}last`;
 const SIGNING_PREFIX = Buffer.from('poster-node/operator/1\0');
 const SIGNATURE_BYTES = 64;
 
@@ -73,11 +81,14 @@ export class OperatorCommands implements Disposable {
 	readonly #verified = new WeakMap<Uint8Array, Verified | null>();
 	/** Settings that no member's statement carried at the last poll. */
 	#unpublished: readonly Verified[] = [];
+	/** The version of the newest command that is not durable. */
+	#lastVersion = -1;
 	#cancelTimer = (): void => undefined;
 
 	static async open(parts: Parts): Promise<OperatorCommands> {
 		const commands = new OperatorCommands(parts);
-		for await (const [, bytes] of parts.store.entries(STORE_PREFIX)) {
+		for await (const [key, bytes] of parts.store.entries(STORE_PREFIX)) {
+			if (key === LAST_KEY) commands.#lastVersion = Number(Buffer.from(bytes).toString()) || 0;
 			const setting = commands.#verify(bytes);
 			if (setting !== null) commands.#settings.set(setting.key, setting);
 		}
@@ -106,7 +117,11 @@ export class OperatorCommands implements Disposable {
 
 	/** The wall time orders commands from different machines. A clock that was set back must not make one obsolete. */
 	nextVersion(): number {
-		return Math.max(this.#parts.clock.wallMs(), ...this.#settings.values().map(({ version }) => version + 1));
+		return Math.max(
+			this.#parts.clock.wallMs(),
+			this.#lastVersion + 1,
+			...this.#settings.values().map(({ version }) => version + 1),
+		);
 	}
 
 	/** Applies the command here and then on the other members. Rejects `operator-…` and `store-…`. */
@@ -137,17 +152,21 @@ export class OperatorCommands implements Disposable {
 			});
 		}
 		const { name, subject, key, version, durable } = command;
-		if (durable) {
-			const known = this.#versionOf(key);
-			if (version === known) return command;
-			if (version < known) {
-				throw new PosterError('operator-older', `a newer ${name} command exists`, { advice: 'Repeat the command.' });
-			}
-			this.#settings.set(key, command);
+		const known = durable ? this.#versionOf(key) : this.#lastVersion;
+		if (durable && version === known) return command;
+		if (version <= known) {
+			throw new PosterError('operator-older', `the ${name} command is not the newest`, {
+				advice: 'Repeat the command.',
+			});
 		}
+		if (durable) this.#settings.set(key, command);
+		else this.#lastVersion = version;
 		// Apply before storing, so that a full disk cannot keep an old setting in force.
 		const isApplied = this.#handlers.get(name)?.(command) ?? durable;
-		if (durable) await this.#parts.store.write([{ type: 'put', key: STORE_PREFIX + key, value: bytes }]);
+		const entry = durable
+			? { key: STORE_PREFIX + key, value: bytes }
+			: { key: LAST_KEY, value: Buffer.from(`${version}`) };
+		await this.#parts.store.write([{ type: 'put', ...entry }]);
 		if (!isApplied) {
 			throw new PosterError('operator-unknown', `the node does not understand the ${name} command`, {
 				advice: 'Restart the node with the release that is installed.',

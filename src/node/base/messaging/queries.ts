@@ -2,23 +2,44 @@
  * Typed requests between members, on one protocol. A request is [name, value]. A response is [value], or
  * [code, message, advice] for an error.
  */
-import type { z } from 'zod';
-import { cborList, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { z } from 'zod';
+import { cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { cborText } from '../../../codec/mesh-cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Roster } from '../../../domain/roster.ts';
+import { ROLES, type Role, type Roster } from '../../../domain/roster.ts';
 import type { Streams } from '../../../ports/streams.ts';
+import { type Home, readOperatorKey } from '../home/home.ts';
 import { asRequest } from '../runtime/as-request.ts';
+import { bytes as bytesField, text } from './bounds.ts';
 
 const QUERY_PROTOCOL = '/poster/query/1';
 const NAME_CHARS = 64;
 const UPGRADE_ADVICE = 'Run the same release on both nodes.';
+const Reply = z.union([z.tuple([z.unknown()]), z.tuple([text, text, text])]);
+/** The operator's signature of the caller's peer id. Release 0.2 ignores the field. */
+const Granted = z.object({ grant: bytesField });
+const grantOf = (peer: NodeId): Uint8Array => Buffer.from(`poster-node/grant/1\0${peer}`);
+
+/** The members that have one of the roles for the request's miner, and any member that has the operator key. */
+interface MinerCallers<Request, Response> {
+	readonly roles: readonly Role[];
+	miner(request: Request): number;
+	/** With this, the other members get a part of the response instead of a refusal. */
+	redact?(response: Response): Response;
+}
+
+/** An operator can run a miner's commands on any node that works for it. */
+export const MINER_NODES = {
+	roles: ROLES.filter((role) => role !== 'bootstrap'),
+	miner: ({ miner }: { readonly miner: number }): number => miner,
+};
 
 /** The schemas encode and decode. Objects must not be strict, so that a later release can add fields. */
 export interface Query<Request, Response> {
 	readonly name: string;
+	readonly callers: 'members' | MinerCallers<Request, Response>;
 	readonly request: z.ZodType<Request>;
 	readonly response: z.ZodType<Response>;
 }
@@ -34,28 +55,50 @@ export interface AskOptions {
 export class Queries {
 	readonly #streams: Streams;
 	readonly #self: NodeId;
+	readonly #roster: () => Pick<Roster, 'peers'>;
+	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
 
-	constructor(streams: Streams, self: NodeId, _roster?: () => Roster) {
+	/** Without a home, the node neither presents nor accepts the operator's grant. */
+	constructor(streams: Streams, self: NodeId, roster: () => Pick<Roster, 'peers'>, home?: Home) {
 		this.#streams = streams;
 		this.#self = self;
+		this.#roster = roster;
+		this.#home = home;
 		streams.onCall(QUERY_PROTOCOL, limits.queryBytes, (peer, bytes, signal) => this.#answer(peer, bytes, signal));
 	}
 
 	handle<Request, Response>(query: Query<Request, Response>, handler: Handler<Request, Response>): void {
-		this.#handlers.set(query.name, async (request, peer, signal) =>
-			query.response.encode(await handler(parse(query.name, query.request, request), peer, signal)),
-		);
+		const { name, callers } = query;
+		this.#handlers.set(name, async (value, peer, signal) => {
+			const request = valid(name, query.request.safeParse(value));
+			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#isGranted(peer, value);
+			const redact = callers === 'members' ? undefined : callers.redact;
+			if (!isAllowed && redact === undefined) throw refusal(query, request);
+			const response = await handler(request, peer, signal);
+			return valid(name, query.response.safeEncode(isAllowed ? response : (redact?.(response) as Response)));
+		});
 	}
 
-	/** The peer may be this node. Rejects with the handler's error, `query-…` or `stream-…`. */
+	/** Whether the roster lets the peer send this request. */
+	allows<Request, Response>(peer: NodeId, { callers }: Query<Request, Response>, request: Request): boolean {
+		const member = this.#roster().peers.find(({ id }) => id === peer);
+		if (member === undefined || callers === 'members') return member !== undefined;
+		const isAssigned = member.miners.length === 0 || member.miners.some((id) => id === callers.miner(request));
+		return isAssigned && member.roles.some((role) => callers.roles.includes(role));
+	}
+
+	/** The peer may be this node. Rejects with the handler's error, `<name>-refused`, `query-…` or `stream-…`. */
 	async ask<Request, Response>(
 		peer: NodeId,
 		query: Query<Request, Response>,
 		request: Request,
 		{ signal = new AbortController().signal, timeoutMs = limits.callHandlerMs }: AskOptions = {},
 	): Promise<Response> {
-		const bytes = encodeCbor([query.name, query.request.encode(request)]);
+		const value = valid(query.name, query.request.safeEncode(request), 'Check the numbers in the command.');
+		const needsGrant =
+			query.callers !== 'members' && typeof value === 'object' && !this.allows(this.#self, query, request);
+		const bytes = encodeCbor([query.name, needsGrant ? { ...value, ...(await this.#grant()) } : value]);
 		// The peer would count an oversized request as a protocol violation.
 		if (bytes.length > limits.queryBytes) {
 			throw new PosterError('query-too-long', `the ${query.name} request is too large`, {
@@ -66,10 +109,24 @@ export class Queries {
 		const response = await (peer === this.#self
 			? this.#answer(peer, bytes, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
 			: this.#streams.call(peer, QUERY_PROTOCOL, bytes, { signal, timeoutMs, maxResponseBytes }));
-		const fields = cborList(decodeCbor(response, maxResponseBytes, 'response'), 3, 'response');
-		if (fields.length === 1) return parse(query.name, query.response, fields[0]);
-		const [code = '', message = '', advice = ''] = fields.map((text) => String(text).slice(0, limits.errorChars));
-		throw new PosterError(code, message, { advice });
+		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, maxResponseBytes, 'response')));
+		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
+		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
+	}
+
+	/** Reads the key on demand, because an operator may keep it off the node between commands. */
+	async #grant(): Promise<z.infer<typeof Granted> | undefined> {
+		try {
+			return this.#home && { grant: (await readOperatorKey(this.#home)).sign(grantOf(this.#self)) };
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			return undefined;
+		}
+	}
+
+	#isGranted(peer: NodeId, value: unknown): boolean {
+		const grant = Granted.safeParse(value).data?.grant;
+		return grant !== undefined && this.#home?.identity.verify(this.#home.operatorId, grantOf(peer), grant) === true;
 	}
 
 	async #answer(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
@@ -90,11 +147,19 @@ export class Queries {
 	}
 }
 
-function parse<T>(name: string, schema: z.ZodType<T>, value: unknown): T {
-	const { success, data, error } = schema.safeParse(value);
+function refusal<Request, Response>({ name, callers }: Query<Request, Response>, request: Request): PosterError {
+	const wanted =
+		callers === 'members' ? 'a member' : `a node of f0${callers.miner(request)} (${callers.roles.join(', ')})`;
+	return new PosterError(`${name}-refused`, `only ${wanted} may send ${name} requests`, {
+		advice:
+			'Run the command on such a node, or on a node that has operator.key and runs release 0.3 or later. `poster-node roster show` lists the roles and miners.',
+	});
+}
+
+function valid<T>(name: string, { success, data, error }: z.ZodSafeParseResult<T>, advice = UPGRADE_ADVICE): T {
 	if (success) return data;
-	throw new PosterError('query-format', `the ${name} query has an unknown format`, {
+	throw new PosterError('query-format', `the ${name} query has an unknown format or exceeds a limit`, {
 		cause: error,
-		advice: UPGRADE_ADVICE,
+		advice,
 	});
 }

@@ -73,11 +73,11 @@ export async function checkBatch(
 		if (answered.has(sector)) continue;
 		problems.push({ sector, cause: 'missing', ...(place === null ? unseen : { ...place, detail: FILES_GONE }) });
 	}
-	const passed = Bitfield.of(good).intersect(all);
+	const passed = Bitfield.of(good);
 	return { good: passed, bad: all.subtract(passed), problems: problems.sort((a, b) => a.sector - b.sector) };
 }
 
-/** Answers for every sector. If the node fails, its remaining sectors are `unavailable`. */
+/** Answers once for each requested sector, and for no other. If the node fails, its remaining sectors are `unavailable`. */
 async function* answersOf(
 	ports: CheckerPorts,
 	member: StorageMember,
@@ -91,13 +91,16 @@ async function* answersOf(
 		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);
 		signal.throwIfAborted();
 		if (answer instanceof PosterError) {
+			if (answer.code === 'check-refused') throw answer;
 			detail = `the node did not answer: ${answer.message}`;
 			break;
 		}
-		const done = new Set([...answer.good, ...answer.failed.map(({ sector }) => sector)]);
-		attempts = sectors.some(({ number }) => done.has(number)) ? 0 : attempts + 1;
-		left = left.filter(({ number }) => !done.has(number));
-		yield answer;
+		const open = new Set<number>(sectors.map(({ number }) => number));
+		const good = answer.good.filter((sector) => open.delete(sector));
+		const failed = answer.failed.filter(({ sector }) => open.delete(sector));
+		attempts = open.size < sectors.length ? 0 : attempts + 1;
+		left = left.filter(({ number }, i) => i >= sectors.length || open.has(number));
+		yield { good, failed };
 	}
 	yield { good: [], failed: left.map(({ number }) => ({ sector: number, path: null, cause: 'unavailable', detail })) };
 }

@@ -1,6 +1,7 @@
 /** A chain node's copy of one storage node's index for one miner. */
 import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../domain/bitfield.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
@@ -44,7 +45,7 @@ export class Inventory {
 
 	/** Returns the outage. */
 	async #fetch(queries: Queries, miner: ActorId, signal: AbortSignal): Promise<string | null> {
-		for (;;) {
+		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs };
 			const report = await queries.ask(this.member.id, INVENTORY, { miner, ...this.#cursor }, options).catch(expected);
 			if (report instanceof Error) {
@@ -52,11 +53,14 @@ export class Inventory {
 				return report.code === 'stream-timeout' ? 'the node does not respond' : null;
 			}
 			if (report.run !== this.#cursor.run) this.#pages.clear();
-			for (const [page, bytes] of report.pages) this.#pages.set(page, new Uint16Array(new Uint8Array(bytes).buffer));
+			for (const [page, bytes] of report.pages) {
+				setBounded(this.#pages, page, new Uint16Array(new Uint8Array(bytes).buffer), limits.queryItems);
+			}
 			this.#cursor = { run: report.run, since: report.revision };
 			this.paths = report.paths;
 			this.failed = report.failed;
-			if (!report.more) return null;
+			if (!report.more) break;
 		}
+		return null;
 	}
 }

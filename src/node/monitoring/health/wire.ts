@@ -7,64 +7,74 @@ import { limits } from '../../../domain/limits.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
 import { SECTOR_FAILURES } from '../../../domain/vanilla.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { Query } from '../../base/messaging/queries.ts';
+import { bytes, count, list, sectorId, text, u53 } from '../../base/messaging/bounds.ts';
+import { MINER_NODES, type Query } from '../../base/messaging/queries.ts';
 
 export type RequestOf<Q> = Q extends { request: z.ZodType<infer T> } ? T : never;
 export type ResponseOf<Q> = Q extends { response: z.ZodType<infer T> } ? T : never;
 
-function query<A, B>(name: string, request: z.ZodType<A>, response: z.ZodType<B>): Query<A, B> {
-	return { name, request, response };
+function query<A, B>(
+	name: string,
+	callers: NoInfer<Query<A, B>['callers']>,
+	request: z.ZodType<A>,
+	response: z.ZodType<B>,
+): Query<A, B> {
+	return { name, callers, request, response };
 }
 
 function branded<Plain, T extends Plain>(schema: z.ZodType<Plain, Plain>, brand: (value: Plain) => T): z.ZodType<T> {
 	return z.codec(schema, z.custom<T>(), { decode: brand, encode: (value) => value });
 }
 
-const list = <T>(item: z.ZodType<T>, max = Number.MAX_SAFE_INTEGER): z.ZodType<readonly T[]> => z.array(item).max(max);
-const count = z.int().min(0);
-const text = z.string().nullable();
-const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
-const bitfield = z.codec(
-	bytes,
-	z.custom<Bitfield>((value) => value instanceof Bitfield),
-	{
-		decode: (value) =>
-			decodeMeshBitfield(value, { maxBytes: value.length, maxRuns: 8 * value.length, maxSize: 2 ** 32 }),
-		encode: (value) => encodeMeshBitfield(value),
-	},
-);
-const miner = branded(count, actorId);
+const optional = text.nullable();
+const bitfield = (maxSize: number): z.ZodType<Bitfield> =>
+	z.codec(
+		bytes,
+		z.custom<Bitfield>((value) => value instanceof Bitfield),
+		{
+			decode: (value) => decodeMeshBitfield(value, { maxBytes: value.length, maxRuns: maxSize, maxSize }),
+			encode: (value) => encodeMeshBitfield(value),
+		},
+	);
+const isSmall = (fields: object): boolean => Object.keys(fields).length <= limits.queryItems;
+const partitionSet = bitfield(limits.manifestSectors);
+const miner = branded(u53, actorId);
 const deadline = branded(count, deadlineIndex);
 const partition = branded(count, partitionIndex);
-const height = branded(z.int(), epoch);
+const height = branded(z.int32(), epoch);
 const hash = branded(z.string().regex(/^[0-9a-f]{64}$/), hex32);
 const proofType = count.refine(isWindowProofType);
-const sector = z.object({ number: branded(count, sectorNumber), commR: hash });
-const failure = z.object({ path: text, cause: z.enum(SECTOR_FAILURES), detail: z.string() });
-const place = z.object({ node: z.string(), path: text });
-const copy = place.extend({ id: text, problem: text });
+const sector = z.object({ number: branded(sectorId, sectorNumber), commR: hash });
+const failure = z.object({ path: optional, cause: z.enum(SECTOR_FAILURES), detail: text });
+const place = z.object({ node: text, path: optional });
+const copy = place.extend({ id: optional, problem: optional });
 
 /** A storage node's index, as the changes after revision `since` of the process `run`. */
 export const INVENTORY = query(
 	'inventory',
-	z.object({ miner, run: z.string(), since: count }),
+	MINER_NODES,
+	z.object({ miner, run: text, since: count }),
 	z.object({
-		run: z.string(),
+		run: text,
 		revision: count,
 		more: z.boolean(),
-		paths: list(z.object({ path: text, id: text, problem: text })),
+		paths: list(z.object({ path: optional, id: optional, problem: optional }), limits.queryItems),
 		/** A page number and its runs: little-endian u16 first offset, last offset and position in `paths`. */
-		pages: list(z.tuple([count, bytes.refine(({ length }) => length % 6 === 0)])),
+		pages: list(z.tuple([u53, bytes.refine(({ length }) => length % 6 === 0)]), Math.ceil(limits.inventoryBytes / 6)),
 		/** By path. The cause and detail are those of one of the sectors. */
-		failed: list(failure.extend({ sectors: bitfield })),
+		failed: list(failure.extend({ sectors: bitfield(limits.failedSectors) }), limits.queryItems),
 	}),
 );
 
 /** Sectors that the response omits are still being read. */
 export const CHECK = query(
 	'check',
+	MINER_NODES,
 	z.object({ miner, proofType, randomness: hash, sectors: list(sector, limits.checkSectors) }),
-	z.object({ good: list(count), failed: list(failure.extend({ sector: count })) }),
+	z.object({
+		good: list(sectorId, limits.checkSectors),
+		failed: list(failure.extend({ sector: sectorId }), limits.checkSectors),
+	}),
 );
 
 const counts = z.object({
@@ -76,92 +86,110 @@ const counts = z.object({
 	noHolder: count,
 	oneHolder: count,
 	atRisk: count,
-	lostWith: z.record(z.string(), count),
+	lostWith: z.record(text, count).refine(isSmall),
 });
 
 const summary = counts.extend({
-	miner: z.string(),
-	minerId: count,
-	epoch: z.int(),
-	sectorSize: count,
+	miner: text,
+	minerId: u53,
+	epoch: z.int32(),
+	sectorSize: u53,
 	proofType: count,
 	partitionSectors: count,
-	periodStart: z.int(),
+	periodStart: z.int32(),
 	provingPeriod: count,
 	currentDeadline: count,
 	deadlines: list(
 		counts.extend({
 			index: count,
-			faultCutoff: z.int(),
-			challenge: z.int(),
-			open: z.int(),
-			close: z.int(),
+			faultCutoff: z.int32(),
+			challenge: z.int32(),
+			open: z.int32(),
+			close: z.int32(),
 			partitions: count,
 			duePartitions: count,
 			provenPartitions: count,
 		}),
+		limits.queryItems,
 	),
-	paths: list(copy.extend({ sectors: count })),
+	paths: list(copy.extend({ sectors: count }), limits.queryItems),
 });
 
-const facts = z.object({ reason: z.string(), advice: z.string() }).catchall(z.union([z.string(), z.number()]));
+const facts = z
+	.object({ reason: text, advice: text })
+	.catchall(z.union([text, z.number()]))
+	.refine(isSmall);
 
-/** With `fresh`, the chain node first reads every deadline at its head. */
+/** With `fresh`, the chain node first reads every deadline at its head. Every member needs the counts and alarms. */
 export const MINER = query(
 	'miner',
+	{ ...MINER_NODES, redact: (report) => ({ ...report, summary: { ...report.summary, paths: [] } }) },
 	z.object({ miner, fresh: z.boolean() }),
-	z.object({ summary, epochMs: z.number(), alarms: list(z.object({ code: z.string(), subject: z.string(), facts })) }),
+	z.object({
+		summary,
+		epochMs: z
+			.number()
+			.min(0)
+			.max(2 ** 32),
+		alarms: list(z.object({ code: text, subject: text, facts }), limits.queryItems),
+	}),
 );
 
 /** Whether the chain node can pre-check the miner. */
-export const PRECHECKS = query('prechecks', miner, z.boolean());
+export const PRECHECKS = query('prechecks', { roles: ['chain'], miner: (id) => id }, miner, z.boolean());
 
 export const PARTITIONS = query(
 	'partitions',
+	'members',
 	z.object({ miner, deadline }),
 	list(
 		z.object({
-			all: bitfield,
-			live: bitfield,
-			active: bitfield,
-			faulty: bitfield,
-			recovering: bitfield,
+			all: partitionSet,
+			live: partitionSet,
+			active: partitionSet,
+			faulty: partitionSet,
+			recovering: partitionSet,
 			proven: z.boolean(),
 		}),
+		limits.addressedPartitions,
 	),
 );
 
 /** The commitments of at most one partition's sectors, and where each sector was last seen. */
 export const COMMITMENTS = query(
 	'commitments',
-	z.object({ miner, sectors: bitfield.refine(({ size }) => size <= limits.manifestSectors) }),
+	MINER_NODES,
+	z.object({ miner, sectors: partitionSet }),
 	z.object({
 		proofType,
-		sectors: list(sector.extend({ lastSeen: place.nullable() })),
-		unseen: z.object({ node: text, path: text, detail: z.string() }),
+		sectors: list(sector.extend({ lastSeen: place.nullable() }), limits.manifestSectors),
+		unseen: z.object({ node: optional, path: optional, detail: text }),
 	}),
 );
 
 export const LOCATE = query(
 	'locate',
-	z.object({ miner, sectors: list(count, limits.sectorsLocated) }),
+	MINER_NODES,
+	z.object({ miner, sectors: list(sectorId, limits.sectorsLocated) }),
 	list(
 		z.object({
-			sector: count,
+			sector: sectorId,
 			state: z.enum(['active', 'unproven', 'faulty', 'recovering', 'terminated', 'unknown']),
 			deadline: count.nullable(),
 			partition: count.nullable(),
 			copies: count,
-			holders: list(copy),
+			holders: list(copy, limits.queryItems),
 		}),
+		limits.sectorsLocated,
 	),
 );
 
 /** Live sectors with no or one usable copy, or those that only the node `lose` can serve. */
 export const SELECT = query(
 	'select',
-	z.object({ miner, filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: z.string() })]) }),
-	list(z.object({ deadline: count, count, sectors: list(count) })),
+	MINER_NODES,
+	z.object({ miner, filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]) }),
+	list(z.object({ deadline: count, count, sectors: list(sectorId, limits.sectorsListed) }), limits.queryItems),
 );
 
 const challenge = z.object({
@@ -180,16 +208,20 @@ const challenge = z.object({
 /** Prepares a dry run without the `excluded` sectors, and announces it if asked to. */
 export const DRY_RUN = query(
 	'dry-run',
+	MINER_NODES,
 	z.object({
 		nonce: z.uint32(),
 		miner,
 		deadline,
 		partition: partition.nullable(),
 		includeFaulty: z.boolean(),
-		excluded: bitfield,
+		excluded: bitfield(limits.bitfieldMembers),
 		announce: z.boolean(),
 	}),
-	z.object({ challenge, due: list(z.object({ partition, sectorCount: count, sectorRoot: hash })) }),
+	z.object({
+		challenge,
+		due: list(z.object({ partition, sectorCount: count, sectorRoot: hash }), limits.addressedPartitions),
+	}),
 );
 
-export const CANCEL_DRY_RUN = query('cancel-dry-run', challenge, z.null());
+export const CANCEL_DRY_RUN = query('cancel-dry-run', MINER_NODES, challenge, z.null());

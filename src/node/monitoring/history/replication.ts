@@ -3,15 +3,25 @@ import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import { type Member, serves } from '../inventory/members.ts';
 import type { Changes, History } from './history.ts';
 import { HistoryRow } from './row.ts';
 
+const MAX_STEPS = 16;
+
 export const HISTORY_CHANGES: Query<number, Changes> = {
 	name: 'history',
-	request: z.int(),
-	response: z.object({ rows: z.array(HistoryRow).max(limits.historyPage), cursor: z.int() }),
+	callers: 'members',
+	request: u53,
+	response: z.object({
+		rows: list(
+			HistoryRow.refine(({ stepMs }) => Object.keys(stepMs ?? {}).length <= MAX_STEPS),
+			limits.historyPage,
+		),
+		cursor: u53,
+	}),
 };
 
 /** Submitters know the most about a partition's fate. A mesh that only serves outside requests has only provers. */
@@ -36,9 +46,10 @@ export async function fetchChanges(
 ): Promise<void> {
 	try {
 		for (let fetched = 0; fetched < limits.historyRows; fetched += limits.historyPage) {
-			const changes = await queries.ask(from, HISTORY_CHANGES, history.cursorOf(from), { signal });
+			const cursor = history.cursorOf(from);
+			const changes = await queries.ask(from, HISTORY_CHANGES, cursor, { signal });
 			history.addChanges(from, changes);
-			if (changes.rows.length < limits.historyPage) return;
+			if (changes.rows.length < limits.historyPage || changes.cursor <= cursor) return;
 		}
 	} catch (error) {
 		if (!isPosterError(error)) throw error;

@@ -5,6 +5,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { text, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import { effectiveRoles, type Member } from '../../monitoring/inventory/members.ts';
@@ -14,20 +15,21 @@ const ERROR_CHARS = 240;
 
 /** Carries ages instead of dates, because the members' clocks may differ. */
 const Reported = z.object({
-	work: z.string(),
-	term: z.int(),
-	ageMs: z.int().min(0),
-	elapsedMs: z.int().min(0),
+	work: text,
+	term: u53,
+	ageMs: u53,
+	elapsedMs: u53,
 	/** `running`, `proven`, `expired` if the prover vanished, or the reason for which it released the lease. */
-	state: z.string(),
-	error: z.string().nullable(),
+	state: text,
+	error: text.nullable(),
 });
 type Reported = z.infer<typeof Reported>;
 
 /** The request is the greatest age of interest. */
 export const ATTEMPTS: Query<number, Reported[]> = {
 	name: 'attempts',
-	request: z.int(),
+	callers: 'members',
+	request: u53,
 	response: z.array(Reported).max(limits.attemptsKept),
 };
 
@@ -83,8 +85,8 @@ export class AttemptLog {
 		}
 		attempt.endedAt = now;
 		attempt.state = isProven ? 'proven' : String(reason);
-		const text = attempt.error === null ? String(cause) : `${cause}: ${attempt.error}`;
-		attempt.error = FAILURES.includes(attempt.state) ? text : null;
+		const error = attempt.error === null ? String(cause) : `${cause}: ${attempt.error}`;
+		attempt.error = FAILURES.includes(attempt.state) ? error : null;
 	}
 
 	clearErrors(works: readonly string[]): void {
@@ -140,7 +142,7 @@ export async function collectAttempts(
 export function detailOf(log: readonly Attempt[]): ClaimDetail {
 	const failed = log.findLast(({ error }) => error !== null);
 	return {
-		attempts: Math.max(log.length, ...log.map(({ term }) => term)),
+		attempts: log.reduce((most, { term }) => Math.max(most, term), log.length),
 		lastError: failed === undefined ? null : `${failed.node}: ${failed.error}`,
 		log,
 	};

@@ -2,11 +2,12 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
-import type { Queries, Query } from '../../base/messaging/queries.ts';
+import { MINER_NODES, type Queries, type Query } from '../../base/messaging/queries.ts';
 import { RecoverReport, RecoverRequest } from './report.ts';
 
 export const RECOVER: Query<RecoverRequest, RecoverReport> = {
 	name: 'recover',
+	callers: MINER_NODES,
 	request: RecoverRequest,
 	response: RecoverReport,
 };

@@ -3,8 +3,10 @@ import { createHash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
 import { PUBLISHED_PARAMETERS } from '../../../domain/parameters.ts';
 import type { Config } from '../../base/config/config.ts';
+import { text } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 
 export interface ListedFile {
@@ -15,8 +17,9 @@ export interface ListedFile {
 
 export const PARAMETER_LIST: Query<null, ListedFile[]> = {
 	name: 'parameter-list',
+	callers: 'members',
 	request: z.null(),
-	response: z.array(z.object({ name: z.string(), digest: z.string() })),
+	response: z.array(z.object({ name: text, digest: text })).max(limits.queryItems),
 };
 
 export function listParameters({ params, testParameters }: Config['proofs']): Promise<ListedFile[]> {

@@ -13,6 +13,7 @@ import { silentLog } from '../../../../support/silent-log.ts';
 
 const operator = Ed25519Identity.generate();
 const MODE = { name: 'mode', schema: z.string(), durable: true };
+const RESET = { name: 'reset', schema: z.string(), durable: false };
 const signed = (value: string, version: number, key = operator) =>
 	signCommand(key, MODE, { subject: 'f01000', value, version });
 
@@ -33,11 +34,12 @@ function mesh() {
 			clock,
 			log: silentLog,
 			values: { list: () => published as never, publish: (_type, _subject, value) => void published.push({ value }) },
-			queries: new Queries(streams, identity.id),
+			queries: new Queries(streams, identity.id, () => ({ peers })),
 			roster: () => ({ network: 'testing', version: 1, miners: [], peers }),
 		});
 		const applied: string[] = [];
 		commands.handle(MODE, (value) => applied.push(value));
+		commands.handle(RESET, (value) => applied.push(value));
 		return { commands, applied, store };
 	};
 	return { clock, keys, published, start };
@@ -70,4 +72,21 @@ test('a setting outlives its statement and a restart', async () => {
 	assert.deepEqual((await start('a', a.store)).applied, ['shadow']);
 	clock.advance(limits.operationsPollMs);
 	assert.deepEqual((await start('b')).applied, ['shadow']);
+});
+
+test('a command applies once, also after a restart, and the next one applies although the clock went back', async () => {
+	const { clock, published, start } = mesh();
+	const reset = (value, version) => signCommand(operator, RESET, { subject: '', value, version });
+	const [a, b] = [await start('a'), await start('b')];
+	const future = clock.wallMs() + 1000;
+	const used = [reset('first', future), reset('second', future + 1)];
+	for (const bytes of used) await a.commands.submit(bytes);
+	assert.deepEqual(b.applied, ['first', 'second']);
+	for (const { commands } of [a, b]) {
+		for (const bytes of used) await assert.rejects(commands.submit(bytes), { code: 'operator-older' });
+	}
+	const restarted = await start('b', b.store);
+	for (const bytes of used) await assert.rejects(restarted.commands.submit(bytes), { code: 'operator-older' });
+	await restarted.commands.submit(reset('third', restarted.commands.nextVersion()));
+	assert.deepEqual([a.applied, restarted.applied, published], [['first', 'second', 'third'], ['third'], []]);
 });

@@ -1,13 +1,17 @@
 import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { z } from 'zod';
+import { makeMeshHomes } from '../../../../../src/cli/demo/mesh-homes.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { Queries } from '../../../../../src/node/base/messaging/queries.ts';
+import { MINER_NODES, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 
-const GREET = { name: 'greet', request: z.string(), response: z.string() };
+const GREET = { name: 'greet', callers: 'members', request: z.string(), response: z.string() };
 const streams = new Map(['a', 'b'].map((id) => [id, new MemoryStreams(id, (peer) => streams.get(peer))]));
-const [a, b] = [...streams].map(([id, own]) => new Queries(own, id));
+const [a, b] = [...streams].map(([id, own]) => new Queries(own, id, () => ({ peers: [{ id: 'a' }, { id: 'b' }] })));
 b.handle(GREET, (word, peer) => {
 	if (word === '') throw new PosterError('no-word', 'the word is empty', { advice: 'Say hello.' });
 	return `${word} ${peer}`;
@@ -23,4 +27,26 @@ test('a failed query rejects with its cause', async () => {
 	await assert.rejects(b.ask('a', GREET, 'hello'), { code: 'query-unknown' });
 	await assert.rejects(a.ask('b', { ...GREET, request: z.int() }, 1), { code: 'query-format' });
 	await assert.rejects(a.ask('b', GREET, 'x'.repeat(20_000)), { code: 'query-too-long' });
+});
+
+test('the operator key authorizes its own node while the key is there, and no other node', async (t) => {
+	const root = await mkdtemp(join(tmpdir(), 'poster-queries-'));
+	t.after(() => rm(root, { recursive: true }));
+	const members = ['operator', 'server', 'other'].map((name) => ({ name, example: 'bootstrap', roles: ['bootstrap'] }));
+	const miners = [{ miner: 1000, sender: 'f01000' }];
+	const homes = [...(await makeMeshHomes({ root, network: 'testing', miners, members, config: {} })).values()];
+	const peers = homes.map(({ identity }) => ({ id: identity.id, roles: ['bootstrap'], miners: [] }));
+	const wires = new Map(peers.map(({ id }) => [id, new MemoryStreams(id, (peer) => wires.get(peer))]));
+	const [operator, server, other] = peers.map(
+		({ id }, i) => new Queries(wires.get(id), id, () => ({ peers }), homes[i]),
+	);
+	const request = z.looseObject({ miner: z.int() });
+	const ECHO = { name: 'echo', callers: MINER_NODES, request, response: request };
+	server.handle(ECHO, (value) => value);
+	const granted = await operator.ask(peers[1].id, ECHO, { miner: 1000 });
+	assert.equal(granted.grant.length, 64);
+	const refusal = { code: 'echo-refused', message: /f01000/, advice: /operator\.key/ };
+	await assert.rejects(other.ask(peers[1].id, ECHO, granted), refusal);
+	await rm(homes[0].paths.operatorKey);
+	await assert.rejects(operator.ask(peers[1].id, ECHO, { miner: 1000 }), refusal);
 });

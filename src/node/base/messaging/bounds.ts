@@ -1,0 +1,14 @@
+/** Bounded values for the schemas of queries. */
+import { z } from 'zod';
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { limits } from '../../../domain/limits.ts';
+
+export const list = <T>(item: z.ZodType<T>, max: number): z.ZodType<readonly T[]> => z.array(item).max(max);
+export const count = z.uint32();
+/** A miner, a size or a time. */
+export const u53 = z.int().min(0);
+/** The end of the sector's index page must be a safe integer too. */
+export const sectorId = u53.max(Number.MAX_SAFE_INTEGER - PAGE_SECTORS);
+/** A long text is cut, so that one path or error cannot invalidate a whole report. */
+export const text = z.string().overwrite((value) => value.slice(0, limits.queryTextChars));
+export const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);

@@ -1,0 +1,60 @@
+/** A peer's well-formed reply cannot mislead or occupy the node that asked. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { Inventory } from '../../../../../src/node/monitoring/health/inventory.ts';
+import { CHECK } from '../../../../../src/node/monitoring/health/wire.ts';
+import { fetchChanges } from '../../../../../src/node/monitoring/history/replication.ts';
+import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
+import { historyRow } from '../../../../support/operations.ts';
+
+const { signal } = new AbortController();
+
+function checkWith(handler) {
+	const world = healthWorld({ 3: [partition([1, 2])] });
+	world.stores.set('odd', { reachable: true, listed: Bitfield.of([1]) });
+	world.member('odd').queries.handle(CHECK, handler);
+	const { disk } = world.storage('store', { path: '/a', sectors: [2] });
+	disk.read = async () => ({ failure: 'short', detail: 'cut' });
+	return world.onProver.check(MINER, Bitfield.of([1, 2]), { signal });
+}
+
+test('a check keeps only the verdicts that it asked the node for', async () => {
+	const failed = [{ sector: 9, path: '/b', cause: 'short', detail: '' }];
+	const { good, problems } = await checkWith(() => ({ good: [1, 2], failed }));
+	assert.deepEqual([[...good], problems.map(({ sector }) => sector)], [[1], [2]]);
+});
+
+test('a refused check fails instead of reporting bad sectors', async () => {
+	const refused = checkWith(() => Promise.reject(new PosterError('check-refused', 'refused')));
+	await assert.rejects(refused, { code: 'check-refused' });
+});
+
+test('an endless inventory takes a bounded number of requests and pages', async () => {
+	let asked = 0;
+	const ask = async () => {
+		assert.ok(++asked <= limits.inventoryResponses);
+		const pages = Array.from({ length: 1000 }, (_, i) => [asked * 10_000 + i, new Uint8Array(6)]);
+		return { run: 'run', revision: asked, more: true, paths: [], pages, failed: [] };
+	};
+	const member = { id: 'odd', name: 'odd', reachable: true, listed: null };
+	const inventory = new Inventory(member);
+	await inventory.poll({ ask }, MINER, member, signal);
+	assert.deepEqual([inventory.runs(10_000), inventory.runs(asked * 10_000)?.length], [undefined, 3]);
+});
+
+test('history replication ends if the cursor stands still, and after a whole history', async () => {
+	const rows = Array(limits.historyPage).fill(historyRow(1));
+	for (const step of [0, 1]) {
+		let [cursor, pages] = [5, 0];
+		const addChanges = (_from, changes) => {
+			cursor = changes.cursor;
+			pages++;
+		};
+		const ask = async () => ({ rows, cursor: cursor + step });
+		await fetchChanges({ cursorOf: () => cursor, addChanges }, { ask }, 'odd', signal);
+		assert.equal(pages, step === 0 ? 1 : limits.historyRows / limits.historyPage);
+	}
+});
