@@ -6,7 +6,7 @@ import { actorId, nodeId } from '../../src/domain/ids.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
 import { FullNodeWatch } from '../../src/node/monitoring/health/full-node-watch.ts';
 import { LocalMiners } from '../../src/node/monitoring/health/local-miners.ts';
-import { LocalSectors } from '../../src/node/monitoring/health/local-sectors.ts';
+import { SectorHealth } from '../../src/node/monitoring/health/local-sectors.ts';
 import { HealthMonitor } from '../../src/node/monitoring/health/monitor.ts';
 import { pageOf, runsOf } from '../../src/node/monitoring/health/pages.ts';
 import type { ReadOutcome } from '../../src/node/proving/storage/read-queue.ts';
@@ -117,8 +117,8 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		epochMs: () => EPOCH_MS,
 		isPublic,
 	});
-	const [onChain, onProver] = [new HealthMonitor(ports), new HealthMonitor(member('prover'))];
-	onChain.local = new LocalMiners(ports, fullNode, () => true);
+	const onChain = new HealthMonitor(ports, new LocalMiners(ports, fullNode, () => true));
+	const onProver = new HealthMonitor(member('prover'));
 	return {
 		clock,
 		signal,
@@ -136,7 +136,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			const disk = {
 				read: async (_sector: number, _randomness: string): Promise<ReadOutcome> => ({ proof: new Uint8Array() }),
 			};
-			const sectors = new LocalSectors(
+			const sectors = new SectorHealth(
 				{
 					reader: { check: ({ randomness }, { number }) => disk.read(number, randomness) },
 					source: { folderOf: () => 0 },

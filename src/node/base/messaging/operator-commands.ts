@@ -1,7 +1,7 @@
 /** Commands that the operator key signs and that every member verifies and applies. */
 import { z } from 'zod';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
@@ -9,6 +9,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Store } from '../../../ports/store.ts';
+import type { Tasks } from '../runtime/tasks.ts';
 import { bytes as Bytes } from './bounds.ts';
 import type { Queries, Query } from './queries.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
@@ -35,6 +36,7 @@ interface Parts {
 	readonly store: Store;
 	readonly clock: Clock;
 	readonly log: Log;
+	readonly tasks: Tasks;
 	readonly values: Pick<SharedValues, 'list' | 'publish'>;
 	readonly queries: Queries;
 	readonly roster: () => Roster;
@@ -83,7 +85,6 @@ export class OperatorCommands implements Disposable {
 	#unpublished: readonly Verified[] = [];
 	/** The version of the newest command that is not durable. */
 	#lastVersion = -1;
-	#cancelTimer = (): void => undefined;
 
 	static async open(parts: Parts): Promise<OperatorCommands> {
 		const commands = new OperatorCommands(parts);
@@ -96,7 +97,7 @@ export class OperatorCommands implements Disposable {
 			await commands.#accept(bytes);
 			return null;
 		});
-		commands.#poll();
+		parts.tasks.every('operator-settings', limits.operationsPollMs, () => commands.#poll());
 		return commands;
 	}
 
@@ -141,7 +142,7 @@ export class OperatorCommands implements Disposable {
 	}
 
 	[Symbol.dispose](): void {
-		this.#cancelTimer();
+		// `Tasks` ends the poll.
 	}
 
 	async #accept(bytes: Uint8Array): Promise<Verified> {
@@ -195,16 +196,16 @@ export class OperatorCommands implements Disposable {
 	}
 
 	/** Adopts newer settings. Publishes a setting again if its statement has expired or its author was removed. */
-	#poll(): void {
-		const { values, clock, log } = this.#parts;
+	async #poll(): Promise<void> {
+		const { values, log } = this.#parts;
 		const published = values.list(SETTING).flatMap(({ value }) => this.#verify(value) ?? []);
-		for (const { key, version, durable, bytes } of published.sort((a, b) => b.version - a.version)) {
-			if (!durable || version <= this.#versionOf(key)) continue;
-			this.#accept(bytes).catch((error: unknown) => {
-				if (!isPosterError(error)) throw error;
-				log.warn({ error, code: error.code }, 'cannot adopt an operator setting');
-			});
-		}
+		const adopt = async ({ key, version, durable, bytes }: Verified): Promise<void> => {
+			if (!durable || version <= this.#versionOf(key)) return;
+			await this.#accept(bytes).catch((error: unknown) =>
+				log.warn({ error, code: expected(error).code }, 'cannot adopt an operator setting'),
+			);
+		};
+		const adopted = Promise.all(published.sort((a, b) => b.version - a.version).map(adopt));
 		const unpublished = [...this.#settings.values()].filter(
 			(setting) => !published.some(({ key, version }) => key === setting.key && version === setting.version),
 		);
@@ -213,6 +214,6 @@ export class OperatorCommands implements Disposable {
 			if (this.#unpublished.includes(setting)) values.publish(SETTING, setting.key, setting.bytes);
 		}
 		this.#unpublished = unpublished;
-		this.#cancelTimer = clock.after(limits.operationsPollMs, () => this.#poll());
+		await adopted;
 	}
 }

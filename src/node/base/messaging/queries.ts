@@ -6,9 +6,9 @@ import { z } from 'zod';
 import { cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { cborText } from '../../../codec/mesh-cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
+import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { ROLES, type Role, type Roster } from '../../../domain/roster.ts';
+import { isGranted, ROLES, type Role, type Roster } from '../../../domain/roster.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { type Home, readOperatorKey } from '../home/home.ts';
 import { asRequest } from '../runtime/as-request.ts';
@@ -72,7 +72,7 @@ export class Queries {
 		const { name, callers } = query;
 		this.#handlers.set(name, async (value, peer, signal) => {
 			const request = valid(name, query.request.safeParse(value));
-			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#isGranted(peer, value);
+			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#hasGrant(peer, value);
 			const redact = callers === 'members' ? undefined : callers.redact;
 			if (!isAllowed && redact === undefined) throw refusal(query, request);
 			const response = await handler(request, peer, signal);
@@ -84,8 +84,7 @@ export class Queries {
 	allows<Request, Response>(peer: NodeId, { callers }: Query<Request, Response>, request: Request): boolean {
 		const member = this.#roster().peers.find(({ id }) => id === peer);
 		if (member === undefined || callers === 'members') return member !== undefined;
-		const isAssigned = member.miners.length === 0 || member.miners.some((id) => id === callers.miner(request));
-		return isAssigned && member.roles.some((role) => callers.roles.includes(role));
+		return callers.roles.some((role) => isGranted(member, role, actorId(callers.miner(request))));
 	}
 
 	/** The peer may be this node. Rejects with the handler's error, `<name>-refused`, `query-…` or `stream-…`. */
@@ -124,7 +123,7 @@ export class Queries {
 		}
 	}
 
-	#isGranted(peer: NodeId, value: unknown): boolean {
+	#hasGrant(peer: NodeId, value: unknown): boolean {
 		const grant = Granted.safeParse(value).data?.grant;
 		return grant !== undefined && this.#home?.identity.verify(this.#home.operatorId, grantOf(peer), grant) === true;
 	}

@@ -1,7 +1,7 @@
 /** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
 import { randomBytes } from 'node:crypto';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type Hex32, hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { proofShape } from '../../../domain/proof.ts';
@@ -12,13 +12,13 @@ import { pullVanilla } from '../../proving/gather/vanilla-stream.ts';
 import { interleave } from '../../proving/storage/read-scheduling.ts';
 import type { CheckOptions, CheckResult, SectorProblem } from './api.ts';
 import { FILES_GONE, type Place } from './copies.ts';
-import { expected, type Members, type StorageMember } from './members.ts';
+import type { MinerMembers, StorageMember } from './members.ts';
 import { CHECK, type COMMITMENTS, type ResponseOf } from './wire.ts';
 
 export interface CheckerPorts {
 	readonly queries: Queries;
 	readonly streams: Streams;
-	readonly members: Members;
+	readonly members: MinerMembers;
 }
 
 type Answer = ResponseOf<typeof CHECK>;

@@ -2,10 +2,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
+import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
-import { expected, type StorageMember } from './members.ts';
+import type { StorageMember } from './members.ts';
 import { pageRange, runsOf } from './pages.ts';
 import { INVENTORY, type ResponseOf } from './wire.ts';
 

@@ -36,7 +36,9 @@ interface Stored {
 	readonly failed: Map<number, { challenge: SectorChallenge; sector: CommittedSector; failure: Failure }>;
 }
 
-export class LocalSectors {
+export { SectorHealth as LocalSectors };
+
+export class SectorHealth {
 	readonly #ports: LocalPorts;
 	readonly #run = randomUUID();
 	readonly #miners = new Map<ActorId, Stored>();

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { OperatorCommands, signCommand } from '../../../../../src/node/base/messaging/operator-commands.ts';
 import { Queries } from '../../../../../src/node/base/messaging/queries.ts';
+import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
+import { recordedAlarms } from '../../../../support/alarms.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -27,7 +30,9 @@ function mesh() {
 		const identity = keys[name];
 		const streams = new MemoryStreams(identity.id, (peer) => online.get(peer));
 		online.set(identity.id, streams);
+		const tasks = new Tasks({ clock, log: silentLog, alarms: recordedAlarms().alarms });
 		const commands = await OperatorCommands.open({
+			tasks,
 			identity,
 			operatorId: operator.id,
 			store,
@@ -40,7 +45,7 @@ function mesh() {
 		const applied: string[] = [];
 		commands.handle(MODE, (value) => applied.push(value));
 		commands.handle(RESET, (value) => applied.push(value));
-		return { commands, applied, store };
+		return { commands, applied, store, tasks };
 	};
 	return { clock, keys, published, start };
 }
@@ -67,10 +72,12 @@ test('a setting outlives its statement and a restart', async () => {
 	const { clock, published, start } = mesh();
 	const a = await start('a');
 	await a.commands.submit(signed('shadow', 1));
-	a.commands[Symbol.dispose]();
+	a.tasks[Symbol.dispose]();
 	published.length = 0;
 	assert.deepEqual((await start('a', a.store)).applied, ['shadow']);
+	await setImmediate();
 	clock.advance(limits.operationsPollMs);
+	await setImmediate();
 	assert.deepEqual((await start('b')).applied, ['shadow']);
 });
 
