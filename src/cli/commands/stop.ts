@@ -3,13 +3,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { countOf } from '../../domain/text.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import type { MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';
-import { countOf } from '../render/count.ts';
 import { stopWarning } from '../render/plan.ts';
 
 export interface StopOptions {

@@ -1,0 +1,58 @@
+/** Finds the commands and config snippets in the manual, and applies a snippet as an operator would. */
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { page } from './pages.ts';
+
+const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
+const table = readme.split('| Guides |')[1].split('\n\n')[0];
+
+/** The README's guides, and the setup reference, which has steps too. */
+export const GUIDES = [...[...table.matchAll(/\(docs\/([\w-]+)\.md\)/g)].map(([, name]) => name), 'setup'];
+
+/** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
+const NEEDS = {
+	Lotus: /^(lotus|lotus-miner|export \$\(lotus-miner) |^poster-node init --name chain-1 --sender /,
+	'systemd or root': /^(sudo|journalctl|pn|pn\(\)) /,
+	'a GPU': /^poster-node .*--gpus all/,
+	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,
+	'a release build, which test:install makes': /^npm ci && npm run release$/,
+};
+
+export const needOf = (command: string) => Object.entries(NEEDS).find(([, pattern]) => pattern.test(command))?.[0];
+
+/** The contents of the fenced blocks in one language, without their indentation. */
+export function blocksOf(text: string, language: string): string[] {
+	return [...text.matchAll(new RegExp(`^( *)\`\`\`${language}\n(.*?)^ *\`\`\``, 'gms'))].map(([, indent, block]) =>
+		block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''),
+	);
+}
+
+/** The lines of the shell blocks without their comments, then the `poster-node` commands in the prose. */
+export function commandsOf(text: string): string[] {
+	const lines = blocksOf(text, 'sh').flatMap((block) => block.split('\n'));
+	const inline = [...text.matchAll(/`(poster-node [^`\n]+)`/g)].map(([, command]) => command);
+	return [...lines.map((line) => line.replace(/(^|\s+)#.*/, '')).filter(Boolean), ...inline];
+}
+
+export const guideCommands = (): string[] => [...new Set(GUIDES.flatMap((name) => commandsOf(page(name))))];
+
+const EDIT = '# edit this section if init wrote it';
+
+/** Appends each section of the snippet. Only a section that says so is merged into an existing one. */
+export function applySnippet(config: string, snippet: string): string {
+	let result = config;
+	for (const section of snippet.split(/^(?=\[)/m)) {
+		const [header, ...lines] = section.trimEnd().split('\n');
+		const name = /^\[+[\w.]+\]+/.exec(header)?.[0];
+		assert.ok(name, `a top-level key cannot be appended: ${header}`);
+		const existing = result.split(/^(?=\[)/m).find((part) => part.startsWith(`${name}\n`));
+		if (existing === undefined || !header.endsWith(EDIT)) {
+			result += `\n${section}`;
+			continue;
+		}
+		const keyOf = (line: string) => /^\w+(?= =)/.exec(line)?.[0];
+		const kept = existing.split('\n').filter((line) => !keyOf(line) || !lines.map(keyOf).includes(keyOf(line)));
+		result = result.replace(existing, () => kept.toSpliced(1, 0, ...lines).join('\n'));
+	}
+	return result;
+}
