@@ -122,8 +122,9 @@ test('mentioned npm script options exist', () => {
 				continue;
 			}
 			const folder = dirname(/\bnode (?:--\S+ )*([\w./-]+\.ts)/.exec(script)?.[1] ?? '');
-			// bench:prover passes its options on to a Rust program.
-			const files = name === 'bench:prover' ? 'native/post-prover/examples/*.rs' : `${folder}/*.ts`;
+			// The prover benchmark passes its options on to a Rust program.
+			const files =
+				name === 'bench' && words.startsWith('prover') ? 'native/post-prover/examples/*.rs' : `${folder}/*.ts`;
 			const sources = globSync(files, { cwd: repository }).map(read).join('\n');
 			for (const option of options) {
 				if (!new RegExp(`['"]?${option.slice(2)}['"]?: \\{ type:|['"]${option}['"]`).test(sources))
