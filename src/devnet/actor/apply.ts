@@ -12,7 +12,7 @@ import type { CallContext } from './context.ts';
 import type { ChainEvent } from './events.ts';
 import { gasOf } from './gas.ts';
 import { eventOf, type Invoked, invalidMethod, invokeMiner } from './invoke.ts';
-import { minBigInt } from './monies.ts';
+import { fil, minBigInt } from './monies.ts';
 import { type Account, type StateTree, withAccount, withMiner } from './state.ts';
 
 export interface Receipt {
@@ -137,10 +137,4 @@ function backtrace(message: Message, failure: Abort): string {
 			: `00: ${message.to} (method ${message.method}) -- ${failure.message} (${failure.exitCode})\n`;
 	const causedBy = failure.causedBy === undefined ? '' : `--> caused by: ${failure.causedBy}\n`;
 	return `message execution failed (exit=[${exitName(failure.exitCode)}], vm error=[message failed with backtrace:\n${frame}${causedBy} (RetCode=${failure.exitCode})])`;
-}
-
-/** attoFIL as Rust prints a token amount: at least one digit after the point. */
-function fil(atto: bigint): string {
-	const fraction = (atto % 10n ** 18n).toString().padStart(18, '0').replace(/0+$/, '');
-	return `${atto / 10n ** 18n}.${fraction === '' ? '0' : fraction}`;
 }

@@ -24,8 +24,8 @@ export function declareFaultsRecovered(
 	declared: readonly SectorDeclaration[],
 ): { readonly miner: Miner; readonly burnt: bigint } {
 	const byDeadline = grouped(context, declared);
-	requireControl(context, miner);
 	const repaid = repayDebtsOrAbort(miner);
+	requireControl(context, miner);
 	const how = { kind: 'recovery', verb: 'declare recoveries', act: addRecoveries };
 	return { miner: declare(context, repaid.miner, byDeadline, how), burnt: repaid.burnt };
 }

@@ -8,7 +8,7 @@ import {
 import { isPosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
-import { Abort, exitCode } from './abort.ts';
+import { Abort, ensure, exitCode } from './abort.ts';
 import type { CallContext } from './context.ts';
 import { declareFaults, declareFaultsRecovered } from './declare.ts';
 import { disputeWindowedPost, VALID_POST } from './dispute.ts';
@@ -110,14 +110,14 @@ function burn(world: StateTree, amount: bigint): StateTree {
 	return { ...world, burnt: world.burnt + amount };
 }
 
+/** The actor validates bitfields while it decodes, so a bad one fails before any other check. */
 function decoded<T>(decode: (bytes: Uint8Array) => T, { params }: Message): T {
+	ensure(params.length > 0, exitCode.illegalArgument, 'method expects arguments');
 	try {
 		return decode(params);
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
-		throw new Abort(
-			exitCode.serialization,
-			`Serialization error for Cbor protocol: Msg(${JSON.stringify(error.message)})`,
-		);
+		const reason = error.message.endsWith('not minimally encoded') ? 'bitfield not minimally encoded' : error.message;
+		throw new Abort(exitCode.serialization, `Serialization error for Cbor protocol: Msg(${JSON.stringify(reason)})`);
 	}
 }

@@ -2,6 +2,8 @@
 import { ensure, exitCode } from './abort.ts';
 import type { Miner } from './state.ts';
 
+const CANNOT_REPAY = 'unlocked balance can not repay fee debt';
+
 export interface Paid {
 	readonly miner: Miner;
 	readonly burnt: bigint;
@@ -18,7 +20,7 @@ export function repayDebtsOrAbort(miner: Miner): Paid {
 	ensure(
 		miner.balance >= miner.feeDebt,
 		exitCode.actorInsufficientFunds,
-		`unlocked balance can not repay fee debt (${miner.balance} < ${miner.feeDebt})`,
+		`${CANNOT_REPAY}: ${CANNOT_REPAY} (${fil(miner.balance)} < ${fil(miner.feeDebt)})`,
 	);
 	return applyPenalty(miner, 0n);
 }
@@ -26,4 +28,10 @@ export function repayDebtsOrAbort(miner: Miner): Paid {
 export function minBigInt(a: bigint, b: bigint): bigint {
 	if (a < b) return a;
 	return b;
+}
+
+/** attoFIL as Rust prints a token amount: at least one digit after the point. */
+export function fil(atto: bigint): string {
+	const fraction = (atto % 10n ** 18n).toString().padStart(18, '0').replace(/0+$/, '');
+	return `${atto / 10n ** 18n}.${fraction === '' ? '0' : fraction}`;
 }

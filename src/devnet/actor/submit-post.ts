@@ -83,7 +83,7 @@ function checkProofs(context: CallContext, miner: Miner, params: SubmitWindowedP
 	ensure(
 		proof.type === miner.proofType,
 		exitCode.illegalArgument,
-		`expected proof of type ${miner.proofType}, got ${proof.type}`,
+		`expected proof of type ${proofName(miner.proofType)}, got ${proofName(proof.type)}`,
 	);
 	const maxBytes = PROOF_BYTES * params.partitions.length;
 	ensure(
@@ -152,6 +152,11 @@ function recordProven(deadline: Deadline, { partitions }: SubmitWindowedPoStPara
 function invalidPost(detail: string | undefined): Abort {
 	const causedBy = detail === undefined ? undefined : `crypto::verify_post -- ${detail} (1: illegal argument)`;
 	return new Abort(exitCode.illegalArgument, 'invalid post was submitted', causedBy);
+}
+
+/** A WindowPoSt proof type as the actor prints it. */
+function proofName(type: number): string {
+	return `StackedDRGWindow${['2KiB', '8MiB', '512MiB', '32GiB', '64GiB'][type - 10]}V1P1`;
 }
 
 /** A bitfield as the actor prints it (Rust's Debug). */

@@ -46,7 +46,7 @@ export async function tryNext(node: FullNode, message: Message, at: TipSetNode, 
 }
 
 async function estimateLimit(node: FullNode, message: Message, at: TipSetNode): Promise<number> {
-	const world = await withPending(node, message.from, at);
+	const world = await withPending(node, message, at);
 	let applied: Applied;
 	try {
 		applied = await tryNext(node, message, at, world);
@@ -57,15 +57,18 @@ async function estimateLimit(node: FullNode, message: Message, at: TipSetNode): 
 	return Math.floor(applied.receipt.gasUsed * OVERESTIMATION);
 }
 
-/** Returns the state after the tipset's messages and the sender's pending ones, up to the first nonce gap. */
-async function withPending(node: FullNode, sender: string, at: TipSetNode): Promise<StateTree> {
+/**
+ * Returns the state after the tipset's messages and the sender's pending ones, up to the first nonce gap. A pending
+ * message with the nonce of the estimated one is about to be replaced, so it and the later ones do not run.
+ */
+async function withPending(node: FullNode, message: Message, at: TipSetNode): Promise<StateTree> {
 	let world = at.executedWorld;
-	const account = resolve(world, sender);
+	const account = resolve(world, message.from);
 	if (account === undefined) return world;
 	let { nonce } = account;
 	for (const { signed } of node.pool.pending(account.key)) {
 		if (signed.message.nonce < nonce) continue;
-		if (signed.message.nonce > nonce) break;
+		if (signed.message.nonce > nonce || nonce === message.nonce) break;
 		world = (await node.chain.try(at, world, signed.message)).world;
 		nonce++;
 	}

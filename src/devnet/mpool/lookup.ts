@@ -5,6 +5,7 @@
 import type { CidText } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Executed, TipSetNode } from '../chain/tipset.ts';
+import { RpcError } from '../rpc-error.ts';
 
 export interface Lookup {
 	/** Differs from the requested CID if the message was replaced. */
@@ -14,7 +15,10 @@ export interface Lookup {
 	readonly tipSet: TipSetNode;
 }
 
-/** Searches back `limit` epochs from `from`. A limit of -1 searches the whole chain. */
+/**
+ * Searches back `limit` epochs from `from`. A limit of -1 searches the whole chain. Throws `RpcError` if another
+ * message used the nonce, unless it is an allowed replacement.
+ */
 export function searchMessage(
 	from: TipSetNode,
 	wanted: SignedMessage,
@@ -23,24 +27,24 @@ export function searchMessage(
 ): Lookup | undefined {
 	for (let at = from; at.parent !== undefined; at = at.parent) {
 		if (options.limit >= 0 && at.height <= from.height - options.limit) return undefined;
-		for (const executed of at.parent.executed) {
-			const same = executed.cid === cid;
-			if (same || (options.allowReplaced && replaces(executed.signed.message, wanted.message))) {
-				return { cid: executed.cid, receipt: executed.receipt, tipSet: at };
-			}
+		const { from: sender, nonce } = wanted.message;
+		const executed = at.parent.executed.find(
+			({ signed }) => signed.message.from === sender && signed.message.nonce === nonce,
+		);
+		if (executed === undefined) continue;
+		const isSameCall = sameCall(executed.signed.message, wanted.message);
+		if (executed.cid === cid || (options.allowReplaced && isSameCall)) {
+			return { cid: executed.cid, receipt: executed.receipt, tipSet: at };
 		}
+		const where = at === from ? '' : 'checking for message execution during lookback: ';
+		const what = isSameCall ? '' : ' that is NOT a valid replacement message';
+		throw new RpcError(
+			`${where}message was replaced: found message with equal nonce as the one we are looking for${what} (F:${cid} n ${nonce}, TS: ${executed.cid} n${nonce})`,
+		);
 	}
 	return undefined;
 }
 
-/** True if the messages differ at most in their gas fields. */
-function replaces(a: Message, b: Message): boolean {
-	return (
-		a.nonce === b.nonce &&
-		a.from === b.from &&
-		a.to === b.to &&
-		a.value === b.value &&
-		a.method === b.method &&
-		Buffer.from(a.params).equals(b.params)
-	);
+function sameCall(a: Message, b: Message): boolean {
+	return a.to === b.to && a.value === b.value && a.method === b.method && Buffer.from(a.params).equals(b.params);
 }

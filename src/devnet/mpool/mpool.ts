@@ -2,13 +2,14 @@
  * The mpool, indexed by sender and nonce. Nonce gaps are allowed. Rules and error texts follow Lotus
  * `chain/messagepool/messagepool.go` for local messages.
  */
-import { signedMessageCid } from '../../codec/message.ts';
+import { encodeSignedMessage, signedMessageCid } from '../../codec/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { storageGas } from '../actor/gas.ts';
+import { fil } from '../actor/monies.ts';
 import type { Account, StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT, MINIMUM_BASE_FEE } from '../chain/base-fee.ts';
 import type { PendingMessage } from '../chain/chain.ts';
@@ -49,26 +50,19 @@ export class MessagePool {
 	}
 
 	/** Checks that need no state; throws `RpcError`. */
-	static check({ message }: SignedMessage): void {
-		const bytes = message.params.length;
-		if (bytes > limits.messageBytes) {
-			throw new RpcError(`mpool message too large (${bytes}B): message too big`);
-		}
-		const minGas = storageGas(message);
-		if (message.gasLimit < minGas) {
-			throw new RpcError(
-				`message not valid for block inclusion: 'GasLimit' field cannot be less than the cost of storing a message on chain ${message.gasLimit} < ${minGas}`,
-			);
-		}
+	static check(signed: SignedMessage): void {
+		const { message } = signed;
+		const bytes = encodeSignedMessage(signed).length;
+		if (bytes > limits.messageBytes) throw new RpcError(`mpool message too large (${bytes}B): message too big`);
+		const invalid = (why: string): RpcError => new RpcError(`message not valid for block inclusion: ${why}`);
+		if (message.value > TOTAL_FILECOIN) throw invalid("'Value' field cannot be greater than total filecoin supply");
+		if (message.gasPremium > message.gasFeeCap) throw invalid("'GasFeeCap' less than 'GasPremium'");
 		if (message.gasLimit > BLOCK_GAS_LIMIT) {
-			throw new RpcError(
-				"message not valid for block inclusion: 'GasLimit' field cannot be greater than a block's gas limit",
+			throw invalid(
+				`'GasLimit' field cannot be greater than a block's gas limit (${message.gasLimit} > ${BLOCK_GAS_LIMIT})`,
 			);
 		}
-		if (message.gasPremium > message.gasFeeCap) {
-			throw new RpcError("message not valid for block inclusion: 'GasFeeCap' less than 'GasPremium'");
-		}
-		if (message.value > TOTAL_FILECOIN) throw new RpcError('message value too high');
+		if (message.gasLimit === 0) throw invalid("'GasLimit' field 0 must be positive");
 		if (message.gasFeeCap < MINIMUM_BASE_FEE) throw new RpcError('gas fee cap too low');
 	}
 
@@ -85,8 +79,9 @@ export class MessagePool {
 		}
 		const messages = this.#bySender.get(account.key) ?? new Map<number, PendingMessage>();
 		const cid = signedMessageCid(signed);
-		checkReplacement(messages, signed, cid);
+		checkStorageGas(message);
 		checkFunds(messages, message, account);
+		checkReplacement(messages, signed, cid);
 		messages.set(message.nonce, { signed, cid });
 		this.#bySender.set(account.key, messages);
 		setBounded(this.#seen, cid, signed, limits.devnetSeenMessages);
@@ -153,19 +148,29 @@ function checkReplacement(
 	}
 }
 
-function checkFunds(messages: ReadonlyMap<number, PendingMessage>, message: Message, account: Account): void {
-	let required = cost(message);
-	for (const { signed } of messages.values()) {
-		if (signed.message.nonce !== message.nonce) required += cost(signed.message);
-	}
-	if (required > account.balance) {
-		throw new RpcError(
-			`mpool push: not enough funds including pending messages (required: ${required}, balance: ${account.balance}): not enough funds to execute transaction`,
-		);
-	}
+function checkStorageGas(message: Message): void {
+	const minGas = storageGas(message);
+	if (message.gasLimit >= minGas) return;
+	throw new RpcError(
+		`verify msg failed: message will not be included in a block: 'GasLimit' field cannot be less than the cost of storing a message on chain ${message.gasLimit} < ${minGas}`,
+	);
 }
 
-/** The maximum that a message can cost its sender. */
-export function cost({ gasLimit, gasFeeCap, value }: Message): bigint {
-	return BigInt(gasLimit) * gasFeeCap + value;
+function checkFunds(messages: ReadonlyMap<number, PendingMessage>, message: Message, { balance }: Account): void {
+	const amount = (atto: bigint): string => `${fil(atto).replace(/\.0$/, '')} FIL`;
+	const refusal = (what: string, required: bigint, cause: string): RpcError =>
+		new RpcError(
+			`failed to check balance: ${what} (required: ${amount(required)}, balance: ${amount(balance)}): ${cause}`,
+		);
+	let required = requiredFunds(message);
+	if (required > balance) throw refusal('not enough funds', required, 'not enough funds to execute transaction');
+	for (const { signed } of messages.values()) {
+		if (signed.message.nonce !== message.nonce) required += requiredFunds(signed.message);
+	}
+	if (required > balance) throw refusal('not enough funds including pending messages', required, 'validation failure');
+}
+
+/** The maximum fee. The mpool does not reserve the value, so a transfer above the balance fails on chain. */
+export function requiredFunds({ gasLimit, gasFeeCap }: Message): bigint {
+	return BigInt(gasLimit) * gasFeeCap;
 }

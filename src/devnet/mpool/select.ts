@@ -1,13 +1,13 @@
 /**
  * Message selection. A sender's messages qualify in nonce order while the fee cap covers the base fee and the balance
- * covers the cost. The highest reward per gas goes first, up to the block gas limit.
+ * covers the fee. The highest reward per gas goes first, up to the block gas limit.
  */
 import { assert } from '../../domain/errors.ts';
 import { resolve } from '../actor/apply.ts';
 import type { StateTree } from '../actor/state.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { PendingMessage } from '../chain/chain.ts';
-import { cost } from './mpool.ts';
+import { requiredFunds } from './mpool.ts';
 
 /**
  * Consecutive messages of one sender, ranked together so that later ones can pay for a cheap one (Lotus
@@ -76,9 +76,10 @@ function includable(messages: readonly PendingMessage[], world: StateTree, baseF
 	let left = account.balance;
 	for (const pooled of messages.toSorted((a, b) => a.signed.message.nonce - b.signed.message.nonce)) {
 		const { message } = pooled.signed;
-		left -= cost(message);
+		left -= requiredFunds(message);
 		if (message.nonce !== account.nonce + queue.length || message.gasFeeCap < baseFee || left < 0n) break;
 		queue.push(pooled);
+		left -= message.value;
 	}
 	return queue;
 }

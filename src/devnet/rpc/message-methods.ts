@@ -10,6 +10,7 @@ import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
 import type { FullNode } from '../full-node.ts';
 import { estimateFeeCap, estimateGas, GAS_PREMIUM, tryNext } from '../mpool/estimate.ts';
 import { type Lookup, searchMessage } from '../mpool/lookup.ts';
+import { requiredFunds } from '../mpool/mpool.ts';
 import { RpcError, wrapped } from '../rpc-error.ts';
 import { findActor, loadTipSet } from './load.ts';
 import { type Caller, type MethodTable, method } from './method.ts';
@@ -94,11 +95,13 @@ async function pushMessage(node: FullNode, wanted: Message, spec: SendSpec): Pro
 	}
 	const account = resolve(node.chain.head.after, from);
 	if (account === undefined) throw new RpcError(`resolution lookup failed (${from}): actor not found`);
+	const required = requiredFunds(filled) + filled.value;
+	if (account.balance < required) throw new RpcError(`mpool push: not enough funds: ${account.balance} < ${required}`);
 	const signed = node.sign(from, { ...filled, nonce: node.pool.nextNonce(account) });
 	try {
 		await node.push(signed);
 	} catch (error) {
-		throw wrapped('mpool push', error);
+		throw wrapped('mpool push: failed to push message', error);
 	}
 	return signed;
 }
@@ -107,8 +110,15 @@ function lookupMethods(node: FullNode): MethodTable {
 	return {
 		StateSearchMsg: method('read', [tipSetKey, cid, chainEpoch, boolean], ([key, wanted, limit, allowReplaced]) => {
 			const known = knownMessage(node, wanted);
-			const found = searchMessage(loadTipSet(node, key), known, wanted, { limit, allowReplaced });
-			return found === undefined ? null : lookupToJson(found);
+			const from = loadTipSet(node, key);
+			try {
+				const found = searchMessage(from, known, wanted, { limit, allowReplaced });
+				return found === undefined ? null : lookupToJson(found);
+			} catch (error) {
+				// Lotus reports a taken nonce only to callers that allow replacements.
+				if (allowReplaced || !(error instanceof RpcError)) throw error;
+				return null;
+			}
 		}),
 		StateWaitMsg: method(
 			'read',
@@ -121,7 +131,7 @@ function lookupMethods(node: FullNode): MethodTable {
 	};
 }
 
-/** Resolves when the message is `confidence` epochs deep. Rejects if the caller disconnects. */
+/** Resolves when the message is `confidence` epochs deep. Rejects if its nonce is taken or the caller disconnects. */
 function waitMessage(
 	node: FullNode,
 	known: SignedMessage,
@@ -132,8 +142,12 @@ function waitMessage(
 	const { promise, resolve: found, reject } = Promise.withResolvers<Lookup>();
 	const look = (): void => {
 		const { head } = node.chain;
-		const lookup = searchMessage(head, known, wanted, options);
-		if (lookup !== undefined && head.height >= lookup.tipSet.height + options.confidence) found(lookup);
+		try {
+			const lookup = searchMessage(head, known, wanted, options);
+			if (lookup !== undefined && head.height >= lookup.tipSet.height + options.confidence) found(lookup);
+		} catch (error) {
+			reject(error);
+		}
 	};
 	const stop = node.onHeads(look);
 	const gone = (): void => reject(new RpcError('the caller disconnected'));

@@ -39,6 +39,17 @@ export function blockToJson(header: BlockHeader): object {
 	};
 }
 
+/** A block aggregates its BLS signatures, so those messages are unsigned. */
+export function blockMessagesToJson({ executed }: TipSetNode): object {
+	const bls = executed.filter(({ signed }) => signed.signatureType === 2);
+	const secp = executed.filter(({ signed }) => signed.signatureType === 1);
+	return {
+		BlsMessages: bls.map(({ signed }) => namedMessageToJson(signed.message)),
+		SecpkMessages: secp.map(({ signed }) => namedSignedToJson(signed)),
+		Cids: [...bls, ...secp].map(({ cid }) => cidToJson(cid)),
+	};
+}
+
 export function beaconToJson({ round, data }: BeaconEntry): object {
 	return { Round: round, Data: writeBytes(data) };
 }

@@ -162,7 +162,7 @@ test('a miner in debt cannot declare recoveries until a plain send to it covers 
 	const recover = () => bench.declaration('recoveries', 0, 0, [0, 1]);
 	assert.match(
 		await bench.refusal(recover()),
-		/ErrInsufficientFunds\(19\).*unlocked balance can not repay fee debt \(0 < \d+\)/s,
+		/ErrInsufficientFunds\(19\).*unlocked balance can not repay fee debt \(0\.0 < 24\.\d+\)/s,
 	);
 	assert.equal((await bench.send(recover())).receipt.exitCode, exitCode.actorInsufficientFunds);
 	const debt = bench.miner.feeDebt;
@@ -207,6 +207,8 @@ test('the statistics count repeated recoveries, and those refused for fee debt o
 	chain.amend(setFeeDebt(`f0${MINER}`, 1n));
 	assert.equal(await recover(), exitCode.actorInsufficientFunds);
 	chain.amend(setAddresses(`f0${MINER}`, 'f0100', []));
+	assert.equal(await recover(), exitCode.actorInsufficientFunds, 'the debt is checked before the caller');
+	chain.amend(setFeeDebt(`f0${MINER}`, 0n));
 	assert.equal(await recover(), exitCode.forbidden);
-	assert.deepEqual(statistics.report(chain.head).recoveries, { declared: 1, repeated: 1, failed: 2 });
+	assert.deepEqual(statistics.report(chain.head).recoveries, { declared: 1, repeated: 1, failed: 3 });
 });

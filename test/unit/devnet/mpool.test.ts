@@ -83,17 +83,33 @@ for (const [rule, over, text] of [
 	['a gas limit above that of a block', { gasLimit: 10_000_000_001 }, /cannot be greater than a block's gas limit/],
 	[
 		'too many bytes',
-		{ params: new Uint8Array(64 * 1024 + 1), gasLimit: 400_000_000 },
-		/^mpool message too large \(65537B\): message too big$/,
+		{ params: new Uint8Array(64 * 1024 - 100), gasLimit: 400_000_000 },
+		/^mpool message too large \(655\d\dB\): message too big$/,
 	],
-	['more than there is', { value: attoFil(2n * 10n ** 27n + 1n) }, /^message value too high$/],
-	['more than the sender has', { value: attoFil(10n ** 25n) }, /not enough funds/],
+	['more than there is', { value: attoFil(2n * 10n ** 27n + 1n) }, /cannot be greater than total filecoin supply$/],
+	[
+		'a fee above the balance',
+		{ gasFeeCap: attoFil(10n ** 16n) },
+		/^failed to check balance: not enough funds \(required: 20000 FIL, balance: 10000 FIL\): not enough funds to execute transaction$/,
+	],
 ] as const) {
 	test(`refused: ${rule}`, async () => {
 		const bench = await started();
 		await assert.rejects(bench.push(plain(bench, over)), { message: text });
 	});
 }
+
+test('the balance must cover the fees of all pending messages, except the one that is replaced', async () => {
+	const bench = await started();
+	const dear = plain(bench, { gasFeeCap: attoFil(3n * 10n ** 15n) });
+	await bench.push(dear);
+	await assert.rejects(bench.push({ ...dear, nonce: 1 }), {
+		message:
+			'failed to check balance: not enough funds including pending messages (required: 12000 FIL, balance: 10000 FIL): validation failure',
+	});
+	await bench.push({ ...dear, gasPremium: attoFil(200_000n) });
+	assert.deepEqual(pendingNonces(bench), [0]);
+});
 
 test('pending messages per sender are limited', async () => {
 	const bench = await started();
@@ -169,6 +185,8 @@ test('sending more than the balance fails with exit code 6 and the VM error text
 	const text =
 		/exit=\[SysErrInsufficientFunds\(6\)\], vm error=\[message failed with backtrace:\n--> caused by: send::send -- sender does not have funds to transfer \(balance 10000\.0, transfer 1000000\.5\) \(5: insufficient funds\)\n \(RetCode=6\)\]\)$/;
 	assert.match(await bench.refusal(plain(bench, { value: attoFil(10n ** 24n + 5n * 10n ** 17n) })), text);
+	const { receipt } = await bench.send(plain(bench, { value: attoFil(10n ** 24n), gasLimit: 4_000_000 }));
+	assert.equal(receipt.exitCode, exitCode.insufficientFunds);
 });
 
 test('a send to a new key address creates its account', async () => {

@@ -5,6 +5,7 @@ import { decodeSubmitWindowedPoSt } from '../../../src/codec/miner-params.ts';
 import { exitCode } from '../../../src/devnet/actor/abort.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { submitWindowedPost } from '../../../src/devnet/actor/submit-post.ts';
+import { estimateGas } from '../../../src/devnet/mpool/estimate.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { deadlineIndex, epoch, partitionIndex } from '../../../src/domain/ids.ts';
 import { BENCH_MINER, Bench, flipped, type PostChoice, SHORT_POLICY } from '../../support/devnet-bench.ts';
@@ -37,7 +38,7 @@ const refusals: readonly (readonly [rule: string, code: number, text: string, ch
 	[
 		'a proof type of another sector size',
 		16,
-		'expected proof of type 10, got 11',
+		'expected proof of type StackedDRGWindow2KiBV1P1, got StackedDRGWindow8MiBV1P1',
 		{ change: { proofs: [{ type: 11, bytes: new Uint8Array(192) }] } },
 	],
 	[
@@ -160,6 +161,24 @@ test('refused: malformed CBOR parameters', async () => {
 	assert.match(refusal, /exit=\[ErrSerialization\(21\)\].*Serialization error for Cbor protocol/s);
 });
 
+test('refused: no parameters', async () => {
+	const bench = await opened();
+	const refusal = await bench.refusal({ ...bench.submission(0, [0]), params: new Uint8Array() });
+	assert.ok(refusal.includes(frame(16, 'method expects arguments')));
+});
+
+test('a padded bitfield fails the estimation, enters the mpool, and lands with exit code 21 and uses its nonce', async () => {
+	const bench = await opened();
+	const good = bench.submission(0, [0, 1], { skipped: [0, 1] });
+	const hex = Buffer.from(good.params).toString('hex');
+	const padded = { ...good, params: Buffer.from(hex.replace('82004154', '8200425400'), 'hex') };
+	const reason = 'Serialization error for Cbor protocol: Msg("bitfield not minimally encoded")';
+	assert.ok((await bench.refusal(padded)).includes(frame(21, reason)));
+	assert.equal((await bench.send(padded)).receipt.exitCode, exitCode.serialization);
+	assert.equal(bench.deadline(0).posted.size, 0);
+	assert.equal((await bench.send({ ...good, nonce: good.nonce + 1 })).receipt.exitCode, exitCode.ok);
+});
+
 test('a good proof is recorded without being verified, and marks its partition until the deadline closes', async () => {
 	const bench = await opened();
 	const landed = await bench.send(bench.submission(0, [0]));
@@ -205,6 +224,13 @@ test('the estimation sees what the same sender has pending', async () => {
 	const first = bench.submission(0, [0]);
 	await bench.push(first);
 	assert.match(await bench.refusal(bench.submission(0, [0])), /partition already proven/);
+});
+
+test('the estimation of a replacement does not run the message that it replaces', async () => {
+	const bench = await opened();
+	const first = bench.submission(0, [0]);
+	await bench.push(first);
+	await assert.doesNotReject(estimateGas(bench.node, { ...first, gasLimit: 0 }, 0n, bench.node.chain.head));
 });
 
 test('the estimation runs at the epoch of the head: one epoch before open a good proof is refused', async () => {
