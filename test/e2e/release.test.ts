@@ -1,131 +1,239 @@
-/** Starts a home that release 0.1 wrote, and checks the `--json` output of the commands against that release. */
+/** Starts the home that each release wrote, and checks the routes and the `--json` output against all releases. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { rm, writeFile } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { Cluster } from '../../src/cli/demo/cluster.ts';
-import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
-import { openHome } from '../../src/node/base/home/home.ts';
-import { CLI_MAIN, cli } from '../support/cli.ts';
-import { SENDER, succeeds } from '../support/founder.ts';
-import { PATIENCE_MS } from '../support/mesh-bench.ts';
-import { assertReleasedJson, RELEASE_DIR, released } from '../support/release.ts';
-import { until } from '../support/until.ts';
+import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
+import { ownCommand } from '../../src/cli/demo/processes.ts';
+import { CLI_MAIN, cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { alertReceiver } from '../support/fakes/alert-receiver.ts';
+import { SENDER } from '../support/founder.ts';
+import { assertReleasedJson, LATEST_RELEASE, RELEASES } from '../support/release.ts';
+import { eventually, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
 const TRUST_TEST_KEY = import.meta.resolve('../support/fakes/published-test-key.ts');
+const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
 /** These need a whole demo, a benchmark or a ban. Their own tests call `assertReleasedJson`. */
 const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift'];
+/** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
+const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
+const STOPPING_ROUTES = ['POST /stop', 'POST /drain'];
 
-test('release 0.1 compatibility', async (t) => {
-	const stored = released('home');
-	const native = await prepareNative(() => undefined);
-	const testParameters = await prepareParameters(native, () => undefined);
-	const folder = await mkdtemp(join(tmpdir(), 'poster-release-'));
-	const chainPlan = { genesis: released('genesis'), network: stored.roster.network, startEpoch: stored.epoch };
-	const cluster = await Cluster.start(folder, { ...chainPlan, epochMs: 30_000, testParameters, native });
-	t.after(async () => {
-		await cluster.close();
-		await rm(folder, { recursive: true });
-	});
+for (const release of RELEASES) {
+	test(`the stored home of ${release.name}`, async (t) => {
+		const { stored, folder, cluster, node, start, onHome } = await unpackHome(t, release);
+		await start();
+		/** Skips a check of something that this release did not store. */
+		const keeps = (key: string, what: string, check: () => Promise<void>) =>
+			key in stored ? t.test(`keeps its ${what}`, check) : undefined;
 
-	execFileSync('tar', ['xzpf', join(RELEASE_DIR, 'home.tar.gz'), '-C', folder]);
-	await symlink(testParameters, join(folder, 'test-params'));
-	await symlink(cluster.chain.started.dir, join(folder, 'devnet'));
-	const node = cluster.add('stored', await openHome(join(folder, 'home')));
-	const { root, config } = node.home.paths;
-	// Only the ports change: the recorded ones may be in use.
-	const { port } = new URL(cluster.chain.started.url);
-	await writeFile(config, (await readFile(config, 'utf8')).replace(/2350[12]/g, '0').replace('23500', port));
-	await cluster.startNodes([node.name], []);
-
-	const outputs: Record<string, unknown[]> = {
-		devnet: [cluster.chain.started],
-		start: [JSON.parse(await node.process.firstLine)],
-	};
-	/** Runs a command, keeps its JSON lines and returns the last one. */
-	const run = async (command: string, ...args: string[]) => {
-		const stdout = await succeeds(...command.split(' '), ...args, '--json');
-		const lines = stdout
-			.trim()
-			.split('\n')
-			.map((line) => JSON.parse(line));
-		outputs[command] = [...(outputs[command] ?? []), ...lines];
-		return lines.at(-1);
-	};
-	const onHome = (command: string, ...args: string[]) => run(command, ...args, '--home', root);
-	const eventually = (what: string, holds: () => Promise<boolean>) => until(what, holds, PATIENCE_MS, 200);
-
-	await t.test('the stored home keeps its identity, roster, sectors, proof and signed message', async () => {
-		await eventually('the node has scanned its sectors and follows the chain', async () => {
-			const { sectors, chain } = await node.status();
-			return sectors !== null && chain === 'following';
+		await keeps('id', 'identity, roster and sectors', async () => {
+			const { id, sectors, epoch } = await onHome('status');
+			assert.deepEqual([id, sectors, epoch], [stored.id, stored.sectors, stored.epoch]);
+			const { invitations = [], ...roster } = await onHome('roster show');
+			assert.deepEqual(roster, { ...stored.roster, hash: stored.rosterHash });
+			assert.deepEqual(invitations, stored.invitation === undefined ? [] : [stored.invitation]);
 		});
-		const { id, sectors, epoch, alarms } = await onHome('status');
-		assert.deepEqual([id, sectors, epoch, alarms], [stored.id, stored.sectors, stored.epoch, []]);
-		assert.deepEqual(await onHome('roster show'), { ...stored.roster, hash: stored.rosterHash });
-		const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
-		await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
-		assert.equal((await claim())?.result?.proveMs, stored.proveMs);
-		assert.equal((await claim())?.submission?.cid, stored.messageCid);
+
+		await keeps('history', 'history', async () => {
+			const { rows } = await onHome('history');
+			assert.equal(rows.length, stored.history.length);
+			assert.partialDeepStrictEqual(rows, stored.history);
+		});
+
+		await keeps('modes', 'modes', async () => {
+			assert.partialDeepStrictEqual((await onHome('mode')).miners, stored.modes);
+		});
+
+		await keeps('dashboardToken', 'dashboard token', async () => {
+			assert.equal(new URL((await onHome('dashboard')).url).hash, `#${stored.dashboardToken}`);
+		});
+
+		await keeps('work', 'proof', async () => {
+			const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
+			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
+			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
+			assert.equal((await claim())?.submission?.cid, stored.messageCid);
+		});
+
+		await keeps('messageCid', 'signed messages, and pushes them to a chain that lacks them', async () => {
+			const cids = [stored.recoveryCid, stored.messageCid].filter((cid) => cid !== undefined);
+			const pending = async () =>
+				(await cluster.chain.call('Filecoin.MpoolPending', [null])).map(({ CID }) => CID['/']);
+			await eventually('the messages are pushed', async () => (await pending()).length >= cids.length);
+			assert.deepEqual(await pending(), cids);
+		});
+
+		await t.test('raises no alarm about its data', async () => {
+			const { alarms } = await onHome('status');
+			assert.deepEqual(
+				alarms.filter(({ code }) => !NEW_CHAIN_ALARMS.includes(code)),
+				[],
+			);
+		});
+
+		await t.test('proves its sectors again', async () => {
+			assert.equal((await onHome('compute', '--deadline', '0')).state, 'done');
+		});
+
+		await t.test('signs a roster change with its operator key', async () => {
+			await onHome('roster set', 'all-in-one', '--slots', '2');
+			assert.equal((await node.status()).rosterVersion, stored.roster.version + 1);
+		});
+
+		await keeps('invitation', 'open invitation, which admits a new member', async () => {
+			const { name, roles } = stored.invitation;
+			const command = ownCommand(
+				...['start', '--json', '--home', join(folder, name), '--invite', join(folder, `${name}.invite`)],
+				...['--bootstrap', String(node.addresses[0]), '--listen', '/ip4/127.0.0.1/tcp/0'],
+			);
+			const guest = await cluster.processes.start(name, command, { ...process.env, ...NOTHING_TO_DISCOVER });
+			const { id } = JSON.parse(await guest.firstLine);
+			assert.partialDeepStrictEqual((await onHome('roster show')).peers, [{ id, name, roles }]);
+		});
+	});
+}
+
+test('the interface of every release', async (t) => {
+	const { stored, folder, cluster, node, editConfig, start, outputs, record, run, onHome } = await unpackHome(
+		t,
+		LATEST_RELEASE,
+	);
+	const { root, recorder } = node.home.paths;
+	const receiver = await alertReceiver(t);
+	const held = join(folder, 'held');
+	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
+	await editConfig((text) =>
+		text
+			.replace(/^\[alerts\]$/m, `$&\nwebhook = ["${receiver.url}"]`)
+			.replace(/^\[native\]$/m, `$&\nworker = ${worker}`),
+	);
+	// An empty list shows no keys, so the reports need a corrupt sector and a missing one.
+	await writeFile(join(root, 'sectors/sealed/s-t01000-1'), Buffer.alloc(2048, 1));
+	await rm(join(root, 'sectors/sealed/s-t01000-2'));
+	await start();
+	record('devnet', cluster.chain.started);
+	record('start', JSON.parse(await node.process.firstLine));
+	/** Runs a request that stops the node, and waits for a clean exit. */
+	const stopBy = async <T>(request: () => Promise<T>) => {
+		node.closing();
+		const result = await request();
+		assert.equal((await node.process.exited).code, 0);
+		return result;
+	};
+
+	await t.test('the reports succeed', async () => {
+		await eventually('an incident begins', async () => (await node.status()).meshAlarms.length > 0);
+		for (const name of ['status', 'nodes', 'history', 'deadlines', 'faults', 'dashboard', 'mode']) await onHome(name);
+		for (const name of ['alerts show', 'alerts test', 'bans show', 'roster show']) await onHome(name);
+		for (const name of ['sectors', 'sectors --no-holder', 'sectors --one-holder']) await onHome(name);
+		await onHome('sectors --lose', 'all-in-one');
+		await onHome('sectors NUMBER', '0');
+		await onHome('deadlines INDEX', '0');
+		await onHome('check', '--deadline', '0');
+		await onHome('plan', '--add', '2KiB');
+		await onHome('maintenance', 'all-in-one', '--minutes', '10');
+		// The damaged sectors may fail a check, which sets the exit code.
+		record('doctor', JSON.parse((await cli('doctor', '--home', root, '--json')).stdout));
 	});
 
-	await t.test('the stored home proves its sectors again', async () => {
-		const reports: unknown[] = [];
-		outputs['claims'] = reports;
-		const [{ state }] = await Promise.all([
-			onHome('compute', '--deadline', '0'),
-			eventually('the dry run is claimed', async () => {
-				const report = await node.claims();
-				reports.push(report);
-				return report.claims.some(({ holders }) => holders.length > 0);
-			}),
-		]);
-		assert.equal(state, 'done');
+	await t.test('a dry run is shown, reset, removed and completed', async () => {
+		await writeFile(held, '');
+		await node.control.post('/compute', { deadline: 3, includeFaulty: true });
+		const dryRun = async () => (await node.claims()).claims.find(({ kind }) => kind === 'dry');
+		await eventually('the dry run is claimed', async () => Boolean((await dryRun())?.holders.length));
+		await onHome('claims', '--detail');
+		const work = String((await dryRun())?.work);
+		await onHome('claims reset', work);
+		await onHome('claims remove', work);
+		await rm(held);
+		await onHome('compute', '--deadline', '0');
+		await onHome('status');
 	});
 
-	await t.test('the stored operator key signs roster changes', async () => {
+	await t.test('every gauge that a release exported while running has a value', async () => {
+		const text = await node.control.text('/metrics');
+		for (const release of RELEASES) {
+			const gauges = Object.entries<{ type: string; seenLive: boolean }>(release.read('metrics'))
+				.filter(([, { type, seenLive }]) => type === 'gauge' && seenLive)
+				.map(([name]) => name);
+			release.assertKept('gauges', gauges, text.match(/^poster_\w+/gm) ?? []);
+		}
+	});
+
+	await t.test('the mode changes, and a recovery is reported', async () => {
+		await onHome('mode', 'active');
+		await cluster.chain.call('Devnet.Mine', [2, 0]);
+		await onHome('recover', '3');
+	});
+
+	await t.test('the roster changes', async () => {
 		const invitation = join(folder, 'invitation');
-		await onHome('roster invite', '--out', invitation);
-		const { id } = await run('init --join', invitation, '--home', join(folder, 'joined'));
+		await onHome('roster invite', '--name', 'invited', '--roles', 'prover');
+		await onHome('roster revoke', 'invited');
+		await onHome('roster invite --out', invitation);
+		const { id } = await run('init --join', invitation, '--home', join(folder, 'joined'), '--roles', 'prover');
 		await onHome('roster add', '--id', id, '--name', 'joined', '--roles', 'prover');
 		await onHome('roster set', 'joined', '--slots', '2');
 		await onHome('roster remove', 'joined');
 		await onHome('roster miner add', 'f01001', '--sender', SENDER);
-		// The new miner has no submitter, so these reports contain an alarm.
-		await onHome('status');
-		await onHome('claims');
 		await onHome('roster miner sender', 'f01001', SENDER);
 		await onHome('roster miner remove', 'f01001');
 		assert.equal((await node.status()).rosterVersion, stored.roster.version + 6);
 	});
 
+	await t.test('every route is served', async () => {
+		assert.equal(await isServed(node, 'GET /unknown'), false);
+		const served: string[] = [];
+		for (const route of new Set<string>(RELEASES.flatMap((release) => release.read('routes')))) {
+			if (!STOPPING_ROUTES.includes(route) && (await isServed(node, route))) served.push(route);
+		}
+		for (const route of STOPPING_ROUTES) {
+			await stopBy(async () => assert.ok(await isServed(node, route), route));
+			served.push(route);
+			await start();
+		}
+		for (const release of RELEASES) release.assertKept('routes', release.read('routes'), served);
+	});
+
 	await t.test('the other commands succeed', async () => {
-		await onHome('bans show');
-		node.closing();
-		await onHome('stop');
-		assert.equal((await node.process.exited).code, 0);
-		outputs['(any error)'] = [JSON.parse((await cli('status', '--home', root, '--json')).stdout)];
-		await run('replay', node.home.paths.recorder);
+		await stopBy(() => onHome('stop --drain'));
+		await start();
+		await stopBy(() => onHome('stop'));
+		record('(any error)', JSON.parse((await cli('status', '--home', root, '--json')).stdout));
+		await run('replay', recorder);
 		await onHome('roster network', 'renamed');
 		await run('init', '--home', join(folder, 'new'), '--miner', 'f01000', '--sender', SENDER);
 		await run('version');
 		const params = (...args: string[]) => {
 			const command = [CLI_MAIN, 'params', ...args, '--home', root, '--dir', join(folder, 'keys'), '--json'];
-			return [
-				JSON.parse(execFileSync(process.execPath, ['--import', TRUST_TEST_KEY, ...command], { encoding: 'utf8' })),
-			];
+			return JSON.parse(
+				String(execFileSync(process.execPath, ['--import', TRUST_TEST_KEY, ...command], { stdio: 'pipe' })),
+			);
 		};
-		outputs['params fetch'] = params('fetch', '--size', '2KiB', '--for', 'verify', '--source', TEST_KEYS);
-		outputs['params verify'] = params('verify');
+		record('params fetch', params('fetch', '--size', '2KiB', '--for', 'verify', '--source', TEST_KEYS));
+		record('params verify', params('verify'));
 		await run('params generate-test', '--dir', join(folder, 'generated'));
 	});
 
-	for (const command of Object.keys(released('json-keys')).filter((name) => !CHECKED_ELSEWHERE.includes(name))) {
+	for (const command of new Set(RELEASES.flatMap((release) => Object.keys(release.read('json-keys'))))) {
+		if (CHECKED_ELSEWHERE.includes(command)) continue;
 		await t.test(`${command} prints its released JSON keys`, () =>
 			assertReleasedJson(command, ...(outputs[command] ?? [])),
 		);
 	}
 });
+
+/** Sends the request without a body. Any answer but `control-not-found` comes from the route's handler. */
+async function isServed(node: ClusterNode, route: string) {
+	const [method, path = ''] = route.replace(/:\w+/g, 'unknown').split(' ');
+	const { url, headers } = node.control.access(path);
+	const response = await fetch(url, { method, headers });
+	assert.ok(![401, 403, 405, 500].includes(response.status), `${route}: status ${response.status}`);
+	if (response.status === 404) return (await response.json()).error.code !== 'control-not-found';
+	// The event stream never ends.
+	await response.body?.cancel();
+	return true;
+}

@@ -1,31 +1,48 @@
-/** The recorded interface of release 0.1. Later versions may add to it and may not remove from it. */
+/** The recorded interfaces of the releases. Later versions may add to them and may not remove from them. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const RELEASE_DIR = join(import.meta.dirname, '../vectors/release-0.1');
-
 /** The entries of these maps depend on what happened during a run. */
 const OPEN_MAPS = /(^|\.)(counters|ignored|facts)\./;
 
-export function released(name: string) {
-	return JSON.parse(readFileSync(join(RELEASE_DIR, `${name}.json`), 'utf8'));
+class Release {
+	readonly name: string;
+	readonly dir: string;
+
+	constructor(version: string) {
+		this.name = `release ${version}`;
+		this.dir = join(import.meta.dirname, `../vectors/release-${version}`);
+	}
+
+	read(file: string) {
+		return JSON.parse(readFileSync(join(this.dir, `${file}.json`), 'utf8'));
+	}
+
+	assertKept(what: string, before: readonly string[], now: readonly string[]): void {
+		assert.ok(before.length > 0, `${what}: nothing was recorded`);
+		const lost = before.filter((name) => !now.includes(name));
+		assert.deepEqual(lost, [], `${what}: ${this.name} had ${lost.join(', ')}`);
+	}
 }
 
-export function assertKept(what: string, before: readonly string[], now: readonly string[]): void {
-	assert.ok(before.length > 0, `${what}: nothing was recorded`);
-	const lost = before.filter((name) => !now.includes(name));
-	assert.deepEqual(lost, [], `${what}: release 0.1 had ${lost.join(', ')}`);
-}
+export type { Release };
 
-/** Every key that the command printed in release 0.1 must appear in at least one of the outputs. */
+export const LATEST_RELEASE = new Release('0.2');
+export const RELEASES = [new Release('0.1'), LATEST_RELEASE];
+
+/** Every key that the command printed in a release must appear in at least one of the outputs. */
 export function assertReleasedJson(command: string, ...outputs: readonly unknown[]): void {
-	const before: string[] = released('json-keys')[command];
-	assertKept(
-		command,
-		before.filter((path) => !OPEN_MAPS.test(path)),
-		outputs.flatMap((output) => keyPaths(output)),
-	);
+	const releases = RELEASES.filter((release) => command in release.read('json-keys'));
+	assert.ok(releases.length > 0, `no release recorded the output of ${command}`);
+	for (const release of releases) {
+		const before: string[] = release.read('json-keys')[command];
+		release.assertKept(
+			command,
+			before.filter((path) => !OPEN_MAPS.test(path)),
+			outputs.flatMap((output) => keyPaths(output)),
+		);
+	}
 }
 
 function keyPaths(value: unknown, prefix = ''): string[] {

@@ -7,7 +7,7 @@ import { checkParameterLayout } from '../../../src/adapters/params/inspect.ts';
 import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
-import { bytesText } from '../../../src/node/base/runtime/bytes-text.ts';
+import { bytesText } from '../../../src/domain/text.ts';
 import { ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
 import type { Tools } from './mesh.ts';
 import type { Options } from './options.ts';

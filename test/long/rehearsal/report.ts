@@ -1,7 +1,7 @@
 /** The rehearsal's verdict, performance targets and output. A figure that was not measured is null. */
 import type { Disputes } from '../../../src/cli/demo/devnet-client.ts';
-import { duration } from '../../../src/cli/render/duration.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
+import { duration } from '../../../src/domain/text.ts';
 import { type Options, SHAPE } from './options.ts';
 import { CHAIN_NODE, EPOCH_MS, STORAGE_NODES } from './plan.ts';
 

@@ -1,0 +1,79 @@
+/** Runs the home that a release stored, on a paused devnet with the recorded genesis. */
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { TestContext } from 'node:test';
+import { Cluster } from '../../src/cli/demo/cluster.ts';
+import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
+import { openHome } from '../../src/node/base/home/home.ts';
+import { cli } from './cli.ts';
+import { PATIENCE_MS } from './mesh-bench.ts';
+import type { Release } from './release.ts';
+import { until } from './until.ts';
+
+const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
+
+export const eventually = (what: string, holds: () => Promise<boolean>) => until(what, holds, PATIENCE_MS, 200);
+
+/** Unpacks the home and starts its chain. Call `start` to run the node. */
+export async function unpackHome(t: TestContext, release: Release) {
+	const stored = release.read('home');
+	if (stored.wallMs !== undefined) setChildClocks(t, stored.wallMs);
+	const native = await prepareNative(() => undefined);
+	const testParameters = await prepareParameters(native, () => undefined);
+	const folder = await mkdtemp(join(tmpdir(), 'poster-release-'));
+	const chainPlan = { genesis: release.read('genesis'), network: stored.roster.network, startEpoch: stored.epoch };
+	const cluster = await Cluster.start(folder, { ...chainPlan, epochMs: 30_000, testParameters, native });
+	t.after(async () => {
+		await cluster.close();
+		await rm(folder, { recursive: true });
+	});
+
+	execFileSync('tar', ['xzpf', join(release.dir, 'home.tar.gz'), '-C', folder]);
+	await symlink(testParameters, join(folder, 'test-params'));
+	await symlink(cluster.chain.started.dir, join(folder, 'devnet'));
+	const node = cluster.add('stored', await openHome(join(folder, 'home')));
+	const editConfig = async (edit: (text: string) => string) =>
+		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
+	// Only the ports change: the recorded ones may be in use.
+	const { port } = new URL(cluster.chain.started.url);
+	await editConfig((text) => text.replace(/2350[123]/g, '0').replace('23500', port));
+
+	/** The JSON lines of every command that `run` ran. */
+	const outputs: Record<string, unknown[]> = {};
+	const record = (name: string, ...lines: unknown[]) => {
+		outputs[name] = [...(outputs[name] ?? []), ...lines];
+	};
+	/** Returns the last JSON line. `name` is a key of json-keys.json, such as `sectors NUMBER` or `stop --drain`. */
+	const run = async (name: string, ...args: string[]) => {
+		const words = name.split(' ').filter((word) => !/^[A-Z]+$/.test(word));
+		const { code, stdout, stderr } = await cli(...words, ...args, '--json');
+		assert.equal(code, 0, `${name} ${args.join(' ')}: ${stdout} ${stderr}`);
+		const lines = stdout
+			.trim()
+			.split('\n')
+			.map((line) => JSON.parse(line));
+		record(name, ...lines);
+		return lines.at(-1);
+	};
+	const onHome = (name: string, ...args: string[]) => run(name, ...args, '--home', node.home.paths.root);
+	const start = async () => {
+		await cluster.startNodes([node.name], []);
+		await eventually('the node has scanned its sectors and follows the chain', async () => {
+			const { sectors, chain } = await node.status();
+			return sectors !== null && chain === 'following';
+		});
+	};
+	return { stored, folder, cluster, node, editConfig, start, outputs, record, run, onHome };
+}
+
+/** History and invitations expire, so the processes of this test run at the time of the recording. */
+function setChildClocks(t: TestContext, wallMs: number) {
+	const before = process.env['NODE_OPTIONS'] ?? '';
+	process.env['NODE_OPTIONS'] = `${before} --import=${SHIFTED_CLOCK}?byMs=${wallMs - Date.now()}`;
+	t.after(() => {
+		process.env['NODE_OPTIONS'] = before;
+	});
+}
