@@ -8,7 +8,7 @@ import { cborText } from '../../../codec/mesh-cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { isGranted, ROLES, type Role, type Roster } from '../../../domain/roster.ts';
+import { isGranted, ROLES, type Role, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { type Home, readOperatorKey } from '../home/home.ts';
 import { asRequest } from '../runtime/as-request.ts';
@@ -73,7 +73,7 @@ export class Queries {
 		this.#handlers.set(name, async (value, peer, signal) => {
 			const request = valid(name, query.request.safeParse(value));
 			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#hasGrant(peer, value);
-			const redact = callers === 'members' ? undefined : callers.redact;
+			const redact = callers === 'members' || !this.#member(peer) ? undefined : callers.redact;
 			if (!isAllowed && redact === undefined) throw refusal(query, request);
 			const response = await handler(request, peer, signal);
 			return valid(name, query.response.safeEncode(isAllowed ? response : (redact?.(response) as Response)));
@@ -82,7 +82,7 @@ export class Queries {
 
 	/** Whether the roster lets the peer send this request. */
 	allows<Request, Response>(peer: NodeId, { callers }: Query<Request, Response>, request: Request): boolean {
-		const member = this.#roster().peers.find(({ id }) => id === peer);
+		const member = this.#member(peer);
 		if (member === undefined || callers === 'members') return member !== undefined;
 		return callers.roles.some((role) => isGranted(member, role, actorId(callers.miner(request))));
 	}
@@ -111,6 +111,10 @@ export class Queries {
 		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, maxResponseBytes, 'response')));
 		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
 		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
+	}
+
+	#member(peer: NodeId): RosterPeer | undefined {
+		return this.#roster().peers.find(({ id }) => id === peer);
 	}
 
 	/** Reads the key on demand, because an operator may keep it off the node between commands. */

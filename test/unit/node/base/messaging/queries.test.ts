@@ -6,6 +6,8 @@ import { test } from 'node:test';
 import { z } from 'zod';
 import { makeMeshHomes } from '../../../../../src/cli/demo/mesh-homes.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { sectorId, text } from '../../../../../src/node/base/messaging/bounds.ts';
 import { MINER_NODES, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 
@@ -49,4 +51,13 @@ test('the operator key authorizes its own node while the key is there, and no ot
 	await assert.rejects(other.ask(peers[1].id, ECHO, granted), refusal);
 	await rm(homes[0].paths.operatorKey);
 	await assert.rejects(operator.ask(peers[1].id, ECHO, { miner: 1000 }), refusal);
+});
+
+test('a long text is cut in both directions, and a number out of range is an expected error', async () => {
+	const long = 'x'.repeat(limits.queryTextChars + 1);
+	const CUT = { ...GREET, name: 'cut', request: text, response: text };
+	b.handle(CUT, (word) => `${word.length} ${long}`);
+	const reply = await a.ask('b', { ...GREET, name: 'cut' }, long);
+	assert.deepEqual([Number.parseInt(reply, 10), reply.length], [limits.queryTextChars, limits.queryTextChars]);
+	await assert.rejects(a.ask('b', { ...GREET, request: sectorId }, 2 ** 53 - 1), { code: 'query-format' });
 });
