@@ -154,7 +154,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 
 test("a miner's token goes only to that miner and reads only its sectors", async (t) => {
 	const [other, own] = [await fakeLotusMiner(), await fakeLotusMiner()];
-	t.after(() => Promise.all([other.close(), own.close()]));
+	for (const { close } of [other, own]) t.after(close);
 	const seen = [];
 	other.methods.ActorAddress = () => 'f07';
 	other.methods.AuthVerify = (token) => {
@@ -169,6 +169,6 @@ test("a miner's token goes only to that miner and reads only its sectors", async
 	const status = async (token) =>
 		(await post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, SUCCESS.request.json)).status;
 	assert.deepEqual([await status(ADMIN_TOKEN), await status('other'), seen], [200, 401, []]);
-	await other.close();
+	other.close();
 	assert.deepEqual([await status(ADMIN_TOKEN), await status('other')], [200, 401]);
 });

@@ -1,6 +1,7 @@
-/** A peer's well-formed reply cannot mislead or occupy the node that asked. */
+/** A peer's reply cannot mislead or occupy the node that asked. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { z } from 'zod';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -15,7 +16,7 @@ const { signal } = new AbortController();
 function checkWith(handler) {
 	const world = healthWorld({ 3: [partition([1, 2])] });
 	world.stores.set('odd', { reachable: true, listed: Bitfield.of([1]) });
-	world.member('odd').queries.handle(CHECK, handler);
+	world.member('odd').queries.handle({ ...CHECK, response: z.any() }, handler);
 	const { disk } = world.storage('store', { path: '/a', sectors: [2] });
 	disk.read = async () => ({ failure: 'short', detail: 'cut' });
 	return world.onProver.check(MINER, Bitfield.of([1, 2]), { signal });
@@ -57,4 +58,12 @@ test('history replication ends if the cursor stands still, and after a whole his
 		await fetchChanges({ cursorOf: () => cursor, addChanges }, { ask }, 'odd', signal);
 		assert.equal(pages, step === 0 ? 1 : limits.historyRows / limits.historyPage);
 	}
+});
+
+test('a verdict for the largest integer makes only that node unavailable', async () => {
+	const { problems } = await checkWith(() => ({ good: [2 ** 53 - 1], failed: [] }));
+	assert.deepEqual(
+		problems.map(({ node, cause }) => `${node} ${cause}`),
+		['odd unavailable', 'store short'],
+	);
 });
