@@ -1,9 +1,18 @@
 /** Calls a go-jsonrpc server: lotus-miner, Curio or a Damocles manager. */
-import { z } from 'zod';
-import { parseJson } from '../codec/json-read.ts';
+import type { z } from 'zod';
+import {
+	bearer,
+	METHOD_NOT_FOUND,
+	type Post,
+	type Posted,
+	parseRpcMessage,
+	post,
+	rpcCall,
+} from '../adapters/chain/json-rpc.ts';
 import { PosterError } from '../domain/errors.ts';
+import { limits } from '../domain/limits.ts';
 import { safeText } from '../domain/safe-text.ts';
-import { postJson } from './http.ts';
+import { errorText } from './ports.ts';
 
 export interface RpcTarget {
 	readonly href: string;
@@ -12,11 +21,8 @@ export interface RpcTarget {
 	readonly token?: string | undefined;
 }
 
-const ENVELOPE = z.object({
-	result: z.unknown().optional(),
-	error: z.object({ code: z.number(), message: z.string() }).nullish(),
-});
-export const METHOD_NOT_FOUND = -32601;
+export { METHOD_NOT_FOUND };
+
 const WRONG_SERVER = {
 	Filecoin: "Check that this is the miner's API (MINER_API_INFO, usually port 2345) and not the full node's.",
 	Venus: 'Check that this is a damocles-manager (usually port 1789) that runs with --poster --worker-prover.',
@@ -32,7 +38,7 @@ export class RpcClient {
 
 	constructor({ href, label, token }: RpcTarget, namespace: keyof typeof WRONG_SERVER = 'Filecoin') {
 		this.label = label;
-		this.headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+		this.headers = bearer(token);
 		this.#href = href;
 		this.#namespace = namespace;
 	}
@@ -44,7 +50,7 @@ export class RpcClient {
 
 	/** Returns the response undecoded. */
 	async send(method: string, params: readonly unknown[], signal: AbortSignal, maxBytes?: number): Promise<string> {
-		const json = { jsonrpc: '2.0', id: 1, method: `${this.#namespace}.${method}`, params };
+		const json = rpcCall(`${this.#namespace}.${method}`, params);
 		const posted = await postJson({ url: this.#href, headers: this.headers, json, maxBytes }, signal);
 		this.localAddress = posted.localAddress;
 		if (posted.status === 401 || posted.status === 403) throw this.#badToken('refused the token');
@@ -52,7 +58,7 @@ export class RpcClient {
 	}
 
 	decode<T>(method: string, text: string, schema: z.ZodType<T>): T {
-		const envelope = ENVELOPE.safeParse(parseJson(text)).data;
+		const envelope = parseRpcMessage(text);
 		const error = envelope?.error;
 		if (error?.message.startsWith('missing permission')) throw this.#badToken(`needs an admin token for ${method}`);
 		if (error && error.code !== METHOD_NOT_FOUND) {
@@ -72,6 +78,24 @@ export class RpcClient {
 		return new PosterError('adapter-token', `${this.label} ${problem}`, {
 			advice:
 				'Use the output of `lotus-miner auth api-info --perm admin`, or set storage.curio_secret_file for Curio. Then restart this node.',
+		});
+	}
+}
+
+/** Rejects with `adapter-unreachable` or the signal's reason. */
+export async function postJson(
+	options: Omit<Post, 'maxBytes'> & { readonly maxBytes?: number | undefined; readonly timeoutMs?: number },
+	signal: AbortSignal,
+): Promise<Posted> {
+	const { maxBytes = limits.compatMessageBytes, timeoutMs = limits.compatCallMs } = options;
+	const timeout = AbortSignal.timeout(timeoutMs);
+	try {
+		return await post({ ...options, maxBytes }, AbortSignal.any([signal, timeout]));
+	} catch (error) {
+		signal.throwIfAborted();
+		const reason = timeout.aborted ? `no response in ${timeoutMs / 1000} s` : errorText(error);
+		throw new PosterError('adapter-unreachable', `cannot reach ${new URL(options.url).origin}: ${reason}`, {
+			advice: 'Check that the program is running and listens on this address.',
 		});
 	}
 }

@@ -53,7 +53,7 @@ export interface Chain {
 	 * head tipset. Rejects with `chain-rpc` if the address has no actor.
 	 */
 	nextNonce(sender: string): Promise<number>;
-	/** Idempotent. Rejects with `chain-outbid` if the mpool holds a message with this nonce and a higher premium. */
+	/** Idempotent, and uses every full node. Rejects with `chain-outbid` if the mpool holds a message with this nonce and a higher premium. */
 	push(signed: SignedMessage): Promise<CidText>;
 	/** Returns undefined if the message is not in the chain that ends at `at`, even if another message used its nonce. */
 	searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined>;

@@ -9,6 +9,7 @@ export interface NodeRequest {
 	readonly method: string;
 	readonly params: readonly unknown[];
 	readonly authorization: string | undefined;
+	readonly headers: IncomingMessage['headers'];
 }
 
 export interface NodeAnswer {
@@ -40,6 +41,10 @@ export const result = ({ id }: NodeRequest, value: unknown): NodeAnswer => ({
 	body: { id, jsonrpc: '2.0', result: value },
 });
 
+export const failure = ({ id }: NodeRequest, message: string, code = 1): NodeAnswer => ({
+	body: { id, jsonrpc: '2.0', error: { code, message } },
+});
+
 export async function scriptedNode(script: NodeScript, port = 0): Promise<ScriptedNode> {
 	const requests: NodeRequest[] = [];
 	const sockets = new WebSocketServer({ noServer: true });
@@ -67,8 +72,9 @@ export async function scriptedNode(script: NodeScript, port = 0): Promise<Script
 		const chunks: Buffer[] = [];
 		for await (const chunk of request) chunks.push(chunk);
 		const { id, method, params } = JSON.parse(Buffer.concat(chunks).toString()) as NodeRequest;
-		const { authorization } = request.headers;
-		const call: NodeRequest = { id, method: method.replace('Filecoin.', ''), params, authorization };
+		const { headers } = request;
+		const { authorization } = headers;
+		const call: NodeRequest = { id, method: method.replace('Filecoin.', ''), params, authorization, headers };
 		requests.push(call);
 		if (script.call === undefined) throw new Error(`no answer is scripted for ${method}`);
 		const { status = 200, location, type = 'application/json', body } = await script.call(call);

@@ -10,7 +10,6 @@ import type { ReadJob, ReadOutcome } from './decoder-thread.ts';
 import { bulkReaders, decodeResponse } from './responses.ts';
 
 export interface BulkResponse {
-	readonly id: number;
 	readonly method: string;
 	readonly reader: keyof typeof bulkReaders;
 	/** For the `pool` reader: the senders whose messages to keep. */
@@ -29,12 +28,12 @@ export class BulkDecoder {
 
 	/** Same result and errors as `decodeResponse` with the named reader. */
 	async readBulk(body: Uint8Array<ArrayBuffer>, answer: BulkResponse): Promise<unknown> {
-		const { id, method, reader, senders } = answer;
+		const { method, reader, senders } = answer;
 		if (body.length < limits.chainInlineBytes) {
-			return decodeResponse(body, { id, method, read: (result) => bulkReaders[reader](result, senders) });
+			return decodeResponse(body, method, (result) => bulkReaders[reader](result, senders));
 		}
 		this.#worker ??= this.#start();
-		const job: ReadJob = { job: this.#jobs++, id, method, reader, senders, body };
+		const job: ReadJob = { job: this.#jobs++, method, reader, senders, body };
 		const { promise, resolve, reject } = Promise.withResolvers<unknown>();
 		this.#waiting.set(job.job, { resolve, reject });
 		this.#worker.ref();

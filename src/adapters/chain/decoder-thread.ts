@@ -6,7 +6,6 @@ import { bulkReaders, decodeResponse } from './responses.ts';
 /** `body` is transferred, not copied. */
 export interface ReadJob {
 	readonly job: number;
-	readonly id: number;
 	readonly method: string;
 	readonly reader: keyof typeof bulkReaders;
 	readonly senders: readonly string[];
@@ -21,15 +20,12 @@ export type ReadOutcome =
 const port = parentPort;
 assert(port !== null, 'the decoder runs in a worker thread');
 
-port.on('message', ({ job, id, method, reader, senders, body }: ReadJob) => {
+port.on('message', ({ job, method, reader, senders, body }: ReadJob) => {
 	port.postMessage(outcomeOf());
 
 	function outcomeOf(): ReadOutcome {
 		try {
-			return {
-				job,
-				result: decodeResponse(body, { id, method, read: (result) => bulkReaders[reader](result, senders) }),
-			};
+			return { job, result: decodeResponse(body, method, (result) => bulkReaders[reader](result, senders)) };
 		} catch (error) {
 			// Any other error is a bug. It terminates the thread and fails the pending calls.
 			if (!(error instanceof PosterError)) throw error;

@@ -34,6 +34,8 @@ export function parseApiInfo(text: string, version: 'v0' | 'v1' = 'v1'): ApiInfo
 	if (url.hostname === '[::]') url.hostname = '[::1]';
 	const standard = /^(?:\/rpc(?:\/(v\d))?)?\/?$/.exec(url.pathname);
 	if (standard !== null) url.pathname = `/rpc/${standard[1] ?? version}`;
+	// A full node's v0 API takes other parameters, and its v2 API lacks most methods.
+	if (version === 'v1') url.pathname = url.pathname.replace(/\/rpc\/v\d\/?$/, '/rpc/v1');
 	const label = url.origin + (standard === null ? '/...' : url.pathname);
 	return { href: url.href, label, ...(token !== null && { token: checkedToken(token) }) };
 }
@@ -50,7 +52,7 @@ export function parseToken(text: string): string {
 }
 
 function checkedToken(token: string): string {
-	// `fetch` rejects other characters in a header, with an error that quotes the token.
+	// An HTTP header cannot carry other characters.
 	if (!/^[\x21-\x7e]+$/.test(token)) throw badValue('expected one token, as `lotus auth create-token` prints it');
 	registerSecret(token);
 	return token;

@@ -3,6 +3,7 @@
  * 400 or 500 and a JSON body, and a bare 401 for a bad token.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
  * Forest's JSON-RPC codes for an invalid, expired or insufficient token, even with HTTP 200. -32600 normally means a
@@ -12,8 +13,6 @@ const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const NEW_TOKEN =
 	'Create a token with `lotus auth create-token --perm PERM` and save it in chain.token_file. PERM is read, or write for a submitter with a key file, or sign for wallet = "node". Forest tokens (`forest-cli auth create-token`) expire after two months unless you set --expire-in.';
 const ERROR_TEXT_MAX = 2000;
-/** Error codes for a socket that the server reset or closed. */
-const LOST_CODES: readonly unknown[] = ['ECONNRESET', 'EPIPE', 'UND_ERR_SOCKET'];
 
 /** True if the full node did not respond. */
 export function isUnreachable(error: unknown): boolean {
@@ -25,15 +24,19 @@ export function mayFailOver(error: unknown): boolean {
 	return isUnreachable(error) || isPosterError(error, 'chain-network', 'chain-permission', 'chain-bad-answer');
 }
 
-/** True for "method not found" (JSON-RPC 2.0, section 5.1). */
 export function isMissingMethod(error: unknown): boolean {
-	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === -32601;
+	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === METHOD_NOT_FOUND;
 }
 
-/** True if `fetch` failed because an established connection closed. */
-export function isConnectionLost(error: unknown): boolean {
-	const cause = error instanceof Error ? error.cause : undefined;
-	return cause instanceof Error && 'code' in cause && LOST_CODES.includes(cause.code);
+/** True if the full node's error text matches. */
+export function isRpcError(error: unknown, text: RegExp): error is PosterError {
+	return isPosterError(error, 'chain-rpc') && text.test(error.message);
+}
+
+/** Prefers an RPC error to a refused token, and a refused token to a transport error. */
+export function mostInformative(errors: readonly unknown[]): unknown {
+	const of = (...codes: string[]): unknown => errors.find((error) => isPosterError(error, ...codes));
+	return of('chain-rpc', 'chain-outbid') ?? of('chain-permission') ?? errors.at(-1);
 }
 
 export function wrongNetwork(url: string, found: string, network: string): PosterError {
@@ -90,7 +93,8 @@ export function badStatus(url: string, status: number): PosterError {
 export function rpcError(method: string, error: { readonly code: number; readonly message: string }): PosterError {
 	const text = error.message.slice(0, ERROR_TEXT_MAX);
 	const meta = { method, rpcCode: error.code };
-	const needed = /^missing permission to invoke '\w+' \(need '(\w+)'\)/.exec(text)?.[1];
+	// Venus writes two spaces, and Forest includes the namespace.
+	const needed = /^missing permission to invoke '[\w.]+' +\(need '(\w+)'\)/.exec(text)?.[1];
 	if (needed !== undefined) {
 		const advice = tokenAdvice(needed);
 		return new PosterError('chain-permission', text, { advice, meta });
@@ -98,13 +102,13 @@ export function rpcError(method: string, error: { readonly code: number; readonl
 	if (REFUSING_CODES.includes(error.code)) {
 		return new PosterError('chain-permission', `the full node refused ${method}: ${text}`, { advice: NEW_TOKEN, meta });
 	}
-	return new PosterError('chain-rpc', text, { meta });
+	const advice = 'Check that the URL points to a full node, and not to a miner or a Lotus gateway.';
+	return new PosterError('chain-rpc', text, { meta, ...(error.code === METHOD_NOT_FOUND && { advice }) });
 }
 
-/** `fetch` and `ws` wrap the real reason, such as ECONNREFUSED or a certificate error, in one or two causes. */
+/** A host with several addresses fails with one error for each. */
 function reasonOf(error: unknown): string {
 	if (!(error instanceof Error)) return String(error);
-	if (error.cause !== undefined) return reasonOf(error.cause);
 	if (error instanceof AggregateError && error.errors.length > 0) return reasonOf(error.errors[0]);
 	return error.message === '' ? error.name : error.message;
 }

@@ -10,12 +10,14 @@ import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import { mayFailOver, timedOut } from './errors.ts';
-import type { RpcEndpoint, RpcRequest } from './rpc-endpoint.ts';
+import { mayFailOver, mostInformative, timedOut } from './errors.ts';
+import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 export class Failover {
 	/** In order of preference. */
 	readonly endpoints: readonly RpcEndpoint[];
+	/** Each node on a lighter fork, with a node on the heavier chain. `ForkChoice` maintains it. */
+	readonly forks = new Map<RpcEndpoint, RpcEndpoint>();
 	readonly #check: (endpoint: RpcEndpoint) => Promise<void>;
 	readonly #clock: Clock;
 	readonly #log: Log;
@@ -39,6 +41,11 @@ export class Failover {
 	/** All endpoints, starting with the current one. */
 	get fromCurrent(): readonly RpcEndpoint[] {
 		return this.endpoints.map((_, index) => this.#at(this.#current + index));
+	}
+
+	/** The current endpoint, then the others that are not on a lighter fork. */
+	get usable(): readonly RpcEndpoint[] {
+		return this.fromCurrent.filter((endpoint, index) => index === 0 || !this.forks.has(endpoint));
 	}
 
 	get current(): RpcEndpoint {
@@ -93,30 +100,38 @@ export class Failover {
 		}
 	}
 
-	/** Tries each endpoint at most once. Rejects with the most informative error. */
-	async call<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
-		const first = this.#current;
+	/** Admits the endpoint and then runs the calls. */
+	async use<T>(endpoint: RpcEndpoint, run: (endpoint: RpcEndpoint) => Promise<T>): Promise<T> {
+		try {
+			await this.admit(endpoint);
+			return await run(endpoint);
+		} catch (error) {
+			if (mayFailOver(error)) this.#admitted.delete(endpoint);
+			throw error;
+		}
+	}
+
+	/** Tries each usable endpoint at most once. Rejects with the most informative error. */
+	async call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
 		const errors: unknown[] = [];
-		for (;;) {
-			const index = (first + errors.length) % this.endpoints.length;
-			const endpoint = this.#at(index);
+		for (const endpoint of this.usable) {
 			try {
 				// Once one node has returned an RPC error, do not wait long for another that hangs.
-				const isUrgent = errors.some((error) => isPosterError(error, 'chain-rpc'));
-				await (isUrgent
-					? Promise.race([this.admit(endpoint), this.#graceTimeout(endpoint, signal)])
-					: this.admit(endpoint));
-				const answer = await endpoint.call(request, signal);
-				if (errors.some(mayFailOver)) this.#moveTo(index, errors[0]);
+				if (errors.some((error) => isPosterError(error, 'chain-rpc'))) {
+					await Promise.race([this.admit(endpoint), this.#graceTimeout(endpoint, signal)]);
+				}
+				const answer = await this.use(endpoint, run);
+				if (errors.some(mayFailOver) && this.current !== endpoint) {
+					this.prefer(endpoint);
+					this.#log.warn({ url: endpoint.url, error: errors[0] }, 'failing over to another full node');
+				}
 				return answer;
 			} catch (error) {
-				const isAnswer = isPosterError(error, 'chain-rpc');
-				if (isAnswer ? request.isFinal?.(error) : !mayFailOver(error)) throw error;
-				if (!isAnswer) this.#admitted.delete(endpoint);
+				if (!isPosterError(error, 'chain-rpc') && !mayFailOver(error)) throw error;
 				errors.push(error);
-				if (errors.length === this.endpoints.length) throw mostInformative(errors);
 			}
 		}
+		throw mostInformative(errors);
 	}
 
 	async #graceTimeout({ url }: RpcEndpoint, signal: AbortSignal): Promise<never> {
@@ -135,21 +150,9 @@ export class Failover {
 		if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
 	}
 
-	#moveTo(index: number, error: unknown): void {
-		if (this.#current === index) return;
-		this.#current = index;
-		this.#log.warn({ url: this.current.url, error }, 'failing over to another full node');
-	}
-
 	#at(index: number): RpcEndpoint {
 		const endpoint = this.endpoints[index % this.endpoints.length];
 		assert(endpoint !== undefined, 'the index is within the list');
 		return endpoint;
 	}
-}
-
-/** Prefers an RPC error to a refused token, and a refused token to a transport error. */
-function mostInformative(errors: readonly unknown[]): unknown {
-	const of = (code: string): unknown => errors.find((error) => isPosterError(error, code));
-	return of('chain-rpc') ?? of('chain-permission') ?? errors.at(-1);
 }

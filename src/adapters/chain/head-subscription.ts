@@ -8,8 +8,8 @@ import type { HeadChange } from '../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { badResponse, badStatus, timedOut, unreachable } from './errors.ts';
-import { readError } from './responses.ts';
+import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
+import { CALL_ID, parseRpcMessage, rpcCall } from './json-rpc.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 const METHOD = 'ChainNotify';
@@ -60,7 +60,7 @@ class Subscription {
 		this.#endpoint = endpoint;
 		this.#silenceMs = silenceMs;
 		this.#socket = new WebSocket(endpoint.href.replace(/^http/, 'ws'), {
-			headers: endpoint.token === undefined ? {} : { authorization: `Bearer ${endpoint.token}` },
+			headers: endpoint.headers,
 			maxPayload: limits.headFrameBytes,
 			handshakeTimeout: limits.chainCallMs,
 			perMessageDeflate: false,
@@ -98,9 +98,7 @@ class Subscription {
 		const { url } = this.#endpoint;
 		this.#resetLivenessTimer();
 		this.#resetStallTimer();
-		this.#socket.on('open', () => {
-			this.#socket.send(JSON.stringify({ jsonrpc: '2.0', id: 1, method: `Filecoin.${METHOD}`, params: [] }));
-		});
+		this.#socket.on('open', () => this.#socket.send(JSON.stringify(rpcCall(`Filecoin.${METHOD}`, []))));
 		this.#socket.on('unexpected-response', (_request, response) => this.end(refused(url, response.statusCode ?? 0)));
 		this.#socket.on('error', (error) => this.end(unreachable(url, error)));
 		this.#socket.on('close', () => this.end(unreachable(url, new Error('the ChainNotify connection closed'))));
@@ -137,24 +135,23 @@ class Subscription {
 
 	#take(text: string): void {
 		try {
-			this.#takeFrame(JSON.parse(text));
+			this.#takeFrame(text);
 		} catch (error) {
-			if (isPosterError(error))
-				this.end(isPosterError(error, 'bad-json') ? badResponse(METHOD, error.message, error) : error);
-			else if (error instanceof SyntaxError) this.end(badResponse(METHOD, 'a frame is not JSON', error));
-			else throw error;
+			if (!isPosterError(error)) throw error;
+			this.end(error.code === 'bad-json' ? badResponse(METHOD, error.message, error) : error);
 		}
 	}
 
-	#takeFrame(frame: unknown): void {
-		if (typeof frame !== 'object' || frame === null) throw badResponse(METHOD, 'a frame is not an object');
-		const { id, method, params, result, error } = frame as Record<string, unknown>;
-		if (id === 1) {
-			if (error !== undefined && error !== null) throw readError(error, METHOD);
+	#takeFrame(text: string): void {
+		const frame = parseRpcMessage(text);
+		if (frame === undefined) throw badResponse(METHOD, 'a frame is not a JSON-RPC message');
+		const { id, method, params, result, error } = frame;
+		if (id === CALL_ID) {
+			if (error) throw rpcError(METHOD, error);
 			this.#channel = result;
 			return;
 		}
-		const [channel, changes] = Array.isArray(params) ? params : [];
+		const [channel, changes] = params ?? [];
 		if (this.#channel !== undefined && channel !== this.#channel) return;
 		if (method === 'xrpc.ch.close') throw unreachable(this.#endpoint.url, new Error('the node ended the subscription'));
 		if (method !== 'xrpc.ch.val') return;

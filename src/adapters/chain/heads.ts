@@ -1,7 +1,7 @@
 /**
- * An endless stream of head changes. It resubscribes after failures, fails over when a full node is down or syncing,
- * and polls servers without WebSocket. Each restart begins with a `current` change, which invalidates earlier heads.
- * Timeouts scale with the block delay that the full node reports.
+ * An endless stream of head changes. It resubscribes after failures, fails over when a full node is down, syncing or
+ * on a fork, and polls servers without WebSocket. Each restart begins with a `current` change, which invalidates
+ * earlier heads. Timeouts scale with the block delay that the full node reports.
  */
 
 import { raceSignal } from 'race-signal';
@@ -13,6 +13,7 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { isMissingMethod, mayFailOver, timedOut } from './errors.ts';
 import type { Failover } from './failover.ts';
+import type { ForkChoice } from './fork-choice.ts';
 import { subscribeHeads } from './head-subscription.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
@@ -22,7 +23,7 @@ export interface HeadsComponents {
 	readonly metrics: Metrics;
 	readonly failover: Failover;
 	readonly head: () => Promise<TipSet>;
-	readonly headOf: (endpoint: RpcEndpoint) => Promise<TipSet>;
+	readonly forkChoice: ForkChoice;
 	readonly blockDelaySeconds: () => Promise<number>;
 }
 
@@ -31,27 +32,24 @@ interface Polled {
 	last: { readonly tipSet: TipSet; readonly since: number } | undefined;
 }
 
-/** The height assigned to a full node that does not respond. */
-const SILENT = Number.MIN_SAFE_INTEGER;
-
 /** Retries all full node failures until the signal aborts. */
 export async function* followHeads(
 	components: HeadsComponents,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
-	const { clock, log, metrics, failover } = components;
+	const { clock, log, metrics, failover, forkChoice } = components;
 	const polled: Polled = { last: undefined };
 	/** Notifications since the last failure. */
 	let received = 0;
 	let candidates = failover.fromCurrent;
 	for (let failures = 0; !signal.aborted; ) {
-		await preferNearTip(components, candidates, signal);
+		const replaced = await forkChoice.choose(candidates, signal);
 		const endpoint = failover.current;
 		const since = clock.now();
 		try {
 			// A hung full node must not block shutdown.
 			await raceSignal(failover.admit(endpoint), signal);
-			for await (const changes of subscription(components, endpoint, polled, signal)) {
+			for await (const changes of subscription(components, endpoint, polled, AbortSignal.any([signal, replaced]))) {
 				received++;
 				yield changes;
 			}
@@ -60,7 +58,7 @@ export async function* followHeads(
 			candidates = failover.endpoints;
 		} catch (error) {
 			polled.last = undefined;
-			if (signal.aborted) return;
+			if (signal.aborted || replaced.aborted) continue;
 			if (!isPosterError(error)) throw error;
 			// Reset the backoff by uptime, not by frames: some servers send one head and disconnect every time.
 			if (clock.now() - since >= limits.headRetryMaxMs) failures = 0;
@@ -74,35 +72,6 @@ export async function* followHeads(
 			received = 0;
 		}
 	}
-}
-
-/**
- * Prefers the first candidate that is close to the highest head, because a syncing full node reports old heads for
- * hours. Changes nothing if no candidate responds.
- */
-async function preferNearTip(
-	{ clock, failover, headOf }: HeadsComponents,
-	candidates: readonly RpcEndpoint[],
-	signal: AbortSignal,
-): Promise<void> {
-	if (candidates.length === 1) return;
-	const timeout = new AbortController();
-	const cancel = clock.after(limits.headCompareWaitMs, () => timeout.abort());
-	const waits = AbortSignal.any([signal, timeout.signal]);
-	const heights = await Promise.all(
-		candidates.map(async (endpoint) => {
-			try {
-				return (await raceSignal(headOf(endpoint), waits)).height;
-			} catch (error) {
-				if (!waits.aborted && !isPosterError(error)) throw error;
-				return SILENT;
-			}
-		}),
-	);
-	cancel();
-	const highest = Math.max(...heights);
-	const best = candidates[heights.findIndex((height) => height >= highest - limits.headBehindEpochs)];
-	if (best !== undefined && highest > SILENT) failover.prefer(best);
 }
 
 async function* subscription(

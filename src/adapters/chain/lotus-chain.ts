@@ -15,7 +15,6 @@ import {
 } from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
-import { signedMessageCid } from '../../codec/message.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type {
@@ -32,7 +31,7 @@ import type {
 } from '../../domain/chain.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../../domain/ids.ts';
-import { hex32 } from '../../domain/ids.ts';
+import { cidText, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
@@ -40,29 +39,26 @@ import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
+import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
-import { badResponse, isMissingMethod, missingPermission, rpcError, wrongNetwork } from './errors.ts';
+import { badResponse, isMissingMethod, isRpcError, missingPermission, rpcError, wrongNetwork } from './errors.ts';
 import { Failover } from './failover.ts';
+import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 
-/**
- * MpoolPush errors that mean the same message is already in the mpool (lotus `messagepool.ErrExistingNonce`, forest
- * `src/message_pool/errors.rs`).
- */
-const ALREADY_POOLED = ['message with nonce already exists', 'already in mempool'] as const;
-/**
- * MpoolPush errors for a replacement whose premium is too low (lotus `chain/messagepool`, forest
- * `src/message_pool/errors.rs`).
- */
-const OUTBID = ['replace by fee has too low GasPremium', 'gas price is lower than min gas price'] as const;
 /**
  * StateSearchMsg errors that mean a different message used the nonce (lotus `chain/stmgr/searchwait.go`, forest
  * `src/state_manager/message_search.rs`).
  */
 const NONCE_TAKEN = ['found message with equal nonce', 'Failed to get receipt with tipset_executed_message'] as const;
-/** All Lotus permissions (`api/permissioned.go`). */
-const PERMISSIONS = ['read', 'write', 'sign', 'admin'] as const;
+/** Forest's StateSearchMsg error for a replaced message, if replacements are not allowed. */
+const REPLACED_BY = /but different CID\. wanted \w+, found: (\w+)/;
+/** Harmless Venus calls that need each permission (venus `venus-shared/api/chain/v1/wallet.go`). f00 has no key. */
+const PERMISSION_PROBES = [
+	{ permission: 'write', method: 'WalletHas', params: ['f00'] },
+	{ permission: 'sign', method: 'WalletSign', params: ['f00', '', {}] },
+] as const;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINDOWED_POST_CHALLENGE_SEED = 4;
 const POST_CHAIN_COMMIT = 9;
@@ -72,8 +68,6 @@ const NETWORK_NAME: RpcRequest<string> = {
 	params: [],
 	read: (result) => readString(result, 'network name'),
 };
-
-const HEAD: RpcRequest<TipSet> = { method: 'ChainHead', params: [], read: state.tipSetFromJson };
 
 export interface LotusChainComponents {
 	readonly clock: Clock;
@@ -93,10 +87,14 @@ export interface LotusChainOptions {
 export class LotusChain implements Chain {
 	readonly #components: LotusChainComponents;
 	readonly #failover: Failover;
+	readonly #forkChoice: ForkChoice;
+	readonly #broadcast: Broadcast;
 	/** Endpoints on the wrong network. They are logged once, although every failover checks them again. */
 	readonly #refused = new Set<RpcEndpoint>();
 	readonly #reader = new BulkDecoder();
 	readonly #closing = new AbortController();
+	/** As of the last head subscription, or 0 before the first. */
+	blockDelaySeconds = 0;
 
 	constructor(
 		components: LotusChainComponents,
@@ -109,6 +107,12 @@ export class LotusChain implements Chain {
 			(endpoint) => this.#check(endpoint, network),
 			{ clock, log },
 		);
+		this.#forkChoice = new ForkChoice(this.#failover, clock);
+		this.#broadcast = new Broadcast(this.#failover, components, this.#closing.signal);
+	}
+
+	get hasFallback(): boolean {
+		return this.#failover.endpoints.length > 1;
 	}
 
 	/**
@@ -149,7 +153,7 @@ export class LotusChain implements Chain {
 	}
 
 	async permissions(): Promise<readonly string[]> {
-		const each = await this.#failover.each((endpoint) => this.#permissionsOf(endpoint));
+		const each = await this.#failover.each((endpoint) => this.#permissionsOf(endpoint, 'sign'));
 		const [first = [], ...others] = each;
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
 	}
@@ -159,7 +163,7 @@ export class LotusChain implements Chain {
 		const check = async (endpoint: RpcEndpoint): Promise<void> => {
 			// Any call proves read permission, and hosted providers may block AuthVerify.
 			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
-			else if (!(await this.#permissionsOf(endpoint)).includes(needed)) {
+			else if (!(await this.#permissionsOf(endpoint, needed)).includes(needed)) {
 				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
 			}
 		};
@@ -167,7 +171,7 @@ export class LotusChain implements Chain {
 	}
 
 	head(): Promise<TipSet> {
-		return this.#request(HEAD);
+		return this.#call('ChainHead', [], state.tipSetFromJson);
 	}
 
 	heads(signal: AbortSignal): AsyncIterable<readonly HeadChange[]> {
@@ -176,14 +180,17 @@ export class LotusChain implements Chain {
 				...this.#components,
 				failover: this.#failover,
 				head: () => this.head(),
-				headOf: async (endpoint) => {
-					await this.#failover.admit(endpoint);
-					return endpoint.call(HEAD, this.#closing.signal);
-				},
-				blockDelaySeconds: async () => (await this.version()).blockDelaySeconds,
+				forkChoice: this.#forkChoice,
+				blockDelaySeconds: async () => (this.blockDelaySeconds = (await this.version()).blockDelaySeconds),
 			},
 			AbortSignal.any([signal, this.#closing.signal]),
 		);
+	}
+
+	/** Moves to the heaviest chain. Returns the URL of each full node on a lighter fork, with that of a heavier one. */
+	async compareHeads(): Promise<readonly (readonly [lighter: string, heavier: string])[]> {
+		await this.#forkChoice.check(this.#closing.signal);
+		return [...this.#failover.forks].map(([lighter, heavier]) => [lighter.url, heavier.url]);
 	}
 
 	tipSetByHeight(height: Epoch, at: TipSetKey): Promise<TipSet> {
@@ -271,38 +278,40 @@ export class LotusChain implements Chain {
 		return estimated;
 	}
 
-	pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
-		return this.#request({ method: 'MpoolPending', params: [null], read: { reader: 'pool', senders } });
+	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
+		const read = { reader: 'pool', senders } as const;
+		const messages = await this.#request<readonly SignedMessage[]>({ method: 'MpoolPending', params: [null], read });
+		this.#broadcast.repeat(messages);
+		return messages;
 	}
 
 	nextNonce(sender: string): Promise<number> {
 		return this.#call('MpoolGetNonce', [sender], (result) => readInteger(result, 'nonce'));
 	}
 
-	async push(signed: SignedMessage): Promise<CidText> {
-		const method = 'MpoolPush';
-		const params = [lotus.signedMessageToJson(signed)];
-		const read = (result: unknown): CidText => lotus.cidFromJson(result, 'message CID');
-		const cid = await this.#request({ method, params, read, isFinal: isPooled }).catch((error: unknown) => {
-			if (isPosterError(error, 'chain-rpc') && isPooled(error)) return signedMessageCid(signed);
-			if (isPosterError(error, 'chain-rpc') && OUTBID.some((text) => error.message.includes(text))) {
-				const advice = 'Replace it with a higher premium, or wait for the pending message with the same nonce.';
-				throw new PosterError('chain-outbid', error.message, { cause: error, meta: error.meta, advice });
-			}
-			throw error;
-		});
-		if (cid !== signedMessageCid(signed))
-			throw badResponse(method, `${cid} is not the CID of the message that was pushed`);
-		return cid;
+	push(signed: SignedMessage): Promise<CidText> {
+		return this.#broadcast.push(signed);
 	}
 
 	/** Also finds replacements. The `message` field of the result is the CID that landed. */
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
-		try {
-			const params = [key(at), lotus.cidToJson(cid), lookback, true];
-			return await this.#call('StateSearchMsg', params, (result) =>
-				result === null ? undefined : state.lookupFromJson(result),
+		const { signal } = this.#closing;
+		const read = (result: unknown) => (result === null ? undefined : state.lookupFromJson(result));
+		const search = (endpoint: RpcEndpoint, allowReplaced: boolean) =>
+			endpoint.call(
+				{ method: 'StateSearchMsg', params: [key(at), lotus.cidToJson(cid), lookback, allowReplaced], read },
+				signal,
 			);
+		try {
+			return await this.#failover.call(async (endpoint) => {
+				const lookup = await search(endpoint, true);
+				if (lookup?.message !== cid) return lookup;
+				// Forest repeats the requested CID for a replacement. Only its strict search names the CID that landed.
+				return search(endpoint, false).catch((error: unknown) => {
+					if (!isRpcError(error, REPLACED_BY)) throw error;
+					return { ...lookup, message: cidText(REPLACED_BY.exec(error.message)?.[1] ?? '') };
+				});
+			}, signal);
 		} catch (error) {
 			if (isNotOnChain(error, cid)) return undefined;
 			throw error;
@@ -318,7 +327,7 @@ export class LotusChain implements Chain {
 		return this.#call('WalletSignMessage', params, (result) => lotus.signedMessageFromJson(result));
 	}
 
-	async #permissionsOf(endpoint: RpcEndpoint): Promise<readonly string[]> {
+	async #permissionsOf(endpoint: RpcEndpoint, needed: string): Promise<readonly string[]> {
 		// Never send one full node's token to another.
 		const { token } = endpoint;
 		if (token === undefined) return ['read'];
@@ -327,10 +336,21 @@ export class LotusChain implements Chain {
 		try {
 			return await endpoint.call({ method: 'AuthVerify', params: [token], read }, this.#closing.signal);
 		} catch (error) {
-			// Venus has no AuthVerify. Its gateway checks permissions on each call.
-			if (isMissingMethod(error)) return PERMISSIONS;
-			throw error;
+			if (!isMissingMethod(error)) throw error;
 		}
+		// Venus has no AuthVerify. It checks the permission before it runs a call, so a call that fails later has passed.
+		const granted = ['read'];
+		for (const { permission, ...probe } of PERMISSION_PROBES) {
+			try {
+				await endpoint.call({ ...probe, read: () => undefined }, this.#closing.signal);
+			} catch (error) {
+				if (isPosterError(error, 'chain-permission')) break;
+				if (!isPosterError(error, 'chain-rpc')) throw error;
+			}
+			granted.push(permission);
+			if (permission === needed) break;
+		}
+		return granted;
 	}
 
 	async #check(endpoint: RpcEndpoint, network: string | undefined): Promise<void> {
@@ -350,7 +370,8 @@ export class LotusChain implements Chain {
 	}
 
 	#request<T>(request: RpcRequest<T>): Promise<T> {
-		return this.#failover.call(request, this.#closing.signal);
+		const { signal } = this.#closing;
+		return this.#failover.call((endpoint) => endpoint.call(request, signal), signal);
 	}
 }
 
@@ -367,17 +388,13 @@ function randomness(result: unknown): Hex32 {
 	return lotus.hex32FromJson(result, 'randomness');
 }
 
-function isPooled({ message }: PosterError): boolean {
-	return ALREADY_POOLED.some((text) => message.includes(text));
-}
-
-/** For a message that is not on chain, Forest always returns an error instead of null, and Lotus sometimes does. */
+/** All implementations return an error for a message that they have never seen, and older Forest for any absent one. */
 function isNotOnChain(error: unknown, cid: CidText): boolean {
 	if (!isPosterError(error, 'chain-rpc')) return false;
 	const { message } = error;
 	if (message === `message ${cid} not found.` || NONCE_TAKEN.some((text) => message.includes(text))) return true;
 	const isUnseen = message.endsWith(`could not find ${cid}`) || message.endsWith(`Invalid tipset: ${cid}`);
-	return isUnseen && message.includes('failed to load message');
+	return isUnseen && /failed to (load|get secp) message/.test(message);
 }
 
 function* chunks(numbers: Bitfield, size: number): Generator<Bitfield> {

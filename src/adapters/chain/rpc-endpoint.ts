@@ -1,22 +1,22 @@
-/**
- * JSON-RPC over HTTP to one full node, with limits on time, response size and concurrency. go-jsonrpc requires the
- * exact parameter count, so callers pass null for optional parameters.
- */
+/** Calls one full node over HTTP, with limits on time, response size and concurrency. */
 
 import { raceSignal } from 'race-signal';
-import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
-import { badResponse, badStatus, isConnectionLost, timedOut, unreachable } from './errors.ts';
-import { type bulkReaders, decodeResponse, errorInResponse } from './responses.ts';
+import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
+import { bearer, parseRpcMessage, post, ResponseTooLarge, rpcCall } from './json-rpc.ts';
+import { type bulkReaders, decodeResponse } from './responses.ts';
 
 export interface EndpointOptions {
 	/** A URL or Lotus API info. `token` overrides a token in it. */
 	readonly url: string;
+	/** `v0` is for lotus-miner. */
+	readonly version?: 'v0' | 'v1';
 	/** A JWT. Without one, a full node grants at most read permission. */
 	readonly token?: string;
 	/** Reloads the token after a refusal, so that an operator can replace it without a restart. */
@@ -34,8 +34,6 @@ export interface RpcRequest<T> {
 	readonly method: string;
 	readonly params: readonly unknown[];
 	readonly read: ((result: unknown) => T) | BulkRead;
-	/** True for an RPC error that must not be retried on another full node. By default all are retried. */
-	readonly isFinal?: (error: PosterError) => boolean;
 }
 
 /** A reader that a worker thread can run. The caller supplies the result type. */
@@ -54,11 +52,10 @@ export class RpcEndpoint {
 	readonly #timeoutMs: number;
 	readonly #permits = new Semaphore(limits.chainCalls);
 	#token: string | undefined;
-	#ids = 0;
 
-	constructor(components: RpcComponents, { url, token, readToken }: EndpointOptions, timeoutMs: number) {
+	constructor(components: RpcComponents, { url, version, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
-		const parsed = parseApiInfo(url);
+		const parsed = parseApiInfo(url, version);
 		this.url = parsed.label;
 		this.href = parsed.href;
 		this.#token = token ?? parsed.token;
@@ -68,6 +65,11 @@ export class RpcEndpoint {
 
 	get token(): string | undefined {
 		return this.#token;
+	}
+
+	/** A Sophon gateway forwards a request to Venus only if it names this namespace (sophon-gateway `proxy/mod.go`). */
+	get headers(): Record<string, string> {
+		return { ...bearer(this.#token), 'x-venus-api-namespace': 'v1.FullNode' };
 	}
 
 	/** Rejects with the errors of the chain port, or with the signal's reason. */
@@ -128,79 +130,20 @@ export class RpcEndpoint {
 	}
 
 	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
-		const id = ++this.#ids;
-		const body = JSON.stringify({ jsonrpc: '2.0', id, method: `Filecoin.${method}`, params });
-		const bulk = typeof read !== 'function';
-		const response = await this.#post(body, method, signal);
-		const bytes = await this.#readBody(
-			response,
-			method,
-			bulk ? limits.chainBulkBytes : limits.chainAnswerBytes,
-			signal,
-		);
-		if (response.status === 401 || response.status === 403) throw badStatus(this.url, response.status);
+		const maxBytes = typeof read === 'function' ? limits.chainAnswerBytes : limits.chainBulkBytes;
+		const request = { url: this.href, headers: this.headers, json: rpcCall(`Filecoin.${method}`, params), maxBytes };
+		const { status, type, body } = await post(request, signal).catch((error: unknown) => {
+			signal.throwIfAborted();
+			throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(this.url, error);
+		});
+		if (status === 401 || status === 403) throw badStatus(this.url, status);
 		// A proxy's error page can have any status.
-		if (response.headers.get('content-type')?.startsWith('text/html'))
-			throw unreachable(this.url, new Error('the server returned a web page'));
-		if (response.status !== 200) throw errorInResponse(bytes, method) ?? badStatus(this.url, response.status);
-		if (typeof read === 'function') return decodeResponse(bytes, { id, method, read });
-		const answer = this.#components.reader.readBulk(bytes, { id, method, ...read });
-		return raceSignal(answer as Promise<T>, signal);
-	}
-
-	/**
-	 * Retries once if the connection closes before the response starts, because a server may close an idle connection
-	 * just as the request is sent. This is safe: every call of this adapter is idempotent.
-	 */
-	async #post(body: string, method: string, signal: AbortSignal): Promise<Response> {
-		const headers: Record<string, string> = { 'content-type': 'application/json' };
-		if (this.#token !== undefined) headers['authorization'] = `Bearer ${this.#token}`;
-		// Following a redirect could leak the token.
-		const send = (): Promise<Response> =>
-			fetch(this.href, { method: 'POST', headers, body, signal, redirect: 'error' });
-		try {
-			return await send().catch((error: unknown) => {
-				if (!isConnectionLost(error)) throw error;
-				return send();
-			});
-		} catch (error) {
-			throw this.#transportError(error, method, signal);
+		if (type.startsWith('text/html')) throw unreachable(this.url, new Error('the server returned a web page'));
+		if (status !== 200) {
+			const error = parseRpcMessage(body.toString())?.error;
+			throw error ? rpcError(method, error) : badStatus(this.url, status);
 		}
+		if (typeof read === 'function') return decodeResponse(body, method, read);
+		return raceSignal(this.#components.reader.readBulk(body, { method, ...read }) as Promise<T>, signal);
 	}
-
-	async #readBody(
-		response: Response,
-		method: string,
-		maxBytes: number,
-		signal: AbortSignal,
-	): Promise<Uint8Array<ArrayBuffer>> {
-		const chunks: Uint8Array[] = [];
-		let length = 0;
-		try {
-			for await (const chunk of response.body ?? []) {
-				length += chunk.length;
-				if (length > maxBytes) throw badResponse(method, `it has more than ${maxBytes} bytes`);
-				chunks.push(chunk);
-			}
-		} catch (error) {
-			throw isPosterError(error, 'chain-bad-answer') ? error : this.#transportError(error, method, signal);
-		}
-		return concat(chunks, length);
-	}
-
-	#transportError(error: unknown, method: string, signal: AbortSignal): unknown {
-		if (signal.aborted) return signal.reason;
-		assert(error instanceof Error, `fetch of ${method} rejects with an error`);
-		return unreachable(this.url, error);
-	}
-}
-
-function concat(chunks: readonly Uint8Array[], length: number): Uint8Array<ArrayBuffer> {
-	const bytes = new Uint8Array(length);
-	let offset = 0;
-	for (const chunk of chunks) {
-		bytes.set(chunk, offset);
-		offset += chunk.length;
-	}
-	return bytes;
 }

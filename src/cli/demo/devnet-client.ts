@@ -2,6 +2,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { bearer, parseRpcMessage, post, rpcCall } from '../../adapters/chain/json-rpc.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { messageToJson } from '../../codec/lotus-json.ts';
 import { encodeDisputeWindowedPoSt, minerMethod } from '../../codec/miner-params.ts';
@@ -47,7 +48,6 @@ export class DevnetClient {
 	readonly started: ChainStarted;
 	/** The admin token. */
 	readonly token: string;
-	#calls = 0;
 
 	constructor(started: ChainStarted, token: string) {
 		this.started = started;
@@ -60,15 +60,12 @@ export class DevnetClient {
 
 	/** Rejects with `demo-chain` and the full node's error text. */
 	async call<T>(method: string, params: readonly unknown[] = []): Promise<T> {
-		const response = await fetch(this.started.url, {
-			method: 'POST',
-			headers: { 'content-type': 'application/json', authorization: `Bearer ${this.token}` },
-			body: JSON.stringify({ jsonrpc: '2.0', id: ++this.#calls, method, params }),
-			signal: AbortSignal.timeout(limits.demoCallMs),
-		});
-		const { result, error } = (await response.json()) as { result?: T; error?: { message: string } };
-		if (error === undefined) return result as T;
-		throw new PosterError('demo-chain', `the embedded chain refused ${method}: ${error.message}`, {
+		const request = { url: this.started.url, headers: bearer(this.token), json: rpcCall(method, params) };
+		const posted = await post({ ...request, maxBytes: limits.chainBulkBytes }, AbortSignal.timeout(limits.demoCallMs));
+		const response = parseRpcMessage(posted.body.toString());
+		if (response !== undefined && !response.error) return response.result as T;
+		const reason = response?.error?.message ?? `HTTP ${posted.status}`;
+		throw new PosterError('demo-chain', `the embedded chain refused ${method}: ${reason}`, {
 			advice: 'Run the command again. If the error repeats, report it with logs/chain.log.',
 		});
 	}

@@ -4,11 +4,13 @@ import { KIB } from './units.ts';
 export const fullNodeLimits = {
 	/** Timeout of one call. A loaded full node needs seconds to list the sectors of a full partition. */
 	chainCallMs: 30_000,
-	/** After one full node responds, the others have this long to pass the same check. */
+	/** After one full node answers a check or refuses a message, the others have this long to answer. */
 	chainOthersMs: 5_000,
 	/** Concurrent and queued calls per full node. A chain node follows at most a few hundred miners. */
 	chainCalls: 16,
 	chainCallQueue: 4096,
+	/** Pushed messages for which the node remembers the full nodes that did not accept them. */
+	pushedMessages: 4096,
 	/** Interval between checks of each full node's API token. */
 	tokenCheckMs: 30_000,
 	/** Maximum size of an ordinary response. Parsing it blocks the event loop for at most 20 ms. */
@@ -38,10 +40,14 @@ export const fullNodeLimits = {
 	headPollMaxMs: 1_000,
 	/** Time spent polling before WebSocket is tried again. */
 	headPollPhaseMs: 60_000,
-	/** Interval between head comparisons of all full nodes, which restore the preferred one after it recovers. */
+	/** Heads are compared twice per epoch to detect forks, but not more often than this. */
+	headCheckMinMs: 1_000,
+	/** Interval at which the subscription returns to the preferred full node if it has recovered. */
 	headCompareMs: 300_000,
-	/** Timeout of a head comparison. */
+	/** Timeout of each call in a head comparison. */
 	headCompareWaitMs: 5_000,
 	/** A full node that lags by more than this is syncing or stalled. Healthy heads differ by an epoch or two. */
 	headBehindEpochs: 2,
+	/** Two full nodes are on different forks if their chains differ this far below the lower head. */
+	headForkEpochs: 3,
 } as const;

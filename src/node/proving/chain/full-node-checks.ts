@@ -1,4 +1,4 @@
-/** Reports a token that is too weak, expired or revoked, before the next proof needs it. */
+/** Reports a weak or expired token, and a full node on a fork, before the next proof needs them. */
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -11,7 +11,7 @@ export interface FullNodeCheckParts {
 	readonly alarms: NodeAlarms;
 }
 
-/** Keeps the `chain-permission` alarm of each full node up to date. */
+/** Keeps the `chain-permission` and `full-nodes-disagree` alarms of each full node up to date. */
 export function startFullNodeChecks({ chain, tasks, alarms }: FullNodeCheckParts, permission: string): void {
 	const update = async (url: string, check: () => Promise<void>): Promise<void> => {
 		try {
@@ -26,5 +26,14 @@ export function startFullNodeChecks({ chain, tasks, alarms }: FullNodeCheckParts
 	};
 	tasks.every('full-node-tokens', limits.tokenCheckMs, async () => {
 		await Promise.all([...chain.tokenChecks(permission)].map(([url, check]) => update(url, check)));
+	});
+	if (!chain.hasFallback) return;
+	const pauseMs = (): number => Math.max(limits.headCheckMinMs, (chain.blockDelaySeconds * 1000) / 2);
+	tasks.every('full-node-heads', pauseMs, async () => {
+		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
+		const forks = (await chain.compareHeads()).map(
+			([url, heavier]) => [url, { reason: `${url} follows a lighter chain than ${heavier}`, advice }] as const,
+		);
+		alarms.replace('full-nodes-disagree', new Map(forks));
 	});
 }

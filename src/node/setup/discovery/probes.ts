@@ -3,7 +3,6 @@ import { existsSync } from 'node:fs';
 import { opendir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { createMetrics } from '../../../adapters/observe/metrics.ts';
@@ -23,10 +22,9 @@ import type { Endpoint, Findings, Source } from './findings.ts';
 type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
 
 async function connect({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
-	const { href, token: inline } = parseApiInfo(url, version);
-	const token = tokenFile === undefined ? inline : await readToken(tokenFile);
+	const token = tokenFile && (await readToken(tokenFile));
 	const components = { clock: createClock(), metrics: createMetrics(), reader: new BulkDecoder() };
-	const endpoint = new RpcEndpoint(components, { url: href, ...(token && { token }) }, limits.discoveryMs);
+	const endpoint = new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
 	return (method, params, read) => endpoint.call({ method, params, read }, new AbortController().signal);
 }
 

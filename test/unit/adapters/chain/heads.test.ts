@@ -311,7 +311,11 @@ test('a polled full node is abandoned after exactly four block delays without a 
 		},
 	};
 	const standsAt = (height: number): NodeScript => ({
-		call: (request) => (request.method === 'Version' ? answerVersion(request) : result(request, tipSets.get(height))),
+		call(request) {
+			if (request.method === 'Version') return answerVersion(request);
+			// Both nodes have the same ancestors.
+			return result(request, tipSets.get(request.method === 'ChainHead' ? height : first));
+		},
 	});
 	const opened = await follow(t, [standsAt(first), standsAt(second)], clock);
 	assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
@@ -531,7 +535,7 @@ test('calls do not move to a syncing full node during a head comparison', async 
 	const clock: Clock = {
 		...promptClock,
 		now: () => monoMs(promptClock.now() + laterMs),
-		after: (ms, run) => systemClock.after(ms === limits.headCompareWaitMs && ++compared === 1 ? 500 : ms, run),
+		after: (ms, run) => systemClock.after(ms === limits.headCompareWaitMs && ++compared === 3 ? 500 : ms, run),
 	};
 	const [own, tip] = [100, 10_000];
 	const hung: NodeScript = {
@@ -541,7 +545,7 @@ test('calls do not move to a syncing full node during a head comparison', async 
 	assert.deepEqual(kinds(await take(opened, 1)), [`current ${tip}`]);
 	laterMs = limits.headCompareMs;
 	const next = opened.heads.next();
-	await until('heads are compared again', () => compared === 2);
+	await until('heads are compared again', () => compared === 6);
 	assert.equal((await opened.chain.head()).height, tip);
 	opened.stop.abort();
 	await next;

@@ -298,7 +298,7 @@ test('large responses are decoded off the event loop and small ones inline', asy
 	] as const) {
 		const body = { id: 1, result: Array(size).fill(pooled[0]) };
 		const bytes = new TextEncoder().encode(JSON.stringify(body));
-		const answer = reader.readBulk(bytes, { id: 1, method: 'MpoolPending', reader: 'pool', senders });
+		const answer = reader.readBulk(bytes, { method: 'MpoolPending', reader: 'pool', senders });
 		const turn = new Promise((resolve) => setImmediate(resolve, 'event loop'));
 		assert.equal(await Promise.race([answer.then(() => 'answer'), turn]), first, `${size} messages`);
 		const messages = (await answer) as SignedMessage[];

@@ -1,0 +1,88 @@
+/** The JSON-RPC transport to full nodes, lotus-miner, Curio, Damocles and the devnet. Each client maps its own errors. */
+import { type IncomingMessage, request as plainRequest } from 'node:http';
+import { request as secureRequest } from 'node:https';
+import { z } from 'zod';
+import { parseJson } from '../../codec/json-read.ts';
+
+/** Each HTTP request and each WebSocket carries one call. */
+export const CALL_ID = 1;
+export const METHOD_NOT_FOUND = -32601;
+
+/** A response, or a notification on a WebSocket. */
+const MESSAGE = z
+	.object({
+		id: z.unknown(),
+		result: z.unknown(),
+		error: z.object({ code: z.number(), message: z.string() }).nullable(),
+		method: z.string(),
+		params: z.array(z.unknown()).nullable(),
+	})
+	.partial();
+
+export interface Post {
+	readonly url: string;
+	readonly headers: Readonly<Record<string, string>>;
+	readonly json: unknown;
+	readonly maxBytes: number;
+}
+
+export interface Posted {
+	readonly status: number;
+	readonly type: string;
+	readonly body: Buffer<ArrayBuffer>;
+	/** This machine's address on the route to the server. */
+	readonly localAddress: string | undefined;
+}
+
+export class ResponseTooLarge extends Error {}
+
+/** go-jsonrpc requires the exact parameter count, so callers pass null for optional parameters. */
+export function rpcCall(method: string, params: readonly unknown[]): object {
+	return { jsonrpc: '2.0', id: CALL_ID, method, params };
+}
+
+/** Returns undefined unless the text is a JSON-RPC message. */
+export function parseRpcMessage(text: string): z.infer<typeof MESSAGE> | undefined {
+	return MESSAGE.safeParse(parseJson(text)).data;
+}
+
+export function bearer(token: string | undefined): Record<string, string> {
+	return token === undefined ? {} : { authorization: `Bearer ${token}` };
+}
+
+/**
+ * Rejects with `ResponseTooLarge` or the socket's error. It follows no redirect, which could leak the token. It avoids
+ * `fetch`, which gives up on a response after five minutes, sooner than a proof may finish.
+ */
+export async function post(options: Post, signal: AbortSignal): Promise<Posted> {
+	const response = await send(options, signal);
+	const { localAddress } = response.socket;
+	const chunks: Buffer[] = [];
+	let length = 0;
+	for await (const chunk of response as AsyncIterable<Buffer>) {
+		length += chunk.length;
+		if (length > options.maxBytes) throw new ResponseTooLarge(`the response exceeds ${options.maxBytes} bytes`);
+		chunks.push(chunk);
+	}
+	const { statusCode: status = 0, headers } = response;
+	return { status, type: headers['content-type'] ?? '', body: Buffer.concat(chunks), localAddress };
+}
+
+function send(options: Post, signal: AbortSignal): Promise<IncomingMessage> {
+	const headers = { ...options.headers, 'content-type': 'application/json', 'user-agent': 'poster-node' };
+	const open = /^https:/i.test(options.url) ? secureRequest : plainRequest;
+	return new Promise((resolve, reject) => {
+		let isAnswered = false;
+		const request = open(options.url, { method: 'POST', headers, signal }, (response) => {
+			isAnswered = true;
+			resolve(response);
+		});
+		request.on('error', (error: NodeJS.ErrnoException) => {
+			// A server may close an idle connection just as the request is sent.
+			const wasIdle = request.reusedSocket && !isAnswered && ['ECONNRESET', 'EPIPE'].includes(error.code ?? '');
+			if (wasIdle) resolve(send(options, signal));
+			else reject(error instanceof AggregateError ? error.errors[0] : error);
+		});
+		request.end(JSON.stringify(options.json));
+	});
+}
