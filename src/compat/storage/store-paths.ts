@@ -6,7 +6,10 @@ import { z } from 'zod';
 import { PosterError } from '../../domain/errors.ts';
 import { decodeText } from '../../domain/values.ts';
 
-const PATHS = z.array(z.object({ Path: z.string().min(1) }).transform(({ Path }) => Path));
+/** The config template of Damocles has an entry without a path. */
+const PATHS = z
+	.array(z.object({ Path: z.string().optional() }))
+	.transform((all) => all.flatMap(({ Path }) => Path || []));
 const LOTUS = z.object({ StoragePaths: PATHS });
 const DAMOCLES = z.object({
 	Common: z.object({ PersistStores: PATHS.default([]), ScanPersistStores: z.array(z.string()).default([]) }),

@@ -6,7 +6,7 @@ import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.t
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
-import { fromEnv } from './environment.ts';
+import { endpointsFromEnv, fromEnv } from './environment.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
@@ -23,7 +23,10 @@ type Camel<T> = T extends string | number | bigint | boolean | undefined
 		: { readonly [K in keyof T as CamelKey<K & string>]: Camel<T[K]> };
 
 /** The options of docs/config.md with camel-case keys, absolute paths and defaults applied. */
-export type Config = Omit<Parsed, 'proofs'> & { readonly proofs: Parsed['proofs'] & { readonly params: string } };
+export type Config = Omit<Parsed, 'proofs' | 'chain'> & {
+	readonly proofs: Parsed['proofs'] & { readonly params: string };
+	readonly chain?: (Parsed['chain'] & { readonly url: string }) | undefined;
+};
 type Parsed = Camel<z.output<typeof configSchema>>;
 export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
 export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
@@ -66,14 +69,23 @@ function validate(table: Table, file: string, origin: string): Config {
 	const folder = dirname(resolve(file));
 	const result = configSchema.safeParse(withoutDisabled(table), { error: defaultMessage });
 	if (!result.success) throw invalid(file, origin, explainIssues(result.error.issues));
-	const parsed = camel(result.data) as Parsed;
+	const { chain, ...parsed } = camel(result.data) as Parsed;
 	const config = {
 		...parsed,
+		...(chain && { chain: withUrl(chain, file, origin) }),
 		proofs: { ...parsed.proofs, params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)) },
 	};
 	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
 	if (problems.length > 0) throw invalid(file, origin, problems);
 	return config;
+}
+
+/** The other full nodes of FULLNODE_API_INFO come before the configured fallbacks. */
+function withUrl(chain: NonNullable<Parsed['chain']>, file: string, origin: string): NonNullable<Config['chain']> {
+	if (chain.url !== undefined) return { ...chain, url: chain.url };
+	const [first, ...others] = endpointsFromEnv(process.env, 'FULLNODE_API_INFO') ?? [];
+	if (first === undefined) throw invalid(file, origin, ['chain.url: is missing, and FULLNODE_API_INFO is not set']);
+	return { ...chain, ...first, fallback: [...others, ...chain.fallback] };
 }
 
 function crossSectionProblems({ submitter, chain, prover, storage }: Config): string[] {

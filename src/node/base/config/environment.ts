@@ -1,4 +1,5 @@
 /** Environment variables take the same forms as flags and config values. */
+import { parseApiInfo, splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { unquote } from '../../../domain/values.ts';
 
@@ -13,4 +14,13 @@ export function fromEnv<T>(env: NodeJS.ProcessEnv, name: string, parse: (text: s
 			advice: 'Correct or unset this environment variable.',
 		});
 	}
+}
+
+/** Reads a variable such as FULLNODE_API_INFO. Each URL can contain a token. Throws `config-invalid`. */
+export function endpointsFromEnv(env: NodeJS.ProcessEnv, name: string): { readonly url: string }[] | undefined {
+	return fromEnv(env, name, (text) => {
+		const urls = splitApiInfos(text);
+		for (const url of urls) parseApiInfo(url);
+		return urls.map((url) => ({ url }));
+	});
 }

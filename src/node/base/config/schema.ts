@@ -61,8 +61,8 @@ const nodeUrl = apiInfo.trim();
 
 const chain = z
 	.strictObject({
-		url: nodeUrl.register(optionDocs, {
-			what: 'JSON-RPC endpoint of a full node (Lotus, Forest or Venus).',
+		url: nodeUrl.optional().register(optionDocs, {
+			what: 'JSON-RPC endpoint of a full node (Lotus, Forest or Venus). Without it, the node uses FULLNODE_API_INFO.',
 			unit: 'URL, multiaddr, or API info as in FULLNODE_API_INFO',
 			trade: 'A Lotus gateway is not enough: it lacks StateMinerPartitions and StateMinerSectors.',
 			example: '"ws://127.0.0.1:1234/rpc/v1"',
@@ -79,7 +79,7 @@ const chain = z
 			.max(8)
 			.default([])
 			.register(optionDocs, {
-				what: 'More full nodes, tried in order when an earlier one is unreachable, is syncing or returns an error.',
+				what: 'More full nodes, tried in order when an earlier one is unreachable, is syncing, is on a lighter fork or returns an error. Messages are pushed through all of them.',
 				unit: '[{ url = URL, token_file = path }]',
 				trade:
 					'Each token needs the same permission as token_file. A full node on another network is refused at startup, or ignored if it comes up later.',

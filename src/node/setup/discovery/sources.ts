@@ -1,12 +1,11 @@
 /** Collects what the given files, the environment and the usual repos say about this machine. */
 import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { parseApiInfo, splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import { fromEnv } from '../../base/config/environment.ts';
+import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
 import { readDamoclesFile } from './damocles.ts';
-import type { Endpoint, Findings, Source } from './findings.ts';
+import type { Findings, Source } from './findings.ts';
 import { readLotusRepo } from './lotus.ts';
 
 /** Each repo's default location, and the variables that move it (lotus `cli/`, damocles `internal/global.go`). */
@@ -36,10 +35,12 @@ export async function addSources(findings: Findings, from: readonly string[], en
 	}
 	// The machine's default miner may not be the one that --from names.
 	const hasMiner = (findings.get('miners') ?? findings.get('minerApi')) !== undefined && from.length > 0;
-	const endpoints = (name: string): Endpoint[] | undefined => fromEnv(env, name, parseEndpoints);
-	findings.add({ origin: 'FULLNODE_API_INFO', fullNodes: findings.get('fullNodes') ?? endpoints('FULLNODE_API_INFO') });
+	findings.add({
+		origin: 'FULLNODE_API_INFO',
+		fullNodes: findings.get('fullNodes') ?? endpointsFromEnv(env, 'FULLNODE_API_INFO'),
+	});
 	for (const origin of hasMiner ? [] : ['MINER_API_INFO', 'STORAGE_API_INFO'])
-		findings.add({ origin, minerApi: endpoints(origin)?.[0] });
+		findings.add({ origin, minerApi: endpointsFromEnv(env, origin)?.[0] });
 	findings.add({
 		origin: 'FIL_PROOFS_PARAMETER_CACHE',
 		params: fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', expandPath),
@@ -49,12 +50,6 @@ export async function addSources(findings: Findings, from: readonly string[], en
 		const repo = variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
 		findings.add(...((await findings.optional(repo, () => readPath(repo, findings))) ?? []));
 	}
-}
-
-function parseEndpoints(text: string): Endpoint[] {
-	const urls = splitApiInfos(text);
-	for (const url of urls) parseApiInfo(url);
-	return urls.map((url) => ({ url }));
 }
 
 /** A file implies the other files of its repo. */

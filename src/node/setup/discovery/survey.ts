@@ -1,6 +1,7 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { Role } from '../../../domain/roster.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
@@ -16,6 +17,7 @@ export interface SurveyFlags extends MachineFlags {
 	/** If false, only the flags count. */
 	readonly discover?: boolean;
 	readonly from?: readonly string[];
+	readonly roles?: readonly Role[];
 	readonly network?: string;
 	readonly miner?: readonly ActorId[];
 	readonly sender?: readonly string[];
@@ -58,7 +60,9 @@ function sharedSource(shared: Table, origin: string): Source {
 	const proofs = shape.proofs.safeParse(shared['proofs']).data;
 	return {
 		origin,
-		fullNodes: chain && [chain, ...chain.fallback].map(({ url, token_file: tokenFile }) => ({ url, tokenFile })),
+		fullNodes: [chain ?? [], chain?.fallback ?? []]
+			.flat()
+			.flatMap(({ url, token_file: tokenFile }) => (url === undefined ? [] : { url, tokenFile })),
 		miners: shape.submitter.safeParse(shared['submitter']).data?.miners.map(({ miner }) => miner),
 		storage: storage && { section: {}, paths: storage.paths },
 		prover: 'prover' in shared ? { slots: [], external: [] } : undefined,
@@ -97,8 +101,8 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 		if (!isPosterError(error)) throw error;
 		const isDown = ['chain-unreachable', 'chain-timeout'].includes(error.code);
 		// --miner and --sender are a complete command, which a full node that nobody asked for must not fail.
-		const isUnasked =
-			origin !== COMMAND_LINE && flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
+		const isComplete = flags.from === undefined && flags.miner !== undefined && flags.sender !== undefined;
+		const isUnasked = origin !== COMMAND_LINE && (isComplete || flags.roles?.includes('chain') === false);
 		if (isUnasked || (isDown && flags.network !== undefined)) {
 			findings.notes.push(`Check the full node from ${origin} before you start: ${error.message}`);
 			return undefined;

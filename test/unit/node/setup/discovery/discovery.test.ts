@@ -9,7 +9,7 @@ import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { startConfig } from '../../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
-import { configuredRoles, loadConfig } from '../../../../../src/node/base/config/config.ts';
+import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { readToken } from '../../../../../src/node/base/config/token-file.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
@@ -32,6 +32,10 @@ async function respond(request, response) {
 	if (request.url === '/down') return void request.socket.destroy();
 	if (request.headers.authorization !== `Bearer ${TOKEN}`) return void response.writeHead(401).end();
 	const { id, method, params } = await json(request);
+	// A Sophon gateway forwards a call to the full node only if it has this header.
+	if (request.url === '/rpc/v1' && request.headers['x-venus-api-namespace'] !== 'v1.FullNode') {
+		return void response.end(JSON.stringify({ id, error: { code: -32601, message: `method '${method}' not found` } }));
+	}
 	const answer =
 		params[0] === 'f09'
 			? { error: { code: 1, message: `\u001b[2J${TOKEN} not found` } }
@@ -53,7 +57,7 @@ for (const [path, text] of Object.entries({
 	'lotus/token': TOKEN,
 	'miner/config.toml': '[API]\n[Proving]\n[Sealing]\n[Fees]\n  MaxWindowPoStGasFee = "2 FIL"',
 	'miner/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
-	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
+	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
 	'damocles/ext-prover.cfg': `[[WdPost]]\n[WdPost.Envs]\nCUDA_VISIBLE_DEVICES = "3"\nTMPDIR = "${root}"\nFIL_PROOFS_PARAMETER_CACHE = "/params"\n[[WdPost]]\nBin = "${process.execPath}"\nArgs = ["a,b"]\nConcurrent = 2\nEnvs = { My_Key = "1" }`,
 	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
 	'worker.toml': '[sealing]\nallowed_miners = [1003]\nallowed_sizes = ["64GiB"]\n[[attached]]\nlocation = "./disk"',
@@ -141,6 +145,46 @@ test('a contradiction or an unusable source stops init instead of being guessed'
 test('a miner and a sender are enough while the full node is down', async () => {
 	const { notes } = await discover({ miner: [5], sender: [SENDER] }, { FULLNODE_API_INFO: DOWN });
 	assert.match(notes.join(), /Check the full node from FULLNODE_API_INFO/);
+});
+
+test('a discovered full node cannot fail an init without the chain role', async () => {
+	for (const FULLNODE_API_INFO of [DOWN, `expired:${API}`]) {
+		const flags = { from: [at('miner')], roles: ['prover'] };
+		const { notes, config } = await discover(flags, { FULLNODE_API_INFO });
+		assert.match(notes.join(), /full node from FULLNODE_API_INFO/);
+		assert.equal(config.chain, undefined);
+		await assert.rejects(
+			discover({ ...flags, roles: ['chain'] }, { FULLNODE_API_INFO }),
+			/comes from FULLNODE_API_INFO/,
+		);
+	}
+});
+
+test('a full node that is named by its v0 or v2 URL is used through v1', async () => {
+	for (const version of ['v0', 'v2']) {
+		const origin = `http://127.0.0.1:${server.address().port}`;
+		const { network, config } = await discover({ fullNode: [`${TOKEN}:${origin}/rpc/${version}`], miner: [5] });
+		assert.deepEqual([network, config.chain.url], ['calibrationnet', `${origin}/rpc/v1`]);
+	}
+});
+
+test('[chain] without a url uses the full nodes of FULLNODE_API_INFO', async (t) => {
+	const { env } = process;
+	t.after(() => Object.assign(process, { env }));
+	const load = (FULLNODE_API_INFO, text = '') => {
+		process.env = { FULLNODE_API_INFO };
+		return parseConfig(`[chain]\n${text}`, at('config.toml')).chain;
+	};
+	assert.deepEqual(load(`${TOKEN}:${API},${DOWN}`, 'fallback = ["localhost:1"]'), {
+		url: `${TOKEN}:${API}`,
+		fallback: [{ url: DOWN }, { url: 'localhost:1' }],
+	});
+	assert.deepEqual(load('nonsense', `url = "${DOWN}"`), { url: DOWN, fallback: [] });
+	assert.throws(() => load(''), { code: 'config-invalid', message: /chain\.url: is missing, and FULLNODE_API_INFO/ });
+	assert.throws(() => load(TOKEN), {
+		code: 'config-invalid',
+		message: /^FULLNODE_API_INFO: expected a URL(?!.*s3cret)/,
+	});
 });
 
 test('the init command of release 0.1 grants every role and configures none, whatever the machine has', async () => {
