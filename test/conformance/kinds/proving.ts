@@ -47,7 +47,7 @@ interface Deadlines {
 	readonly next: unknown;
 	readonly due: readonly unknown[];
 	readonly cutoffPassed: boolean;
-	readonly disputable: boolean;
+	readonly disputable: readonly boolean[];
 }
 
 export const deadline: Kind = async (random, { upstream }) => {
@@ -58,8 +58,7 @@ export const deadline: Kind = async (random, { upstream }) => {
 	const at = epoch(open - random.pick([0, 20, 70, random.between(0, 59)]) + random.between(-1, 1));
 	const periodStart = periodStartOf(policy, offset, at);
 	const current = deadlineInfo(policy, periodStart, Math.floor((at - periodStart) / policy.challengeWindow), at);
-	// The deadlines 17 and 18 steps ahead are at the end of their dispute window.
-	const steps = random.pick([0, 1, 2, 17, 18, 47, random.between(0, 47)]);
+	const steps = random.pick([0, 1, 2, 47, random.between(0, 47)]);
 	const index = (current.index + steps) % policy.periodDeadlines;
 	const theirs = await upstream.ask<Deadlines>('deadline', { offset, epoch: at, index });
 
@@ -67,7 +66,8 @@ export const deadline: Kind = async (random, { upstream }) => {
 	const next = declarationDeadline(policy, periodStart, index, at);
 	assert.deepEqual(deadlineInfoToJson(next), theirs.next);
 	assert.equal(at >= next.faultCutoff, theirs.cutoffPassed);
-	assert.equal(disputable(policy, periodStart, index, at), theirs.disputable);
+	const ours = Array.from({ length: policy.periodDeadlines }, (_, i) => disputable(policy, periodStart, i, at));
+	assert.deepEqual(ours, theirs.disputable);
 
 	const windowOf = (json: unknown) => {
 		const info = deadlineInfoFromJson(json);

@@ -23,7 +23,7 @@ pub struct Moment {
     /// The start of any proving period of the miner.
     offset: i64,
     epoch: i64,
-    /// The deadline that `next` and `disputable` describe.
+    /// The deadline that `next` and `cutoffPassed` describe.
     index: u64,
 }
 
@@ -84,12 +84,22 @@ pub fn deadline(
         .filter(|info| info.challenge <= epoch)
         .collect();
     due.sort_by_key(|info| info.open);
+    let disputable: Vec<_> = (0..policy.wpost_period_deadlines)
+        .map(|index| {
+            miner::deadline_available_for_optimistic_post_dispute(
+                &policy,
+                current.period_start,
+                index,
+                epoch,
+            )
+        })
+        .collect();
     json!({
         "current": current,
         "next": next(index),
         "due": due,
         "cutoffPassed": next(index).fault_cutoff_passed(),
-        "disputable": miner::deadline_available_for_optimistic_post_dispute(&policy, current.period_start, index, epoch),
+        "disputable": disputable,
     })
 }
 
