@@ -1,8 +1,7 @@
 /** Reads tables from the manual, so that tests can compare them with the code. */
 import { readFileSync } from 'node:fs';
 
-export const page = (name: string): string =>
-	readFileSync(new URL(`../../docs/${name === 'decisions' ? 'reason-codes' : name}.md`, import.meta.url), 'utf8');
+export const page = (name: string): string => readFileSync(new URL(`../../docs/${name}.md`, import.meta.url), 'utf8');
 
 /** Cells of the table below a heading. */
 export function rowsOf(text: string, heading: string): readonly (readonly string[])[] {
