@@ -7,14 +7,7 @@ import { Worker } from 'node:worker_threads';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ReadJob, ReadOutcome } from './decoder-thread.ts';
-import { bulkReaders, decodeResponse } from './responses.ts';
-
-export interface BulkResponse {
-	readonly method: string;
-	readonly reader: keyof typeof bulkReaders;
-	/** For the `pool` reader: the senders whose messages to keep. */
-	readonly senders: readonly string[];
-}
+import { type BulkResponse, decodeBulk } from './responses.ts';
 
 interface Waiting {
 	readonly resolve: (result: unknown) => void;
@@ -26,14 +19,11 @@ export class BulkDecoder {
 	#worker: Worker | undefined;
 	#jobs = 0;
 
-	/** Same result and errors as `decodeResponse` with the named reader. */
-	async readBulk(body: Uint8Array<ArrayBuffer>, answer: BulkResponse): Promise<unknown> {
-		const { method, reader, senders } = answer;
-		if (body.length < limits.chainInlineBytes) {
-			return decodeResponse(body, method, (result) => bulkReaders[reader](result, senders));
-		}
+	/** Same result and errors as `decodeBulk`. */
+	async readBulk(body: Uint8Array<ArrayBuffer>, response: BulkResponse): Promise<unknown> {
+		if (body.length < limits.chainInlineBytes) return decodeBulk(body, response);
 		this.#worker ??= this.#start();
-		const job: ReadJob = { job: this.#jobs++, method, reader, senders, body };
+		const job: ReadJob = { job: this.#jobs++, ...response, body };
 		const { promise, resolve, reject } = Promise.withResolvers<unknown>();
 		this.#waiting.set(job.job, { resolve, reject });
 		this.#worker.ref();

@@ -46,8 +46,10 @@ export function wrongNetwork(url: string, found: string, network: string): Poste
 	});
 }
 
-export function unreachable(url: string, cause: unknown): PosterError {
-	return new PosterError('chain-unreachable', `the full node at ${url} cannot be reached: ${reasonOf(cause)}`, {
+export function unreachable(url: string, cause: Error): PosterError {
+	// A host with several addresses fails with one error for each.
+	const { message } = (cause instanceof AggregateError ? cause.errors[0] : cause) as Error;
+	return new PosterError('chain-unreachable', `the full node at ${url} cannot be reached: ${message}`, {
 		cause,
 		advice: 'Check that the full node is running and listening on this address, and that the URL ends in /rpc/v1.',
 		meta: { url },
@@ -104,11 +106,4 @@ export function rpcError(method: string, error: { readonly code: number; readonl
 	}
 	const advice = 'Check that the URL points to a full node, and not to a miner or a Lotus gateway.';
 	return new PosterError('chain-rpc', text, { meta, ...(error.code === METHOD_NOT_FOUND && { advice }) });
-}
-
-/** A host with several addresses fails with one error for each. */
-function reasonOf(error: unknown): string {
-	if (!(error instanceof Error)) return String(error);
-	if (error instanceof AggregateError && error.errors.length > 0) return reasonOf(error.errors[0]);
-	return error.message === '' ? error.name : error.message;
 }

@@ -23,7 +23,7 @@ export class Failover {
 	readonly #log: Log;
 	/** Admission checks that are running or have passed. */
 	readonly #admitted = new Map<RpcEndpoint, Promise<void>>();
-	#current = 0;
+	#current: RpcEndpoint;
 
 	/** `check` rejects if a full node must not be used. */
 	constructor(
@@ -31,7 +31,8 @@ export class Failover {
 		check: (endpoint: RpcEndpoint) => Promise<void>,
 		{ clock, log }: { readonly clock: Clock; readonly log: Log },
 	) {
-		assert(endpoints.length > 0, 'there is a full node');
+		assert(endpoints[0] !== undefined, 'there is a full node');
+		this.#current = endpoints[0];
 		this.endpoints = endpoints;
 		this.#check = check;
 		this.#clock = clock;
@@ -40,7 +41,8 @@ export class Failover {
 
 	/** All endpoints, starting with the current one. */
 	get fromCurrent(): readonly RpcEndpoint[] {
-		return this.endpoints.map((_, index) => this.#at(this.#current + index));
+		const index = this.endpoints.indexOf(this.#current);
+		return [...this.endpoints.slice(index), ...this.endpoints.slice(0, index)];
 	}
 
 	/** The current endpoint, then the others that are not on a lighter fork. */
@@ -49,7 +51,7 @@ export class Failover {
 	}
 
 	get current(): RpcEndpoint {
-		return this.#at(this.#current);
+		return this.#current;
 	}
 
 	/** Admits every reachable endpoint. Rejects like `each`. */
@@ -141,18 +143,12 @@ export class Failover {
 
 	/** Makes `endpoint` the first one that calls try. */
 	prefer(endpoint: RpcEndpoint): void {
-		this.#current = this.endpoints.indexOf(endpoint);
+		this.#current = endpoint;
 	}
 
 	/** Reports a failure seen outside `call`, such as a lost subscription. */
 	leave(endpoint: RpcEndpoint): void {
 		this.#admitted.delete(endpoint);
-		if (this.current === endpoint) this.#current = (this.#current + 1) % this.endpoints.length;
-	}
-
-	#at(index: number): RpcEndpoint {
-		const endpoint = this.endpoints[index % this.endpoints.length];
-		assert(endpoint !== undefined, 'the index is within the list');
-		return endpoint;
+		if (this.current === endpoint) this.#current = this.fromCurrent[1] ?? endpoint;
 	}
 }

@@ -26,6 +26,17 @@ export const bulkReaders = {
 	},
 } as const;
 
+export interface BulkResponse {
+	readonly method: string;
+	readonly reader: keyof typeof bulkReaders;
+	/** For the `pool` reader: the senders whose messages to keep. */
+	readonly senders: readonly string[];
+}
+
+export function decodeBulk(body: Uint8Array, { method, reader, senders }: BulkResponse): unknown {
+	return decodeResponse(body, method, (result) => bulkReaders[reader](result, senders));
+}
+
 /** Throws the error in the response (`chain-rpc`, `chain-permission`) or `chain-bad-answer`. */
 export function decodeResponse<T>(body: Uint8Array, method: string, read: (result: unknown) => T): T {
 	const response = parseRpcMessage(new TextDecoder().decode(body));

@@ -10,7 +10,7 @@ import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
 import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
 import { bearer, parseRpcMessage, post, ResponseTooLarge, rpcCall } from './json-rpc.ts';
-import { type bulkReaders, decodeResponse } from './responses.ts';
+import { type BulkResponse, decodeResponse } from './responses.ts';
 
 export interface EndpointOptions {
 	/** A URL or Lotus API info. `token` overrides a token in it. */
@@ -33,13 +33,8 @@ export interface RpcRequest<T> {
 	/** Without the prefix `Filecoin.`. */
 	readonly method: string;
 	readonly params: readonly unknown[];
-	readonly read: ((result: unknown) => T) | BulkRead;
-}
-
-/** A reader that a worker thread can run. The caller supplies the result type. */
-export interface BulkRead {
-	readonly reader: keyof typeof bulkReaders;
-	readonly senders: readonly string[];
+	/** A function, or a reader that a worker thread can run. For the latter, the caller supplies the result type. */
+	readonly read: ((result: unknown) => T) | Omit<BulkResponse, 'method'>;
 }
 
 export class RpcEndpoint {
@@ -132,7 +127,7 @@ export class RpcEndpoint {
 	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const maxBytes = typeof read === 'function' ? limits.chainAnswerBytes : limits.chainBulkBytes;
 		const request = { url: this.href, headers: this.headers, json: rpcCall(`Filecoin.${method}`, params), maxBytes };
-		const { status, type, body } = await post(request, signal).catch((error: unknown) => {
+		const { status, type, body } = await post(request, signal).catch((error: Error) => {
 			signal.throwIfAborted();
 			throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(this.url, error);
 		});

@@ -10,11 +10,11 @@ import { isPublicNetwork } from '../../domain/network.ts';
 import { sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { hasSender } from '../../domain/roster.ts';
+import { duration } from '../../domain/text.ts';
 import { configuredEpochMs } from '../../node/base/config/config.ts';
 import { endpointOptions, type FullNodePorts } from '../../node/proving/chain/open-full-node.ts';
 import { filText, SenderCheck } from '../../node/proving/chain/sender-check.ts';
 import { openWallets, requiredPermission } from '../../node/proving/chain/wallets.ts';
-import { duration } from '../render/duration.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, ok, skip } from './finding.ts';
 
 const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
