@@ -13,7 +13,10 @@ function explain(issue: Issue): string[] {
 	const known = knownKeys(issue.path);
 	return issue.keys.map((key) => {
 		const near = nearest(key, known);
-		const hint = near === undefined ? `expected one of ${known.join(', ')}` : `did you mean "${near}"?`;
+		const homes = knownKeys([]).filter((section) => knownKeys([section]).includes(key));
+		let hint = `expected one of ${known.join(', ')}`;
+		if (near !== undefined) hint = `did you mean "${near}"?`;
+		else if (homes.length === 1) hint = `it belongs under [${homes[0]}]; add or uncomment that line above it`;
 		const what =
 			issue.path.length === 0 ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
 		return `${what} "${redact(key)}"; ${hint}`;

@@ -86,13 +86,18 @@ export function parseToml(text: string, file: string): Table {
 		// The parser's error quotes the surrounding lines, which may contain a secret. Keep only its first line.
 		const reason = error.message.split('\n')[0];
 		throw new PosterError('config-syntax', `${file}:${error.line}:${error.column}: ${reason}`, {
-			advice: syntaxAdvice(text.split('\n')[error.line - 1] ?? ''),
+			advice: syntaxAdvice(text.split('\n').slice(0, error.line)),
 			meta: { file, line: error.line, column: error.column },
 		});
 	}
 }
 
-function syntaxAdvice(line: string): string {
+/** The error is in the last of these lines. */
+function syntaxAdvice(lines: string[]): string {
+	const line = lines.pop() ?? '';
+	const header = /^\s*(\[\w+\])/.exec(line)?.[1];
+	const first = lines.findIndex((other) => header !== undefined && other.trim().startsWith(header));
+	if (first >= 0) return `${header} is already on line ${first + 1}. Move these keys there and delete this header.`;
 	if (line.startsWith('```')) return 'This line is a Markdown fence. Delete it.';
 	if (/[“”‘’]/.test(line)) return 'This line has typographic quotes. Use straight ones, as in "32 GiB".';
 	if (/[^\S \t]|\u200b/.test(line)) return 'This line has a non-breaking or invisible space. Type the line again.';

@@ -44,6 +44,7 @@ const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
 		/prover\.slots: two GPUs must not share a lock_dir/,
 	],
 	['[chain]\n', 'config-invalid', /chain\.url: is missing/],
+	['[prover]\nwebhook = "x"', 'config-invalid', /"webhook"; it belongs under \[alerts\]/],
 	['[chain]\nurl = "lotus"', 'config-invalid', /chain\.url: expected a URL/],
 	['[storage]\npaths = []', 'config-invalid', /storage\.paths: is required/],
 	['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', 'config-invalid', /\[submitter\] needs \[chain\]/],
@@ -302,4 +303,10 @@ test('no config error shows a token or key, whichever option it was pasted into'
 			text,
 		);
 	}
+});
+
+test('a repeated section header points to the first one', () => {
+	assert.throws(() => parse('\n[alerts]\n[prover]\n[alerts] # mine\n'), {
+		advice: /^\[alerts\] is already on line 2\./,
+	});
 });
