@@ -20,7 +20,7 @@ export interface MeshNetwork {
 /** A started node and the calls to its handlers. */
 interface Witness {
 	readonly mesh: Mesh;
-	readonly heard: { readonly relay: NodeId; readonly text: string }[];
+	readonly received: { readonly relay: NodeId; readonly text: string }[];
 	readonly connected: NodeId[];
 	readonly disconnected: { readonly peer: NodeId; readonly cause: DisconnectCause }[];
 	verdict: GossipVerdict;
@@ -29,10 +29,10 @@ interface Witness {
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 async function started({ mesh }: MeshSubject): Promise<Witness> {
-	const witness: Witness = { mesh, heard: [], connected: [], disconnected: [], verdict: 'accept' };
+	const witness: Witness = { mesh, received: [], connected: [], disconnected: [], verdict: 'accept' };
 	await mesh.start({
 		gossip: (relay, data) => {
-			witness.heard.push({ relay, text: Buffer.from(data).toString() });
+			witness.received.push({ relay, text: Buffer.from(data).toString() });
 			return witness.verdict;
 		},
 		connected: (peer) => void witness.connected.push(peer),
@@ -56,7 +56,7 @@ async function gossipWorks(from: Witness, to: readonly Witness[], prefix: string
 	await until(`gossip ${prefix}`, async () => {
 		round += 1;
 		await from.mesh.publish(bytes(`${prefix}-${round}`));
-		return to.every(({ heard }) => heard.some(({ text }) => text.startsWith(prefix)));
+		return to.every(({ received }) => received.some(({ text }) => text.startsWith(prefix)));
 	});
 }
 
@@ -105,11 +105,12 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		await gossipWorks(a, [b, c], 'warm-up');
 		await a.mesh.publish(bytes('once'));
 		await gossipWorks(a, [b, c], 'after');
-		for (const { heard } of [b, c]) assert.equal(heard.filter(({ text }) => text === 'once').length, 1);
-		assert.equal(a.heard.length, 0, 'nothing of its own comes back');
+		for (const { received } of [b, c]) assert.equal(received.filter(({ text }) => text === 'once').length, 1);
+		assert.equal(a.received.length, 0, 'nothing of its own comes back');
 		await a.mesh.publish(bytes('once'));
 		await gossipWorks(a, [b, c], 'again');
-		for (const { heard } of [b, c]) assert.equal(heard.filter(({ text }) => text === 'once').length, 1, 'same bytes');
+		for (const { received } of [b, c])
+			assert.equal(received.filter(({ text }) => text === 'once').length, 1, 'same bytes');
 	});
 
 	rule('a node alone publishes without error', 1, async ([a]) => {
@@ -120,7 +121,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		await fullMesh(all);
 		await gossipWorks(a, [b], 'warm-up');
 		await a.mesh.publish(new Uint8Array(limits.gossipBytes).fill(65));
-		await until('longest message', () => b.heard.some(({ text }) => text.length === limits.gossipBytes));
+		await until('longest message', () => b.received.some(({ text }) => text.length === limits.gossipBytes));
 		await assert.rejects(a.mesh.publish(new Uint8Array(limits.gossipBytes + 1)), (error) =>
 			isPosterError(error, 'mesh-too-long'),
 		);
@@ -141,7 +142,7 @@ export function meshCompliance(name: string, open: (count: number) => Promise<Me
 		for (const { mesh } of [a, b]) mesh.setMembers(members([a, b]));
 		await until('c is out', () => c.mesh.peers().length === 0);
 		assert.deepEqual(a.mesh.peers(), [b.mesh.self]);
-		await until('a was told', () => a.disconnected.length > 0);
+		await until('the disconnect is reported', () => a.disconnected.length > 0);
 		assert.deepEqual(
 			a.disconnected.map(({ peer }) => peer),
 			[c.mesh.self],

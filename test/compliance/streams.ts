@@ -129,25 +129,19 @@ function callRules(rule: Rule): void {
 		);
 	});
 
-	rule(
-		'a slow answer rejects stream-timeout, and its handler is told to stop',
-		async ({ client, server, serverId }) => {
-			let began = 0;
-			let stopped = 0;
-			server.onCall(PROTOCOL, MAX_REQUEST, async (_, __, signal) => {
-				began++;
-				return untilAborted(signal).finally(() => stopped++);
-			});
-			await patiently('the question arrives', async (timeoutMs) => {
-				await assert.rejects(
-					client.call(serverId, PROTOCOL, bytes(), { ...options, timeoutMs }),
-					code('stream-timeout'),
-				);
-				return began > 0;
-			});
-			await until('handler stopped', () => stopped === began);
-		},
-	);
+	rule('a slow answer rejects stream-timeout, and its handler is aborted', async ({ client, server, serverId }) => {
+		let began = 0;
+		let stopped = 0;
+		server.onCall(PROTOCOL, MAX_REQUEST, async (_, __, signal) => {
+			began++;
+			return untilAborted(signal).finally(() => stopped++);
+		});
+		await patiently('the question arrives', async (timeoutMs) => {
+			await assert.rejects(client.call(serverId, PROTOCOL, bytes(), { ...options, timeoutMs }), code('stream-timeout'));
+			return began > 0;
+		});
+		await until('handler stopped', () => stopped === began);
+	});
 
 	rule('a caller can abort a call', async ({ client, server, serverId }) => {
 		let running = false;

@@ -14,22 +14,22 @@ import { until } from '../support/until.ts';
 const PROCESSES = 8;
 
 for (const [signal, rule] of [
-	['SIGTERM', 'a demo that is told to end in the middle ends everything it started'],
-	['SIGKILL', 'what a demo started ends by itself when the demo is killed'],
+	['SIGTERM', 'SIGTERM ends the demo and its child processes'],
+	['SIGKILL', 'the child processes exit when the demo is killed'],
 ] as const) {
 	test(rule, async (t) => {
 		const demo = spawn(process.execPath, [CLI_MAIN, 'demo', '--json'], { stdio: ['ignore', 'pipe', 'pipe'] });
 		t.after(() => demo.kill('SIGKILL'));
-		const told = { stdout: '', stderr: '' };
+		const output = { stdout: '', stderr: '' };
 		for (const name of ['stdout', 'stderr'] as const) {
 			demo[name].setEncoding('utf8').on('data', (text: string) => {
-				told[name] += text;
+				output[name] += text;
 			});
 		}
-		await until('the nodes are connected', () => told.stderr.includes('All nodes are connected'), PATIENCE_MS);
+		await until('the nodes are connected', () => output.stderr.includes('All nodes are connected'), PATIENCE_MS);
 		const { pid } = demo;
 		assert.ok(pid !== undefined);
-		const folder = /Files of this run: (\S+)/.exec(told.stderr)?.[1];
+		const folder = /Files of this run: (\S+)/.exec(output.stderr)?.[1];
 		assert.ok(folder);
 		t.after(() => rm(folder, { recursive: true, force: true }));
 		const started = await descendants(pid);
@@ -39,7 +39,7 @@ for (const [signal, rule] of [
 		const [code] = await once(demo, 'close');
 		if (signal === 'SIGTERM') {
 			assert.equal(code, 1);
-			assert.equal(JSON.parse(told.stdout).error.code, 'demo-interrupted');
+			assert.equal(JSON.parse(output.stdout).error.code, 'demo-interrupted');
 			assert.equal(existsSync(folder), false, 'its folder is removed');
 		}
 		await until('no process is left', async () => (await alive(started)).length === 0);

@@ -19,15 +19,15 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 	assert.ok(pid !== undefined);
 	const ended = Promise.all([text(demo.stdout), once(demo, 'close')]);
 	const started = new Set<number>();
-	let told = '';
+	let stderr = '';
 	// Without a terminal the demo prints a line per change, which is often enough to see every child process.
 	for await (const lines of demo.stderr.setEncoding('utf8')) {
-		told += lines;
+		stderr += lines;
 		for (const child of await descendants(pid)) started.add(child);
 	}
 	const [stdout, [code]] = await ended;
 	const summary = JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
-	assert.deepEqual(summary.failures, [], told);
+	assert.deepEqual(summary.failures, [], stderr);
 	assert.equal(code, 0);
 	assertReleasedJson('demo', summary);
 	const { stageMs, takeovers, takeoverMs, victims, wallMs, ...counted } = summary;
@@ -44,7 +44,7 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 		folder: null,
 	});
 	assert.match(victims.join(), /^prover-[12]$/);
-	assert.ok(takeovers >= 1, 'it died in a proof that another took over');
+	assert.ok(takeovers >= 1, 'the victim’s proof was taken over');
 	assert.equal(takeoverMs.length, takeovers);
 	assert.deepEqual(Object.keys(stageMs), STEPS);
 	for (const ms of [...takeoverMs, ...Object.values(stageMs), wallMs])
@@ -52,6 +52,6 @@ test('the demo survives a killed prover, pays once per partition, and only the t
 
 	assert.ok(started.size > 0);
 	assert.deepEqual(await alive([...started]), []);
-	const folder = /Files of this run: (\S+)/.exec(told)?.[1] ?? '';
-	assert.equal(existsSync(folder), false, 'what held leaves no files');
+	const folder = /Files of this run: (\S+)/.exec(stderr)?.[1] ?? '';
+	assert.equal(existsSync(folder), false, 'a successful demo leaves no files');
 });

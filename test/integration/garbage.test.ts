@@ -31,10 +31,10 @@ const MIB = 1024 * 1024;
 
 /**
  * How a protocol is framed. `cbor` and `plain` have u32 lengths. `prefixed` is libp2p's varint-prefixed protobuf.
- * `echo` accepts any bytes up to a quota. `told` reads nothing. `closed` is not for members.
+ * `echo` accepts any bytes up to a quota. `one-way` reads nothing. `closed` is not for members.
  */
 type Framed = 'cbor' | 'plain' | 'prefixed';
-type Form = Framed | 'echo' | 'told' | 'closed';
+type Form = Framed | 'echo' | 'one-way' | 'closed';
 
 const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/sync/1': 'cbor',
@@ -54,7 +54,7 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/peers/1': 'plain',
 	'/poster/instance/1': 'plain',
 	'/poster/kad/1.0.0': 'prefixed',
-	'/ipfs/id/1.0.0': 'told',
+	'/ipfs/id/1.0.0': 'one-way',
 	'/ipfs/id/push/1.0.0': 'prefixed',
 	'/ipfs/ping/1.0.0': 'echo',
 	'/meshsub/1.0.0': 'prefixed',
@@ -252,7 +252,7 @@ test('an endless trickle of bytes does not keep a stream open', async () => {
 				assert.deepEqual(open(), [], 'these streams are still open');
 			});
 			// Identify responds regardless of the input, so its stream closes normally.
-			const late = streams.filter(({ protocol }) => FORMS[protocol] !== 'told');
+			const late = streams.filter(({ protocol }) => FORMS[protocol] !== 'one-way');
 			await until('all are counted', async () => (await counted(victim)) - before >= late.length);
 			assert.equal(guest.connection.status, 'open', 'slowness is no breach');
 			await answers();
@@ -268,12 +268,12 @@ for (const topic of TOPICS)
 	test(`malformed gossip on ${topic} is rejected and counted, and its sender is banned if it continues`, async () => {
 		await withMesh(async ({ victim, hostile, answers }) => {
 			const listener = await hostile();
-			let heard = Buffer.alloc(0);
+			let received = Buffer.alloc(0);
 			await listener.listen(MESHSUB, (bytes) => {
-				heard = Buffer.concat([heard, bytes]);
+				received = Buffer.concat([received, bytes]);
 			});
-			await until('the victim has announced its topics', () => topicsOf(heard).length >= TOPICS.length);
-			assert.deepEqual(topicsOf(heard), TOPICS, 'every topic is tested');
+			await until('the victim has announced its topics', () => topicsOf(received).length >= TOPICS.length);
+			assert.deepEqual(topicsOf(received), TOPICS, 'every topic is tested');
 			const endless = Buffer.concat([Buffer.of(0x82, 0x5b), Buffer.alloc(8, 0xff)]);
 			const rows: Readonly<Record<string, Uint8Array>> = {
 				'nothing at all': new Uint8Array(0),

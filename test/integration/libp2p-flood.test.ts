@@ -187,8 +187,8 @@ for (const { name, reason, attack } of floods) {
 			await until('hung up', () => !victim.mesh.peers().includes(hostile.id));
 			assert.ok(victim.mesh.bans().length > 0, `cut without a ban: ${String(cut)}`);
 			assert.deepEqual(
-				victim.mesh.bans().map(({ peer, reason: told, times }) => ({ peer, told, times })),
-				[{ peer: hostile.id, told: reason, times: 1 }],
+				victim.mesh.bans().map(({ peer, reason: cause, times }) => ({ peer, cause, times })),
+				[{ peer: hostile.id, cause: reason, times: 1 }],
 			);
 			assert.equal(victim.metrics.total('poster_mesh_bans_total', { reason }), 1);
 			assert.ok(victim.metrics.total('poster_mesh_garbage_total') > 0);

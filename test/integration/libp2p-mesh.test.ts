@@ -49,15 +49,15 @@ test('a node with a different mesh key fails the handshake', async () => {
 	await withNodes(1, async (node) => {
 		assert.ok(node);
 		await node.start();
-		const stranger = await createNode(2, { meshKey: new Uint8Array(32).fill(8) });
+		const outsider = await createNode(2, { meshKey: new Uint8Array(32).fill(8) });
 		try {
-			await stranger.start();
-			node.mesh.setMembers(unlisted(node, stranger));
-			stranger.mesh.setMembers(listed(node, stranger));
-			await until('refused', () => refused(node, 'handshake') >= 1 && refused(stranger, 'handshake') >= 1);
-			assert.deepEqual([...node.connected, ...stranger.connected], []);
+			await outsider.start();
+			node.mesh.setMembers(unlisted(node, outsider));
+			outsider.mesh.setMembers(listed(node, outsider));
+			await until('refused', () => refused(node, 'handshake') >= 1 && refused(outsider, 'handshake') >= 1);
+			assert.deepEqual([...node.connected, ...outsider.connected], []);
 		} finally {
-			await stranger.stop();
+			await outsider.stop();
 		}
 	});
 });
@@ -83,7 +83,7 @@ test('a removed member is cut off and cannot gossip any more', async () => {
 		await until('hung up', () => b.mesh.peers().length === 0 && a.disconnected.length === 1);
 		await b.mesh.publish(new TextEncoder().encode('still here?'));
 		await until('refused', () => refused(a, 'not-member') >= 1);
-		assert.deepEqual(a.heard, []);
+		assert.deepEqual(a.received, []);
 	});
 });
 
@@ -177,16 +177,18 @@ test('an overlong address is not relayed', async () => {
 		guest = await HostilePeer.connect(3, hub.mesh.addresses()[0] ?? '');
 		const { connection } = guest;
 		const signal = AbortSignal.timeout(60_000);
-		let told: readonly string[] = [];
-		await until('told where the member is', async () => {
+		let shared: readonly string[] = [];
+		await until('the member’s address is shared', async () => {
 			const stream = await connection.newStream(PEERS_PROTOCOL);
 			await writeFrame(stream, new Uint8Array(16), signal);
 			await stream.close();
 			const answer = await new FrameReader(stream).readOnly(limits.peerExchangeBytes, signal);
-			told = decode<[null, [string, string[]][]]>(answer ?? new Uint8Array(0))[1].flatMap(([, addresses]) => addresses);
-			return told.includes(address);
+			shared = decode<[null, [string, string[]][]]>(answer ?? new Uint8Array(0))[1].flatMap(
+				([, addresses]) => addresses,
+			);
+			return shared.includes(address);
 		});
-		assert.deepEqual(told, [address]);
+		assert.deepEqual(shared, [address]);
 	} finally {
 		await stopAll([hub, member]);
 		await guest?.stop();

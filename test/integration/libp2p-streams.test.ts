@@ -126,11 +126,11 @@ test('a gossip frame may hold several full messages, but not an oversized one', 
 			// What gossipsub answers to IWANT: everything asked for in one frame.
 			const messages = [1, 2, 3].map((fill) => gossipMessage('poster/test/1', Buffer.alloc(limits.gossipBytes, fill)));
 			await hostile.send('/meshsub/1.2.0', gossipFrame(messages), true);
-			await until('all three heard', () => node.heard.length === 3);
+			await until('all three arrived', () => node.received.length === 3);
 			const tooLong = gossipMessage('poster/test/1', Buffer.alloc(limits.gossipBytes + 1, 4));
 			await hostile.send('/meshsub/1.2.0', gossipFrame([tooLong]), true);
 			await until('rejected', () => node.metrics.total('poster_gossip_received_total', { verdict: 'reject' }) === 1);
-			assert.equal(node.heard.length, 3);
+			assert.equal(node.received.length, 3);
 		} finally {
 			await hostile.stop();
 		}

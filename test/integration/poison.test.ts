@@ -315,6 +315,6 @@ test('a node with a damaged store entry starts, reports it in its status and can
 	]);
 	await second.killed();
 	const third = await run();
-	assert.deepEqual((await third.status()).alarms, [], 'it is told once');
+	assert.deepEqual((await third.status()).alarms, [], 'the alarm is raised once');
 	await third.killed();
 });

@@ -25,15 +25,15 @@ test('SIGTERM during the first native build stops both the node and the build', 
 	delete env['POSTER_NATIVE'];
 	const node = spawn(process.execPath, [CLI_MAIN, 'start', '--home', home], { env, stdio: ['ignore', 'pipe', 'pipe'] });
 	t.after(() => node.kill('SIGKILL'));
-	let told = '';
+	let stderr = '';
 	for (const stream of [node.stdout, node.stderr]) {
 		stream.setEncoding('utf8').on('data', (text: string) => {
-			told += text;
+			stderr += text;
 		});
 	}
 	await until('it builds', async () => (await cargo.pids()).length === 2);
 	node.kill('SIGTERM');
-	assert.deepEqual(await once(node, 'close'), [0, null], told);
+	assert.deepEqual(await once(node, 'close'), [0, null], stderr);
 	await until('the build is gone', async () => (await alive(await cargo.pids())).length === 0);
 	await assert.rejects(stat(homePaths(home).lock), { code: 'ENOENT' });
 });

@@ -13,11 +13,11 @@ export interface EndlessProgram {
 export async function endlessProgram(root: string, name: string): Promise<EndlessProgram> {
 	const bin = join(root, 'bin');
 	const path = join(bin, name);
-	const told = join(root, 'pids');
+	const pidFile = join(root, 'pids');
 	await mkdir(bin);
-	await writeFile(path, `#!/bin/sh\nsleep 1000 &\nprintf '%s\\n' $$ $! > '${told}'\nwait\n`);
+	await writeFile(path, `#!/bin/sh\nsleep 1000 &\nprintf '%s\\n' $$ $! > '${pidFile}'\nwait\n`);
 	await chmod(path, 0o755);
 	const pids = async (): Promise<readonly number[]> =>
-		(await readFile(told, 'utf8').catch(() => '')).split('\n').filter(Boolean).map(Number);
+		(await readFile(pidFile, 'utf8').catch(() => '')).split('\n').filter(Boolean).map(Number);
 	return { bin, path, pids };
 }

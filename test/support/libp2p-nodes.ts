@@ -21,7 +21,7 @@ export interface TestNode extends Libp2pMeshParts {
 	readonly id: NodeId;
 	readonly metrics: MemoryMetrics;
 	readonly log: ReturnType<typeof memoryLog>;
-	readonly heard: { readonly relay: NodeId; readonly bytes: Uint8Array }[];
+	readonly received: { readonly relay: NodeId; readonly bytes: Uint8Array }[];
 	readonly connected: NodeId[];
 	readonly disconnected: { readonly peer: NodeId; readonly cause: DisconnectCause }[];
 	readonly cloned: PosterError[];
@@ -67,14 +67,14 @@ export async function createNode(
 		metrics,
 		log,
 		cloned,
-		heard: [],
+		received: [],
 		connected: [],
 		disconnected: [],
 		verdict: 'accept',
 		start: () =>
 			parts.mesh.start({
 				gossip: (relay, bytes) => {
-					node.heard.push({ relay, bytes });
+					node.received.push({ relay, bytes });
 					return node.verdict;
 				},
 				connected: (peer) => void node.connected.push(peer),

@@ -17,8 +17,8 @@ const { params, path, statement, paused } = JSON.parse(process.argv[2] ?? '') as
 const child = await nativeChild('prove', '--params', params, '--test-params');
 const slot = new NativeProverSlot('lone', child, systemClock);
 const slotOf: ProofJob['spool']['slotOf'] = (sector) => statement.sectors.findIndex(({ number }) => number === sector);
-const told = (): void => {
+const onPhase = (): void => {
 	if (paused) slot.pause();
 	process.send?.(child.pid);
 };
-await slot.prove({ statement, spool: { path, slotOf } }, told, new AbortController().signal);
+await slot.prove({ statement, spool: { path, slotOf } }, onPhase, new AbortController().signal);

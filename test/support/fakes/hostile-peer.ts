@@ -91,9 +91,9 @@ export class HostilePeer {
 	}
 
 	/** Passes incoming data to the callback and never responds. */
-	async listen(protocol: string, heard: (bytes: Uint8Array) => void): Promise<void> {
+	async listen(protocol: string, receive: (bytes: Uint8Array) => void): Promise<void> {
 		await this.#node.handle(protocol, (stream) => {
-			stream.addEventListener('message', ({ data }) => heard(data.subarray()));
+			stream.addEventListener('message', ({ data }) => receive(data.subarray()));
 		});
 	}
 

@@ -18,9 +18,9 @@ const decoder = new FrameDecoder();
 child.stdout.on('data', (chunk: Buffer) => {
 	for (const { header, body } of decoder.push(chunk)) {
 		const lies = header['type'] === 'sector';
-		const told = lies ? forged(Number(header['sector']), before ?? body) : body;
+		const sent = lies ? forged(Number(header['sector']), before ?? body) : body;
 		if (lies) before = Uint8Array.from(body);
-		process.stdout.write(Buffer.concat([frameHead(header, told.length), told]));
+		process.stdout.write(Buffer.concat([frameHead(header, sent.length), sent]));
 	}
 });
 

@@ -123,11 +123,11 @@ export class MemoryNode {
 
 	#flood(bytes: Uint8Array, except: NodeId | undefined): void {
 		for (const peer of this.peers) {
-			if (peer !== except) setImmediate(() => this.#network.get(peer)?.hear(this.id, bytes));
+			if (peer !== except) setImmediate(() => this.#network.get(peer)?.receive(this.id, bytes));
 		}
 	}
 
-	hear(relay: NodeId, bytes: Uint8Array): void {
+	receive(relay: NodeId, bytes: Uint8Array): void {
 		if (!this.peers.has(relay) || !this.#isNew(bytes)) return;
 		if (this.#handlers?.gossip(relay, bytes) === 'accept') this.#flood(bytes, relay);
 	}
