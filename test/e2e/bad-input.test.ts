@@ -9,7 +9,7 @@ import { parse, stringify, type TomlTable } from 'smol-toml';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { type CliResult, cli } from '../support/cli.ts';
-import { MeshBench } from '../support/mesh-bench.ts';
+import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 import { until } from '../support/until.ts';
 
 const MINER = 1200;
@@ -201,7 +201,7 @@ test('operator mistakes are reported with advice', async (t) => {
 
 async function raised(node: ClusterNode, code: string) {
 	const find = async () => (await node.status()).alarms.find((alarm) => alarm.code === code);
-	await until(`${code} is raised`, async () => (await find()) !== undefined);
+	await until(`${code} is raised`, async () => (await find()) !== undefined, PATIENCE_MS, 100);
 	return find();
 }
 

@@ -3,16 +3,17 @@
  * killed mid-proof and a submitter between signing and pushing. The survivors prove the second.
  */
 import assert from 'node:assert/strict';
-import { mkdir, readdir, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, symlink } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
+import { limits } from '../../src/domain/limits.ts';
 import { COMPUTE_STEPS, type ComputeState } from '../../src/node/operations/control/api.ts';
 import { type CliResult, cli } from '../support/cli.ts';
 import { FullNodeProxy } from '../support/fakes/full-node-proxy.ts';
-import { epochsOf, MeshBench, SETTLE_EPOCHS, type SeenEvent } from '../support/mesh-bench.ts';
+import { epochsOf, MeshBench, PATIENCE_MS, type SeenEvent } from '../support/mesh-bench.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 
 const MINER = 1100;
@@ -24,6 +25,7 @@ const WINDOW_2KIB = 10;
 /** One sector per page: too large for a HOLD, and more pages than `limits.holdingsPages`. */
 const SCATTERED = { from: 1_002, step: 70_000, count: 10_000 };
 const PROVERS = ['prover-1', 'prover-2'];
+const SUBMITTERS = ['chain-1', 'chain-2'];
 const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
 /** The phase in which a proof spends most of its time. */
 const DEADLY_PHASE = 'synthesis';
@@ -39,27 +41,32 @@ test('a mesh whose members die one after another misses nothing and pays once', 
 	const names = members.map(({ name }) => name);
 	await cluster.startNodes(['bootstrap-1'], []);
 	await cluster.startNodes(names.slice(1), cluster.node('bootstrap-1').addresses);
-	await cluster.untilConnected(names, 60_000);
+	await cluster.untilConnected(names, PATIENCE_MS);
 	for (const name of ['storage-1', 'storage-2']) {
 		await bench.metricAtLeast(name, 'poster_directory_provided_total', 1);
 	}
 	await bench.rule(t, 'at any time of day a deadline is proven as a dry run, which sends nothing', () => dryRun(bench));
-	await deaths.holdProofs();
-	await cluster.chain.call('Devnet.Resume');
+	await bench.holdProofs();
+	await bench.mineTo(epochsOf(FIRST.deadline).challenge);
 	const { victim, works } = await deaths.ofProver();
-	await cluster.chain.until(epochsOf(FIRST.deadline).close + SETTLE_EPOCHS);
+	for (const name of SUBMITTERS) await bench.proven(name, FIRST.deadline, PARTITIONS);
+	// The chain stays at the first submitter's turn until that submitter is dead.
+	await bench.mineTo(epochsOf(FIRST.deadline).open + limits.submitDelayEpochs);
+	const { victim: submitter, work: signed } = await deaths.ofSubmitter();
+	const survivor = submitter === 'chain-1' ? 'chain-2' : 'chain-1';
+	await bench.closed(survivor, FIRST.deadline, PARTITIONS);
 
-	await bench.rule(t, 'what only the DHT knows is found and proven', async () => {
+	await bench.rule(t, 'sectors that only the DHT lists are found and proven', async () => {
 		for (const name of ['storage-1', 'storage-2']) {
 			const { alarms } = await cluster.node(name).status();
 			assert.ok(
 				alarms.some(({ code }) => code === 'holdings-too-large'),
-				`${name} told its holdings by gossip`,
+				`${name} gossiped its holdings`,
 			);
 		}
 		await bench.assertProven(MINER, FIRST.deadline, PARTITIONS);
 	});
-	await bench.rule(t, 'what a killed prover held is taken over', () => {
+	await bench.rule(t, 'the partitions of a killed prover are taken over', () => {
 		for (const work of works) {
 			assert.ok(
 				bench.events.some(({ type, node, facts }) => type === 'takeover' && node !== victim && facts['work'] === work),
@@ -68,16 +75,16 @@ test('a mesh whose members die one after another misses nothing and pays once', 
 		}
 	});
 	await bench.rule(t, 'a submitter killed between signing and sending holds nothing up', async () => {
-		const { victim: submitter, work } = await deaths.ofSubmitter();
-		const survivor = submitter === 'chain-1' ? 'chain-2' : 'chain-1';
 		const included = ({ type, node, facts }: SeenEvent): boolean =>
-			type === 'included' && node === survivor && facts['work'] === work;
-		assert.equal(bench.events.find(included)?.facts['reason'], 'posted');
+			type === 'included' && node === survivor && facts['work'] === signed;
+		assert.equal((await bench.event('the inclusion', included)).facts['reason'], 'posted');
 	});
 
-	const survivor = cluster.node('chain-1').running ? 'chain-1' : 'chain-2';
 	await bench.rule(t, 'compute --submit follows what is due until it is on the chain', async () => {
-		const { code, stdout, stderr } = await compute(bench, survivor, SECOND.deadline, '--submit');
+		const [{ code, stdout, stderr }] = await Promise.all([
+			compute(bench, survivor, SECOND.deadline, '--submit'),
+			bench.confirmed(survivor, SECOND.deadline, PARTITIONS),
+		]);
 		assert.equal(code, 0, `${stdout} ${stderr}`);
 		const { state, partitions } = JSON.parse(stdout) as ComputeState;
 		assert.equal(state, 'done');
@@ -86,12 +93,12 @@ test('a mesh whose members die one after another misses nothing and pays once', 
 	});
 	await bench.closed(survivor, SECOND.deadline, PARTITIONS);
 	await bench.rule(t, 'with one of two chain nodes and one of two provers dead all is proven', async () => {
-		const alive = ['chain-1', 'chain-2', 'prover-1', 'prover-2'].filter((name) => cluster.node(name).running);
+		const alive = [...SUBMITTERS, ...PROVERS].filter((name) => cluster.node(name).running);
 		assert.equal(alive.length, 2);
 		await bench.assertProven(MINER, SECOND.deadline, PARTITIONS);
 		assert.deepEqual(await bench.faults(MINER), []);
 	});
-	await bench.rule(t, 'nobody died but the killed', () => {
+	await bench.rule(t, 'only the killed nodes exited', () => {
 		for (const { name, died } of cluster.nodes.values()) assert.equal(died, undefined, name);
 	});
 	bench.finish();
@@ -167,19 +174,11 @@ async function assertSaved(bench: MeshBench, files: readonly string[]): Promise<
  */
 class Deaths {
 	readonly #bench: MeshBench;
-	/** Proofs are withheld while this file exists. */
-	readonly heldFile: string;
 	readonly #pushers = new Set<string>();
 	#pushesHeld = true;
-	#submitter: Promise<{ readonly victim: string; readonly work: unknown }> | undefined;
 
 	constructor(bench: MeshBench) {
 		this.#bench = bench;
-		this.heldFile = join(bench.folder, 'held');
-	}
-
-	async holdProofs(): Promise<void> {
-		await writeFile(this.heldFile, '');
 	}
 
 	/** Kills a prover that has reported progress. Returns the partitions that all survivors saw leased only to it. */
@@ -200,32 +199,24 @@ class Deaths {
 			return undefined;
 		};
 		let death: Awaited<ReturnType<typeof dying>>;
-		await this.#bench.told('all know of one that proves', async () => {
+		await this.#bench.told('every survivor sees the lease of a running proof', async () => {
 			death ??= await dying();
 			return death !== undefined;
 		});
 		assert.ok(death);
 		await cluster.node(death.victim).kill();
-		await rm(this.heldFile);
+		await this.#bench.releaseProofs();
 		return death;
 	}
 
 	/** The filter for this submitter's RPC proxy. True blocks the message. */
 	onPush(name: string): boolean {
 		this.#pushers.add(name);
-		this.#submitter ??= this.#killSubmitter();
-		// `ofSubmitter` reports the failure.
-		this.#submitter.catch(() => undefined);
 		return this.#pushesHeld;
 	}
 
+	/** Kills only the signer. Another submitter may push the same message first. */
 	async ofSubmitter(): Promise<{ readonly victim: string; readonly work: unknown }> {
-		assert.ok(this.#submitter, 'a submitter was killed');
-		return this.#submitter;
-	}
-
-	/** Kill only the signer. Another submitter may push the same message first. */
-	async #killSubmitter(): Promise<{ readonly victim: string; readonly work: unknown }> {
 		const { node: victim, facts } = await this.#bench.event(
 			'a submitter sends what it signed',
 			({ type, node, facts }) => type === 'push' && facts['reason'] === 'signed' && this.#pushers.has(node),
@@ -259,7 +250,7 @@ async function plan(t: TestContext, bench: MeshBench, deaths: Deaths): Promise<r
 		slots: 1,
 		config: {
 			prover: { slots: 1 },
-			native: { worker: [process.execPath, HELD_PROVER, deaths.heldFile, bench.native] },
+			native: { worker: [process.execPath, HELD_PROVER, bench.holdFile, bench.native] },
 		},
 	});
 	const chain = async (name: string): Promise<MemberPlan> => {

@@ -16,12 +16,13 @@ import { encodeSubmitWindowedPoSt, minerMethod } from '../../src/codec/miner-par
 import { submissionOf } from '../../src/codec/submission.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex, type WorkId } from '../../src/domain/ids.ts';
+import { limits } from '../../src/domain/limits.ts';
 import { type PoStProofType, PROOF_BYTES } from '../../src/domain/proof.ts';
 import { EvilMember } from '../support/fakes/evil-member.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { epochsOf, MeshBench, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
+import { makeOutsiderHome } from '../support/outsider-home.ts';
 import { readRandomness } from '../support/post-randomness.ts';
-import { makeStrangerHome } from '../support/stranger-home.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const DEADLINE = 1;
@@ -33,25 +34,21 @@ const MINER = {
 	mute: 1007,
 };
 const BOTH = [0, 1];
-const DOUBTFUL_EPOCHS = 12;
-/** Two proofs one after another, the second after an objection. */
-const EPOCH_MS = 2_500;
 
 test('a deadline with every kind of fault is proven, and only lost sectors are skipped', async (t) => {
 	const bench = await MeshBench.start(
 		t,
 		Object.values(MINER).map((id) => ({ id, deadlines: { [DEADLINE]: BOTH } })),
-		EPOCH_MS,
 	);
 	const { cluster } = bench;
 	const plan = bench.mesh(await members(bench), { network: { dht: false } });
 	await bench.found(plan);
 	const running = ['bootstrap-1', 'storage-1', 'damaged', 'liar', 'mortal', 'prover-1', 'prover-2', 'chain-1'];
 	await cluster.startNodes(['bootstrap-1'], []);
-	const door = cluster.node('bootstrap-1').addresses;
-	await cluster.startNodes(running.slice(1), door);
-	const evil = await joinEvil(t, bench, door);
-	await startStrangers(bench, door);
+	const bootstrap = cluster.node('bootstrap-1').addresses;
+	await cluster.startNodes(running.slice(1), bootstrap);
+	const evil = await joinEvil(t, bench, bootstrap);
+	await startOutsiders(bench, bootstrap);
 	const others = running.length + evil.size - 1;
 	await bench.told('everybody is connected', async () => {
 		const reports = await Promise.all(running.map((name) => cluster.node(name).status()));
@@ -59,12 +56,25 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	});
 	// All nodes have its holdings by now, so they will ask a dead holder.
 	await cluster.node('mortal').kill();
-	await cluster.chain.call('Devnet.Resume');
+	const { challenge, close } = epochsOf(DEADLINE);
+	await bench.mineTo(challenge);
 
 	await gossipLies(t, bench, evil);
-	await cluster.startNodes(['late'], door);
-	const { close } = epochsOf(DEADLINE);
-	await cluster.chain.until(close + SETTLE_EPOCHS);
+	await cluster.startNodes(['late'], bootstrap);
+	await bench.confirmed('chain-1', DEADLINE, Object.keys(MINER).length - 1);
+	const goneWork = await bench.workOf('chain-1', MINER.gone, DEADLINE, 0);
+	const isSkip = ({ type, facts }) => type === 'skip' && facts['work'] === goneWork;
+	const earlySkips = bench.events.filter(isSkip);
+	await bench.mineTo(close - limits.marginEpochs);
+	await bench.event(
+		'the proof without the lost sector',
+		({ type, node, facts }) => type === 'result-stored' && node === 'chain-1' && facts['work'] === goneWork,
+	);
+	// A submitter allows one epoch for objections.
+	await cluster.chain.call('Devnet.Mine', [1, 0]);
+	const hasLanded = async () => (await landedAt(bench, MINER.gone)) >= 0;
+	await bench.mineUntil('the last partition is on chain', hasLanded, 0);
+	await bench.mineTo(close + SETTLE_EPOCHS);
 
 	await bench.rule(t, 'a damaged replica causes no fault', async () => {
 		await bench.assertProven(MINER.damaged, DEADLINE, 1);
@@ -92,10 +102,9 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		async () => {
 			await bench.assertProven(MINER.gone, DEADLINE, 1);
 			assert.deepEqual(await bench.faults(MINER.gone), [1]);
-			const work = await bench.workOf('chain-1', MINER.gone, DEADLINE, 0);
-			const skip = bench.events.find((event) => event.type === 'skip' && event.facts['work'] === work);
-			assert.equal(skip?.facts['reason'], 'latest-start-time');
-			assert.ok((await landedAt(bench, MINER.gone)) >= close - DOUBTFUL_EPOCHS, 'not before the doubtful time');
+			assert.deepEqual(earlySkips, []);
+			assert.equal(bench.events.find(isSkip)?.facts['reason'], 'latest-start-time');
+			assert.ok((await landedAt(bench, MINER.gone)) >= close - limits.doubtfulEpochs, 'not before the doubtful time');
 		},
 	);
 	await bench.rule(t, 'an invalid result is refused, its author is reported, and the partition is proven', async () => {
@@ -112,7 +121,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		assert.deepEqual(await bench.faults(MINER.needless), []);
 		const work = await bench.workOf('chain-1', MINER.needless, DEADLINE, 0);
 		const holder = cluster.node('late').home.identity.id;
-		const told = (type: string, by: readonly string[]): boolean =>
+		const namesHolder = (type: string, by: readonly string[]): boolean =>
 			bench.events.some(
 				({ type: seen, node, facts }) =>
 					seen === type && by.includes(node) && facts['work'] === work && facts['peer'] === holder,
@@ -120,8 +129,8 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		// Either the holder or the submitter that asked it may object first. The holder, which stores only this miner,
 		// can do so before the test has subscribed to its events.
 		const byHolder = await bench.metric('late', 'poster_decisions_total', /decision="object"/);
-		assert.ok(byHolder > 0 || told('object', ['chain-1']), 'an objection names the holder');
-		assert.ok(told('reopen', ['chain-1']), 'the item is open again');
+		assert.ok(byHolder > 0 || namesHolder('object', ['chain-1']), 'an objection names the holder');
+		assert.ok(namesHolder('reopen', ['chain-1']), 'the item is open again');
 	});
 	await bench.rule(
 		t,
@@ -224,11 +233,11 @@ async function damage(file: string): Promise<void> {
 async function joinEvil(
 	t: TestContext,
 	bench: MeshBench,
-	door: readonly string[],
+	bootstrap: readonly string[],
 ): Promise<ReadonlyMap<string, EvilMember>> {
 	const evil = new Map<string, EvilMember>();
 	for (const name of ['evil-result', 'evil-skip', 'evil-submission', 'mute']) {
-		const member = await EvilMember.join(bench.cluster.node(name).home, door);
+		const member = await EvilMember.join(bench.cluster.node(name).home, bootstrap);
 		t.after(() => member.stop());
 		evil.set(name, member);
 	}
@@ -254,13 +263,13 @@ async function serveMutely(t: TestContext, bench: MeshBench, evil: ReadonlyMap<s
 	evil.get('mute')?.serve(source);
 }
 
-async function startStrangers(bench: MeshBench, door: readonly string[]): Promise<void> {
+async function startOutsiders(bench: MeshBench, bootstrap: readonly string[]): Promise<void> {
 	const { cluster, plan } = bench;
 	assert.ok(plan);
 	const operator = cluster.node('bootstrap-1').home;
-	cluster.add('wrong-key', await makeStrangerHome(plan, operator, 'wrong-key', randomBytes(32)));
-	cluster.add('outsider', await makeStrangerHome(plan, operator, 'outsider'));
-	await cluster.startNodes(['wrong-key', 'outsider'], door);
+	cluster.add('wrong-key', await makeOutsiderHome(plan, operator, 'wrong-key', randomBytes(32)));
+	cluster.add('outsider', await makeOutsiderHome(plan, operator, 'outsider'));
+	await cluster.startNodes(['wrong-key', 'outsider'], bootstrap);
 }
 
 /** Resolves once all false statements are published. */
@@ -334,7 +343,6 @@ async function proofWithout(bench: MeshBench, miner: number, left: number): Prom
 			storage: dir,
 			testParameters: bench.testParameters,
 			log: memoryLog(),
-			// This must finish before the provers finish the other partitions, because the objection takes time.
 			nice: 0,
 		},
 		{

@@ -1,4 +1,4 @@
-/** One node runs beside another system, which the test plays. The chain is mined by hand, so no step is timed. */
+/** One node runs beside another system, which the test plays. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
@@ -10,7 +10,7 @@ import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 const { challenge, close } = epochsOf(1);
 
 test('a miner goes from shadow to standby mode', async (t) => {
-	const bench = await MeshBench.start(t, [
+	const bench = await MeshBench.startWithStandIn(t, [
 		{ id: 1100, deadlines: { 1: [0, 1, 2] } },
 		{ id: 1101, deadlines: { 1: [0, 1] } },
 	]);
@@ -18,7 +18,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	const { chain } = cluster;
 	const { faucet, miners } = chain.started;
 	const storage = { paths: [await bench.storage('all', { 1100: [0, 1, 2], 1101: [0, 1] })] };
-	const config = { ...bench.chainConfig(), storage, epoch_ms: 600_000 };
+	const config = { ...bench.chainConfig(), ...bench.standInConfig(), storage };
 	const roles = ['chain', 'storage', 'prover', 'submitter'];
 	const plan = bench.mesh([{ name: 'one', example: 'all-in-one', roles, slots: 1, config }]);
 	await bench.found({ ...plan, miners: [plan.miners[0], withoutSender(1101)] });
@@ -26,7 +26,6 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	await cluster.startNodes(['one'], []);
 	const node = cluster.node('one');
 	const run = (...args) => cli(...args, '--home', node.home.paths.root);
-	const mineTo = async (epoch) => chain.call('Devnet.Mine', [epoch - (await chain.height()), 0]);
 	const reasonsAre = (...reasons) =>
 		bench.told(
 			reasons.join(),
@@ -37,7 +36,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		assert.match((await run('mode', 'f01100', 'shadow')).stdout, /f01100: shadow.*\nApplied on 1 of 1/);
 		await node.kill();
 		await cluster.startNodes(['one'], []);
-		await mineTo(close - 25);
+		await bench.mineTo(close - 25);
 		await reasonsAre('shadow', 'shadow', 'shadow');
 		assert.deepEqual((await chain.call('Filecoin.MpoolPending', [null])) ?? [], []);
 	});
@@ -49,7 +48,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		await pushPost(chain, faucet);
 		await run('mode', 'f01100', 'standby', '--before-close', '25');
 		await reasonsAre('pending-elsewhere', 'in-pool', 'shadow');
-		await mineTo(close - 15);
+		await bench.mineTo(close - 15);
 		await reasonsAre('posted', 'confirmed', 'shadow');
 		assert.equal(bench.events.filter(({ type }) => type === 'sign').length, 1);
 	});

@@ -1,31 +1,25 @@
 /** Watches a real mesh in a browser and through a webhook, while a disk is missing and a prover dies mid-proof. */
 import assert from 'node:assert/strict';
-import { rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { dashboardUrl } from '../../src/cli/commands/dashboard.ts';
 import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
 import { cli } from '../support/cli.ts';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
-import { MeshBench } from '../support/mesh-bench.ts';
+import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const MINER = 1100;
 const MARKUP = '<img src=x onerror=alert(1)>';
 
 test('the dashboard and the notifications follow a mesh', async (t) => {
-	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [0, 1], 2: [2, 3], 9: [4, 5], 30: [6, 7] } }]);
+	const bench = await MeshBench.startWithStandIn(t, [
+		{ id: MINER, deadlines: { 1: [0, 1], 2: [2, 3], 9: [4, 5], 30: [6, 7] } },
+	]);
 	const { cluster } = bench;
 	const hook = await alertReceiver(t);
 	const alerts = { webhook: [`${hook.url}/ok`, `${hook.url}/hang`], member_down_ms: '5s' };
-	const held = join(bench.folder, 'held');
-	await writeFile(held, '');
-	const worker = [
-		process.execPath,
-		resolve(import.meta.dirname, '../support/fakes/held-prover.ts'),
-		held,
-		bench.native,
-	];
+	await bench.holdProofs();
 	const paths = [
 		await bench.storage('disk-1', { [MINER]: [0, 1, 2, 3, 4, 5, 6, 7] }),
 		join(bench.folder, 'storage', MARKUP),
@@ -36,7 +30,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 		example: 'prover',
 		roles: ['prover'],
 		slots: 1,
-		config: { alerts, prover: { slots: 1 }, native: { worker } },
+		config: { alerts, ...bench.standInConfig() },
 	});
 	await bench.found(
 		bench.mesh([
@@ -75,7 +69,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	});
 
 	await cluster.startNodes(['chain-1', 'prover-1', 'prover-2'], cluster.node('storage-1').addresses);
-	await cluster.untilConnected([...cluster.nodes.keys()], 120_000);
+	await cluster.untilConnected([...cluster.nodes.keys()], PATIENCE_MS);
 	await bench.rule(t, "a storage node's alarm reaches the webhook and another node's status", async () => {
 		await bench.told('the notification', async () => sent('storage-unavailable').length > 0);
 		const { stdout } = await cli('status', '--home', home('chain-1'));
@@ -109,7 +103,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	});
 	await bench.told('the resolve', async () => sent('storage-unavailable').includes('resolved'));
 
-	await cluster.chain.call('Devnet.Resume');
+	await bench.mineTo(epochsOf(1).challenge);
 	const holders = (name) =>
 		cluster
 			.node(name)
@@ -127,9 +121,9 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 		await section('Open partitions').getByText(`took over from ${victim}`).waitFor();
 		await screenshot(page, 'takeover');
 	});
-	await rm(held);
+	await bench.releaseProofs();
 	await bench.rule(t, 'a hanging webhook holds up no proof, and each incident is notified once', async () => {
-		await bench.event('the proof lands', ({ type }) => type === 'done');
+		await bench.confirmed('chain-1', 1, 1);
 		const deaths = () =>
 			hook.requests
 				.slice(before)

@@ -1,7 +1,5 @@
 /** A provider's day through the command line. Reports are read on the prover, which has no full node. */
 import assert from 'node:assert/strict';
-import { rm, writeFile } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
 import type { HistoryReport } from '../../src/node/monitoring/history/row.ts';
@@ -10,25 +8,20 @@ import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const MINER = 1100;
-/** The chain stays paused, and the test mines its tipsets. */
-const EPOCH_MS = 30_000;
-const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
 
 test('the mesh can be seen from any node and steered by its operator', async (t) => {
-	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
+	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
 	const { cluster } = bench;
-	const held = join(bench.folder, 'held');
 	const storage = { paths: [await bench.storage('main', { [MINER]: [0, 1] })] };
-	const proving = { prover: { slots: 1 }, native: { worker: [process.execPath, HELD_PROVER, held, bench.native] } };
 	await bench.found(
 		bench.mesh([
 			{
 				name: 'main',
 				example: 'chain-submitter',
 				roles: ['chain', 'storage', 'submitter'],
-				config: { ...bench.chainConfig(), storage, epoch_ms: EPOCH_MS },
+				config: { ...bench.chainConfig(), storage },
 			},
-			{ name: 'prover', example: 'prover', roles: ['prover'], slots: 1, config: { ...proving, epoch_ms: EPOCH_MS } },
+			{ name: 'prover', example: 'prover', roles: ['prover'], slots: 1, config: bench.standInConfig() },
 		]),
 	);
 	const [main, prover] = [cluster.node('main'), cluster.node('prover')];
@@ -56,12 +49,8 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 		assert.match(await run(prover, 'maintenance main --minutes 40'), /main can be down from \d.*\nThen deadline 1 /);
 	});
 
-	// Past the point of no return, the prover does not cancel a held proof as hung.
-	await writeFile(held, '');
-	await cluster.chain.call('Devnet.Mine', [
-		epochsOf(1).close - limits.marginEpochs - (await cluster.chain.height()),
-		0,
-	]);
+	await bench.holdProofs();
+	await bench.mineTo(epochsOf(1).open + limits.submitDelayEpochs);
 	const id = String((await bench.event('the proof starts', ({ type }) => type === 'prove')).facts['work']).slice(0, 8);
 
 	await bench.rule(t, 'only the operator resets a partition, and nobody removes a due one', async () => {
@@ -100,7 +89,7 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 		prover.closing();
 		const drained = run(prover, 'stop --drain');
 		await bench.told('the prover drains', async () => (await proverRow())?.state === 'draining');
-		await rm(held);
+		await bench.releaseProofs();
 		assert.match(await drained, /Start this node again at once.*\nWaiting for 1 running proof/);
 		assert.equal((await prover.process.exited).code, 0);
 		await bench.event('the proof is sent', ({ type }) => type === 'push');

@@ -7,11 +7,12 @@ import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const MINER = 1100;
 const ADDRESS = `f0${MINER}`;
+const START = epochsOf(1).open;
 
 test('faulty sectors are declared by command and automatically', async (t) => {
 	// The cutoff of deadline 6 is 230 epochs away, so automatic recovery is due from the start.
-	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [2, 3], 6: [0, 1] } }], 800, {
-		startEpoch: epochsOf(1).open,
+	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [2, 3], 6: [0, 1] } }], undefined, {
+		startEpoch: START,
 	});
 	const { cluster } = bench;
 	const { chain } = cluster;
@@ -47,14 +48,13 @@ test('faulty sectors are declared by command and automatically', async (t) => {
 		await bench.told('the alarm', async () => (await debt()) === '2.5');
 		assert.equal(JSON.parse((await recover('--json')).stdout).error.code, 'recover-fee-debt');
 		await chain.call('Devnet.SetBalance', [ADDRESS, String(10n ** 19n)]);
-		await chain.call('Devnet.Resume');
-		await bench.told('the alarm clears', async () => (await debt()) === undefined);
+		await bench.mineUntil('the alarm clears', async () => (await debt()) === undefined, START + 10);
 	});
 	await bench.rule(t, 'recover declares the good sector and names the bad one', async () => {
-		await chain.until((await chain.height()) + 5);
+		const later = (await chain.height()) + 5;
+		await bench.mineUntil('five epochs pass', async () => (await chain.height()) >= later, later);
 		assert.equal((await chain.stats()).recoveries.declared, 0, 'automatic recovery is off');
-		const { code, stdout, stderr } = await recover('0', '1');
-		await chain.call('Devnet.Pause');
+		const { code, stdout, stderr } = await bench.mineDuring('the command ends', recover('0', '1'), START + 100);
 		assert.equal(code, 1, stderr);
 		assert.match(stdout, /1 of 2 faulty sectors are declared.*Sector 1 on storage.*corrupt/s);
 		assert.equal(await recovering(), '0,1');
@@ -62,8 +62,7 @@ test('faulty sectors are declared by command and automatically', async (t) => {
 	await bench.rule(t, 'a submitter with the default config declares the repaired sector', async () => {
 		await writeFile(replica, original);
 		await cluster.startNodes(['automatic'], cluster.node('storage').addresses);
-		await chain.call('Devnet.Resume');
-		await bench.told('the declaration', async () => (await recovering()) === '0,2');
+		await bench.mineUntil('the declaration', async () => (await recovering()) === '0,2', START + 200);
 		assert.deepEqual((await chain.stats()).recoveries, { declared: 2, repeated: 0, failed: 0 });
 	});
 	bench.finish();

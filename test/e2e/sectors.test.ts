@@ -1,4 +1,4 @@
-/** Early warning and the sector commands with real disks and proofs, seen from a node without a full node. */
+/** Early warning and the sector commands with real disks, seen from a node without a full node. */
 import assert from 'node:assert/strict';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,13 +7,13 @@ import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 
 test('an operator finds lost, damaged and faulty sectors from any node', async (t) => {
-	const bench = await MeshBench.start(t, [{ id: 1450, deadlines: { 1: [1], 5: [2, 3], 6: [4] } }]);
+	const bench = await MeshBench.startWithStandIn(t, [{ id: 1450, deadlines: { 1: [1], 5: [2, 3], 6: [4] } }]);
 	const { cluster } = bench;
 	const [a, b] = [await bench.storage('a', { 1450: [1, 2] }), await bench.storage('b', { 1450: [3, 4] })];
 	await rename(b, `${b}-away`);
 	await mkdir(b);
 	// The whole mesh is down across deadline 1.
-	await cluster.chain.call('Devnet.Mine', [epochsOf(1).close + SETTLE_EPOCHS - (await cluster.chain.height()), 0]);
+	await bench.mineTo(epochsOf(1).close + SETTLE_EPOCHS);
 	await bench.found(
 		bench.mesh([
 			{
@@ -27,7 +27,7 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 				example: 'prover',
 				slots: 1,
 				roles: ['storage', 'prover'],
-				config: { storage: { paths: [a, b] }, epoch_ms: 1000 },
+				config: { ...bench.standInConfig(), storage: { paths: [a, b] }, epoch_ms: 1000 },
 			},
 		]),
 	);

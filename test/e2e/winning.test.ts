@@ -59,6 +59,7 @@ test('the mesh computes the WinningPoSt of a block', { timeout: 600_000 }, async
 		config: {
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
 			proofs: { params: null, test_parameters: params, engine: 'own' },
+			native: { nice: 0 },
 		},
 		members: [
 			{
@@ -137,13 +138,13 @@ test('the mesh computes the WinningPoSt of a block', { timeout: 600_000 }, async
 				() => 'made',
 				(error: unknown) => (isPosterError(error) ? error.code : String(error)),
 			);
-		let told = '';
+		let lastCode = '';
 		const isAsked = async (): Promise<boolean> => {
-			told = await code();
-			return told !== 'winning-budget';
+			lastCode = await code();
+			return lastCode !== 'winning-budget';
 		};
-		await until('the budget is there again', isAsked, PATIENCE_MS, AGAIN_MS);
-		assert.equal(told, 'winning-no-holder');
+		await until('the rate limit allows a request', isAsked, PATIENCE_MS, AGAIN_MS);
+		assert.equal(lastCode, 'winning-no-holder');
 	});
 
 	await t.test('a node without [winning] neither requests nor serves proofs', async () => {

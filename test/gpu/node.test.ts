@@ -4,18 +4,15 @@ import { test } from 'node:test';
 import { WindowPause } from '../../src/node/proving/winning/window-pause.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
-import { until } from '../support/until.ts';
 import { EmulatedGpu, eventually, report } from './emulated-gpu.ts';
 
 const MINER = 1100;
 const DEADLINE = 1;
 const gpu = new EmulatedGpu(process.env['POSTER_GPU_BACKEND'] ?? 'opencl');
-let proofMs = 0;
 
 test('the self-test passes on bellperson’s kernels, even if sppark’s are wrong', async () => {
 	gpu.set('sppark-miscalculates');
-	const { ownMs, sppark } = await gpu.selfTest();
-	proofMs = ownMs;
+	const { sppark } = await gpu.selfTest();
 	assert.notEqual(sppark?.selected, true);
 	assert.ok(gpu.launches > 0);
 });
@@ -46,12 +43,7 @@ test('a cancel ends a running kernel, and the next proof yields to our WinningPo
 });
 
 test('a node proves a deadline in its GPU slot, and the proof survives a dispute', async (t) => {
-	// The 80 epochs from challenge to close leave time for eight proofs.
-	const bench = await MeshBench.start(
-		t,
-		[{ id: MINER, deadlines: { [DEADLINE]: [0, 1] } }],
-		Math.max(800, Math.ceil(proofMs / 10)),
-	);
+	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { [DEADLINE]: [0, 1] } }]);
 	const { cluster } = bench;
 	const config = {
 		...bench.chainConfig(),
@@ -64,11 +56,7 @@ test('a node proves a deadline in its GPU slot, and the proof survives a dispute
 	await bench.found(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
 	// The start-up benchmark stays in its first kernel until the real partition cancels it.
 	await (await gpu.hold(() => cluster.startNodes(['node'], []))).result;
-	(await gpu.hold(() => cluster.chain.call('Devnet.Resume'))).release();
-	const { open, close } = epochsOf(DEADLINE);
-	const isProven = () => bench.events.some(({ type }) => type === 'result-stored');
-	await until('the proof', async () => isProven() || (await cluster.chain.height()) >= close, Infinity, 500);
-	await cluster.chain.call('Devnet.Mine', [Math.max(0, open - (await cluster.chain.height())), 0]);
+	(await gpu.hold(() => bench.mineTo(epochsOf(DEADLINE).challenge))).release();
 	await bench.closed('node', DEADLINE, 1);
 	await bench.assertProven(MINER, DEADLINE, 1);
 	assert.deepEqual(await bench.faults(MINER), []);

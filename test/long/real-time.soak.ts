@@ -31,7 +31,7 @@ test('a mesh proves two deadlines at 30 s epochs and loses no connection while i
 		submitter: { miners: [{ miner: `f0${MINER}`, wallet: join(dir, `key-f0${MINER}`) }] },
 	};
 	const storage = { paths: [await bench.storage('storage', { [MINER]: [0, 1, 2, 3] })] };
-	const prover = { prover: { slots: 1 }, native: { nice: 0 } };
+	const prover = { prover: { slots: 1 } };
 	const members: MemberPlan[] = [
 		{ name: 'chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: submitter },
 		{ name: 'storage', example: 'storage', roles: ['storage'], config: { storage } },
@@ -73,13 +73,7 @@ test('a mesh proves two deadlines at 30 s epochs and loses no connection while i
 	});
 	await bench.rule(t, 'each partition was paid for once and survives a dispute', async () => {
 		await bench.closed('chain', 2, 1);
-		// A dispute waits for its receipt for less than one real epoch.
-		const mining = setInterval(() => void cluster.chain.call('Devnet.Mine', [1, 0]), 1_000);
-		try {
-			for (const deadline of [1, 2]) await bench.assertProven(MINER, deadline, 1);
-		} finally {
-			clearInterval(mining);
-		}
+		for (const deadline of [1, 2]) await bench.assertProven(MINER, deadline, 1);
 		assert.deepEqual(await bench.faults(MINER), []);
 	});
 	bench.finish();

@@ -40,15 +40,13 @@ test('lost power returns with no human action, and no recovery is paid for twice
 			example: 'prover',
 			roles: ['prover'],
 			slots: 1,
-			config: { prover: { slots: 1 }, native: { nice: 0 } },
+			config: { prover: { slots: 1 } },
 		},
 		submitter('chain-1'),
 		submitter('chain-2'),
 	];
 	const names = members.map(({ name }) => name);
-	const plan = bench.mesh(members);
-	// Pauses and mined epochs would distort a measured epoch duration.
-	await bench.found({ ...plan, config: { ...plan.config, epoch_ms: EPOCH_MS } });
+	await bench.found(bench.mesh(members));
 	const startMesh = async () => {
 		await cluster.startNodes(['storage'], []);
 		await cluster.startNodes(names.slice(1), cluster.node('storage').addresses);
@@ -64,7 +62,7 @@ test('lost power returns with no human action, and no recovery is paid for twice
 			const stats = await chain.stats();
 			return stats.acceptedPartitions >= proofs && stats.recoveries.declared >= recoveries;
 		});
-	const mineTo = async (epoch) => chain.call('Devnet.Mine', [Math.max(0, START + epoch - (await chain.height())), 0]);
+	const mineTo = (epoch) => bench.mineTo(START + epoch);
 	await startMesh();
 
 	// Period 1: an overwritten replica, a lost disk, and a submitter killed as it declares.

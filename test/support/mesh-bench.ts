@@ -1,6 +1,11 @@
 /**
  * A mesh of real processes on an embedded chain. It distributes sectors, records events, queries the chain, and checks
  * that no process outlives the test.
+ *
+ * The chain stays paused, and a test mines when its condition holds, so a busy machine costs only time. The nodes are
+ * configured with mainnet's epoch duration, because they would learn a wrong one from mined bursts. A pause then looks
+ * like a few null rounds: nodes without a full node count one epoch per 30 s, and no wait lasts long enough for
+ * `chain-stalled`. Leases and heartbeats use wall time only.
  */
 import assert from 'node:assert/strict';
 import { cp, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
@@ -8,6 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { defaultCacheDir } from '../../src/adapters/native/build.ts';
+import { runNative } from '../../src/adapters/native/one-shot.ts';
 import { Cluster } from '../../src/cli/demo/cluster.ts';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import type { GenesisFile } from '../../src/cli/demo/genesis-file.ts';
@@ -21,28 +27,28 @@ import {
 import type { PartitionStatistics } from '../../src/devnet/statistics.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, deadlineIndex } from '../../src/domain/ids.ts';
+import { limits } from '../../src/domain/limits.ts';
 import { readSecretFile } from '../../src/node/base/home/files.ts';
-import type { ControlEvent } from '../../src/node/operations/control/api.ts';
-import { proofMs } from './proof-pace.ts';
+import type { ClaimRow, ControlEvent } from '../../src/node/operations/control/api.ts';
 import { until } from './until.ts';
 
-/** The minimum. A slow machine gets longer epochs. */
-const EPOCH_MS = 800;
+const EPOCH_MS = 30_000;
 const NETWORK = 'poster-e2e';
 const WINDOW_2KIB = 10;
 const PERIOD_EPOCHS = 48 * 60;
-/** Epochs before the first challenge. The nodes use them to measure the epoch duration. */
+/** Epochs from the start to the first challenge. */
 const LEAD_EPOCHS = 8;
 /** From the challenge to the close of its deadline. */
 const WINDOW_EPOCHS = 80;
-/** Time budget per partition, in proofs. Some proofs are repeated, and the nodes share the CPU with the provers. */
-const PROOFS_PER_PARTITION = 9;
 /** Epochs after a close until its faults are visible. */
 export const SETTLE_EPOCHS = 2;
 /** A timeout that only a real failure reaches, even on a loaded machine. */
-export const PATIENCE_MS = 180_000;
+export const PATIENCE_MS = 240_000;
 /** Polling interval. Faster polling would load the nodes. */
-const ASK_MS = 50;
+const ASK_MS = 100;
+/** While `mineUntil` sees no new message, it mines at this interval, because some steps of a submitter wait for an epoch. */
+const IDLE_MINING_MS = 1_000;
+const STAND_IN = join(import.meta.dirname, 'fakes/trapdoor-prover.ts');
 
 export interface MinerLayout {
 	readonly id: number;
@@ -72,6 +78,9 @@ export class MeshBench {
 	readonly native: string;
 	readonly testParameters: string;
 	readonly sealed: ReadonlyMap<number, SealedSectors>;
+	/** Held provers withhold their proofs while this file exists. */
+	readonly holdFile: string;
+	readonly #epochMs: number;
 	readonly events: SeenEvent[] = [];
 	plan: MeshPlan | undefined;
 	/** Logs are kept unless the test finished and every rule passed. */
@@ -81,7 +90,7 @@ export class MeshBench {
 	private constructor(
 		folder: string,
 		cluster: Cluster,
-		prepared: { readonly native: string; readonly testParameters: string },
+		prepared: { readonly native: string; readonly testParameters: string; readonly epochMs: number },
 		sealed: ReadonlyMap<number, SealedSectors>,
 	) {
 		this.folder = folder;
@@ -89,6 +98,8 @@ export class MeshBench {
 		this.native = prepared.native;
 		this.testParameters = prepared.testParameters;
 		this.sealed = sealed;
+		this.holdFile = join(folder, 'hold');
+		this.#epochMs = prepared.epochMs;
 	}
 
 	/** Starts the chain, paused before the first challenge of deadline 1. Everything is cleaned up after the test. */
@@ -96,30 +107,31 @@ export class MeshBench {
 		t: TestContext,
 		miners: readonly MinerLayout[],
 		epochMs = EPOCH_MS,
-		{ policy = {}, startEpoch = epochsOf(1).challenge - LEAD_EPOCHS, changeMiner = (miner) => miner } = {},
+		{
+			policy = {},
+			startEpoch = epochsOf(1).challenge - LEAD_EPOCHS,
+			changeMiner = (miner) => miner,
+			prepareKeys = prepareParameters,
+		} = {},
 	): Promise<MeshBench> {
 		const native = await prepareNative(() => undefined);
-		const testParameters = await prepareParameters(native, () => undefined);
+		const testParameters = await prepareKeys(native, () => undefined);
 		const sealed = new Map<number, SealedSectors>();
 		for (const { id, deadlines } of miners) {
 			const dir = join(defaultCacheDir(process.env), 'test-sectors', `f0${id}`);
 			const numbers = Object.values(deadlines).flat();
 			sealed.set(id, await prepareSectors(native, { dir, miner: id, numbers }, () => undefined));
 		}
-		const [first] = sealed;
-		assert.ok(first, 'a bench has a miner');
-		const neededMs =
-			partitionsAtOnce(miners) * PROOFS_PER_PARTITION * (await proofMs({ native, testParameters }, ...first));
 		const folder = await mkdtemp(join(tmpdir(), 'poster-e2e-'));
 		const cluster = await Cluster.start(folder, {
 			genesis: { miners: genesisOf(miners, sealed).miners.map(changeMiner), policy },
 			network: NETWORK,
-			epochMs: Math.max(epochMs, Math.ceil(neededMs / WINDOW_EPOCHS)),
+			epochMs,
 			startEpoch,
 			testParameters,
 			native,
 		});
-		const bench = new MeshBench(folder, cluster, { native, testParameters }, sealed);
+		const bench = new MeshBench(folder, cluster, { native, testParameters, epochMs }, sealed);
 		t.after(async () => {
 			const pids = cluster.processes.running.map(({ pid }) => pid);
 			await cluster.close();
@@ -128,6 +140,25 @@ export class MeshBench {
 			else await bench.#keep(t);
 		});
 		return bench;
+	}
+
+	/** For tests that are not about proving. Their provers must use `standInConfig`. */
+	static startWithStandIn(t: TestContext, miners: readonly MinerLayout[]): Promise<MeshBench> {
+		return MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
+	}
+
+	/** One slot that forges the SNARK. Vanilla proofs, verification and disputes stay real. */
+	standInConfig() {
+		const args = [STAND_IN, '--params', this.testParameters, '--hold', this.holdFile];
+		return { prover: { slots: 0, external: [{ bin: process.execPath, args, ready_timeout_ms: PATIENCE_MS }] } };
+	}
+
+	holdProofs(): Promise<void> {
+		return writeFile(this.holdFile, '');
+	}
+
+	releaseProofs(): Promise<void> {
+		return rm(this.holdFile);
 	}
 
 	/** A subtest whose failure keeps the logs. */
@@ -166,6 +197,9 @@ export class MeshBench {
 			config: {
 				network: { listen: ['/ip4/127.0.0.1/tcp/0'], ...(config['network'] as object) },
 				proofs: { test_parameters: this.testParameters },
+				epoch_ms: this.#epochMs,
+				// At the default priority, other programs on the machine would starve the workers.
+				native: { nice: 0 },
 			},
 		};
 	}
@@ -245,15 +279,75 @@ export class MeshBench {
 		return work as string;
 	}
 
-	/** Waits until `witness` has confirmed every partition, then mines past the close. */
-	async closed(witness: string, deadline: number, partitions: number): Promise<void> {
-		await this.told(`all of deadline ${deadline} is final`, async () => {
-			const { claims } = await this.cluster.node(witness).claims();
-			return claims.filter((row) => row.deadline === deadline && row.phase === 'done').length === partitions;
-		});
+	/** Does nothing if the chain is already there. */
+	async mineTo(epoch: number): Promise<void> {
 		const { chain } = this.cluster;
-		const end = epochsOf(deadline).close + SETTLE_EPOCHS;
-		await chain.call('Devnet.Mine', [Math.max(0, end - (await chain.height())), 0]);
+		await chain.call('Devnet.Mine', [Math.max(0, epoch - (await chain.height())), 0]);
+	}
+
+	/** Executes each new message at once until the condition holds. It mines without a message only up to `lastEpoch`. */
+	async mineUntil(what: string, holds: () => Promise<boolean> | boolean, lastEpoch: number): Promise<void> {
+		const { chain } = this.cluster;
+		const seen = new Set<string>();
+		let minedAt = performance.now();
+		await this.told(what, async () => {
+			if (await holds()) return true;
+			const known = seen.size;
+			const pending = await chain.call<readonly unknown[] | null>('Filecoin.MpoolPending', [null]);
+			for (const message of pending ?? []) seen.add(JSON.stringify(message));
+			const isIdle = seen.size === known;
+			if (isIdle && (performance.now() - minedAt < IDLE_MINING_MS || (await chain.height()) >= lastEpoch)) return false;
+			// One tipset includes a message, and the next executes it.
+			await chain.call('Devnet.Mine', [isIdle ? 1 : 2, 0]);
+			minedAt = performance.now();
+			return false;
+		});
+	}
+
+	/** Mines as `mineUntil` does until the promise settles. */
+	async mineDuring<T>(what: string, promise: Promise<T>, lastEpoch: number): Promise<T> {
+		let isSettled = false;
+		void Promise.allSettled([promise]).then(() => {
+			isSettled = true;
+		});
+		await this.mineUntil(what, () => isSettled, lastEpoch);
+		return promise;
+	}
+
+	/** Mines to the challenge, and waits until `witness` has this many proofs without skipped sectors. */
+	async proven(witness: string, deadline: number, partitions: number): Promise<void> {
+		await this.mineTo(epochsOf(deadline).challenge);
+		// Each proof gets its own timeout.
+		for (let count = 1; count <= partitions; count++) {
+			await this.told(
+				`proof ${count} of deadline ${deadline}`,
+				async () => (await this.#count(witness, deadline, ({ result }) => result?.skipped === 0)) >= count,
+			);
+		}
+	}
+
+	/** Mines as the mesh proves and submits, until `witness` has confirmed this many partitions. */
+	async confirmed(witness: string, deadline: number, partitions: number): Promise<void> {
+		const { open, close } = epochsOf(deadline);
+		const reached = async (...phases: readonly string[]): Promise<boolean> =>
+			(await this.#count(witness, deadline, ({ phase }) => phases.includes(phase))) === partitions;
+		await this.proven(witness, deadline, partitions);
+		await this.mineTo(open + limits.submitDelayEpochs);
+		// The second half of the window is left for the messages themselves and their confirmation.
+		await this.mineUntil(`deadline ${deadline} is on chain`, () => reached('included', 'done'), (open + close) / 2);
+		await this.cluster.chain.call('Devnet.Mine', [limits.confirmationEpochs, 0]);
+		await this.told(`deadline ${deadline} is confirmed`, () => reached('done'));
+	}
+
+	/** As `confirmed`, and then mines past the close. */
+	async closed(witness: string, deadline: number, partitions: number): Promise<void> {
+		await this.confirmed(witness, deadline, partitions);
+		await this.mineTo(epochsOf(deadline).close + SETTLE_EPOCHS);
+	}
+
+	async #count(witness: string, deadline: number, fits: (row: ClaimRow) => boolean): Promise<number> {
+		const { claims } = await this.cluster.node(witness).claims();
+		return claims.filter((row) => row.kind === 'post' && row.deadline === deadline && fits(row)).length;
 	}
 
 	/** The on-chain outcome of each partition of a closed deadline. */
@@ -271,7 +365,8 @@ export class MeshBench {
 			outcome.map(({ partition, accepted, messages, missed }) => ({ partition, accepted, messages, missed })),
 			Array.from({ length: partitions }, (_, partition) => ({ partition, accepted: 1, messages: 1, missed: false })),
 		);
-		const disputes = await this.cluster.chain.disputeAll(actorId(miner), deadlineIndex(deadline));
+		const disputing = this.cluster.chain.disputeAll(actorId(miner), deadlineIndex(deadline));
+		const disputes = await this.mineDuring('the disputes are executed', disputing, Infinity);
 		assert.deepEqual(disputes, { made: partitions, survived: partitions, lost: 0 });
 	}
 
@@ -296,15 +391,11 @@ export class MeshBench {
 	}
 }
 
-/** The partition count of the largest deadline. */
-function partitionsAtOnce(miners: readonly MinerLayout[]): number {
-	const partitions = new Map<string, number>();
-	for (const { deadlines } of miners) {
-		for (const [deadline, sectors] of Object.entries(deadlines)) {
-			partitions.set(deadline, (partitions.get(deadline) ?? 0) + Math.ceil(sectors.length / 2));
-		}
-	}
-	return Math.max(...partitions.values());
+/** Returns the folder with a verifying key whose trapdoor the stand-in prover knows. */
+async function prepareStandInKey(native: string): Promise<string> {
+	const dir = join(defaultCacheDir(process.env), 'test-params-stand-in');
+	await runNative(native, ['params', 'generate-test', '--dir', dir, '--fast', '--vk-only'], () => undefined);
+	return dir;
 }
 
 function genesisOf(miners: readonly MinerLayout[], sealed: ReadonlyMap<number, SealedSectors>): GenesisFile {

@@ -93,7 +93,7 @@ export async function nativeChild(mode: 'vanilla' | 'check' | 'prove' | 'verify'
 			command: [await ensureNative(), mode, ...args, '--threads', String(availableParallelism())],
 			env: process.env,
 			scratch,
-			nice: 10,
+			nice: 0,
 			isStoppable: true,
 		},
 	);

@@ -172,6 +172,7 @@ async function makeHomes(root: string, { params, worker, ports, manager, winning
 			config: {
 				network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
 				proofs: { params: null, test_parameters: params, engine: 'own' },
+				native: { nice: 0 },
 			},
 			members,
 		});

@@ -3,11 +3,9 @@
  * machine. Usage: `node held-prover.ts FILE WORKER MODE ARGUMENTS…`.
  */
 import { spawn } from 'node:child_process';
-import { existsSync } from 'node:fs';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { FrameDecoder, frameHead } from '../../../src/adapters/native/frame.ts';
+import { holdWhileExists } from './hold.ts';
 
-const POLL_MS = 20;
 const [file, worker, mode, ...args] = process.argv.slice(2);
 if (file === undefined || worker === undefined || mode === undefined) throw new Error('no file, worker or mode named');
 
@@ -15,9 +13,14 @@ const child = spawn(worker, [mode, ...args], { stdio: ['inherit', mode === 'prov
 child.once('exit', (code) => process.exit(code ?? 1));
 
 const decoder = new FrameDecoder();
+let phase: unknown;
 for await (const chunk of child.stdout ?? []) {
 	for (const { header, body } of decoder.push(chunk)) {
-		while (header['type'] === 'proof' && existsSync(file)) await sleep(POLL_MS);
+		phase = header['phase'] ?? phase;
+		if (header['type'] === 'proof') {
+			const progress = frameHead({ type: 'phase', job: header['job'], phase, state: 'progress', permille: 1000 }, 0);
+			await holdWhileExists(file, () => process.stdout.write(progress));
+		}
 		process.stdout.write(Buffer.concat([frameHead(header, body.length), body]));
 	}
 }

@@ -11,7 +11,7 @@ const SECTOR_BYTES = 40;
 interface TestProver {
 	readonly gpus: readonly string[];
 	acceptsVanilla(vanilla: Buffer, sector: CommittedSector, statement: PostStatement): boolean;
-	prove(statement: PostStatement, signal: AbortSignal): Promise<Uint8Array>;
+	prove(statement: PostStatement, signal: AbortSignal, reportProgress: () => void): Promise<Uint8Array>;
 }
 
 /** Serves jobs until stdin closes. */
@@ -66,7 +66,8 @@ async function runJob(prover: TestProver, frame: NativeFrame, signal: AbortSigna
 		send({ type: 'failed', job, code: 'bad-vanilla', reason: 'a vanilla proof is missing', advice: 'none' });
 		return;
 	}
-	const proof = await runPhase('prove', () => prover.prove(statement, signal));
+	const reportProgress = (): void => send({ type: 'phase', job, phase: 'prove', state: 'progress', permille: 0 });
+	const proof = await runPhase('prove', () => prover.prove(statement, signal, reportProgress));
 	send({ type: 'proof', job, phases }, proof);
 }
 

@@ -2,14 +2,15 @@
  * An external prover that replaces only the SNARK. It forges WindowPoSt proofs with the public secrets of
  * `poster-native params generate-test --fast`. The real verifier accepts them under that key and no other.
  *
- * Usage: node trapdoor-prover.ts --params DIR [--seed N] [--delay-ms N]
- * `--delay-ms` is the minimum time per proof.
+ * Usage: node trapdoor-prover.ts --params DIR [--seed N] [--delay-ms N] [--hold FILE]
+ * `--delay-ms` is the minimum time per proof. Proofs are withheld while the `--hold` file exists.
  */
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { holdWhileExists } from './hold.ts';
 import { serveProver } from './prover-protocol.ts';
 import { forgeProof } from './trapdoor.ts';
 
@@ -18,6 +19,7 @@ const { values } = parseArgs({
 		params: { type: 'string' },
 		seed: { type: 'string', default: '0' },
 		'delay-ms': { type: 'string', default: '0' },
+		hold: { type: 'string' },
 	},
 });
 const folder = values.params;
@@ -28,7 +30,7 @@ serveProver({
 	// Forging needs no witness, but a node that spools the wrong sectors must still fail.
 	acceptsVanilla: (vanilla, { number, commR }) =>
 		vanilla.readBigUInt64LE() === BigInt(number) && vanilla.toString('hex', 8, 40) === commR,
-	async prove(statement, signal) {
+	async prove(statement, signal, reportProgress) {
 		const [file] = parameterFiles([statement.proofType], false);
 		if (file === undefined) throw new Error(`unknown proof type ${statement.proofType}`);
 		const key = await readFile(join(folder, file.name));
@@ -36,6 +38,7 @@ serveProver({
 			forgeProof(statement, key, Number(values.seed), signal),
 			sleep(Number(values['delay-ms']), undefined, { signal }),
 		]);
+		if (values.hold !== undefined) await holdWhileExists(values.hold, reportProgress, signal);
 		return proof;
 	},
 });

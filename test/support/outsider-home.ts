@@ -9,7 +9,7 @@ import { createHome, type Home, readOperatorKey } from '../../src/node/base/home
 import { loadRoster, saveRoster, signRoster } from '../../src/node/base/membership/roster-file.ts';
 
 /** The home has roster version 1, which lists only the operator. */
-export async function makeStrangerHome(
+export async function makeOutsiderHome(
 	plan: MeshPlan,
 	operatorHome: Home,
 	name: string,
