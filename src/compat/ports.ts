@@ -10,6 +10,7 @@ export interface CompatPorts {
 	readonly service: ProofService;
 	readonly clock: Clock;
 	readonly log: Log;
+	readonly tasks: { every(name: string, pauseMs: () => number, task: () => Promise<void>, until: AbortSignal): void };
 	/** Raises an alarm for a connection, or clears it if there is no problem. */
 	readonly report: (subject: string, problem?: { readonly reason: string; readonly advice: string }) => void;
 }
@@ -20,28 +21,25 @@ export function errorText(error: unknown): string {
 	return safeText(`${error.code}: ${error.message}${error.advice === undefined ? '' : `. ${error.advice}`}`);
 }
 
-/** Repeats `step` until the signal aborts, and keeps the subject's alarm raised while it fails. Never rejects. */
-export async function poll(
-	{ clock, report }: CompatPorts,
+/** Repeats `step` until the signal aborts, and keeps the subject's alarm raised while it fails. */
+export function poll(
+	{ clock, tasks, report }: CompatPorts,
 	subject: string,
 	step: () => Promise<void>,
 	signal: AbortSignal,
-): Promise<void> {
+): void {
 	const startedMs = clock.now();
-	while (!signal.aborted) {
-		let pauseMs: number = limits.compatPollMs;
-		try {
-			await step();
-			report(subject);
-		} catch (error) {
-			if (signal.aborted) return;
-			const { message, advice = 'See docs/adapters.md.' } = isPosterError(error)
-				? error
-				: { message: errorText(error) };
-			const lacksProver = isPosterError(error, 'request-no-prover');
-			if (!lacksProver) pauseMs = limits.compatRetryMs;
-			if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs) report(subject, { reason: message, advice });
-		}
-		await clock.sleep(pauseMs, signal).catch(() => undefined);
-	}
+	let pauseMs: number = limits.compatPollMs;
+	const failed = (error: unknown): void => {
+		if (signal.aborted) return;
+		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
+		const lacksProver = isPosterError(error, 'request-no-prover');
+		if (!lacksProver) pauseMs = limits.compatRetryMs;
+		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs) report(subject, { reason: message, advice });
+	};
+	const attempt = (): Promise<void> => {
+		pauseMs = limits.compatPollMs;
+		return step().then(() => report(subject), failed);
+	};
+	tasks.every(subject, () => pauseMs, attempt, signal);
 }

@@ -21,8 +21,6 @@ export interface RpcTarget {
 	readonly token?: string | undefined;
 }
 
-export { METHOD_NOT_FOUND };
-
 const WRONG_SERVER = {
 	Filecoin: "Check that this is the miner's API (MINER_API_INFO, usually port 2345) and not the full node's.",
 	Venus: 'Check that this is a damocles-manager (usually port 1789) that runs with --poster --worker-prover.',

@@ -56,3 +56,7 @@ export function isAssigned({ miners }: Pick<RosterPeer, 'miners'>, miner: ActorI
 export function isGranted(peer: Pick<RosterPeer, 'roles' | 'miners'>, role: Role, miner: ActorId): boolean {
 	return peer.roles.includes(role) && isAssigned(peer, miner);
 }
+
+export function minerIds({ miners }: { readonly miners: readonly { readonly miner: ActorId }[] }): readonly ActorId[] {
+	return miners.map(({ miner }) => miner);
+}

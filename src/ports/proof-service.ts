@@ -4,7 +4,7 @@ import type { ManifestSector } from '../domain/manifest.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 
 export type ProofRequest = {
-	/** The adapter, for logs and metrics: `lotus`, `curio` or `damocles`. */
+	/** The adapter, for logs and metrics: `lotus`, `curio`, `damocles` or `control`. */
 	readonly source: string;
 	readonly proofType: PoStProofType;
 	readonly miner: ActorId;

@@ -10,12 +10,10 @@ import { after, test } from 'node:test';
 import { nodeId } from '../../src/domain/ids.ts';
 import { homePaths, openHome, readOperatorKey } from '../../src/node/base/home/home.ts';
 import { loadRoster } from '../../src/node/base/membership/roster-file.ts';
-import { startControl } from '../../src/node/operations/control/server.ts';
 import { CLI_MAIN, cli } from '../support/cli.ts';
-import { FakeControlSource } from '../support/fakes/control-source.ts';
+import { FakeControlSource, serveFakeControl } from '../support/fakes/control-source.ts';
 import { found, SENDER } from '../support/founder.ts';
 import { assertReleasedJson } from '../support/release.ts';
-import { silentLog } from '../support/silent-log.ts';
 import { until } from '../support/until.ts';
 import { holder, item, computeRun as run, view } from '../support/views.ts';
 
@@ -44,7 +42,7 @@ async function fakeNode(
 		await loadRoster(opened),
 		await readOperatorKey(opened),
 	);
-	const server = await startControl(source, { address: '127.0.0.1:0', file: opened.paths.control }, silentLog);
+	const server = await serveFakeControl(source, opened.paths.control);
 	t.after(() => server.close());
 	return Object.assign(source, { close: () => server.close() });
 }

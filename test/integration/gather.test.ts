@@ -106,14 +106,14 @@ test('other holders replace a corrupt holder and a crashed one, and the proof ve
 	const held = new ManifestStore(new MemoryStore());
 	await held.put(manifest);
 	new ManifestExchange(
-		{ streams: first.streams, book: held, log: base.log },
+		{ streams: first.streams, manifestStore: held, log: base.log },
 		{ enqueue: () => assert.fail('it only serves') },
 	).serve();
 	liar.streams.onCall('/poster/manifest/1', 32, async () => Uint8Array.of(0x80));
-	const book = new ManifestStore(new MemoryStore());
+	const manifestStore = new ManifestStore(new MemoryStore());
 	const heard: EventOf<'manifest-held' | 'manifest-failed'>[] = [];
 	const exchange = new ManifestExchange(
-		{ streams: prover.streams, book, log: base.log },
+		{ streams: prover.streams, manifestStore, log: base.log },
 		{ enqueue: (event) => heard.push(event) },
 	);
 	await exchange.fetch({ type: 'fetch-manifest', root: work.sectorRoot, from: [liar.id, second.id] });
@@ -133,7 +133,7 @@ test('other holders replace a corrupt holder and a crashed one, and the proof ve
 			streams: prover.streams,
 			local: undefined,
 			spools: await SpoolFolder.open(join(root, 'spool'), 1e6),
-			book,
+			manifestStore,
 			times: new StepTimes(),
 			fatal: assert.ifError,
 		},

@@ -65,9 +65,9 @@ async function setUp() {
 	const [first, spare] = [new WorkerSlot(FIRST), new WorkerSlot(SPARE)];
 	const store = new MemoryStore();
 	const proofTimes = await ProofTimes.load(store, memoryLog());
-	const book = new ManifestStore(store);
+	const manifestStore = new ManifestStore(store);
 	const manifest = fakeManifest(1, 2);
-	await book.put(manifest);
+	await manifestStore.put(manifest);
 	const work = workOf(manifest);
 	const other: WorkItem = { ...work, id: '11'.repeat(32) as WorkItem['id'] };
 	for (const slot of [FIRST, SPARE]) await proofTimes.learn(slot, work.proofType, { ms: WHOLE_MS, ...MADE });
@@ -76,7 +76,7 @@ async function setUp() {
 		{
 			slots: new GpuDevice([first, spare], clock, memoryLog()).slots,
 			verifier: new FakeVerifier(),
-			book,
+			manifestStore,
 			clock,
 			log: memoryLog(),
 		},

@@ -1,4 +1,5 @@
 /** Both sides of `/remote/vanilla/single`, with the real worker and the recordings of a real lotus-miner. */
+
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -13,11 +14,13 @@ import { vanillaCheck } from '../../src/compat/storage/check-vanilla.ts';
 import { ProxySource } from '../../src/compat/storage/proxy-source.ts';
 import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
 import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/fakes/lotus-miner.ts';
 import { MINER, recordedCall, recording, STORAGE, sectorsOf, statementOf } from '../support/lotus-recordings.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
+import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'poster-proxy-'));
@@ -30,6 +33,9 @@ const WINDOW = statementOf(recordedCall('window-post', 'GenerateWindowPoSt'));
 const [SUCCESS] = recording('vanilla-success');
 const read = (source, request) => Array.fromAsync(source.generate(request, new AbortController().signal));
 const entry = (sector, files, miner = MINER) => ({ Miner: miner, Number: sector, SectorFileType: files });
+
+const server = new VanillaServer({ source: local, log: silentLog }, { cacheBytes: 0 });
+const readLeaves = (challenge, sector) => server.readLeaves(challenge, sector);
 
 async function setUp(t, inner?) {
 	const miner = await fakeLotusMiner();
@@ -122,7 +128,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 	const listener = await serveHttp(
 		'listen',
 		'127.0.0.1:0',
-		vanillaRoute({ source: local, verifiers, miners: () => [MINER] }),
+		vanillaRoute({ read: readLeaves, verifiers, miners: () => [MINER] }),
 	);
 	t.after(() => listener.close());
 	const send = (token, body) => post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, body);
@@ -163,7 +169,7 @@ test("a miner's token goes only to that miner and reads only its sectors", async
 		return ['admin'];
 	};
 	const verifiers = [other, own].map(({ target }) => minerVerifier(new RpcClient(target)));
-	const route = vanillaRoute({ source: local, verifiers, miners: () => [7, MINER] });
+	const route = vanillaRoute({ read: readLeaves, verifiers, miners: () => [7, MINER] });
 	const listener = await serveHttp('listen', '127.0.0.1:0', route);
 	t.after(() => listener.close());
 	const status = async (token) =>

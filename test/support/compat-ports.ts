@@ -1,9 +1,11 @@
 /** A node as the adapters see it. The test settles each requested proof. */
+
 import { raceSignal } from 'race-signal';
 import { limits } from '../../src/domain/limits.ts';
 import { MINER } from './lotus-recordings.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryLog } from './memory-log.ts';
+import { strictTasks } from './tasks.ts';
 import { until } from './until.ts';
 
 export function compatPorts() {
@@ -26,6 +28,7 @@ export function compatPorts() {
 			miners: () => [MINER],
 		},
 		clock,
+		tasks: strictTasks(clock),
 		log: memoryLog(),
 		report: (subject, problem) => (problem === undefined ? alarms.delete(subject) : alarms.set(subject, problem)),
 		calls,

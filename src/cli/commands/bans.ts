@@ -1,5 +1,5 @@
 /** `bans` lists and lifts the running node's bans for protocol violations. */
-import type { BanRow } from '../../node/operations/control/api.ts';
+import type { BanRow } from '../../node/base/membership/routes.ts';
 import { connectControl } from '../control-client.ts';
 import { printJson, printText } from '../output.ts';
 import { renderBans } from '../render/bans.ts';

@@ -3,7 +3,7 @@ import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { CheckProgress, CheckReport } from '../../node/monitoring/health/reports.ts';
-import type { CheckLine } from '../../node/operations/control/health.ts';
+import type { CheckLine } from '../../node/monitoring/health/routes.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printText } from '../output.ts';

@@ -1,12 +1,13 @@
 /** `ext-prover` is a child process of Damocles that passes each request to the local node. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
 import { type Stage, serveExtProver } from '../../compat/damocles/ext-prover.ts';
 import type { WindowBatch } from '../../compat/damocles/partitions.ts';
-import { postJson } from '../../compat/http.ts';
 import { sectorField } from '../../compat/input.ts';
 import { errorText } from '../../compat/ports.ts';
+import { postJson } from '../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { openHome } from '../../node/base/home/home.ts';

@@ -30,24 +30,17 @@ export class DamoclesWorker {
 	/** The number of partitions of each running job. */
 	readonly #jobs = new Map<string, number>();
 	readonly #stopping = new AbortController();
-	readonly #polling: Promise<void>;
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
 		this.#rpc = new RpcClient(manager, 'Venus');
 		this.#name = `poster-node-${name}`;
-		this.#polling = poll(
-			ports,
-			`damocles/${new URL(manager.label).host}`,
-			() => this.#allocate(),
-			this.#stopping.signal,
-		);
+		poll(ports, `damocles/${new URL(manager.label).host}`, () => this.#allocate(), this.#stopping.signal);
 	}
 
 	/** The manager reassigns the running jobs when their heartbeats stop. */
-	async close(): Promise<void> {
+	close(): void {
 		this.#stopping.abort();
-		await this.#polling;
 	}
 
 	/** Takes one job at a time, because a job's number of partitions is unknown until it arrives. */

@@ -1,13 +1,14 @@
 /** Answers JSON-RPC calls with the status and error codes of go-jsonrpc. Every method needs admin permission. */
+
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
+import { METHOD_NOT_FOUND } from '../../adapters/chain/json-rpc.ts';
 import { parseJson } from '../../codec/json-read.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import type { Reply } from '../http.ts';
 import { readAll } from '../input.ts';
 import { errorText } from '../ports.ts';
-import { METHOD_NOT_FOUND } from '../rpc-client.ts';
 
 /** Keyed by name, without `Filecoin.`. */
 export type Methods = Readonly<Record<string, (params: unknown, signal: AbortSignal) => unknown>>;

@@ -2,11 +2,13 @@
  * Presents the mesh to lotus-miner as PoSt workers. Lotus gives only WindowPoSt to a worker that offers both proofs,
  * so each kind registers separately, at `/<miner index>/<kind>/<session>/rpc/v0`.
  */
+
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
-import { type Handler, type Listener, NOT_FOUND, serveHttp } from '../http.ts';
+import { type Handler, NOT_FOUND, serveHttp } from '../http.ts';
 import { parseRequest } from '../input.ts';
 import { hostPort } from '../listen.ts';
+import type { Listener } from '../listener.ts';
 import { type CompatPorts, errorText, poll } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
 import { type CheckVanilla, RemoteReader } from '../storage/remote-reader.ts';
@@ -50,20 +52,20 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 	const listener = await serveHttp('lotus_worker.listen', options.listen, handlerOf(workers));
 	const isWildcard = ['0.0.0.0', '::'].includes(listener.host);
 	const stopping = new AbortController();
-	const polls = workers.map(({ path, registration }) => {
+	const { signal } = stopping;
+	for (const { path, registration } of workers) {
 		const { rpc, kind } = registration;
 		const urlOf = (session: string): string => {
 			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
 			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
 		};
-		const signal = AbortSignal.any([stopping.signal]);
-		return poll(ports, `lotus-${kind}/${new URL(rpc.label).host}`, () => registration.update(urlOf, signal), signal);
-	});
-	const close = async (): Promise<void> => {
+		poll(ports, `lotus-${kind}/${new URL(rpc.label).host}`, () => registration.update(urlOf, signal), signal);
+	}
+	const close = (): Promise<void> => {
 		stopping.abort();
-		await Promise.all([listener.close(), ...polls]);
+		return listener.close();
 	};
-	return { ...listener, close };
+	return { ...listener, close, [Symbol.asyncDispose]: close };
 }
 
 /** Plain `/rpc/v0` is the first worker, for the `lotus-worker` CLI. */
@@ -73,14 +75,11 @@ function handlerOf(workers: readonly Worker[]): Handler {
 		if (match === null || request.method !== 'POST') return NOT_FOUND;
 		const [, path, session] = match;
 		const worker = workers.find((candidate) => path === undefined || candidate.path === path);
-		const verifiers = (worker === undefined ? workers : [worker]).map(({ registration }) =>
-			minerVerifier(registration.rpc),
-		);
-		const permissions = await permissionsOf(request, verifiers, signal);
-		if (permissions === undefined) return { status: 401, bytes: new Uint8Array() };
-		// The miner still checks a worker that an earlier config registered.
-		if (worker === undefined) return answerRpc(request, permissions, { Session: () => CLOSED_SESSION }, signal);
+		// The miner still checks a worker that an earlier config registered. Its token must not reach another miner.
+		if (worker === undefined) return answerRpc(request, ['admin'], { Session: () => CLOSED_SESSION }, signal);
 		const { registration, methods } = worker;
+		const permissions = await permissionsOf(request, [minerVerifier(registration.rpc)], signal);
+		if (permissions === undefined) return { status: 401, bytes: new Uint8Array() };
 		const Session = (): string => (session === undefined ? registration.session : registration.heartbeat(session));
 		return answerRpc(request, permissions, { ...methods, Session }, signal);
 	};

@@ -1,4 +1,5 @@
 /** Fetches vanilla proofs from Lotus or Curio machines, as `GenerateSingleVanillaProof` in Lotus's storage/paths does. */
+
 import { z } from 'zod';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -9,9 +10,9 @@ import { safeText } from '../../domain/safe-text.ts';
 import { SECTOR_FAILURES, type SectorChallenge, type SectorFailure } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
-import { postJson } from '../http.ts';
 import { encodeSector } from '../lotus/wire.ts';
 import type { RpcClient } from '../rpc-client.ts';
+import { postJson } from '../rpc-client.ts';
 
 /** Lotus does not compare a sector's files with its comm_r, so every fetched proof needs a full check. */
 export type CheckVanilla = (

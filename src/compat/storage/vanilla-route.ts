@@ -1,17 +1,22 @@
 /** Serves `POST /remote/vanilla/single` from local storage, as Lotus and Curio machines do. */
+
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { Semaphore } from '../../ports/semaphore.ts';
-import type { VanillaSource } from '../../ports/vanilla.ts';
+import type { CommittedSector } from '../../domain/manifest.ts';
+import type { SectorChallenge } from '../../domain/vanilla.ts';
 import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
 import { invalidRequest, minerField, parseRequest, readAll } from '../input.ts';
 import { permissionsOf, type VerifyToken } from '../lotus/auth.ts';
 import { challengedSector, challengeShape } from '../lotus/wire.ts';
 
 export interface VanillaRouteOptions {
-	readonly source: VanillaSource;
+	/** Goes through the node's read queue, so that the route shares the disks with the mesh's own reads. */
+	readonly read: (
+		challenge: SectorChallenge & { readonly challenges: readonly number[] },
+		sector: CommittedSector,
+	) => Promise<{ readonly proof: Uint8Array } | { readonly failure: string; readonly detail: string }>;
 	readonly verifiers: readonly VerifyToken[];
 	readonly miners: () => readonly ActorId[];
 }
@@ -23,8 +28,7 @@ const UNAUTHORIZED: Reply = { status: 401, json: { Error: 'unauthorized: missing
 const MISSING = 'fsstat: path not found';
 
 /** The request's miner verifies the token. Like Lotus, the route answers other failures with status 500 and a text. */
-export function vanillaRoute({ source, verifiers, miners }: VanillaRouteOptions): Handler {
-	const permits = new Semaphore(limits.remoteReads);
+export function vanillaRoute({ read, verifiers, miners }: VanillaRouteOptions): Handler {
 	return async (request, signal) => {
 		if (request.method !== 'POST' || request.url !== '/remote/vanilla/single') return NOT_FOUND;
 		if (request.headers.authorization === undefined) return UNAUTHORIZED;
@@ -38,11 +42,8 @@ export function vanillaRoute({ source, verifiers, miners }: VanillaRouteOptions)
 		}
 		if (!miners().includes(miner)) return { status: 500, text: `${MISSING}: this node does not serve f0${miner}` };
 		if (!(await permissionsOf(request, verifiers, signal, miner))?.includes('admin')) return UNAUTHORIZED;
-		const read = { proofType, miner, randomness: UNUSED_RANDOMNESS, challenges, sectors: [sector] };
-		const release = await permits.acquire(signal);
-		const [result] = await Array.fromAsync(source.generate(read, signal)).finally(release);
-		if (result !== undefined && 'proof' in result) return { status: 200, bytes: result.proof };
-		const isMissing = result === undefined || result.failure === 'missing';
-		return { status: 500, text: isMissing ? MISSING : `${result.failure}: ${result.detail}` };
+		const result = await read({ proofType, miner, randomness: UNUSED_RANDOMNESS, challenges }, sector);
+		if ('proof' in result) return { status: 200, bytes: result.proof };
+		return { status: 500, text: result.failure === 'missing' ? MISSING : `${result.failure}: ${result.detail}` };
 	};
 }

@@ -8,6 +8,10 @@ export const operationLimits = {
 	reportAnswerMs: 2_000,
 	/** How often a node looks for changes in its profile, in operator settings and in its drain. */
 	operationsPollMs: 1_000,
+	/** A stopped member's last heartbeat can arrive this long after its connection ended. */
+	lastHeartbeatMs: 2_000,
+	/** `task-failed` lasts at least this long, so that a task that fails now and then is one incident. */
+	taskAlarmMs: 60_000,
 	/** Lifetime of a node's profile and of an operator setting's statement: 30 days. Both are renewed. */
 	operationsEpochs: 86_400,
 	/** Partitions in one `claims reset` or `claims remove`, which must fit in a query. */

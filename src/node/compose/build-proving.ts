@@ -1,55 +1,145 @@
-/** Builds the prover role: slots, their benchmarks, and the pause for WinningPoSt. */
-import { ownEstimates } from '../../core/slots/index.ts';
+/** Builds the proving path: the components that run the core's effects, according to the node's roles. */
+import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Spool } from '../../ports/vanilla.ts';
-import type { Gatherer } from '../proving/gather/gatherer.ts';
+import { Prober } from '../base/membership/prober.ts';
+import { SyncExchange } from '../base/membership/sync-exchange.ts';
+import { LookupTimer } from '../base/runtime/lookup-timer.ts';
+import { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
+import { Gatherer } from '../proving/gather/gatherer.ts';
+import { HolderQuestions } from '../proving/gather/holder-questions.ts';
+import { SpoolFolder } from '../proving/gather/spool-folder.ts';
+import type { LocalVanilla } from '../proving/gather/work-gather.ts';
 import { SlotBenchmark } from '../proving/prover/measure.ts';
 import type { PausedMs } from '../proving/prover/proof-stopwatch.ts';
 import { Proving } from '../proving/prover/proving.ts';
 import { takesSamples } from '../proving/prover/slot-filters.ts';
+import type { RequestService } from '../proving/requests/request-service.ts';
+import { openRequests } from '../proving/requests/start.ts';
+import { type Storage, startStorage } from '../proving/storage/start.ts';
+import { serveVanilla } from '../proving/storage/vanilla-server.ts';
+import { openWinning } from '../proving/winning/start.ts';
 import { WindowPause } from '../proving/winning/window-pause.ts';
-import type { Context } from './context.ts';
+import type { ChainParts } from './build-chain.ts';
+import { type EffectParts, Effects } from './effects.ts';
+import type { Node } from './open-base.ts';
 
-export interface BuiltProving {
-	readonly proving: Proving;
-	readonly pause: WindowPause;
-	/** Watches the slots and measures them. */
-	readonly start: () => void;
+export interface ProvingPath {
+	readonly effects: Effects;
+	/** Undefined without the storage role. */
+	readonly storage: Storage | undefined;
+	/** Registers the protocol handlers and starts background work. The loop must be running. */
+	readonly start: () => RequestService;
 }
 
-/** `gatherer`: undefined without the prover role. */
-export function buildProving(
-	{ services, stack, state, hub, times, enqueue, fatal }: Context,
+/** Rejects `spool-io`. */
+export async function buildProving(node: Node, chain: ChainParts | undefined): Promise<ProvingPath> {
+	const { clock, log, streams, core, times, stack, workers, manifestStore, inbound, keeper, enqueue, fatal } = node;
+	const { identity } = node.home;
+	const storage = workers.source && startStorage(node, workers.source, manifestStore);
+	const requests = await openRequests(node, storage?.vanilla);
+	const { gatherer, questions } = await buildGathering(node, requests.vanilla);
+	const { proving, pause, startSlots } = buildSlots(node, gatherer);
+	const winning = await openWinning(node, storage?.vanilla, pause);
+	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
+	const prober = new Prober(node, enqueue);
+	const sync = new SyncExchange(
+		{ streams, identity, log },
+		{
+			enqueue,
+			take: (relay, raw, ageMs) => inbound.takePulled(relay, raw, ageMs),
+			roster: () => keeper.current.bytes,
+			offerRoster: (bytes) => keeper.offer(bytes),
+		},
+	);
+	const effects = new Effects({
+		...node,
+		identity,
+		directory: node.net.directory,
+		manifests,
+		sync,
+		prober,
+		gatherer,
+		questions,
+		proving,
+		lookupTimer: new LookupTimer(clock, times),
+		prefetcher: storage?.prefetcher,
+		submitter: chain?.submitter,
+		partitions: chain?.partitions,
+		verifier: workers.verifier,
+	});
+	const start = (): RequestService => {
+		// Later deadlines go first, because they may still be due.
+		const latest = core.partitions().toSorted((a, b) => b.item.close - a.item.close);
+		const stopping = new AbortController();
+		const roots = latest.map(({ item }) => item.sectorRoot);
+		const reported = manifests.reportStored(roots, stopping.signal).catch(fatal);
+		stack.defer(() => reported);
+		stack.defer(() => stopping.abort());
+		sync.serve();
+		manifests.serve();
+		prober.serve();
+		times.serve(streams);
+		serveVanilla(streams, requests.vanilla);
+		const service = requests.start(winning);
+		winning?.serve(fatal);
+		// Start last, because slot events cause effects that may need any component.
+		startSlots();
+		return service;
+	};
+	return { effects, storage, start };
+}
+
+async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<EffectParts, 'gatherer' | 'questions'>> {
+	const { home, config, core, enqueue, stack } = node;
+	const { checker } = node.workers;
+	if (checker === undefined) return { gatherer: undefined, questions: undefined };
+	const { self } = core;
+	const folder = config.spool.path ?? home.paths.spool;
+	const ports = { ...node, checker };
+	const gatherer =
+		config.prover &&
+		new Gatherer({ ...ports, local, spools: await SpoolFolder.open(folder, config.spool.maxBytes) }, { self, enqueue });
+	stack.defer(() => gatherer?.close());
+	const questions =
+		config.submitter && (await HolderQuestions.create(ports, { self, folder: join(folder, 'questions'), enqueue }));
+	stack.defer(() => questions?.close());
+	return { gatherer, questions };
+}
+
+/** Builds the prover role: slots, their benchmarks, and the pause for WinningPoSt. */
+function buildSlots(
+	node: Node,
 	gatherer: Gatherer | undefined,
-): BuiltProving {
-	const { clock, log, metrics, book, workers, proofTimes, proofTypes, slotFilters } = services;
+): { proving: Proving; pause: WindowPause; startSlots: () => void } {
+	const { clock, log, metrics, core, hub, times, enqueue, manifestStore, workers, proofTimes } = node;
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
 	const measuring = new SlotBenchmark(
 		{ ...workers, clock, log, metrics },
 		{
-			proofTypes,
-			known: ownEstimates(state).map(({ proofType }) => proofType),
-			takes: (slot, proofType) => takesSamples(slotFilters, slot, proofType),
+			proofTypes: node.proofTypes,
+			known: core.timedProofTypes(),
+			takes: (slot, proofType) => takesSamples(node.slotFilters, slot, proofType),
 			learn: (slot, proofType, done) => proofTimes.learn(slot, proofType, done),
 			pausedMs,
 			enqueue,
 		},
 	);
-	stack.defer(() => measuring.stop());
+	node.stack.defer(() => measuring.stop());
 	const spool = async (work: WorkItem, signal: AbortSignal): Promise<Spool> => {
 		if (gatherer === undefined) throw new PosterError('spool-missing', 'this node has no prover role');
 		return gatherer.spool(work, signal);
 	};
 	const proving = new Proving(
-		{ slots: measuring.slots, verifier: workers.verifier, book, clock, log },
+		{ slots: measuring.slots, verifier: workers.verifier, manifestStore, clock, log },
 		{ spool, times, proofTimes, enqueue, pausedMs, progressed: hub },
 	);
-	const start = (): void => {
+	const startSlots = (): void => {
 		proving.watchSlots();
 		proofTimes.watch((slot, estimate) => enqueue({ type: 'slot-time', slot, estimate }));
-		measuring.start(fatal);
+		measuring.start(node.fatal);
 	};
-	return { proving, pause, start };
+	return { proving, pause, startSlots };
 }

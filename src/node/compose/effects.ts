@@ -28,7 +28,7 @@ export interface EffectParts {
 	readonly directory: Directory;
 	readonly log: Log;
 	readonly hub: EventHub;
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 	readonly manifests: ManifestExchange;
 	readonly sync: SyncExchange;
 	readonly prober: Prober;
@@ -150,7 +150,7 @@ export class Effects {
 		// Invalidate first, so that a concurrent chain read stores the manifest again after the deletion.
 		this.#parts.partitions?.lost(root);
 		try {
-			await this.#parts.book.forget(root);
+			await this.#parts.manifestStore.forget(root);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#parts.log.warn({ code: error.code, root }, 'cannot delete an old manifest');

@@ -1,4 +1,5 @@
-/** Starts the adapters for lotus-miner and Damocles that the config enables. */
+/** Starts the adapters for lotus-miner, Curio and Damocles that the config enables. */
+
 import { join } from 'node:path';
 import { DamoclesWorker } from '../../compat/damocles/worker.ts';
 import { serveHttp } from '../../compat/http.ts';
@@ -11,18 +12,18 @@ import { vanillaRoute } from '../../compat/storage/vanilla-route.ts';
 import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { minerTargets, readCurioSecret, rpcTargets } from '../base/config/compat-targets.ts';
-import type { Context } from './context.ts';
+import type { Storage } from '../proving/storage/start.ts';
+import type { Node } from './open-base.ts';
 
-export async function openAdapters(context: Context, service: ProofService): Promise<void> {
-	const { options, services, stack, alarms, keeper } = context;
-	const { clock, log, workers } = services;
-	const { lotusWorker, damoclesWorker, remoteVanilla, storage, winning } = options.config;
-	const { id } = options.home.identity;
-	const name = keeper.current.roster.peers.find((peer) => peer.id === id)?.name ?? id.slice(-8);
+export async function openAdapters(node: Node, service: ProofService, local: Storage | undefined): Promise<void> {
+	const { home, clock, log, core, alarms, tasks, stack, workers } = node;
+	const { lotusWorker, damoclesWorker, remoteVanilla, curio, storage, winning } = node.config;
+	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
 	const ports: CompatPorts = {
 		service,
 		clock,
 		log,
+		tasks,
 		report: (subject, problem) =>
 			problem === undefined
 				? alarms.clear('adapter-disconnected', subject)
@@ -36,7 +37,7 @@ export async function openAdapters(context: Context, service: ProofService): Pro
 			miners: minerTargets('lotus_worker.api_info', lotusWorker.apiInfo),
 			kinds: (['window', 'winning'] as const).filter((kind) => offers[kind]),
 			name,
-			check: await vanillaCheck(workers.checker, join(options.home.paths.root, 'workers', 'lotus')),
+			check: await vanillaCheck(workers.checker, join(home.paths.root, 'workers', 'lotus')),
 		});
 		stack.defer(() => listener.close());
 		log.info({ host: listener.host, port: listener.port }, 'the Lotus worker is listening');
@@ -46,7 +47,7 @@ export async function openAdapters(context: Context, service: ProofService): Pro
 		stack.defer(() => worker.close());
 		log.info({ manager: manager.label }, 'polling a Damocles manager for jobs');
 	}
-	if (remoteVanilla !== undefined && workers.source !== undefined) {
+	if (remoteVanilla !== undefined && local !== undefined) {
 		const secret = await readCurioSecret(storage?.curioSecretFile);
 		const miners = minerTargets(
 			'remote_vanilla.api_info',
@@ -56,9 +57,18 @@ export async function openAdapters(context: Context, service: ProofService): Pro
 			...(secret ? [secretVerifier(secret)] : []),
 			...miners.map((miner) => minerVerifier(new RpcClient(miner))),
 		];
-		const route = vanillaRoute({ source: workers.source, verifiers, miners: () => service.miners() });
+		const route = vanillaRoute({
+			read: (challenge, sector) => local.vanilla.readLeaves(challenge, sector),
+			verifiers,
+			miners: () => service.miners(),
+		});
 		const listener = await serveHttp('remote_vanilla.listen', remoteVanilla.listen, route);
 		stack.defer(() => listener.close());
 		log.info({ host: listener.host, port: listener.port }, 'serving /remote/vanilla/single');
+	}
+	if (curio !== undefined) {
+		// Other nodes do not load the gRPC library.
+		const { startCurioServer } = await import('../../compat/curio/server.ts');
+		stack.use(await startCurioServer(ports, curio));
 	}
 }

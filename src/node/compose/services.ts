@@ -35,7 +35,7 @@ interface OpenedNetwork {
 
 export interface Services extends Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
 	readonly store: Store;
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 	readonly quarantine: Quarantine;
 	readonly proofTimes: ProofTimes;
 }
@@ -60,8 +60,8 @@ export async function openServices(options: StartOptions, stack: AsyncDisposable
 	const fullNode = await openFullNode(options, roster, { ...telemetry, verifier }, stack);
 	const network = await openNetwork(options, roster, telemetry, stack);
 	const proofTimes = await ProofTimes.load(store, log);
-	const book = new ManifestStore(store);
-	return { ...telemetry, ...opened, ...fullNode, ...network, store, book, quarantine, proofTimes };
+	const manifestStore = new ManifestStore(store);
+	return { ...telemetry, ...opened, ...fullNode, ...network, store, manifestStore, quarantine, proofTimes };
 }
 
 async function openNetwork(

@@ -1,18 +1,29 @@
-/** Starts a node. This folder wires all subjects together, and no subject imports it. */
+/** Starts a node. This folder only wires the features together, and no feature imports it. */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
+import { eventRoute } from '../base/control/events.ts';
+import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
-import type { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
+import { startAlerts } from '../monitoring/alerts/start.ts';
+import { startHealth } from '../monitoring/health/start.ts';
+import { startHistory } from '../monitoring/history/start.ts';
+import { MemberDirectory } from '../monitoring/inventory/members.ts';
+import { startInventory } from '../monitoring/inventory/start.ts';
+import { startPlanning } from '../monitoring/planning/start.ts';
+import { startCompute } from '../operations/compute/start.ts';
+import { startClaims } from '../operations/control/claims.ts';
+import { startStatus } from '../operations/control/status.ts';
+import { startStop } from '../operations/control/stop.ts';
+import { startDashboard } from '../operations/dashboard/start.ts';
+import { startRecovery } from '../operations/recovery/start.ts';
+import { MinerModes } from '../proving/modes/miner-modes.ts';
+import { watchHoldings } from '../proving/storage/start.ts';
+import { startSetup } from '../setup/start.ts';
 import { buildChain } from './build-chain.ts';
-import { buildParts } from './build-parts.ts';
-import { openCurio } from './build-requests.ts';
-import { startHoldings } from './build-storage.ts';
-import type { Context } from './context.ts';
+import { buildProving } from './build-proving.ts';
 import { openAdapters } from './open-adapters.ts';
-import { openContext } from './open-context.ts';
-import { openControl } from './open-control.ts';
-import { serveJoins } from './serve-joins.ts';
+import { type Node, openBase } from './open-base.ts';
 import { openServices, type Services } from './services.ts';
 
 /** Closes everything that it opened if startup fails. */
@@ -41,39 +52,67 @@ export async function runNode(
 	signal.addEventListener('abort', stop, { once: true });
 	stack.defer(() => signal.removeEventListener('abort', stop));
 
-	const { context, aside } = await openContext(options, services, stack, {
-		run: (effect) => parts.effects.run(effect),
-		fatal,
-	});
-	const { state, inbound, keeper, enqueue } = context;
-	const chain = buildChain(context);
-	const parts = await buildParts(context, chain);
+	// The proving path.
+	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
+	const { core, enqueue, keeper, loop } = node;
+	const modes = new MinerModes(node.operator);
+	const chain = buildChain(node, modes);
+	const proving = await buildProving(node, chain);
+	const { storage } = proving;
+	await startSetup(node);
+	startLoop(node);
+	const requests = proving.start();
 
-	await serveJoins(context);
-	startLoop(context, aside);
-	reportManifests(context, parts.manifests);
-	parts.serve();
+	// Peers draw conclusions from a query that a node does not answer, so these features start before the network.
+	const members = new MemberDirectory(node);
+	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
+	startCompute(node, health, chain);
+
+	// The network, and the parts of the proving path that need it.
 	keeper.apply();
 	await net.mesh.start({
-		gossip: (relay, bytes) => inbound.take(relay, bytes),
+		gossip: (relay, bytes) => node.inbound.take(relay, bytes),
 		connected: (peer) => enqueue({ type: 'connected', peer }),
 		disconnected: (peer, cause) => enqueue({ type: 'disconnected', peer, cause }),
 	});
 	shutdown.check();
-	watchClones(context);
-	startHoldings(context);
-	chain?.follower.start(fatal);
-	if (chain !== undefined) stack.defer(() => chain.follower.stop());
-	await openAdapters(context, parts.requests);
-	await openCurio(context, parts.requests);
-	const controlUrl = await openControl(context, chain, { ...parts, stop });
+	watchClones(node);
+	const holdings = storage && watchHoldings(node, storage.source, net.directory, scanned);
+	holdings?.start(fatal);
+	keeper.onChange(() => holdings?.rescan());
+	stack.defer(() => holdings?.stop());
+	const follower = chain?.follower;
+	follower?.start(fatal);
+	stack.defer(() => follower?.stop());
+	await openAdapters(node, requests, storage);
+
+	// Monitoring.
+	await startInventory(node, members, node.workers.slots);
+	const history = startHistory(node, members);
+	const ownStatus = () => ({ isChainLost: follower?.status === 'lost', storeStalledMs: loop.stalledMs() });
+	const alerts = startAlerts(node, members, ownStatus);
+	const monitors = { members, health, history, alerts, modes };
+	startPlanning(node, monitors);
+
+	// Operations.
+	startRecovery(node, health, chain);
+	const claims = startClaims(node, monitors, requests);
+	await startDashboard(node, monitors, claims);
+	await startStatus(node, { ...monitors, loop, proofTimes: node.proofTimes, follower });
+	startStop(node, stop);
+	membershipRoutes(node);
+	eventRoute(node.control, node.hub);
+
+	// The tasks end before the components that they use.
+	stack.use(node.tasks);
+	const control = await node.control.listen(node.config.control.address, node.home.paths.control);
+	stack.defer(() => control.close());
 	shutdown.running();
-	log.info({ id: options.home.identity.id, addresses: net.mesh.addresses(), roles: state.config.roles }, 'started');
-	return { addresses: net.mesh.addresses(), controlUrl, ended: shutdown.ended };
+	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'started');
+	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }
 
-function startLoop({ services, stack, loop, enqueue }: Context, aside: readonly string[]): void {
-	const { clock, log, quarantine } = services;
+function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node): void {
 	// Release the leases while the loop and the network still run.
 	stack.defer(() => {
 		enqueue({ type: 'stopping' });
@@ -92,21 +131,9 @@ function startLoop({ services, stack, loop, enqueue }: Context, aside: readonly 
 }
 
 /** Of two processes with one key, a recently started one exits. An older one keeps running but stops claiming. */
-function watchClones({ services: { clock, cloned }, fatal }: Context): void {
+function watchClones({ clock, cloned, fatal }: Node): void {
 	const startedMs = clock.now();
 	void cloned.then((error) => {
 		if (clock.now() - startedMs < limits.cloneYieldMs) fatal(error);
-	});
-}
-
-/** Reports stored manifests to the core in the background. Later deadlines go first, because they may still be due. */
-function reportManifests({ stack, state, fatal }: Context, manifests: ManifestExchange): void {
-	const latest = [...state.partitions.values()].sort((a, b) => b.item.close - a.item.close);
-	const shutdown = new AbortController();
-	const roots = latest.map(({ item }) => item.sectorRoot);
-	const reported = manifests.reportStored(roots, shutdown.signal).catch(fatal);
-	stack.defer(() => {
-		shutdown.abort();
-		return reported;
 	});
 }

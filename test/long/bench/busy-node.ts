@@ -2,24 +2,32 @@
  * A node with 50 members, 500 open partitions and 50,000 history rows. The core, the level store and the control API are
  * real. The other members are synthetic and answer over in-memory streams.
  */
+
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Ed25519Identity } from '../../../src/adapters/identity/ed25519.ts';
 import { openStore } from '../../../src/adapters/level/store.ts';
-import { createState, step, view } from '../../../src/core/poster.ts';
+import { createState, step } from '../../../src/core/poster.ts';
+import { CoreReader } from '../../../src/core/reader.ts';
+import { ControlServer } from '../../../src/node/base/control/server.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';
 import { Queries } from '../../../src/node/base/messaging/queries.ts';
-import { buildOperations } from '../../../src/node/compose/build-operations.ts';
 import { History } from '../../../src/node/monitoring/history/history.ts';
+import { startHistory } from '../../../src/node/monitoring/history/start.ts';
+import { MemberDirectory } from '../../../src/node/monitoring/inventory/members.ts';
+import { startInventory } from '../../../src/node/monitoring/inventory/start.ts';
+import { startPlanning } from '../../../src/node/monitoring/planning/start.ts';
 import { ATTEMPTS } from '../../../src/node/operations/claims/attempts.ts';
-import { startControl } from '../../../src/node/operations/control/server.ts';
+import { startClaims } from '../../../src/node/operations/control/claims.ts';
+import { startStatus } from '../../../src/node/operations/control/status.ts';
+import { startDashboard } from '../../../src/node/operations/dashboard/start.ts';
 import { BusyMesh } from '../../support/busy-mesh.ts';
-import { FakeControlSource } from '../../support/fakes/control-source.ts';
 import { MemoryStreams } from '../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { historyRow, minerWith } from '../../support/operations.ts';
 import { silentLog as log } from '../../support/silent-log.ts';
+import { strictTasks } from '../../support/tasks.ts';
+import { until } from '../../support/until.ts';
 
 const [MEMBERS, PARTITIONS, ROWS] = [50, 500, 50_000];
 
@@ -46,7 +54,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	);
 	const queries = roster.peers.map(({ id }, index) => {
 		const own = mesh.items.filter((_, i) => i % MEMBERS === index);
-		const served = new Queries(streams.get(id) as MemoryStreams, id);
+		const served = new Queries(streams.get(id) as MemoryStreams, id, () => roster);
 		served.handle(ATTEMPTS, () =>
 			own.map((item) => ({ work: item.id, term: 1, ageMs: 9, elapsedMs: 9, state: 'running', error: null })),
 		);
@@ -59,32 +67,46 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		value: { ...machine, roles, slots, submits: [1000] },
 	}));
 	const summaries = [minerWith(1000, Array(48).fill(PARTITIONS))];
-	const context = {
-		options: { config: {} },
-		services: { clock, log, store, workers: { slots: [] } },
+	const ignore = () => undefined;
+	const node = {
+		home: { paths: homePaths(home) },
+		config: { metrics: {}, dashboard: {} },
+		clock,
+		log,
+		store,
 		stack,
-		state,
+		core: new CoreReader(state, () => state.now),
+		roster: () => roster,
+		mesh: { addresses: () => [] },
 		queries,
-		values: { list: () => profiles },
-		health: { summaries: () => summaries },
-		modes: { of: () => ({ mode: 'active' }) },
-		keeper: { current: { roster } },
-		hub: { subscribe: () => () => undefined },
+		values: { list: () => profiles, publish: ignore },
+		hub: { subscribe: () => ignore },
 		alarms: { list: () => [] },
-		operator: { handle: () => undefined },
-		fatal: (error: unknown) => Promise.reject(error),
+		tasks: stack.use(strictTasks(clock)),
+		operator: { handle: ignore },
+		control: new ControlServer(log),
 	};
 	const loadStart = performance.now();
-	const operations = await buildOperations(context as never, {} as never, () => []);
-	await operations.historyLoaded;
+	const members = new MemberDirectory(node);
+	const history = startHistory(node, members);
+	await until('the history is loaded', () => history.report({ limit: 1 }).rows.length > 0);
 	console.log(`history loaded in ${Math.round(performance.now() - loadStart)} ms`);
-	const source = new FakeControlSource(view(state, state.now), { roster } as never, Ed25519Identity.generate());
-	const server = await startControl(
-		Object.assign(source, { operations }),
-		{ address: '127.0.0.1:0', file: homePaths(home).control },
-		log,
-	);
+	const monitors = {
+		members,
+		history,
+		health: { summaries: () => summaries },
+		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }) },
+		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
+	};
+	await startInventory(node, members, []);
+	startPlanning(node, monitors);
+	await startStatus(node, { ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
+	const claims = startClaims(node, monitors, {});
+	const server = await node.control.listen('127.0.0.1:0', homePaths(home).control);
 	stack.defer(() => server.close());
 
-	return { home, source, summaries };
+	/** Returns the URL of a dashboard whose caches follow `now`. */
+	const dashboard = (now) =>
+		startDashboard({ ...node, clock: { now, wallMs: () => clock.wallMs() } }, monitors, claims);
+	return { home, dashboard };
 }

@@ -1,37 +1,14 @@
-/** Times the dashboard of a busy node in Chromium, and measures what an open page costs the node. */
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { cachedTightest } from '../../../src/node/compose/open-dashboard.ts';
-import { startDashboard } from '../../../src/node/operations/dashboard/server.ts';
 import { launchBrowser, screenshot } from '../../support/browser.ts';
-import { silentLog as log } from '../../support/silent-log.ts';
 import { startBusyNode } from './busy-node.ts';
 
 const [LOADS, OPEN_MS] = [3, 30_000];
 
 await using stack = new AsyncDisposableStack();
-const { home, source, summaries } = await startBusyNode(stack);
+const { dashboard } = await startBusyNode(stack);
 /** Each load skips ahead, so that it finds no cached response. */
 let skippedMs = 0;
-const { operations, alerts } = source;
-const tightest = cachedTightest(operations, { now: () => performance.now() + skippedMs });
-const { url } = stack.use(
-	await startDashboard({
-		file: join(home, 'dashboard.json'),
-		clock: { now: () => performance.now() + skippedMs, wallMs: Date.now },
-		log,
-		reports: () => ({
-			claims: operations.claims(),
-			...operations.nodes(),
-			alerts: alerts.report(),
-			miners: summaries,
-			modes: [],
-			tightest,
-			takeovers: new Map(),
-		}),
-		history: () => operations.history({}),
-	}),
-);
+const url = await dashboard(() => performance.now() + skippedMs);
 const browser = stack.use(await launchBrowser());
 const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, locale: 'en-US' });
 page.setDefaultTimeout(120_000);

@@ -67,8 +67,8 @@ export async function gatherAll(
 	const { sectors } = requestOf(ZERO_COMM_R);
 	const manifest = sectors.map((sector) => ({ ...sector, updated: false }));
 	const work = workOf(manifest, { proofType: ZERO_SECTOR_TYPE });
-	const book = new ManifestStore(new MemoryStore());
-	await book.put(manifest);
+	const manifestStore = new ManifestStore(new MemoryStore());
+	await manifestStore.put(manifest);
 	const events: GatherEvent[] = [];
 	const { log, metrics, streams, id } = client;
 	const spools = await SpoolFolder.open(folder, 1e9);
@@ -78,7 +78,7 @@ export async function gatherAll(
 			streams,
 			local: undefined,
 			spools,
-			book,
+			manifestStore,
 			times: new StepTimes(),
 			clock: systemClock,
 			log,

@@ -1,54 +1,43 @@
-/** A fake node for the control API. It serves a fixed view and records requests. */
+/** A fake node behind the real routes of the control API. It serves a fixed view and records requests. */
 
-import type { Ed25519Identity } from '../../../src/adapters/identity/ed25519.ts';
-import type { ItemFilter, View } from '../../../src/core/api.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
-import type { NodeId } from '../../../src/domain/ids.ts';
-import type { WinningChallenge } from '../../../src/domain/winning.ts';
-import { type SignedRoster, supersedes, verifyRoster } from '../../../src/node/base/membership/roster-file.ts';
-import type {
-	ComputeRequest,
-	ComputeState,
-	ControlEvent,
-	ControlSource,
-	NodeFacts,
-	Operations,
-	StepMs,
-} from '../../../src/node/operations/control/api.ts';
-import { startControl } from '../../../src/node/operations/control/server.ts';
-import { claimsReport, shownItems } from '../../../src/node/operations/control/views.ts';
-import type { PeerFile } from '../../../src/node/proving/params/exchange.ts';
-import type { WinningProof } from '../../../src/node/proving/winning/winning-requests.ts';
-import type { Ban } from '../../../src/ports/mesh.ts';
+import { eventRoute } from '../../../src/node/base/control/events.ts';
+import { ControlServer } from '../../../src/node/base/control/server.ts';
+import { supersedes, verifyRoster } from '../../../src/node/base/membership/roster-file.ts';
+import { membershipRoutes } from '../../../src/node/base/membership/routes.ts';
+import { computeRoutes } from '../../../src/node/operations/compute/start.ts';
+import { startClaims } from '../../../src/node/operations/control/claims.ts';
+import { startStatus } from '../../../src/node/operations/control/status.ts';
+import { startStop } from '../../../src/node/operations/control/stop.ts';
+import { paramsRoute } from '../../../src/node/proving/params/route.ts';
+import { requestRoutes } from '../../../src/node/proving/requests/routes.ts';
+import { ManualClock } from '../manual-clock.ts';
 import { silentLog } from '../silent-log.ts';
 import { viewOf } from '../views.ts';
 
 const CHUNK = 65_000;
 
-export class FakeControlSource implements ControlSource {
-	readonly asked: ComputeRequest[] = [];
+const ignore = () => undefined;
+
+export class FakeControlSource {
+	readonly asked = [];
 	readonly cancelled: string[] = [];
 	/** How many items each view had. */
 	readonly shown: number[] = [];
-	readonly runs = new Map<string, ComputeState>();
+	readonly runs = new Map();
 	/** The WinningPoSt requests received. */
-	readonly blocks: WinningChallenge[] = [];
-	readonly operations = { claims: () => claimsReport(this.view(shownItems), this.facts().name) } as Operations;
-	readonly operator = { nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) };
-	readonly health = { summaries: () => [] } as unknown as ControlSource['health'];
-	readonly alerts = { report: () => ({ incidents: [], notifiers: [], receivers: [] }), test: async () => [] };
-	readonly dashboardUrl = () => 'http://dashboard.example/#token';
+	readonly blocks = [];
 	stops = 0;
-	banned: readonly Ban[] = [];
+	banned = [];
 	/** The parameter files that every member serves, and the offset at which a transfer fails. */
 	readonly files = new Map<string, Buffer>();
 	breaksAt = Number.POSITIVE_INFINITY;
-	readonly #listeners = new Set<(event: ControlEvent) => void>();
-	readonly #operator: Ed25519Identity;
-	readonly #view: View;
-	#roster: SignedRoster;
+	readonly #listeners = new Set();
+	readonly #operator;
+	readonly #view;
+	#roster;
 
-	constructor(view: View, roster: SignedRoster, operator: Ed25519Identity) {
+	constructor(view, roster, operator) {
 		this.#view = view;
 		this.#roster = roster;
 		this.#operator = operator;
@@ -58,50 +47,54 @@ export class FakeControlSource implements ControlSource {
 		return this.#listeners.size;
 	}
 
-	emit(type: string, facts: ControlEvent['facts']): void {
+	get current() {
+		return this.#roster;
+	}
+
+	roster() {
+		return this.#roster;
+	}
+
+	async accept(bytes: Uint8Array) {
+		const next = verifyRoster(bytes, this.#operator.id, this.#operator, 'the body');
+		if (supersedes(next, this.#roster)) this.#roster = next;
+		return this.#roster;
+	}
+
+	emit(type: string, facts): void {
 		for (const listener of this.#listeners) listener({ wallMs: 0, type, facts });
 	}
 
-	view(shows: ItemFilter): View {
+	subscribe(listener): () => void {
+		this.#listeners.add(listener);
+		return () => this.#listeners.delete(listener);
+	}
+
+	view(shows) {
 		const view = viewOf(this.#view)(shows);
 		this.shown.push(view.items.length);
 		return view;
 	}
 
-	facts(): NodeFacts {
-		return {
-			version: '0.0.0',
-			pid: process.pid,
-			name: 'prover-1',
-			roles: ['prover'],
-			addresses: ['/ip4/127.0.0.1/tcp/4101/p2p/12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'],
-			startedWallMs: 0,
-			unnamedMiners: [],
-			inactiveRoles: [],
-			chain: 'none',
-			loopDelayP99Ms: 1,
-			proofTimes: [],
-			sectors: null,
-			storeStalledMs: 0,
-		};
+	addresses() {
+		return ['/ip4/127.0.0.1/tcp/4101/p2p/12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'];
 	}
 
-	modes() {
+	peers() {
 		return [];
 	}
 
-	roster(): SignedRoster {
-		return this.#roster;
+	bans() {
+		return this.banned;
 	}
 
-	async setRoster(bytes: Uint8Array): Promise<SignedRoster> {
-		const next = verifyRoster(bytes, this.#operator.id, this.#operator, 'the body');
-		if (!supersedes(next, this.#roster)) throw new PosterError('roster-older', 'a newer roster is known');
-		this.#roster = next;
-		return next;
+	pardon(peer): boolean {
+		const before = this.banned.length;
+		this.banned = this.banned.filter((ban) => ban.peer !== peer);
+		return this.banned.length < before;
 	}
 
-	async params(_peer: NodeId, name: string, offset: number): Promise<PeerFile | undefined> {
+	async params(_peer, name: string, offset: number) {
 		const bytes = this.files.get(name);
 		if (bytes === undefined) return undefined;
 		const breaks = this.breaksAt;
@@ -114,61 +107,79 @@ export class FakeControlSource implements ControlSource {
 		return { total: bytes.length, chunks: chunks() };
 	}
 
-	async metrics(): Promise<string> {
-		return 'poster_x 1\n';
-	}
-
-	times(): Readonly<Record<string, StepMs>> {
-		return {};
-	}
-
-	debugMesh(): unknown {
-		return { connections: [] };
-	}
-
-	bans(): readonly Ban[] {
-		return this.banned;
-	}
-
-	pardon(peer: NodeId): boolean {
-		const before = this.banned.length;
-		this.banned = this.banned.filter((ban) => ban.peer !== peer);
-		return this.banned.length < before;
-	}
-
-	async compute(request: ComputeRequest): Promise<string> {
+	async start(request): Promise<string> {
 		if (request.deadline >= 48)
 			throw new PosterError('compute-deadline', 'deadlines are 0 to 47', { advice: 'Take one.' });
 		this.asked.push(request);
 		return 'run-1';
 	}
 
-	computeState(id: string): ComputeState | undefined {
+	state(id: string) {
 		return this.runs.get(id);
 	}
 
-	cancelCompute(id: string): boolean {
+	cancel(id: string): boolean {
 		this.cancelled.push(id);
 		return this.runs.has(id);
 	}
 
-	async winningPost(challenge: WinningChallenge): Promise<WinningProof> {
-		if (challenge.miner !== 1000) throw new PosterError('winning-off', 'off', { advice: 'Switch it on.' });
-		this.blocks.push(challenge);
+	async winningProof(request) {
+		if (request.miner !== 1000) throw new PosterError('request-unknown-miner', 'unknown', { advice: 'Add it.' });
+		this.blocks.push(request);
 		return { proof: new Uint8Array(192).fill(7), prover: this.#view.self, ms: 5 };
-	}
-
-	subscribe(listener: (event: ControlEvent) => void): () => void {
-		this.#listeners.add(listener);
-		return () => this.#listeners.delete(listener);
-	}
-
-	stop(): void {
-		this.stops++;
 	}
 }
 
-/** Serves the control API of the fake on a free loopback port, and writes `file`. */
-export function serveFakeControl(source: FakeControlSource, file: string) {
-	return startControl(source, { address: '127.0.0.1:0', file }, silentLog);
+/** Serves the control API of the fake, and writes `file`. */
+export async function serveFakeControl(
+	source: FakeControlSource,
+	file: string,
+	{ address = '127.0.0.1:0', log = silentLog } = {},
+) {
+	const control = new ControlServer(log);
+	const roster = () => source.current.roster;
+	const stack = new AsyncDisposableStack();
+	const core = {
+		self: roster().peers[0]?.id,
+		view: (shows) => source.view(shows),
+		nameOf: () => 'prover-1',
+		hasRole: () => true,
+		ownSectorCount: () => null,
+	};
+	const node = {
+		config: { prover: {}, metrics: {} },
+		version: '0.0.0',
+		clock: new ManualClock(),
+		log,
+		metrics: { gauge: ignore, text: async () => 'poster_x 1\n' },
+		mesh: source,
+		keeper: source,
+		roster,
+		core,
+		hub: { subscribe: () => ignore },
+		alarms: { list: () => [] },
+		tasks: { every: ignore, guard: ignore },
+		times: { all: () => ({}) },
+		queries: { handle: ignore },
+		operator: { handle: ignore, nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) },
+		control,
+		stack,
+	};
+	const monitors = {
+		members: { list: () => [] },
+		health: { summaries: () => [] },
+		history: { get: ignore },
+		alerts: { report: () => ({ incidents: [] }) },
+		modes: { rows: () => [] },
+	};
+	await startStatus(node, { ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
+	startClaims(node, monitors, {});
+	startStop(node, () => source.stops++);
+	membershipRoutes(node);
+	eventRoute(control, source);
+	computeRoutes(control, source);
+	requestRoutes(control, source, true);
+	paramsRoute(control, { roster, pull: (...request) => source.params(...request) });
+	const server = await control.listen(address, file);
+	return { url: server.url, close: () => server.close().finally(() => stack.disposeAsync()) };
 }

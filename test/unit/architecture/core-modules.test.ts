@@ -5,6 +5,7 @@ import { importsOf, sources } from './sources.ts';
 /** Top to bottom. A module imports only the modules after it. */
 const MODULES = [
 	'recording',
+	'reader',
 	'poster',
 	'views',
 	'sync',

@@ -21,6 +21,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/leases/jobs.ts': 1,
 	'core/leases/peer-leases.ts': 2,
 	'core/views/view.ts': 3,
+	'core/reader.ts': 1,
 };
 
 test('rules wait through runtime/timers.ts, because a direct comparison with the time sets no timer', () => {

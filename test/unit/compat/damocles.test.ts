@@ -20,7 +20,8 @@ async function setUp(t, slots = 2) {
 	const ports = compatPorts();
 	ports.slots.window = slots;
 	const worker = new DamoclesWorker(ports, manager.target, 'a');
-	t.after(() => worker.close().then(manager.close));
+	t.after(() => worker.close());
+	t.after(manager.close);
 	const finished = (job) => ports.runUntil('the job is finished', () => job.state === 'finished');
 	const requested = (count) => ports.runUntil('the proofs are requested', () => ports.calls.length === count);
 	return { manager, ports, finished, requested };

@@ -10,6 +10,10 @@ export function servedMiners(roster: Roster, self: string): readonly { miner: Ac
 	return roster.miners.filter(({ miner }) => isAssigned(own, miner));
 }
 
+export function servedMinerIds(roster: Roster, self: string): readonly ActorId[] {
+	return servedMiners(roster, self).map(({ miner }) => miner);
+}
+
 /** The miners in `submitter.miners` that are not in the roster. */
 export function unnamedMiners(configured: NonNullable<Config['submitter']>['miners'], { miners }: Roster): ActorId[] {
 	return configured.map(({ miner }) => miner).filter((id) => !miners.some(({ miner }) => miner === id));

@@ -13,14 +13,13 @@ export interface RosterKeeperOptions {
 	readonly mesh: Mesh;
 	readonly log: Log;
 	readonly enqueue: (event: EventOf<'roster'>) => void;
-	/** Updates the components that depend on membership. */
-	readonly changed: (roster: Roster) => void;
 	/** Called when a saved roster names a different network. The node must restart. */
 	readonly moved: (reason: PosterError) => void;
 }
 
 export class RosterKeeper {
 	readonly #options: RosterKeeperOptions;
+	readonly #listeners: ((roster: Roster) => void)[] = [];
 	#current: SignedRoster;
 	/** Serializes updates, so that an older roster cannot overwrite a newer one on disk. */
 	#last: Promise<unknown> = Promise.resolve();
@@ -32,6 +31,11 @@ export class RosterKeeper {
 
 	get current(): SignedRoster {
 		return this.#current;
+	}
+
+	/** Calls the listener each time that a roster is applied. */
+	onChange(listener: (roster: Roster) => void): void {
+		this.#listeners.push(listener);
 	}
 
 	/** Handles a roster from a peer. An invalid one is logged and an outdated one is ignored. */
@@ -74,7 +78,7 @@ export class RosterKeeper {
 		const self: NodeId = this.#options.home.identity.id;
 		const others = roster.peers.filter(({ id }) => id !== self);
 		this.#options.mesh.setMembers(others.map(({ id }) => ({ id, addresses: [] })));
-		this.#options.changed(roster);
+		for (const listener of this.#listeners) listener(roster);
 	}
 }
 

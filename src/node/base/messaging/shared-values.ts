@@ -2,13 +2,12 @@
 import type { z } from 'zod';
 import { decodeCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
 import type { Event } from '../../../core/api.ts';
-import type { State } from '../../../core/poster.ts';
-import { currentEpoch } from '../../../core/runtime/index.ts';
+import type { CoreReader } from '../../../core/reader.ts';
 import type { Extension } from '../../../domain/envelope.ts';
 import { assert } from '../../../domain/errors.ts';
 import { type Epoch, epoch, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
+import type { Tasks } from '../runtime/tasks.ts';
 
 export interface ValueType<T> {
 	/** The key prefix, without a slash. An incompatible format needs a new name. */
@@ -38,19 +37,16 @@ interface OwnValue {
 const RENEWAL_CHECK_MS = 1_000;
 const RETRACTED = new Uint8Array();
 
-export class SharedValues implements Disposable {
-	readonly #state: Pick<State, 'clock' | 'extensions'>;
-	readonly #clock: Clock;
+export class SharedValues {
+	readonly #core: CoreReader;
 	readonly #enqueue: (event: Event) => void;
 	readonly #renewed = new Map<string, OwnValue>();
 	readonly #decoded = new WeakMap<Extension, unknown>();
-	#cancelTimer = (): void => undefined;
 
-	constructor(state: Pick<State, 'clock' | 'extensions'>, clock: Clock, enqueue: (event: Event) => void) {
-		this.#state = state;
-		this.#clock = clock;
+	constructor(core: CoreReader, tasks: Pick<Tasks, 'every'>, enqueue: (event: Event) => void) {
+		this.#core = core;
 		this.#enqueue = enqueue;
-		this.#renew();
+		tasks.every('shared-values', RENEWAL_CHECK_MS, () => this.#renew());
 	}
 
 	/** Sets this node's value, which `list` returns after the next step. An unchanged renewed value is not sent again. */
@@ -73,41 +69,25 @@ export class SharedValues implements Disposable {
 	/** Returns the valid values of all members, including this node. The caller checks each author's role. */
 	list<T>({ name, schema }: ValueType<T>): SharedValue<T>[] {
 		const prefix = `${name}/`;
-		const values: SharedValue<T>[] = [];
-		for (const [author, statements] of this.#state.extensions) {
-			for (const { envelope } of statements.values()) {
-				const { body } = envelope;
-				if (!body.key.startsWith(prefix)) continue;
-				if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
-				const value = this.#decoded.get(body) as T | undefined;
-				if (value === undefined) continue;
-				values.push({ author, subject: body.key.slice(prefix.length), epoch: envelope.epoch, value });
-			}
-		}
-		return values;
-	}
-
-	[Symbol.dispose](): void {
-		this.#cancelTimer();
+		return this.#core.extensions(prefix).flatMap(({ from: author, epoch, body }) => {
+			if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
+			const value = this.#decoded.get(body) as T | undefined;
+			return value === undefined ? [] : [{ author, subject: body.key.slice(prefix.length), epoch, value }];
+		});
 	}
 
 	#send(key: string, data: Uint8Array, epochs: number): OwnValue {
-		const publishedAt = this.#epoch();
+		const publishedAt = this.#core.epoch();
 		this.#enqueue({ type: 'publish-extension', key, data, expires: epoch(publishedAt + epochs + 1) });
 		return { data, epochs, publishedAt };
 	}
 
 	/** This also resends values that were published before the epoch was known, which peers took as expired. */
 	#renew(): void {
-		const now = this.#epoch();
+		const now = this.#core.epoch();
 		for (const [key, { data, epochs, publishedAt }] of this.#renewed) {
 			if (now - publishedAt >= epochs / 2) this.#renewed.set(key, this.#send(key, data, epochs));
 		}
-		this.#cancelTimer = this.#clock.after(RENEWAL_CHECK_MS, () => this.#renew());
-	}
-
-	#epoch(): Epoch {
-		return currentEpoch(this.#state.clock, this.#clock.now());
 	}
 }
 

@@ -2,7 +2,9 @@
  * Alarms that do not depend on the core's state. They appear in `status`, `claims`, `/events`, the log and the metrics
  * exactly like core alarms. To add one, add its code here and a section to docs/alarms.md.
  */
-import type { Alarm, AlarmCode } from '../../../core/api.ts';
+
+import type { Alarm, AlarmCode, ItemFilter, View } from '../../../core/api.ts';
+import type { CoreReader } from '../../../core/reader.ts';
 import { limits } from '../../../domain/limits.ts';
 
 export type NodeAlarmCode =
@@ -80,4 +82,14 @@ export class NodeAlarms {
 	list(): readonly AnyAlarm[] {
 		return [...this.#active.values()].flatMap((bySubject) => [...bySubject.values()]);
 	}
+}
+
+export interface NodeView extends Omit<View, 'alarms'> {
+	readonly alarms: readonly AnyAlarm[];
+}
+
+/** The core's view, with the node's alarms and the core's in one list. Every report starts from it. */
+export function nodeView(core: Pick<CoreReader, 'view'>, alarms: NodeAlarms, shows: ItemFilter): NodeView {
+	const view = core.view(shows);
+	return { ...view, alarms: [...alarms.list(), ...view.alarms] };
 }

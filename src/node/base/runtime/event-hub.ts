@@ -31,6 +31,7 @@ export class EventHub implements AlarmListener {
 		this.#itemOf = itemOf;
 	}
 
+	/** The listener runs inside the core's effects, where an error is fatal. Wrap it in `Tasks.guard`. */
 	subscribe(listener: (event: ControlEvent) => void): () => void {
 		this.#listeners.add(listener);
 		return () => this.#listeners.delete(listener);

@@ -18,14 +18,18 @@ export class Tasks implements Disposable {
 	readonly #ports: TaskPorts;
 	readonly #stopping = new AbortController();
 	readonly #running = new Set<string>();
+	/** When each task with an alarm last failed. */
+	readonly #failedAt = new Map<string, number>();
+	/** Aborts at shutdown. */
+	readonly signal: AbortSignal = this.#stopping.signal;
 
 	constructor(ports: TaskPorts) {
 		this.#ports = ports;
 	}
 
-	/** Runs the task now, and again `pauseMs` after each run has ended. */
-	every(name: string, pauseMs: number | (() => number), task: Task): void {
-		const { signal } = this.#stopping;
+	/** Runs the task now, and again `pauseMs` after each run has ended, until shutdown or until `until` aborts. */
+	every(name: string, pauseMs: number | (() => number), task: Task, until?: AbortSignal): void {
+		const signal = AbortSignal.any(until === undefined ? [this.signal] : [this.signal, until]);
 		const repeat = async (): Promise<void> => {
 			while (!signal.aborted) {
 				await this.run(name, task);
@@ -33,28 +37,30 @@ export class Tasks implements Disposable {
 				await this.#ports.clock.sleep(pause, signal).catch(() => undefined);
 			}
 		};
-		void repeat();
+		repeat().catch((error: unknown) => this.#report(name, error));
 	}
 
 	/** Runs the task once, unless one with this name is still running. Never rejects. */
 	async run(name: string, task: Task): Promise<void> {
-		const { signal } = this.#stopping;
-		if (signal.aborted || this.#running.has(name)) return;
+		if (this.signal.aborted || this.#running.has(name)) return;
 		this.#running.add(name);
-		try {
-			await task(signal);
-			this.#ports.alarms.clear('task-failed', name);
-		} catch (error) {
-			if (!signal.aborted) this.#report(name, error);
-		} finally {
-			this.#running.delete(name);
-		}
+		await this.#attempt(name, () => task(this.signal));
+		this.#running.delete(name);
+	}
+
+	/** Wraps a listener, so that its errors do not reach its caller. Every call runs at once. */
+	guard<Args extends unknown[]>(
+		name: string,
+		listener: (...args: Args) => void | Promise<void>,
+	): (...args: Args) => void {
+		return (...args) => void this.#attempt(name, () => listener(...args));
 	}
 
 	#report(task: string, error: unknown): void {
-		const { alarms, log } = this.#ports;
-		const isRepeated = alarms.list().some(({ code, subject }) => code === 'task-failed' && subject === task);
-		log[isRepeated ? 'debug' : 'error']({ task, error }, 'a background task failed');
+		if (this.signal.aborted) return;
+		const { alarms, clock, log } = this.#ports;
+		log[this.#failedAt.has(task) ? 'debug' : 'error']({ task, error }, 'a background task failed');
+		this.#failedAt.set(task, clock.now());
 		const cause = (error instanceof Error ? error.message : String(error)).slice(0, limits.errorChars);
 		alarms.raise('task-failed', task, {
 			reason: `The task ${task} failed and is being retried: ${cause}`,
@@ -64,5 +70,17 @@ export class Tasks implements Disposable {
 
 	[Symbol.dispose](): void {
 		this.#stopping.abort(new PosterError('node-stopped', 'the node is shutting down'));
+	}
+
+	async #attempt(name: string, run: () => void | Promise<void>): Promise<void> {
+		try {
+			await run();
+		} catch (error) {
+			return this.#report(name, error);
+		}
+		const failedAt = this.#failedAt.get(name);
+		if (failedAt === undefined || this.#ports.clock.now() - failedAt < limits.taskAlarmMs) return;
+		this.#failedAt.delete(name);
+		this.#ports.alarms.clear('task-failed', name);
 	}
 }

@@ -1,5 +1,5 @@
-/** Runs a node's alerting on its own timer. Nothing on the path of a proof waits for it. */
-import type { PeerView } from '../../../core/api.ts';
+/** Turns alarms into incidents and notifications. Nothing on the path of a proof waits for it. */
+
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -9,8 +9,9 @@ import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { InTurn } from '../inventory/members.ts';
 import { headline, type Incident, type ReportedAlarm } from './incident.ts';
-import { MeshAlarms, type MeshStatus } from './mesh-alarms.ts';
+import { type Liveness, MeshAlarms, type MeshStatus } from './mesh-alarms.ts';
 import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Notification, Receiver } from './receivers.ts';
@@ -24,11 +25,12 @@ export interface AlertsOptions {
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'memberDownMs' | 'minSeverity'>;
 	readonly receivers: readonly Receiver[];
 	readonly observe: () => Observation;
+	readonly inTurn: InTurn;
 }
 
 export interface Observation {
 	readonly alarms: readonly ReportedAlarm[];
-	readonly peers: readonly Pick<PeerView, 'node' | 'connected' | 'silentMs'>[];
+	readonly peers: readonly Liveness[];
 	readonly roster: Roster;
 	readonly synced: boolean;
 }
@@ -53,13 +55,12 @@ interface Channel {
 	row: ReceiverRow;
 }
 
-export class Alerts implements Disposable {
+export class Alerts {
 	readonly #options: AlertsOptions;
 	readonly #mesh: MeshAlarms;
 	readonly #channels: readonly Channel[];
 	#logged: readonly Incident[] = [];
 	#heartbeatMs = 0;
-	#cancelTimer: () => void;
 
 	constructor(options: AlertsOptions) {
 		const { self, clock, values, config, receivers } = options;
@@ -71,7 +72,6 @@ export class Alerts implements Disposable {
 		for (const { author, subject } of values.list(RECEIPTS)) {
 			if (author === self && !receivers.some(({ id }) => subject.startsWith(id))) values.retract(RECEIPTS, subject);
 		}
-		this.#cancelTimer = clock.after(0, () => this.#tick());
 	}
 
 	report(): AlertsReport {
@@ -100,12 +100,8 @@ export class Alerts implements Disposable {
 		return this.#channels.map(({ row }) => row);
 	}
 
-	[Symbol.dispose](): void {
-		this.#cancelTimer();
-	}
-
 	#open(receiver: Receiver): Channel {
-		const { self, clock, values } = this.#options;
+		const { self, clock, values, inTurn } = this.#options;
 		const channel: Channel = {
 			receiver,
 			failures: 0,
@@ -113,18 +109,12 @@ export class Alerts implements Disposable {
 		};
 		if (receiver.kind === 'heartbeat') return channel;
 		const counted: Receiver = { ...receiver, send: (notifications) => this.#send(channel, notifications) };
-		channel.notifier = new Notifier(counted, new Receipts(values, self, receiver.id), self, clock);
+		channel.notifier = new Notifier(counted, new Receipts(values, self, receiver.id, inTurn), self, clock);
 		return channel;
 	}
 
-	/** A bug in alerting must not stop a node that proves. It stops the heartbeat, which the operator notices. */
-	#tick(): void {
-		const { clock, log } = this.#options;
-		this.#cancelTimer = clock.after(limits.alertTickMs, () => this.#tick());
-		this.#notify().catch((error: unknown) => log.error({ error }, 'alerting failed'));
-	}
-
-	async #notify(): Promise<void> {
+	/** Call this every `limits.alertTickMs`. Calls may overlap, so that a slow receiver delays no other. */
+	async notify(): Promise<void> {
 		const { clock, config, observe } = this.#options;
 		const observation = observe();
 		const mesh = this.#update(observation);

@@ -1,7 +1,7 @@
 /** Shares this node's alarms with every member, and merges theirs into one list of incidents. */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
-import type { PeerView } from '../../../core/api.ts';
+import type { MemberView } from '../../../core/reader.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
@@ -53,7 +53,7 @@ export interface MeshStatus {
 	readonly notifiers: readonly string[];
 }
 
-type Liveness = Pick<PeerView, 'node' | 'connected' | 'silentMs'>;
+export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
@@ -99,23 +99,17 @@ export class MeshAlarms {
 			down,
 			starting: new Set(namesWith('starting')),
 			unseen: new Set(
-				peers
-					.filter(({ connected, silentMs, node }) => node !== self && !connected && (silentMs ?? uptimeMs) >= uptimeMs)
-					.map(({ node }) => nameOf(node)),
+				peers.filter(({ isUp, silentMs }) => !isUp && (silentMs ?? uptimeMs) >= uptimeMs).map(({ id }) => nameOf(id)),
 			),
 			notifiers: namesWith('notifies').sort(),
 		};
 	}
 
-	/** A frozen process keeps its connections, so a connection counts only while heartbeats arrive. */
+	/** The members that have not been up for `downAfterMs`. */
 	#findDown(peers: readonly Liveness[]): Set<NodeId> {
-		const { self, clock, downAfterMs } = this.#options;
+		const { clock, downAfterMs } = this.#options;
 		const now = clock.now();
-		const seenAt = ({ node, connected, silentMs }: Liveness): number => {
-			if (node === self || (connected && (silentMs ?? 0) <= limits.rankMs)) return now;
-			return Math.max(this.#seenMs.get(node) ?? now, now - (silentMs ?? Number.POSITIVE_INFINITY));
-		};
-		this.#seenMs = new Map(peers.map((peer) => [peer.node, seenAt(peer)]));
+		this.#seenMs = new Map(peers.map(({ id, isUp }) => [id, isUp ? now : (this.#seenMs.get(id) ?? now)]));
 		return new Set([...this.#seenMs].filter(([, at]) => now - at >= downAfterMs).map(([node]) => node));
 	}
 

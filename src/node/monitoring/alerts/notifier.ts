@@ -1,6 +1,6 @@
 /**
- * Notifies one receiver once per incident. The nodes that have the receiver take turns in peer id order: a node sends
- * only if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
+ * Notifies one receiver once per incident. The nodes that have the receiver take turns: a node sends only
+ * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
  */
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -2,10 +2,12 @@
  * The notifications that one receiver has accepted. Each sender replicates a receipt for each notification that it delivered, and the
  * newest receipt of an incident wins. So a node that takes over or restarts repeats nothing.
  */
+
 import { z } from 'zod';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { InTurn } from '../inventory/members.ts';
 import { fitStatement, incidentSchema, wallMs } from './incident.ts';
 import type { Notification } from './receivers.ts';
 
@@ -25,17 +27,19 @@ export class Receipts {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #self: NodeId;
 	readonly #receiver: string;
+	readonly #inTurn: InTurn;
 	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
 	#own: OwnReceipt[] = [];
 
-	constructor(values: Pick<SharedValues, 'publish' | 'list'>, self: NodeId, receiver: string) {
+	constructor(values: Pick<SharedValues, 'publish' | 'list'>, self: NodeId, receiver: string, inTurn: InTurn) {
+		this.#inTurn = inTurn;
 		this.#values = values;
 		this.#self = self;
 		this.#receiver = receiver;
 		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
 	}
 
-	/** Returns the nodes that have the receiver and each incident's newest receipt. Drops outdated own receipts. */
+	/** Returns the nodes that have the receiver, in turn, and each incident's newest receipt. Drops outdated receipts. */
 	read(nowWallMs: number): { readonly senders: readonly NodeId[]; readonly newest: ReadonlyMap<string, Receipt> } {
 		const self = this.#self;
 		const others = this.#list().filter(({ author }) => author !== self);
@@ -50,7 +54,7 @@ export class Receipts {
 				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < limits.alertReceiptMs),
 		);
 		if (kept.length < this.#own.length) this.#save(kept);
-		return { senders: [self, ...new Set(others.map(({ author }) => author))].sort(), newest };
+		return { senders: this.#inTurn(this.#receiver, [self, ...new Set(others.map(({ author }) => author))]), newest };
 	}
 
 	add({ status, incident }: Notification, nowWallMs: number): void {

@@ -19,6 +19,3 @@ export interface MinerMembers {
 	chain(miner: ActorId): readonly NodeId[];
 	epochMs(): number;
 }
-
-export { expected } from '../../../domain/errors.ts';
-export type Members = MinerMembers;

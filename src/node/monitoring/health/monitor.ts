@@ -11,7 +11,6 @@ import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
-import type { LocalSectors } from './local-sectors.ts';
 import { HEALTH_ALARMS } from './sector-alarms.ts';
 import { COMMITMENTS, MINER, type ResponseOf } from './wire.ts';
 
@@ -32,10 +31,8 @@ const SECTOR_STATES = [
 
 export class HealthMonitor implements Health {
 	readonly ports: MonitorPorts;
-	/** Set on a node with a full node. */
-	local: LocalMiners | undefined;
-	/** Set on a storage node. */
-	storage: LocalSectors | undefined;
+	/** Undefined without a full node. */
+	readonly local: LocalMiners | undefined;
 	readonly #reports = new Map<ActorId, Omit<ResponseOf<typeof MINER>, 'epochMs'>>();
 
 	constructor(ports: MonitorPorts, local?: LocalMiners) {

@@ -1,12 +1,13 @@
 /**
  * Challenges the sectors of upcoming deadlines at a limited rate. The storage nodes remember the failures, which
- * thereby reach every chain node's coverage. Per miner, the chain node with the lowest id does the work.
+ * thereby reach every chain node's coverage. Per miner, the first chain node in turn that can check does the work.
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { InTurn } from '../inventory/members.ts';
 import type { DeadlineSectors, Health, MinerState } from './api.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { PRECHECKS } from './wire.ts';
@@ -27,6 +28,7 @@ export interface PrecheckOptions {
 	readonly health: Pick<Health, 'state' | 'check'>;
 	readonly sectorsPerMinute: number;
 	readonly isFollowing: () => boolean;
+	readonly inTurn: InTurn;
 }
 
 export class Precheck {
@@ -77,11 +79,11 @@ export class Precheck {
 
 	async #leads(miner: ActorId): Promise<boolean> {
 		const { queries, members, signal } = this.#ports;
-		const lower = members.chain(miner).filter((id) => id < members.self);
+		const order = this.#options.inTurn(`precheck/${miner}`, [members.self, ...members.chain(miner)]);
 		const options = { signal, timeoutMs: limits.healthAskMs };
-		return !(await Promise.all(lower.map((id) => queries.ask(id, PRECHECKS, miner, options).catch(expected)))).includes(
-			true,
-		);
+		const ahead = order.slice(0, order.indexOf(members.self));
+		const answers = await Promise.all(ahead.map((id) => queries.ask(id, PRECHECKS, miner, options).catch(expected)));
+		return !answers.includes(true);
 	}
 
 	/** Stops at the challenge, because the real proof then reads the same sectors. */

@@ -1,10 +1,6 @@
 /** Turns what this node's core knows about partitions into history rows. */
 import { minerAddress } from '../../../codec/address.ts';
-import type { Partition } from '../../../core/deadlines/index.ts';
-import { nameOf } from '../../../core/membership/index.ts';
-import type { State } from '../../../core/poster.ts';
-import { currentEpoch, longEpochMs } from '../../../core/runtime/index.ts';
-import { type Outcome, outcomeOf } from '../../../core/views/index.ts';
+import type { CoreReader, Outcome, PartitionView } from '../../../core/reader.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -25,22 +21,22 @@ interface Notes {
 }
 
 export class OutcomeObserver {
-	readonly #state: State;
+	readonly #core: CoreReader;
 	readonly #clock: Clock;
 	readonly #history: History;
-	readonly #notes = new WeakMap<Partition, Notes>();
+	readonly #notes = new WeakMap<PartitionView, Notes>();
 	/** New proofs whose step times have not been fetched. */
 	readonly #untimed = new Map<string, { readonly row: HistoryRow; readonly prover: NodeId }>();
 
-	constructor(state: State, clock: Clock, history: History) {
-		this.#state = state;
+	constructor(core: CoreReader, clock: Clock, history: History) {
+		this.#core = core;
 		this.#clock = clock;
 		this.#history = history;
 	}
 
 	onEvent({ type, facts }: ControlEvent): void {
 		const { work, cid, gasUsed, fee, reason } = facts;
-		const partition = typeof work === 'string' ? this.#state.partitions.get(work as WorkId) : undefined;
+		const partition = typeof work === 'string' ? this.#core.partition(work as WorkId) : undefined;
 		if (partition === undefined || partition.item.kind === 'dry') return;
 		if (type === 'included' && typeof cid === 'string' && typeof gasUsed === 'number') {
 			this.#notesOf(partition).receipt = { cid, gasUsed, fee: typeof fee === 'string' ? fee : null };
@@ -54,13 +50,13 @@ export class OutcomeObserver {
 
 	/** Notes when proofs appear on chain. A message shows in the state one epoch after its inclusion. */
 	watchChain(): void {
-		const { clock, partitions } = this.#state;
-		if (clock.own === null) return;
-		for (const partition of partitions.values()) {
+		const { own: head } = this.#core.epochMarks();
+		if (head === null) return;
+		for (const partition of this.#core.partitions()) {
 			const notes = this.#notesOf(partition);
 			if (partition.posted) {
-				if (notes.postedEpoch === null) notes.landedAt = clock.own.at - longEpochMs(clock);
-				notes.postedEpoch ??= clock.own.epoch;
+				if (notes.postedEpoch === null) notes.landedAt = head.at - this.#core.longEpochMs();
+				notes.postedEpoch ??= head.epoch;
 			} else if (partition.localView === 'agrees') notes.postedEpoch = null;
 		}
 	}
@@ -68,7 +64,7 @@ export class OutcomeObserver {
 	/** Records every partition whose row can still change. */
 	record(): void {
 		for (const { row } of this.#untimed.values()) this.#history.add(row);
-		for (const partition of this.#state.partitions.values()) {
+		for (const partition of this.#core.partitions()) {
 			const { outcome, leadMs } = this.#storedRow(partition) ?? {};
 			const isFinal = outcome === 'landed' || (outcome === 'posted' && leadMs !== null);
 			const row = isFinal || partition.item.kind === 'dry' ? null : this.#rowOf(partition);
@@ -91,24 +87,24 @@ export class OutcomeObserver {
 		);
 	}
 
-	#storedRow({ item: { id, kind, miner, close, partition } }: Partition): HistoryRow | undefined {
+	#storedRow({ item: { id, kind, miner, close, partition } }: PartitionView): HistoryRow | undefined {
 		return this.#history.get(rowKey({ work: id, kind, miner: minerAddress(miner), close, partition }));
 	}
 
-	#notesOf(partition: Partition): Notes {
+	#notesOf(partition: PartitionView): Notes {
 		const notes = this.#notes.get(partition) ?? {};
 		this.#notes.set(partition, notes);
 		return notes;
 	}
 
-	#rowOf(partition: Partition): HistoryRow | null {
-		const state = this.#state;
+	#rowOf(partition: PartitionView): HistoryRow | null {
+		const core = this.#core;
 		const { item } = partition;
-		const epoch = currentEpoch(state.clock, this.#clock.now());
+		const epoch = core.epoch();
 		// Without an epoch, a partition restored from the store would get today's date.
 		if (item.kind === 'post' && epoch < 0) return null;
-		const epochMs = longEpochMs(state.clock);
-		const known = outcomeOf(state, this.#clock.now(), partition);
+		const epochMs = core.longEpochMs();
+		const known = core.outcomeOf(partition);
 		const notes = this.#notesOf(partition);
 		const outcome = settledOutcome(known, epoch - item.close, epoch - (notes.postedEpoch ?? epoch));
 		if (outcome === null) return null;
@@ -129,8 +125,8 @@ export class OutcomeObserver {
 			outcome,
 			sectors: item.sectorCount,
 			skipped: (landed ?? result)?.skipped ?? null,
-			prover: result && nameOf(state, result.prover),
-			signer: message?.signer ? nameOf(state, message.signer) : null,
+			prover: result && core.nameOf(result.prover),
+			signer: message?.signer ? core.nameOf(message.signer) : null,
 			proveMs: result && Math.round(result.proveMs),
 			stepMs: null,
 			message: message?.cid ?? null,

@@ -1,17 +1,13 @@
 /** Combines the roster, the heartbeats and the profiles into one description of each member. */
-import { isPresent, isReachable } from '../../../core/membership/index.ts';
-import type { State } from '../../../core/poster.ts';
-import { inspect } from '../../../core/runtime/index.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { rendezvousOrder } from '../../../core/reader.ts';
+import { expected } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
 import type { NodeRecord } from '../../../domain/record.ts';
 import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../domain/roster.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Queries } from '../../base/messaging/queries.ts';
-import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeRow, NodesReport } from './report.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
@@ -21,41 +17,35 @@ export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'si
 	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
 }
 
-export class Members {
-	readonly #state: State;
-	readonly #clock: Clock;
-	readonly #values: Pick<SharedValues, 'list'>;
-	readonly #queries: Queries;
-	/** When each peer last had a connection. */
-	readonly #connectedAt = new WeakMap<object, number>();
+export type InTurn = MemberDirectory['inTurn'];
 
-	constructor(state: State, clock: Clock, values: Pick<SharedValues, 'list'>, queries: Queries) {
-		this.#state = state;
-		this.#clock = clock;
-		this.#values = values;
-		this.#queries = queries;
-		queries.handle(WALL_CLOCK, () => clock.wallMs());
-	}
+/** Release 0.2 calls itself 0.1.0 in its profile. Release 0.1 has no profile. */
+const ORDERS_BY_ID = /^0\.[12]\./;
 
-	/** Call this every `limits.operationsPollMs`. */
-	noteConnections(): void {
-		for (const peer of this.#state.peers.values()) if (peer.connected) this.#connectedAt.set(peer, this.#clock.now());
+export class MemberDirectory {
+	readonly #ports: Needs<'clock' | 'core' | 'values' | 'queries'>;
+
+	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
+		this.#ports = ports;
 	}
 
 	list(): readonly Member[] {
-		const core = this.#state;
-		const now = this.#clock.now();
-		const profiles = new Map(this.#values.list(PROFILE).map(({ author, value }) => [author, value]));
-		const describe = (entry: RosterPeer): Member => {
-			const self = entry.id === core.config.self;
-			const peer = core.peers.get(entry.id);
-			const profile = profiles.get(entry.id) ?? null;
-			const record = (self ? core.heartbeat.own : peer?.record)?.envelope.body ?? null;
-			const state = this.#isUp(entry.id) ? (profile?.draining ? 'draining' : 'up') : 'down';
-			const silentMs = record && now - (self ? now : (peer?.recordAt ?? now));
-			return { ...entry, self, state, silentMs, profile, record };
-		};
-		return inspect(core, now, () => core.roster.roster.peers.map(describe));
+		const { core, values } = this.#ports;
+		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
+		return core.members().map((member) => {
+			const profile = profiles.get(member.id) ?? null;
+			return { ...member, profile, state: member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down' };
+		});
+	}
+
+	/**
+	 * The order in which members take on a duty that one of them should do. It is the rendezvous order for the key. Release
+	 * 0.2 orders by peer id, and so does every node while the roster has such a member. With two orders, two members could
+	 * each leave the duty to the other.
+	 */
+	inTurn(key: string, ids: readonly NodeId[]): readonly NodeId[] {
+		const isMixed = this.#ports.values.list(PROFILE).some(({ value }) => ORDERS_BY_ID.test(value.version));
+		return isMixed ? ids.toSorted() : rendezvousOrder(key, ids);
 	}
 
 	report(): NodesReport {
@@ -69,26 +59,12 @@ export class Members {
 		return { nodes: await Promise.all(this.report().nodes.map(measure)) };
 	}
 
-	/** A stopped member stays present for several heartbeats. Count only those that arrive after its connection ended. */
-	#isUp(id: NodeId): boolean {
-		const peer = this.#state.peers.get(id);
-		// A frozen process keeps its connections.
-		if (peer?.record && this.#clock.now() - peer.recordAt > limits.rankMs) return false;
-		if (isReachable(this.#state, id)) return true;
-		if (peer === undefined || !isPresent(this.#state, id)) return false;
-		return peer.recordAt > (this.#connectedAt.get(peer) ?? -Infinity) + 2 * limits.operationsPollMs;
-	}
-
 	/** Assumes that the request and the response take equally long, as NTP does. */
 	async #clockOffsetMs(id: NodeId): Promise<number | null> {
-		const sent = this.#clock.wallMs();
-		try {
-			const theirs = await this.#queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs });
-			return Math.round(theirs - (sent + this.#clock.wallMs()) / 2);
-		} catch (error) {
-			if (!isPosterError(error)) throw error;
-			return null;
-		}
+		const { clock, queries } = this.#ports;
+		const sent = clock.wallMs();
+		const theirs = await queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
+		return theirs instanceof Error ? null : Math.round(theirs - (sent + clock.wallMs()) / 2);
 	}
 }
 

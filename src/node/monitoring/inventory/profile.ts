@@ -4,7 +4,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
 
 const text = z.string().max(limits.errorChars);
-const numbers = z.array(z.int());
+const numbers = z.array(z.int()).readonly();
 
 /** A proving slot in service. A GPU's spare slot is not listed, because it adds no device. */
 const Slot = z.object({

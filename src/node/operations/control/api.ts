@@ -1,98 +1,16 @@
-/** The control API's response types and the interface that it needs from the node (docs/control.md). */
-
-import type { WindowBatch } from '../../../compat/damocles/partitions.ts';
-import type { ItemFilter, View } from '../../../core/api.ts';
+import type { View } from '../../../core/api.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../../domain/ids.ts';
-import type { WinningChallenge } from '../../../domain/winning.ts';
-import type { Ban } from '../../../ports/mesh.ts';
-import type { WindowProof } from '../../../ports/proof-service.ts';
 import type { OwnRoles } from '../../base/config/roles.ts';
-import type { SignedRoster } from '../../base/membership/roster-file.ts';
-import type { OperatorCommands } from '../../base/messaging/operator-commands.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
-import type { Alerts } from '../../monitoring/alerts/alerts.ts';
 import type { Incident } from '../../monitoring/alerts/incident.ts';
 import type { MinerSummary } from '../../monitoring/health/api.ts';
-import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import type { CheckedSector, CheckProgress } from '../../monitoring/health/reports.ts';
-import type { HistoryFilter, HistoryReport } from '../../monitoring/history/row.ts';
-import type { NodesReport } from '../../monitoring/inventory/report.ts';
 import type { NextDeadline } from '../../monitoring/planning/forecast.ts';
-import type { MaintenanceReport } from '../../monitoring/planning/maintenance.ts';
-import type { PlanReport, PlanRequest } from '../../monitoring/planning/plan.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
-import type { PeerFile } from '../../proving/params/exchange.ts';
 import type { SlotTimes } from '../../proving/prover/proof-times.ts';
-import type { WinningProof } from '../../proving/winning/winning-requests.ts';
 import type { ClaimDetail } from '../claims/attempts.ts';
-import type { Recover } from './recover.ts';
-
-/** The core's view, with the node's alarms added to the core's. */
-export interface NodeView extends Omit<View, 'alarms'> {
-	readonly alarms: readonly AnyAlarm[];
-}
-
-/** The mesh-wide reports. The synchronous ones answer from memory. */
-export interface Operations {
-	/** `all` includes every partition that the core still holds. */
-	claims(all?: boolean): ClaimsReport;
-	claimsInDetail(all: boolean): Promise<ClaimsReport>;
-	nodes(): NodesReport;
-	nodesWithClocks(): Promise<NodesReport>;
-	/** Empty until `historyLoaded` resolves. */
-	history(filter?: HistoryFilter): HistoryReport;
-	readonly historyLoaded: Promise<void>;
-	/** These two throw `plan-no-deadlines`, `member-unknown` and `miner-unknown`. */
-	plan(request: PlanRequest): PlanReport;
-	maintenance(node: string, minutes: number): MaintenanceReport;
-	/** Shuts down after the running proofs, and returns their number. */
-	drain(): number;
-}
-
-/** What the node offers to the control API. */
-export interface ControlSource {
-	readonly operations: Operations;
-	readonly operator: Pick<OperatorCommands, 'nextVersion' | 'submit'>;
-	/** The current view, limited to the jobs that match `shows`. */
-	view(shows: ItemFilter): NodeView;
-	facts(): NodeFacts;
-	readonly recover: Recover;
-	readonly health: HealthMonitor;
-	modes(): readonly ModeRow[];
-	roster(): SignedRoster;
-	/** Verifies, stores and publishes a new roster. Rejects `roster-bad`, `roster-signature`, `roster-older`. */
-	setRoster(bytes: Uint8Array): Promise<SignedRoster>;
-	readonly alerts: Pick<Alerts, 'report' | 'test'>;
-	/** Includes the read-only token. */
-	dashboardUrl(): string;
-	/** Prometheus text. */
-	metrics(): Promise<string>;
-	/** This node's step timings by job id. */
-	times(): Readonly<Record<string, StepMs>>;
-	/** Debug data about connections. Its format may change. */
-	debugMesh(): unknown;
-	/** Temporarily banned members. */
-	bans(): readonly Ban[];
-	/** Lifts a ban; false when there is none. */
-	pardon(peer: NodeId): boolean;
-	/** Streams a member's parameter file from `offset`. Undefined if the member lacks it. Rejects `stream-…`. */
-	params(peer: NodeId, name: string, offset: number, signal: AbortSignal): Promise<PeerFile | undefined>;
-	/** Starts proving a deadline now. Rejects `compute-…` codes (unknown miner, no such deadline, no chain, too many). */
-	compute(request: ComputeRequest): Promise<string>;
-	/** Undefined for an unknown or evicted id. */
-	computeState(id: string): ComputeState | undefined;
-	/** Returns false for an unknown id. Finished proofs stay available. */
-	cancelCompute(id: string): boolean;
-	/** Returns a verified WinningPoSt. Rejects `winning-…`. */
-	winningPost(challenge: WinningChallenge, signal: AbortSignal): Promise<WinningProof>;
-	windowPost(batch: WindowBatch, signal: AbortSignal): Promise<WindowProof>;
-	/** Calls `listener` for every event until the returned function is called. The listener must not throw or block. */
-	subscribe(listener: (event: ControlEvent) => void): () => void;
-	/** Starts a graceful shutdown and returns immediately. */
-	stop(): void;
-}
 
 /** Status fields that do not come from the core's view. */
 export interface NodeFacts extends OwnRoles {
@@ -256,25 +174,4 @@ export interface ComputeState {
 	/** Sectors with a bad or missing copy. */
 	readonly badSectors?: readonly CheckedSector[];
 	readonly faultyOmitted?: number;
-}
-
-export interface BanRow {
-	readonly id: NodeId;
-	/** The member's name in the roster. */
-	readonly name: string;
-	readonly reason: string;
-	readonly leftMs: number;
-	/** Consecutive bans, including this one. Each lasts twice as long as the one before. */
-	readonly times: number;
-}
-
-export interface ControlErrorBody {
-	readonly error: { readonly code: string; readonly message: string; readonly advice: string | null };
-}
-
-/** Content of control.json in the home. */
-export interface ControlFile {
-	readonly url: string;
-	readonly token: string;
-	readonly pid: number;
 }

@@ -1,9 +1,11 @@
 /** Gauges that are computed on each scrape, from the same view as `claims` and `status`. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { NodeFacts, NodeView } from './api.ts';
+import type { NodeView } from '../../base/runtime/alarms.ts';
+import type { NodeFacts } from './api.ts';
 import { phaseOf } from './views.ts';
 
 const MS = 1000;

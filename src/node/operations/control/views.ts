@@ -4,10 +4,9 @@ import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Roster } from '../../../domain/roster.ts';
-import type { Ban } from '../../../ports/mesh.ts';
+import type { NodeView } from '../../base/runtime/alarms.ts';
 import type { HistoryRow } from '../../monitoring/history/row.ts';
-import type { BanRow, ClaimRow, ClaimsReport, NodeFacts, NodeView, StatusReport } from './api.ts';
+import type { ClaimRow, ClaimsReport, NodeFacts, StatusReport } from './api.ts';
 
 export const noItems: ItemFilter = () => false;
 
@@ -47,11 +46,6 @@ export function statusReport(view: NodeView, facts: NodeFacts, rosterVersion: nu
 		ignored,
 		counters,
 	};
-}
-
-export function banRows(bans: readonly Ban[], { peers }: Roster): readonly BanRow[] {
-	const nameOf = (id: string): string => peers.find((peer) => peer.id === id)?.name ?? id;
-	return bans.map(({ peer, ...ban }) => ({ id: peer, name: nameOf(peer), ...ban }));
 }
 
 function membership(view: NodeView): { inRoster: boolean; chainNodes: number; members: number; connected: number } {

@@ -7,13 +7,13 @@ import { hostname } from 'node:os';
 import { Hono } from 'hono';
 import { bearerAuth } from 'hono/bearer-auth';
 import { z } from 'zod';
-import { hostPort } from '../../../compat/listen.ts';
+import { hostPort, parseListen } from '../../../compat/listen.ts';
+import { listen } from '../../../compat/listener.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
-import { serve } from '../control/listener.ts';
 import { loadAssets } from './assets.ts';
 import { snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
@@ -39,7 +39,7 @@ const DAY_MS = 86_400_000;
 const SavedAccess = z.object({ token: z.hex().length(32), port: z.int().min(1).max(65_535) });
 
 /** Rejects `port-in-use` and `config-invalid` for a configured address. */
-export async function startDashboard(options: DashboardOptions): Promise<Dashboard> {
+export async function serveDashboard(options: DashboardOptions): Promise<Dashboard> {
 	const { address, file, log } = options;
 	// A missing, damaged or exposed file is replaced with a new token.
 	const saved = await readSecretFile(file, limits.keyFileBytes)
@@ -47,13 +47,14 @@ export async function startDashboard(options: DashboardOptions): Promise<Dashboa
 		.catch(() => undefined);
 	const token = saved?.token ?? randomBytes(16).toString('hex');
 	const app = dashboardApp(options, token);
-	const listener = await serve(app, address ?? `127.0.0.1:${saved?.port ?? 0}`, 'dashboard.address').catch(
+	const listener = await listen(app, 'dashboard.address', address ?? `127.0.0.1:${saved?.port ?? 0}`).catch(
 		(error: unknown) => {
 			if (address !== undefined) throw error;
-			return serve(app, '127.0.0.1:0', 'dashboard.address');
+			return listen(app, 'dashboard.address', '127.0.0.1:0');
 		},
 	);
-	const { host, port } = listener;
+	const { port } = listener;
+	const { host } = address === undefined ? listener : parseListen(address);
 	if (port !== saved?.port) {
 		await writeFileAtomic(file, `${JSON.stringify({ token, port })}\n`, 0o600).catch((error: unknown) =>
 			log.warn({ error }, 'cannot save the dashboard token; its URL will change at the next start'),

@@ -1,7 +1,6 @@
 /** Checks the faulty sectors of deadlines that near their cutoff. Every submitter does, so any of them can declare. */
 import { minerAddress } from '../../../codec/address.ts';
 import { recoveryItem } from '../../../codec/recovery.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -11,7 +10,6 @@ import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-f
 
 export class AutomaticRecovery {
 	readonly #ports: RecoveryPorts;
-	readonly #running = new Set<ActorId>();
 	/** The epoch of the next check, by miner and deadline index. */
 	readonly #nextCheck = new Map<string, number>();
 
@@ -19,15 +17,14 @@ export class AutomaticRecovery {
 		this.#ports = ports;
 	}
 
-	/** Call at each head. Does nothing while the miner's previous run continues. */
+	/** Call at each head. Calls for one miner must not overlap. */
 	async run(miner: ActorId, epoch: number, signal: AbortSignal): Promise<void> {
 		const state = this.#ports.health.state(miner);
-		if (state === undefined || this.#running.has(miner) || modeOf(this.#ports, miner) !== 'active') return;
+		if (state === undefined || modeOf(this.#ports, miner) !== 'active') return;
 		const { challengeWindow } = state.current;
 		const near = state.deadlines
 			.filter(({ faultCutoff }) => faultCutoff - epoch <= limits.recoveryLeadWindows * challengeWindow)
 			.sort((a, b) => a.faultCutoff - b.faultCutoff);
-		this.#running.add(miner);
 		try {
 			for (const deadline of near) {
 				const key = `${miner}/${deadline.index}`;
@@ -39,8 +36,6 @@ export class AutomaticRecovery {
 			if (signal.aborted) return;
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.warn({ error, code: error.code, miner: minerAddress(miner) }, 'failed to check faulty sectors');
-		} finally {
-			this.#running.delete(miner);
 		}
 	}
 
@@ -50,10 +45,10 @@ export class AutomaticRecovery {
 		{ index, faultCutoff, partitions }: DeadlineSectors,
 		signal: AbortSignal,
 	): Promise<boolean> {
-		const { state, log } = this.#ports;
+		const { core, log } = this.#ports;
 		const work = recoveryItem(miner, index, faultCutoff);
 		if (isPastCutoff(this.#ports, work)) return false;
-		const wanted = undeclared(partitions).subtract(state.recoveries.get(work.id)?.sectors ?? Bitfield.empty);
+		const wanted = undeclared(partitions).subtract(core.recoverable(work.id));
 		if (wanted.size === 0) return false;
 		let good = 0;
 		for await (const result of checkFaults(this.#ports, work, partitions, wanted, signal)) good += result.good.size;

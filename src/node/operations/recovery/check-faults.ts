@@ -1,7 +1,7 @@
 /** Checks faulty sectors with random challenges, and passes the good ones to the core to be declared. */
 
 import type { Event } from '../../../core/api.ts';
-import type { State } from '../../../core/poster.ts';
+import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -18,19 +18,18 @@ export interface RecoveryPorts {
 	readonly health: Pick<Health, 'state' | 'check'>;
 	readonly clock: Clock;
 	readonly log: Log;
-	/** Read only. */
-	readonly state: Pick<State, 'chain' | 'recoveries' | 'submissions' | 'messages' | 'alarms'>;
+	readonly core: CoreReader;
 	readonly enqueue: (event: Event) => void;
 }
 
 /** Only an `active` miner's sectors are declared. */
-export function modeOf({ state }: RecoveryPorts, miner: ActorId): string {
-	return state.chain.views.get(miner)?.mode?.mode ?? 'active';
+export function modeOf({ core }: RecoveryPorts, miner: ActorId): string {
+	return core.chainView(miner)?.mode?.mode ?? 'active';
 }
 
 /** True if a declaration can no longer land before the cutoff. */
-export function isPastCutoff({ state }: RecoveryPorts, { miner, close }: RecoveryItem): boolean {
-	return (state.chain.views.get(miner)?.epoch ?? -1) >= close - 1;
+export function isPastCutoff({ core }: RecoveryPorts, { miner, close }: RecoveryItem): boolean {
+	return (core.chainView(miner)?.epoch ?? -1) >= close - 1;
 }
 
 /** Works in chunks until the cutoff, so that the first sectors are declared while the rest are being read. */

@@ -42,7 +42,7 @@ export class FundsWatch {
 
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
 		const low = new Map<string, AlarmFacts>();
-		for (const view of miners.flatMap((miner) => this.#ports.state.chain.views.get(miner) ?? [])) {
+		for (const view of miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? [])) {
 			const facts = view.mode?.mode === 'shadow' ? null : this.#lowBalance(view);
 			if (facts) low.set(minerAddress(view.miner), facts);
 		}

@@ -132,10 +132,10 @@ export class ManualRecovery {
 	}
 
 	async #reread(deadline: Deadline): Promise<void> {
-		const { chain, state } = this.#ports;
+		const { chain, core } = this.#ports;
 		const { work, good, faulty, readEpoch } = deadline;
-		const epoch = state.chain.views.get(work.miner)?.epoch ?? -1;
-		if (state.chain.reachable && epoch <= readEpoch) return;
+		const epoch = core.chainView(work.miner)?.epoch ?? -1;
+		if (core.isChainReachable() && epoch <= readEpoch) return;
 		if (good.intersect(deadline.undeclared).size === 0) return;
 		const { key, height } = await chain.head();
 		deadline.undeclared = undeclared(await chain.partitions(work.miner, work.deadline, key)).intersect(faulty);
@@ -144,11 +144,6 @@ export class ManualRecovery {
 
 	#describe(deadline: Deadline): DeadlineRecovery {
 		const { work, close, faulty, good, bad } = deadline;
-		const landed = this.#ports.state.messages
-			.values()
-			.filter(
-				({ submission, dead, passedEpoch }) => submission.work === work.id && dead === null && passedEpoch !== null,
-			);
 		return {
 			deadline: work.deadline,
 			faultCutoff: work.close,
@@ -158,22 +153,20 @@ export class ManualRecovery {
 			bad,
 			recovering: faulty.size - deadline.undeclared.size,
 			...this.#stateOf(deadline),
-			messages: landed.map(({ submission }) => submission.cid),
+			messages: [...this.#ports.core.declaration(work.id).landed],
 		};
 	}
 
 	#stateOf(deadline: Deadline): Pick<DeadlineRecovery, 'state' | 'reason'> {
 		const { work, good, bad, undeclared: left } = deadline;
-		const { alarms, submissions } = this.#ports.state;
 		if (left.size === 0) return { state: 'declared', reason: null };
 		if (!deadline.isChecked) return { state: 'checking', reason: null };
 		if (good.intersect(left).size === 0) {
 			return { state: left.size > bad && isPastCutoff(this.#ports, work) ? 'past-cutoff' : 'bad', reason: null };
 		}
 		if (deadline.readEpoch >= work.close) return { state: 'past-cutoff', reason: null };
-		const facts = (alarms.get(`submission-refused/${work.id}`) ?? alarms.get(`submission-fails/${work.id}`))?.alarm
-			.facts;
-		if (facts !== undefined) return { state: 'refused', reason: String(facts['detail'] ?? facts['code']) };
-		return { state: 'declaring', reason: submissions.get(work.id)?.reason ?? null };
+		const { refusal, reason } = this.#ports.core.declaration(work.id);
+		if (refusal !== undefined) return { state: 'refused', reason: String(refusal['detail'] ?? refusal['code']) };
+		return { state: 'declaring', reason };
 	}
 }

@@ -1,5 +1,5 @@
 /**
- * Lets a node without a full node ask a chain node to announce a dry run.
+ * A chain node's dry runs, and the protocol with which release 0.1 requests them.
  *
  * Start: the request is [nonce, miner, deadline, partition or null] and the response is [announcement pages].
  * Cancel: the request is [nonce] and the response is [[]]. Only the announcer can retract an announcement.
@@ -25,27 +25,48 @@ export interface DryRuns {
 	/** Creates and announces a dry run. */
 	readonly start: (request: DryRunRequest) => Promise<DryRun>;
 	readonly withdraw: (challenge: Challenge) => void;
+	readonly allows: (peer: NodeId, request: DryRunRequest) => boolean;
 }
 
-export function serveDryRuns(streams: Streams, { start, withdraw }: DryRuns): void {
+/** Remembers who requested each run, so that no other member can cancel it. */
+export interface DryRunService {
+	readonly start: (request: DryRunRequest, peer: NodeId) => Promise<DryRun>;
+	/** Throws `compute-unknown` for another member's run. */
+	readonly cancel: (challenge: Challenge, peer: NodeId) => null;
+}
+
+export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryRuns): DryRunService {
 	/** Announced runs by requester and nonce. The oldest is evicted. */
 	const asked = new Map<string, Challenge>();
+	const service: DryRunService = {
+		async start(request, peer) {
+			const run = await start(request);
+			setBounded(asked, `${peer} ${request.nonce}`, run.challenge, limits.dryRunsAsked);
+			return run;
+		},
+		cancel(challenge, peer) {
+			// A run from before a restart has no known requester.
+			const isKnown = asked.values().some(({ nonce }) => nonce === challenge.nonce);
+			if (isKnown && !asked.has(`${peer} ${challenge.nonce}`)) throw unknownRun();
+			withdraw(challenge);
+			return null;
+		},
+	};
 	/** Peers whose run is being read from the full node. */
 	const making = new Set<NodeId>();
 	const answer = async (peer: NodeId, bytes: Uint8Array): Promise<Uint8Array> => {
 		const request = asRequest(() => readRequest(bytes));
 		try {
-			const name = `${peer} ${typeof request === 'number' ? request : request.nonce}`;
 			if (typeof request === 'number') {
-				const known = asked.get(name);
+				const known = asked.get(`${peer} ${request}`);
 				if (known === undefined) throw unknownRun();
 				withdraw(known);
 				return encodeCbor([[]]);
 			}
+			if (!allows(peer, request)) throw refused(request);
 			if (making.has(peer) || making.size >= limits.dryRunsMade) throw busy();
 			making.add(peer);
-			const { challenge, due } = await start(request).finally(() => making.delete(peer));
-			setBounded(asked, name, challenge, limits.dryRunsAsked);
+			const { challenge, due } = await service.start(request, peer).finally(() => making.delete(peer));
 			const pages = [];
 			for (let from = 0; from < due.length; from += limits.announcementItems) {
 				pages.push(announcementTuple({ challenge, items: due.slice(from, from + limits.announcementItems) }));
@@ -57,6 +78,7 @@ export function serveDryRuns(streams: Streams, { start, withdraw }: DryRuns): vo
 		}
 	};
 	streams.onCall(DRY_RUN_PROTOCOL, REQUEST_BYTES, answer, 'costly');
+	return service;
 }
 
 /** Returns null if the deadline is empty. Rejects with the chain node's error or `stream-…`. */
@@ -97,6 +119,13 @@ function readRequest(bytes: Uint8Array): DryRunRequest | number {
 		deadline: deadlineIndex(cborInteger(deadline, 0, MAX_INDEX, 'deadline')),
 		partition: partition === null ? null : partitionIndex(cborInteger(partition, 0, MAX_INDEX, 'partition')),
 	};
+}
+
+/** Release 0.1 shows only the errors whose code starts with `compute-`. */
+function refused({ miner }: DryRunRequest): PosterError {
+	return new PosterError('compute-refused', `only a node of f0${miner} may start its dry runs`, {
+		advice: 'Run the command on a chain, storage, prover or submitter node of that miner.',
+	});
 }
 
 function busy(): PosterError {

@@ -19,7 +19,7 @@ const ROOT_BYTES = 32;
 
 export interface ManifestExchangePorts {
 	readonly streams: Streams;
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 	readonly log: Log;
 }
 
@@ -37,10 +37,10 @@ export class ManifestExchange {
 	}
 
 	serve(): void {
-		const { streams, book } = this.#ports;
+		const { streams, manifestStore } = this.#ports;
 		streams.onCall(MANIFEST_PROTOCOL, ROOT_BYTES, async (_peer, root) => {
 			if (root.length !== ROOT_BYTES) throw new PosterError('stream-bad-request', 'a manifest root must be 32 bytes');
-			return (await book.bytes(hex32(toHex(root)))) ?? new Uint8Array(0);
+			return (await manifestStore.bytes(hex32(toHex(root)))) ?? new Uint8Array(0);
 		});
 	}
 
@@ -49,7 +49,7 @@ export class ManifestExchange {
 	 */
 	async reportStored(first: readonly Hex32[], signal: AbortSignal): Promise<void> {
 		const roots = new Set(first);
-		for await (const root of this.#ports.book.roots()) roots.add(root);
+		for await (const root of this.#ports.manifestStore.roots()) roots.add(root);
 		for (const root of roots) {
 			if (signal.aborted) return;
 			await this.#report(root);
@@ -58,9 +58,9 @@ export class ManifestExchange {
 
 	/** Reports a stored manifest to the core. Returns false if it is not on disk. */
 	async #report(root: Hex32): Promise<boolean> {
-		const { book, log } = this.#ports;
+		const { manifestStore, log } = this.#ports;
 		try {
-			const manifest = await book.get(root);
+			const manifest = await manifestStore.get(root);
 			if (manifest === undefined) return false;
 			const sectors = Bitfield.of(manifest.map(({ number }) => number));
 			this.#options.enqueue({ type: 'manifest-held', root, sectors });
@@ -82,7 +82,7 @@ export class ManifestExchange {
 	}
 
 	async #fetchFrom(peer: NodeId, root: Hex32): Promise<boolean> {
-		const { streams, book, log } = this.#ports;
+		const { streams, manifestStore, log } = this.#ports;
 		try {
 			const bytes = await streams.call(peer, MANIFEST_PROTOCOL, hexToBytes(root), {
 				timeoutMs: limits.manifestAnswerMs,
@@ -93,7 +93,7 @@ export class ManifestExchange {
 				log.warn({ peer, root }, 'a peer served a manifest that does not match its root');
 				return false;
 			}
-			await book.putBytes(bytes);
+			await manifestStore.putBytes(bytes);
 			return await this.#report(root);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;

@@ -12,7 +12,7 @@ import { spoolOf } from './spool-folder.ts';
 import { type GatherEvent, type GatherPorts, WorkGather } from './work-gather.ts';
 
 export interface GathererPorts extends GatherPorts {
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 	readonly times: StepTimes;
 }
 
@@ -41,7 +41,7 @@ export class Gatherer {
 		if (gather === undefined) {
 			gather = new WorkGather(this.#ports, {
 				work,
-				manifest: this.#ports.book.require(work.sectorRoot),
+				manifest: this.#ports.manifestStore.require(work.sectorRoot),
 				before: this.#stopping.get(work.id),
 				self: this.#options.self,
 				streams: this.#streams,
@@ -78,9 +78,9 @@ export class Gatherer {
 		await this.#stopping.get(work.id);
 		// A cancelled job has already released the spool and must not reserve it again.
 		signal.throwIfAborted();
-		const { spools, book } = this.#ports;
+		const { spools, manifestStore } = this.#ports;
 		if (!spools.use(work.id)) throw new PosterError('spool-missing', "the partition's spool file no longer exists");
-		return spoolOf(spools.path(work.id), await book.require(work.sectorRoot));
+		return spoolOf(spools.path(work.id), await manifestStore.require(work.sectorRoot));
 	}
 
 	/** Stops all gathers and keeps their spools. */

@@ -12,7 +12,7 @@ import { SpoolFolder } from './spool-folder.ts';
 import { type GatherPorts, WorkGather } from './work-gather.ts';
 
 export interface HolderQuestionsPorts extends Omit<GatherPorts, 'local' | 'spools'> {
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 }
 
 export interface HolderQuestionsOptions {
@@ -45,14 +45,14 @@ export class HolderQuestions {
 
 	/** Effect `ask-holder`. Emits `holder-answered` with the sectors received within `limits.questionMs`. */
 	async ask({ work, peer, sectors }: EffectOf<'ask-holder'>): Promise<void> {
-		const { book, clock } = this.#ports;
+		const { manifestStore, clock } = this.#ports;
 		const over = Promise.withResolvers<boolean>();
 		let ok = Bitfield.empty;
 		const gather = new WorkGather(
 			{ ...this.#ports, spools: this.#spools, local: undefined },
 			{
 				work,
-				manifest: book.require(work.sectorRoot).then((all) => all.filter(({ number }) => sectors.has(number))),
+				manifest: manifestStore.require(work.sectorRoot).then((all) => all.filter(({ number }) => sectors.has(number))),
 				before: this.#open.get(work.id)?.ended,
 				self: this.#options.self,
 				streams: this.#streams,

@@ -2,7 +2,7 @@
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
-import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
+import { hasSender, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
 /** The subject is the miner's address. */
@@ -42,6 +42,10 @@ export class MinerModes {
 	of(entry: RosterMiner): MinerMode {
 		if (!hasSender(entry)) return { mode: 'shadow' };
 		return this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+	}
+
+	rows({ miners }: Roster): readonly ModeRow[] {
+		return miners.map((entry) => this.row(entry));
 	}
 
 	row(entry: RosterMiner): ModeRow {

@@ -25,7 +25,7 @@ import type { ProofDone, ProofTimes } from './proof-times.ts';
 export interface ProvingPorts {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
-	readonly book: ManifestStore;
+	readonly manifestStore: ManifestStore;
 	readonly clock: Clock;
 	readonly log: Log;
 }
@@ -213,7 +213,7 @@ export class Proving {
 	}
 
 	async #statement({ sectorRoot, proofType, miner, randomness }: WorkItem, skipped: Bitfield): Promise<PostStatement> {
-		const manifest = await this.#ports.book.require(sectorRoot);
+		const manifest = await this.#ports.manifestStore.require(sectorRoot);
 		const sectors = manifest.filter(({ number }) => !skipped.has(number));
 		return { proofType, miner, randomness, sectors };
 	}

@@ -46,14 +46,18 @@ export class RequestService implements ProofService {
 	}
 
 	async proveWinning(request: ProofRequest, signal: AbortSignal): Promise<Uint8Array> {
+		return (await this.winningProof(request, signal)).proof;
+	}
+
+	/** Also names the prover and the time that it took. */
+	winningProof(request: ProofRequest, signal: AbortSignal): Promise<WinningProof> {
 		const { winning } = this.#parts;
-		const { proof } = await this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
+		return this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
 			assert(sector !== undefined && winning !== undefined, 'the request was admitted');
 			const challenge = { ...rest, sector };
 			const prove = (abandoned: AbortSignal) => winning.prove(challenge, abandoned, vanilla?.get(sector.number));
 			return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
 		});
-		return proof;
 	}
 
 	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {

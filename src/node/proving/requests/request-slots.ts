@@ -3,13 +3,10 @@
  * WinningPoSt slot, nor slot filters, nor whether its author is newer than release 0.1.
  */
 import { z } from 'zod';
-import { hasRole, isReachable } from '../../../core/membership/index.ts';
-import type { State } from '../../../core/poster.ts';
-import { inspect } from '../../../core/runtime/index.ts';
-import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import type { CoreReader } from '../../../core/reader.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 
 /** `miners` is null for every miner. */
@@ -24,24 +21,17 @@ const SLOTS: ValueType<AdvertisedSlot[]> = {
 };
 
 export class RequestSlots {
-	readonly #state: State;
+	readonly #core: CoreReader;
 	readonly #values: SharedValues;
-	readonly #clock: Clock;
 
-	constructor(state: State, values: SharedValues, clock: Clock) {
-		this.#state = state;
+	constructor(core: CoreReader, values: SharedValues) {
+		this.#core = core;
 		this.#values = values;
-		this.#clock = clock;
 	}
 
 	/** Publishes this node's slots in service if they have changed. */
 	advertise(winning: AdvertisedSlot | undefined): void {
-		const { config, slots } = this.#state;
-		const window = slots.names.map((name) => {
-			const filter = config.slotFilters.find((each) => each.slot === name);
-			return { proofTypes: filter?.proofTypes ?? config.proofTypes, miners: filter?.miners ?? null };
-		});
-		this.#values.publish(SLOTS, 'window', window.slice(0, limits.slots));
+		this.#values.publish(SLOTS, 'window', this.#core.slots().slice(0, limits.slots));
 		this.#values.publish(SLOTS, 'winning', winning === undefined ? [] : [winning]);
 	}
 
@@ -49,19 +39,11 @@ export class RequestSlots {
 	count(kind: 'window' | 'winning', types: readonly PoStProofType[], miner?: ActorId): number {
 		const accepts = ({ proofTypes, miners }: AdvertisedSlot): boolean =>
 			proofTypes.some((type) => types.includes(type)) && (miner === undefined || (miners?.includes(miner) ?? true));
+		const provers = this.#core.members('prover', miner).filter(({ isUp, isReachable }) => isUp && isReachable);
+		const allowed = new Map(provers.map(({ id, slots }) => [id, slots]));
 		return this.#values
 			.list(SLOTS)
-			.filter(({ author, subject }) => subject === kind && this.#isInService(author, miner))
-			.reduce(
-				(sum, { author, value }) =>
-					sum + Math.min(value.filter(accepts).length, this.#state.roster.byId.get(author)?.slots ?? 0),
-				0,
-			);
-	}
-
-	#isInService(id: NodeId, miner: ActorId | undefined): boolean {
-		const state = this.#state;
-		const isUp = inspect(state, this.#clock.now(), () => isReachable(state, id)) && state.peers.get(id)?.dead !== true;
-		return isUp && hasRole(state, id, 'prover', miner);
+			.filter(({ subject }) => subject === kind)
+			.reduce((sum, { author, value }) => sum + Math.min(value.filter(accepts).length, allowed.get(author) ?? 0), 0);
 	}
 }

@@ -12,10 +12,7 @@ import {
 } from '../../../codec/requests.ts';
 import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { Event } from '../../../core/api.ts';
-import { extensionsOf } from '../../../core/extensions/index.ts';
-import { type RequestOutcome, requestOutcome } from '../../../core/leases/index.ts';
-import type { State } from '../../../core/poster.ts';
-import { inspect } from '../../../core/runtime/index.ts';
+import type { CoreReader, RequestOutcome } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Extension } from '../../../domain/envelope.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -31,8 +28,8 @@ import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 import { SharedCalls } from './shared-calls.ts';
 
 export interface WindowRequestsParts {
-	readonly state: State;
-	readonly book: Pick<ManifestStore, 'put'>;
+	readonly core: CoreReader;
+	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly clock: Clock;
 	readonly enqueue: (event: Event) => void;
 	readonly hasProver: (challenge: SectorChallenge) => boolean;
@@ -56,12 +53,12 @@ export class WindowRequests {
 	}
 
 	async prove(request: ParsedRequest, signal: AbortSignal): Promise<WindowProof> {
-		const { state, book, enqueue } = this.#parts;
+		const { core, manifestStore, enqueue } = this.#parts;
 		const { sectors, vanilla } = request;
-		const sectorRoot = await book.put(sectors);
+		const sectorRoot = await manifestStore.put(sectors);
 		enqueue({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of(sectors.map(({ number }) => number)) });
 		const open = { ...request, sectorRoot, sectorCount: sectors.length, supplied: vanilla !== undefined };
-		const { id } = requestItem(state.config.network, open);
+		const { id } = requestItem(core.config.network, open);
 		const outcome = await this.#calls.join(id, (abandoned) => this.#open(id, open, abandoned), signal);
 		if ('proof' in outcome) return { proof: outcome.proof, skipped: [] };
 		const skipped = sectors.map(({ number }) => number).filter((number) => outcome.unreadable.has(number));
@@ -103,17 +100,19 @@ export class WindowRequests {
 
 	/** Settles the requests that have ended. Call it periodically and after each new result. */
 	check(): void {
-		const { state, clock, hasProver } = this.#parts;
+		const { core, clock, hasProver } = this.#parts;
 		const now = clock.now();
 		for (const [work, pending] of this.#pending) {
-			const outcome = inspect(state, now, () => requestOutcome(state, work));
+			const outcome = core.requestOutcome(work);
 			if (hasProver(pending)) pending.proverAt = now;
 			if (outcome !== null) pending.outcome.resolve(outcome);
 			else if (now - pending.proverAt >= limits.requestNoProverMs) pending.outcome.reject(noProver(pending));
 			else if (now - pending.startedAt >= limits.requestMs) pending.outcome.reject(timedOut());
 		}
 		// The callers of a previous run are gone.
-		const list = extensionsOf(state, state.config.self).get(OPEN_REQUESTS_KEY)?.envelope.body;
+		const list = core
+			.extensions(OPEN_REQUESTS_KEY)
+			.find(({ from, body }) => from === core.self && body.key === OPEN_REQUESTS_KEY)?.body;
 		if (list !== this.#checkedList && this.#pending.size === 0 && decodeOpenRequests(list).length > 0) this.#publish();
 		this.#checkedList = list;
 	}

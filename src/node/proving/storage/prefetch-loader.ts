@@ -14,7 +14,7 @@ import type { PrefetchWork } from './prefetch-plan.ts';
 type Wanted = EffectOf<'open-ahead'>['works'];
 
 export interface PrefetchLoaderPorts {
-	readonly book: Pick<ManifestStore, 'get'>;
+	readonly manifestStore: Pick<ManifestStore, 'get'>;
 	readonly log: Log;
 }
 
@@ -64,7 +64,7 @@ export class PrefetchLoader {
 			list = this.#wanted;
 			for (const { work } of list) {
 				if (this.#manifests.has(work.sectorRoot)) continue;
-				const manifest = await this.#ports.book.get(work.sectorRoot);
+				const manifest = await this.#ports.manifestStore.get(work.sectorRoot);
 				if (manifest !== undefined) {
 					this.#manifests.set(work.sectorRoot, manifest);
 					this.#dirty = true;

@@ -125,6 +125,15 @@ export class VanillaServer {
 		return this.#queue.check(readOf(this.#source, challenge, sector));
 	}
 
+	/** Reads the leaves that a Lotus or Curio machine names, at the priority of a requested sector. */
+	readLeaves(
+		challenge: SectorChallenge & Required<Pick<VanillaRequest, 'challenges'>>,
+		sector: CommittedSector,
+	): Promise<ReadOutcome> {
+		const read = readOf(this.#source, challenge, sector);
+		return this.#queue.read({ ...read, key: `${read.key}/${challenge.challenges.join()}`, challenge }, true);
+	}
+
 	/** Replaces the prefetch list, most urgent first. Drops the proofs of partitions that left it. */
 	prefetch(works: readonly PrefetchWork[]): void {
 		this.#plan.replace(works);

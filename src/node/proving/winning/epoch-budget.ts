@@ -1,13 +1,5 @@
 /** A rate limit per key over a sliding window of one epoch. It needs no chain access. */
-import type { State } from '../../../core/poster.ts';
-import { shortEpochMs } from '../../../core/runtime/index.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-
-/** Without a chain node, a private network's epochs are never measured. A long guess would refuse real blocks. */
-export function budgetWindowMs(epochs: State['clock']): number {
-	return shortEpochMs({ ...epochs, guessMs: Math.min(epochs.guessMs, limits.winningUnknownEpochMs) });
-}
 
 export class EpochBudget {
 	readonly #clock: Clock;

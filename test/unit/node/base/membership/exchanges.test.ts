@@ -256,7 +256,7 @@ test('a chain node announces a dry run for another member, and a refusal keeps i
 		if (deadline > 4) throw new PosterError('compute-no-deadline', 'no such deadline', { advice: 'Take another.' });
 		return { challenge, due };
 	};
-	serveDryRuns(b.streams, { start, withdraw: () => assert.fail('nobody takes it back') });
+	serveDryRuns(b.streams, { allows: () => true, start, withdraw: () => assert.fail('nobody takes it back') });
 	const request = { nonce: 7, miner: actorId(1000), deadline: deadlineIndex(3), partition: null };
 	assert.deepEqual(await requestDryRun(a.streams, b.id, request), { challenge, due });
 	assert.equal(await requestDryRun(a.streams, b.id, { ...request, deadline: deadlineIndex(4) }), null);
@@ -276,7 +276,7 @@ test('a chain node limits concurrent dry runs per member and in total', async ()
 		await going.promise;
 		return { challenge: { nonce } as Challenge, due: [] };
 	};
-	serveDryRuns(b.streams, { start, withdraw: () => undefined });
+	serveDryRuns(b.streams, { allows: () => true, start, withdraw: () => undefined });
 	const ask = (node: MemoryNode | undefined, nonce: number) =>
 		requestDryRun((node as MemoryNode).streams, b.id, {
 			nonce,
@@ -299,6 +299,7 @@ test('only the member that requested a dry run can cancel it', async () => {
 	const [a, b, c] = (await connected('a', 'b', 'c')) as [MemoryNode, MemoryNode, MemoryNode];
 	const taken: number[] = [];
 	serveDryRuns(b.streams, {
+		allows: () => true,
 		start: async ({ nonce }) => ({ challenge: { nonce } as Challenge, due: [] }),
 		withdraw: ({ nonce }) => taken.push(nonce),
 	});

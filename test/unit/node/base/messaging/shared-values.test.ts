@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
+import { CoreReader } from '../../../../../src/core/reader.ts';
 import { observeHead } from '../../../../../src/core/runtime/index.ts';
 import { SharedValues } from '../../../../../src/node/base/messaging/shared-values.ts';
 import { CoreBench, published } from '../../../../support/core.ts';
@@ -12,10 +13,14 @@ function setUp() {
 	const bench = new CoreBench({ self: ['chain'] });
 	const clock = new ManualClock();
 	const sent = [];
-	const values = new SharedValues(bench.state, clock, (event) => sent.push(...published(bench.give(event), 'ext')));
+	const core = new CoreReader(bench.state, () => clock.now());
+	const timers = [];
+	const values = new SharedValues(core, { every: (_name, _ms, task) => timers.push(task) }, (event) =>
+		sent.push(...published(bench.give(event), 'ext')),
+	);
 	const reach = (epoch) => {
 		observeHead(bench.state.clock, { epoch, at: clock.now() });
-		clock.advance(1000);
+		for (const renew of timers) renew();
 	};
 	return { values, sent, reach, listed: () => values.list(COUNT).map(({ subject, value }) => [subject, value]) };
 }

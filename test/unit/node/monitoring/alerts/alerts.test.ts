@@ -59,19 +59,19 @@ class Mesh {
 		};
 		const observe = () => ({
 			alarms: this.alarms[name] ?? [],
-			peers: roster.peers.map((peer) => ({ node: peer.id, connected: this.nodes.has(peer.name), silentMs: null })),
+			peers: roster.peers.map((peer) => ({ id: peer.id, isUp: this.nodes.has(peer.name), silentMs: null })),
 			roster,
 			synced: true,
 		});
+		const inTurn = (_key, ids) => ids.toSorted();
 		const receivers = name === 'disks' ? [] : [{ kind, id: 'r', label: 'receiver', send }];
 		this.nodes.set(
 			name,
-			new Alerts({ self, clock, values, config, receivers, observe, log: silentLog, metrics: { count() {} } }),
+			new Alerts({ self, clock, values, config, receivers, observe, inTurn, log: silentLog, metrics: { count() {} } }),
 		);
 	}
 
 	kill(name) {
-		this.nodes.get(name)[Symbol.dispose]();
 		this.nodes.delete(name);
 	}
 
@@ -79,6 +79,7 @@ class Mesh {
 	async run(seconds = 150) {
 		for (let second = 0; second < seconds; second++) {
 			this.clock.advance(1000);
+			for (const alerts of this.nodes.values()) void alerts.notify();
 			await settle();
 		}
 		return this.received.splice(0).map(({ name, status, incident }) => `${name}: ${status} ${incident.subject}`);

@@ -67,7 +67,12 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 		sleptMs += ms;
 	};
 	const on = (ports: typeof world.ports, sectorsPerMinute: number) =>
-		new Precheck(ports, { health: world.onChain, sectorsPerMinute, isFollowing: () => true });
+		new Precheck(ports, {
+			health: world.onChain,
+			sectorsPerMinute,
+			isFollowing: () => true,
+			inTurn: (_key, ids) => ids.toSorted(),
+		});
 	await on(world.ports, 0).run();
 	const leader = on(world.ports, 60);
 	await on(world.member('chain-2'), 60).run();

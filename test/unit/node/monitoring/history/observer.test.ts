@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CoreReader } from '../../../../../src/core/reader.ts';
 import { longEpochMs } from '../../../../../src/core/runtime/index.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { History } from '../../../../../src/node/monitoring/history/history.ts';
@@ -11,7 +12,7 @@ import { NOW, SubmitBench, secondsOf, workOf } from '../../../../support/submit-
 function observed() {
 	const [bench, clock] = [new SubmitBench(), new ManualClock()];
 	const history = new History(new MemoryStore(), clock);
-	const observer = new OutcomeObserver(bench.state, clock, history);
+	const observer = new OutcomeObserver(new CoreReader(bench.state, () => clock.now()), clock, history);
 	const rowsAt = (epoch: number, posted: number[] = []) => {
 		bench.see(epoch, { posted });
 		clock.advance(bench.state.now - clock.now());

@@ -11,8 +11,7 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { withoutPeer } from '../../../../../src/node/base/membership/roster-changes.ts';
 import { signRoster } from '../../../../../src/node/base/membership/roster-file.ts';
 import type { ClaimsReport, StatusReport } from '../../../../../src/node/operations/control/api.ts';
-import { startControl } from '../../../../../src/node/operations/control/server.ts';
-import { FakeControlSource } from '../../../../support/fakes/control-source.ts';
+import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
 import { until } from '../../../../support/until.ts';
 import { holder, item, result, self, submission, view } from '../../../../support/views.ts';
 
@@ -50,7 +49,7 @@ interface Running {
 
 async function running(t: { after(run: () => Promise<void>): void }, source = fresh()): Promise<Running> {
 	const file = join(root, `control-${files++}.json`);
-	const server = await startControl(source, { address: '127.0.0.1:0', file }, silent);
+	const server = await serveFakeControl(source, file, { log: silent });
 	t.after(() => server.close());
 	const { token } = JSON.parse(await readFile(file, 'utf8'));
 	const call = (path: string, init: CallInit = {}): Promise<Response> =>
@@ -120,7 +119,7 @@ test('a foreign Host header is refused even with the token, which prevents DNS r
 
 test('control.json is private and is removed on close', async () => {
 	const file = join(root, 'own.json');
-	const server = await startControl(fresh(), { address: '127.0.0.1:0', file }, silent);
+	const server = await serveFakeControl(fresh(), file, { log: silent });
 	assert.equal((await stat(file)).mode & 0o777, 0o600);
 	const content = JSON.parse(await readFile(file, 'utf8'));
 	assert.equal(content.url, server.url);
@@ -132,12 +131,18 @@ test('control.json is private and is removed on close', async () => {
 	await assert.rejects(fetch(server.url));
 });
 
+test('a body without a length is read', async (t) => {
+	const { call } = await running(t);
+	const body = ReadableStream.from([Buffer.from('{"deadline"'), Buffer.from(':5}')]);
+	assert.equal((await call('/compute', { method: 'POST', body, duplex: 'half' })).status, 202);
+});
+
 test('a port in use is reported', async (t) => {
 	const { url } = await running(t);
 	const address = url.slice('http://'.length);
 	const options = { address, file: join(root, 'never.json') };
 	await assert.rejects(
-		startControl(fresh(), options, silent),
+		serveFakeControl(fresh(), options.file, options),
 		(error) => isPosterError(error, 'port-in-use') && error.message.includes(address),
 	);
 	await assert.rejects(stat(options.file), { code: 'ENOENT' });
@@ -254,7 +259,7 @@ test('an oversized body is refused', async (t) => {
 
 test('an internal error goes to the log and not to the client', async (t) => {
 	const source = fresh();
-	source.debugMesh = () => {
+	source.peers = () => {
 		throw new TypeError('inner secret');
 	};
 	const { call } = await running(t, source);
@@ -315,7 +320,7 @@ test('event streams are limited, and closing one frees its slot', async (t) => {
 test('closing the server ends its event streams', async (t) => {
 	const source = fresh();
 	const file = join(root, 'ending.json');
-	const server = await startControl(source, { address: '127.0.0.1:0', file }, silent);
+	const server = await serveFakeControl(source, file, { log: silent });
 	t.after(() => server.close());
 	const { token } = JSON.parse(await readFile(file, 'utf8'));
 	const response = await fetch(`${server.url}/events`, { headers: { authorization: `Bearer ${token}` } });
@@ -345,11 +350,11 @@ test('POST /winning-post validates its body and returns the proof', async (t) =>
 		assert.deepEqual([response.status, await codeOf(response)], [400, 'control-request'], JSON.stringify(change));
 	}
 	assert.deepEqual(
-		source.blocks.map(({ sector }) => sector.number),
+		source.blocks.map(({ sectors }) => sectors[0].number),
 		[7],
 	);
-	const off = await post({ ...good, miner: 1 });
-	assert.deepEqual([off.status, await codeOf(off)], [409, 'winning-off']);
+	const unknown = await post({ ...good, miner: 1 });
+	assert.deepEqual([unknown.status, await codeOf(unknown)], [409, 'winning-no-holder']);
 });
 
 test('POST /stop reaches the node', async (t) => {

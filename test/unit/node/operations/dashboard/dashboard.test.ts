@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { startDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
+import { serveDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
 import { trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
 import { verdictOf } from '../../../../../src/node/operations/dashboard/verdict.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -54,7 +54,7 @@ test('a plot has a bounded number of points, and keeps the closest call and ever
 });
 
 test("data needs the token, a tunnel's Host header works, and only the page's files are served", async (t) => {
-	await using dashboard = await startDashboard(await optionsFor(t));
+	await using dashboard = await serveDashboard(await optionsFor(t));
 	const { origin, hash } = new URL(dashboard.url);
 	const status = async (path, token) => {
 		const headers = { host: 'localhost:9999', ...(token && { authorization: `Bearer ${token}` }) };
@@ -70,14 +70,14 @@ test("data needs the token, a tunnel's Host header works, and only the page's fi
 
 test('the URL survives a restart, and only a configured port that is taken stops the node', async (t) => {
 	const options = await optionsFor(t);
-	const first = await startDashboard(options);
+	const first = await serveDashboard(options);
 	await first[Symbol.asyncDispose]();
-	await using second = await startDashboard(options);
+	await using second = await serveDashboard(options);
 	assert.equal(second.url, first.url);
-	await using moved = await startDashboard(options);
+	await using moved = await serveDashboard(options);
 	assert.notEqual(moved.url, first.url);
-	await assert.rejects(startDashboard({ ...options, address: new URL(first.url).host }), { code: 'port-in-use' });
+	await assert.rejects(serveDashboard({ ...options, address: new URL(first.url).host }), { code: 'port-in-use' });
 	await writeFile(options.file, '{"tok');
-	await using renewed = await startDashboard(options);
+	await using renewed = await serveDashboard(options);
 	assert.notEqual(new URL(renewed.url).hash, new URL(first.url).hash);
 });

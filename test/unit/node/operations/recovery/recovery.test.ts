@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { renderRecover } from '../../../../../src/cli/render/recover.ts';
 import { encodeDeclarations } from '../../../../../src/codec/miner-params.ts';
+import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -69,7 +70,7 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 		health,
 		log,
 		clock: { now: () => 0 },
-		state: core.state,
+		core: new CoreReader(core.state, () => core.now),
 		enqueue: (event) => core.give(event),
 	};
 	const offered = () => [...Bitfield.of(core.state.recoveries.values().flatMap(({ sectors }) => [...sectors]))];

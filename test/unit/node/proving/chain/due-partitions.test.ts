@@ -93,7 +93,10 @@ test('a deleted manifest is stored and reported again while it is due', async ()
 	const partitions = newProcess(book);
 	const due = await read(partitions, []);
 	const [first, second] = due.map(({ sectorRoot }) => sectorRoot) as [Hex32, Hex32];
-	new Effects({ book, partitions } as unknown as EffectParts).run({ type: 'forget-manifest', root: second });
+	new Effects({ manifestStore: book, partitions } as unknown as EffectParts).run({
+		type: 'forget-manifest',
+		root: second,
+	});
 	assert.deepEqual(await read(partitions, []), due);
 	assert.deepEqual(held, [first, second, second]);
 	assert.ok(await book.bytes(second), 'it is on the disk');

@@ -20,10 +20,10 @@ function setUp() {
 	const peers = new Map<NodeId, MemoryStreams>();
 	const streams = new MemoryStreams(nodeId('me'), (peer) => peers.get(peer));
 	const store = new MemoryStore();
-	const book = new ManifestStore(store);
+	const manifestStore = new ManifestStore(store);
 	const log = memoryLog();
 	const events: EventOf<'manifest-held' | 'manifest-failed'>[] = [];
-	const exchange = new ManifestExchange({ streams, book, log }, { enqueue: (event) => events.push(event) });
+	const exchange = new ManifestExchange({ streams, manifestStore, log }, { enqueue: (event) => events.push(event) });
 	const peer = (name: string): MemoryStreams => {
 		const made = new MemoryStreams(nodeId(name), () => streams);
 		peers.set(nodeId(name), made);
@@ -37,15 +37,15 @@ function setUp() {
 	const holding = async (name: string): Promise<NodeId> => {
 		const theirs = new ManifestStore(new MemoryStore());
 		await theirs.put(manifest);
-		new ManifestExchange({ streams: peer(name), book: theirs, log }, { enqueue: () => assert.fail() }).serve();
+		new ManifestExchange({ streams: peer(name), manifestStore: theirs, log }, { enqueue: () => assert.fail() }).serve();
 		return nodeId(name);
 	};
 	const fetch = (of: Hex32, ...from: readonly NodeId[]) => exchange.fetch({ type: 'fetch-manifest', root: of, from });
-	return { answering, holding, fetch, events, book, store, exchange };
+	return { answering, holding, fetch, events, manifestStore, store, exchange };
 }
 
 test('a fetch skips peers that serve wrong bytes, lack the manifest or are down', async () => {
-	const { answering, holding, fetch, events, book } = setUp();
+	const { answering, holding, fetch, events, manifestStore } = setUp();
 	const from = [
 		nodeId('gone'),
 		answering('lacks', new Uint8Array(0)),
@@ -55,17 +55,17 @@ test('a fetch skips peers that serve wrong bytes, lack the manifest or are down'
 	];
 	await fetch(root, ...from);
 	assert.deepEqual(events, [{ type: 'manifest-held', root, sectors: Bitfield.of([3, 4, 9]) }]);
-	assert.deepEqual(await book.bytes(root), bytes);
-	assert.deepEqual(await Array.fromAsync(book.roots()), [root], 'a lie is not kept');
+	assert.deepEqual(await manifestStore.bytes(root), bytes);
+	assert.deepEqual(await Array.fromAsync(manifestStore.roots()), [root], 'a lie is not kept');
 });
 
 test('a malformed manifest is not stored even if it matches the root', async () => {
-	const { answering, fetch, events, book } = setUp();
+	const { answering, fetch, events, manifestStore } = setUp();
 	const junk = Uint8Array.of(1, 2, 3);
 	const junkRoot = manifestRoot(junk);
 	await fetch(junkRoot, answering('a', junk));
 	assert.deepEqual(events, [{ type: 'manifest-failed', root: junkRoot }]);
-	assert.equal(await book.bytes(junkRoot), undefined);
+	assert.equal(await manifestStore.bytes(junkRoot), undefined);
 });
 
 test('a failed write is not reported as held', async () => {
@@ -82,10 +82,10 @@ test('a fetch without peers fails', async () => {
 });
 
 test('stored manifests are reported at startup, urgent ones first, and are not fetched', async () => {
-	const { answering, fetch, events, book, exchange } = setUp();
+	const { answering, fetch, events, manifestStore, exchange } = setUp();
 	const others = [fakeManifest(1), fakeManifest(2), manifest, fakeManifest(7), fakeManifest(8)];
 	const roots: Hex32[] = [];
-	for (const one of others) roots.push(await book.put(one));
+	for (const one of others) roots.push(await manifestStore.put(one));
 	await exchange.reportStored([hex32('00'.repeat(32)), root], new AbortController().signal);
 	assert.deepEqual(
 		events.map((event) => event.root),
@@ -100,7 +100,7 @@ test('stored manifests are reported at startup, urgent ones first, and are not f
 });
 
 test('a corrupt manifest is not reported and is fetched again', async () => {
-	const { holding, fetch, events, store, exchange, book } = setUp();
+	const { holding, fetch, events, store, exchange, manifestStore } = setUp();
 	const spoilt = Uint8Array.from(bytes);
 	// Corrupt a commitment. The manifest would still decode, and valid proofs would fail against it.
 	spoilt[20] = (spoilt[20] ?? 0) ^ 1;
@@ -111,5 +111,5 @@ test('a corrupt manifest is not reported and is fetched again', async () => {
 	}
 	await fetch(root, await holding('a'));
 	assert.equal(events[0]?.type, 'manifest-held');
-	assert.deepEqual(await book.bytes(root), bytes);
+	assert.deepEqual(await manifestStore.bytes(root), bytes);
 });

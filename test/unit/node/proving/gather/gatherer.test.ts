@@ -58,8 +58,8 @@ async function setUp(
 	const log = memoryLog();
 	const metrics = memoryMetrics();
 	const checker = new FakeChecker();
-	const book = new ManifestStore(new MemoryStore());
-	await book.put(manifest);
+	const manifestStore = new ManifestStore(new MemoryStore());
+	await manifestStore.put(manifest);
 	const base = { clock, log, metrics };
 	const own = new VanillaServer(
 		{ ...base, source: new FakeVanillaSource(MINER, manifest) },
@@ -75,7 +75,7 @@ async function setUp(
 			streams,
 			local: local ? own : undefined,
 			spools,
-			book,
+			manifestStore,
 			times: new StepTimes(),
 			fatal: (error) => void bugs.push(error),
 		},

@@ -46,10 +46,10 @@ async function setUp({ clock = systemClock } = {}) {
 	const streams = new MemoryStreams(self, (peer) => (peer === HOLDER ? holder : undefined));
 	const base = { clock, log: memoryLog(), metrics: memoryMetrics() };
 	const checker = new FakeChecker();
-	const book = new ManifestStore(new MemoryStore());
-	await book.put(manifest);
+	const manifestStore = new ManifestStore(new MemoryStore());
+	await manifestStore.put(manifest);
 	const folder = join(root, `${folders++}`);
-	const ports = { ...base, checker, streams, book, fatal: assert.ifError };
+	const ports = { ...base, checker, streams, manifestStore, fatal: assert.ifError };
 	const answers: EventOf<'holder-answered'>[] = [];
 	const create = () => HolderQuestions.create(ports, { self, folder, enqueue: (event) => void answers.push(event) });
 	/** Runs the real vanilla server. */

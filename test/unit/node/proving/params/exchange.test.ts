@@ -4,20 +4,16 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { fetchParameterFile } from '../../../../../src/adapters/params/fetch.ts';
 import { httpSource } from '../../../../../src/adapters/params/source.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { type NodeId, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/parameters.ts';
-import { signRoster } from '../../../../../src/node/base/membership/roster-file.ts';
-import { startControl } from '../../../../../src/node/operations/control/server.ts';
 import { PARAMS_PROTOCOL, pullParams, serveParams } from '../../../../../src/node/proving/params/exchange.ts';
-import { FakeControlSource } from '../../../../support/fakes/control-source.ts';
+import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { madeParameters } from '../../../../support/parameter-file.ts';
-import { silentLog } from '../../../../support/silent-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { view } from '../../../../support/views.ts';
 
@@ -96,17 +92,10 @@ test('a transfer fails if the member stops early or changes the file size', asyn
 
 test('a fetch through a running node resumes after a failure and falls back to another source', async (t) => {
 	const made = madeParameters('mesh');
-	const operator = Ed25519Identity.generate();
-	const roster = signRoster({ network: 'testing', version: 1, miners: [], peers: [] }, operator);
-	const shown = view([]);
-	const source = new FakeControlSource(
-		{ ...shown, peers: shown.peers.map((peer) => ({ ...peer, node: them })) },
-		roster,
-		operator,
-	);
+	const source = new FakeControlSource(view([]), { roster: { peers: [{ id: them, name: 'member' }] } });
 	source.files.set(made.entry.name, made.bytes);
 	const file = join(root, 'control.json');
-	const control = await startControl(source, { address: '127.0.0.1:0', file }, silentLog);
+	const control = await serveFakeControl(source, file);
 	t.after(() => control.close());
 	const { url, token } = JSON.parse(await readFile(file, 'utf8')) as { url: string; token: string };
 	const member = httpSource(systemClock, {

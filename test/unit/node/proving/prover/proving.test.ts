@@ -28,7 +28,7 @@ async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event
 		{
 			slots,
 			verifier: new FakeVerifier(),
-			book: new ManifestStore(new MemoryStore()),
+			manifestStore: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
 			log: memoryLog(),
 		},
@@ -91,7 +91,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 		{
 			slots: [new FakeProverSlot('a')],
 			verifier: new FakeVerifier(),
-			book: new ManifestStore(new MemoryStore()),
+			manifestStore: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
 			log,
 		},
@@ -130,14 +130,14 @@ async function oneSlot(
 	const work = workOf(manifest);
 	const slot = new FakeProverSlot('a');
 	const proofTimes = await ProofTimes.load(new MemoryStore(), memoryLog());
-	const book = new ManifestStore(new MemoryStore());
-	await book.put(manifest);
+	const manifestStore = new ManifestStore(new MemoryStore());
+	await manifestStore.put(manifest);
 	const folder = await mkdtemp(join(tmpdir(), 'poster-proving-'));
 	t.after(() => rm(folder, { recursive: true, force: true }));
 	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
 	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
 	const proving = new Proving(
-		{ slots: [slot, ...others], verifier: new FakeVerifier(), book, clock, log: memoryLog() },
+		{ slots: [slot, ...others], verifier: new FakeVerifier(), manifestStore, clock, log: memoryLog() },
 		{
 			spool: async () => spool,
 			times: new StepTimes(),

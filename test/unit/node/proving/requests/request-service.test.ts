@@ -4,6 +4,7 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { encodeManifest, manifestRoot } from '../../../../../src/codec/manifest.ts';
 import { encodeUnreadable } from '../../../../../src/codec/requests.ts';
 import { resultHash } from '../../../../../src/codec/work-id.ts';
+import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { RequestService } from '../../../../../src/node/proving/requests/request-service.ts';
@@ -20,8 +21,8 @@ const never = new AbortController().signal;
 function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProver = true, ...change } = {}) {
 	const clock = { now: () => bench.now };
 	const window = new WindowRequests({
-		state: bench.state,
-		book: { put: async (manifest) => manifestRoot(encodeManifest(manifest)) },
+		core: new CoreReader(bench.state, clock.now),
+		manifestStore: { put: async (manifest) => manifestRoot(encodeManifest(manifest)) },
 		clock,
 		enqueue: (event) => bench.give(event),
 		hasProver: () => hasProver,

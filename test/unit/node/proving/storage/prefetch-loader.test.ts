@@ -32,7 +32,7 @@ function setUp(works: ReturnType<typeof listOf>) {
 		if (bench.failing) throw new PosterError('store-io', 'as the test asked');
 		return disk.get(root);
 	};
-	const loader = new PrefetchLoader({ book: { get }, log: memoryLog() }, (list) => told.push(list));
+	const loader = new PrefetchLoader({ manifestStore: { get }, log: memoryLog() }, (list) => told.push(list));
 	const opened = (): readonly number[] => (told.at(-1) ?? []).map(({ work }) => work.partition);
 	return { loader, bench, opened };
 }

@@ -1,11 +1,13 @@
 /** Hedged requests, rate limits and pauses for WinningPoSt. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
+import { CoreReader } from '../../../../../src/core/reader.ts';
 import { createEpochClock } from '../../../../../src/core/runtime/epoch-clock.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
-import { budgetWindowMs, EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
+import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
 import { firstGood } from '../../../../../src/node/proving/winning/first-good.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -183,7 +185,9 @@ test('the rate limit admits a block every second unless epochs are known to be l
 	const measured = { ...unknown, recentMs: 30_000, usualMs: 30_000 };
 	const admitted = [unknown, measured, createEpochClock(30_000, 30_000)].map((epochs) => {
 		const clock = new ManualClock();
-		const budget = new EpochBudget(clock, 4, () => budgetWindowMs(epochs));
+		const budget = new EpochBudget(clock, 4, () =>
+			new CoreReader({ config: {}, clock: epochs }).shortEpochMs(limits.winningUnknownEpochMs),
+		);
 		return Array.from({ length: 20 }).filter(() => {
 			clock.advance(1_000);
 			return budget.take('miner');

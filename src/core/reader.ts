@@ -1,0 +1,247 @@
+/**
+ * Reads the core between steps. A read changes no decision and sets no timer, so the node's features can call it at any
+ * time. Nothing else outside the core looks into its state, apart from the recorder.
+ */
+
+import { Bitfield } from '../domain/bitfield.ts';
+import type { Extension } from '../domain/envelope.ts';
+import type { ActorId, CidText, Epoch, NodeId, WorkId } from '../domain/ids.ts';
+import { limits } from '../domain/limits.ts';
+import type { NodeRecord } from '../domain/record.ts';
+import type { RecoveryItem } from '../domain/recovery.ts';
+import type { Role, RosterPeer } from '../domain/roster.ts';
+import type { WorkItem } from '../domain/work.ts';
+import type { Alarm, ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
+import { isClosed, type Partition } from './deadlines/index.ts';
+import { type RequestOutcome, requestOutcome } from './leases/index.ts';
+import * as membership from './membership/index.ts';
+import type { State } from './poster.ts';
+import { bestResult, replicasOf } from './proofs/index.ts';
+import { currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
+import { holdersOf, holdingsOf } from './sectors/index.ts';
+import { filterOf, ownEstimates } from './slots/index.ts';
+import { type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
+
+export type { Outcome, RequestOutcome };
+
+export interface MemberView extends RosterPeer {
+	readonly self: boolean;
+	/** Heartbeats arrive, and no probe or closed connection contradicts them. */
+	readonly isUp: boolean;
+	/** A stream can be opened to the member. */
+	readonly isReachable: boolean;
+	readonly isConnected: boolean;
+	/** The age of `record`, the last heartbeat. Both are null if none has arrived since this node started. */
+	readonly silentMs: number | null;
+	readonly record: NodeRecord | null;
+	/** The last epoch that the member reported, or -1. */
+	readonly epoch: number;
+}
+
+/** The object keeps its identity for as long as the core holds the partition. */
+export interface PartitionView extends Readonly<Pick<Partition, 'item' | 'posted' | 'localView'>> {
+	readonly announcers: { has(id: NodeId): boolean };
+}
+
+/** A proving slot of this node that is in service. */
+export interface SlotView extends Pick<SlotFilter, 'miners'> {
+	readonly name: string;
+	readonly proofTypes: CoreConfig['proofTypes'];
+}
+
+export class CoreReader {
+	readonly config: CoreConfig;
+	readonly self: NodeId;
+	readonly #state: State;
+	readonly #now: () => number;
+
+	constructor(state: State, now: () => number) {
+		this.config = state.config;
+		this.self = state.config.self;
+		this.#state = state;
+		this.#now = now;
+	}
+
+	view(shows: ItemFilter): View {
+		return view(this.#state, this.#now(), shows);
+	}
+
+	/** -1 while it is unknown. */
+	epoch(): Epoch {
+		return currentEpoch(this.#state.clock, this.#now());
+	}
+
+	/** The last head of the local full node, and the epoch that the other chain nodes report. */
+	epochMarks(): { readonly own: EpochMark | null; readonly others: EpochMark | null } {
+		return { own: this.#state.clock.own, others: this.#state.clock.others };
+	}
+
+	longEpochMs(): number {
+		return longEpochMs(this.#state.clock);
+	}
+
+	/** `maxGuessMs` caps the result until an epoch has been measured or configured. */
+	shortEpochMs(maxGuessMs: number = Number.MAX_SAFE_INTEGER): number {
+		const { clock } = this.#state;
+		return shortEpochMs({ ...clock, guessMs: Math.min(clock.guessMs, maxGuessMs) });
+	}
+
+	nameOf(id: NodeId): string {
+		return membership.nameOf(this.#state, id);
+	}
+
+	/** True if this node is configured for the role and the roster grants it. */
+	hasRole(role: Role, miner?: ActorId): boolean {
+		return membership.selfHasRole(this.#state, role, miner);
+	}
+
+	/** The members by id, including this node. With a role, only those to which the roster grants it. */
+	members(role?: Role, miner?: ActorId): readonly MemberView[] {
+		return this.#read((state) =>
+			state.roster.roster.peers
+				.filter(({ id }) => role === undefined || membership.hasRole(state, id, role, miner))
+				.map((entry) => memberView(state, entry)),
+		);
+	}
+
+	/** The object keeps its identity until the member publishes other holdings. */
+	holdingsOf(id: NodeId, miner: ActorId): Pick<Bitfield, 'intersect'> | null {
+		return this.#read((state) => holdingsOf(state, id, miner));
+	}
+
+	holdersOf(miner: ActorId, sectors: Bitfield): readonly NodeId[] {
+		return this.#read((state) => holdersOf(state, miner, sectors));
+	}
+
+	/** The number of sectors in this node's storage paths. Null before the first scan. */
+	ownSectorCount(): number | null {
+		const { own } = this.#state.holdings;
+		return own.size === 0 ? null : own.values().reduce((sum, { size }) => sum + size, 0);
+	}
+
+	/** The extension statements of all members. A body keeps its identity until its author replaces it. */
+	extensions(keyPrefix: string): readonly { readonly from: NodeId; readonly epoch: Epoch; readonly body: Extension }[] {
+		return this.#state.extensions
+			.values()
+			.flatMap((statements) => statements.values().filter(({ envelope }) => envelope.body.key.startsWith(keyPrefix)))
+			.map(({ envelope }) => envelope);
+	}
+
+	partitions(): readonly PartitionView[] {
+		return this.#state.partitions.values();
+	}
+
+	partition(work: WorkId): PartitionView | undefined {
+		return this.#state.partitions.get(work);
+	}
+
+	itemOf(work: WorkId): WorkItem | RecoveryItem | undefined {
+		return (this.#state.partitions.get(work) ?? this.#state.recoveries.get(work))?.item;
+	}
+
+	outcomeOf(partition: PartitionView): Outcome {
+		return outcomeOf(this.#state, this.#now(), partition as Partition);
+	}
+
+	requestOutcome(work: WorkId): RequestOutcome | null {
+		return this.#read((state) => requestOutcome(state, work));
+	}
+
+	storedResults(): readonly StoredResult[] {
+		return storedResults(this.#state);
+	}
+
+	/** True if a proof of this node is still needed, and no other member has stored it. */
+	holdsOnlyCopy(): boolean {
+		return this.#read((state) =>
+			state.partitions.values().some((partition) => {
+				const isOwn = bestResult(state, partition)?.statement.envelope.from === this.self;
+				return isOwn && !partition.posted && !isClosed(state, partition) && replicasOf(state, partition).length < 2;
+			}),
+		);
+	}
+
+	/** The partitions that this node gathers or proves, and the number of slots that are proving. */
+	load(): { readonly jobs: readonly WorkId[]; readonly busySlots: number; readonly isDraining: boolean } {
+		const { jobs, slots } = this.#state;
+		return { jobs: jobs.keys(), busySlots: slots.busy.size, isDraining: slots.draining };
+	}
+
+	slots(): readonly SlotView[] {
+		return this.#state.slots.names.map((name) => {
+			const filter = filterOf(this.#state, name);
+			return { name, miners: filter?.miners ?? null, proofTypes: filter?.proofTypes ?? this.config.proofTypes };
+		});
+	}
+
+	/** Null until the slot is timed. */
+	deviceOf(slot: string): string | null {
+		return this.#state.slots.times.entries().find(([key]) => key.startsWith(`${slot}/`))?.[1].device || null;
+	}
+
+	timedProofTypes(): CoreConfig['proofTypes'] {
+		return ownEstimates(this.#state).map(({ proofType }) => proofType);
+	}
+
+	chainView(miner: ActorId): ChainView | undefined {
+		return this.#state.chain.views.get(miner);
+	}
+
+	isChainReachable(): boolean {
+		return this.#state.chain.reachable;
+	}
+
+	/** True if this node's full node has shown the partition as due. */
+	isWatched(work: WorkId): boolean {
+		return this.#state.submissions.get(work)?.watched === true;
+	}
+
+	/** The sectors that the core has been asked to declare. */
+	recoverable(work: WorkId): Bitfield {
+		return this.#state.recoveries.get(work)?.sectors ?? Bitfield.empty;
+	}
+
+	/** The messages of a recovery that landed, the facts of an alarm about it, and the reason why it waits. */
+	declaration(work: WorkId): {
+		readonly landed: readonly CidText[];
+		readonly refusal: Alarm['facts'] | undefined;
+		readonly reason: string | null;
+	} {
+		const { messages, alarms, submissions } = this.#state;
+		return {
+			landed: messages
+				.values()
+				.filter(
+					({ submission, dead, passedEpoch }) => submission.work === work && dead === null && passedEpoch !== null,
+				)
+				.map(({ submission }) => submission.cid),
+			refusal: (alarms.get(`submission-refused/${work}`) ?? alarms.get(`submission-fails/${work}`))?.alarm.facts,
+			reason: submissions.get(work)?.reason ?? null,
+		};
+	}
+
+	#read<T>(read: (state: State) => T): T {
+		return inspect(this.#state, this.#now(), () => read(this.#state));
+	}
+}
+
+/** Nodes that know the same members compute the same order for a key. */
+export function rendezvousOrder(key: string, ids: readonly NodeId[]): readonly NodeId[] {
+	const nodes = ids.map((id) => ({ id, weight: 1 }));
+	return membership.preference(key, nodes).map(({ id }) => id);
+}
+
+function memberView(state: State, entry: RosterPeer): MemberView {
+	const self = entry.id === state.config.self;
+	const peer = state.peers.get(entry.id);
+	const record = (self ? state.heartbeat.own : peer?.record)?.envelope.body ?? null;
+	const silentMs = record && (peer === undefined || self ? 0 : state.now - peer.recordAt);
+	const isReachable = membership.isReachable(state, entry.id);
+	// A frozen process keeps its connections.
+	const isGone = peer?.dead === true || (silentMs ?? 0) > limits.rankMs;
+	// A member without a connection to this node is up if others still relay its heartbeats.
+	const isRelayed = peer !== undefined && peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
+	const isUp = self || (!isGone && (isReachable || isRelayed));
+	const epoch = peer?.mark?.epoch ?? -1;
+	return { ...entry, self, isUp, isReachable, isConnected: peer?.connected ?? false, silentMs, record, epoch };
+}

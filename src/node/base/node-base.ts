@@ -1,0 +1,45 @@
+/** The shared services on which every feature builds. None of them can stop the node. */
+import type { NodeMetrics } from '../../adapters/observe/metrics.ts';
+import type { Event } from '../../core/api.ts';
+import type { CoreReader } from '../../core/reader.ts';
+import type { Roster } from '../../domain/roster.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { Mesh } from '../../ports/mesh.ts';
+import type { Store } from '../../ports/store.ts';
+import type { Streams } from '../../ports/streams.ts';
+import type { StartOptions } from './config/start-options.ts';
+import type { ControlServer } from './control/server.ts';
+import type { OperatorCommands } from './messaging/operator-commands.ts';
+import type { Queries } from './messaging/queries.ts';
+import type { SharedValues } from './messaging/shared-values.ts';
+import type { NodeAlarms } from './runtime/alarms.ts';
+import type { EventHub } from './runtime/event-hub.ts';
+import type { StepTimes } from './runtime/step-times.ts';
+import type { Tasks } from './runtime/tasks.ts';
+
+export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'version'> {
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly metrics: NodeMetrics;
+	readonly store: Store;
+	readonly mesh: Mesh;
+	readonly streams: Streams;
+	readonly roster: () => Roster;
+	readonly core: CoreReader;
+	/** The only way to change the core. */
+	readonly enqueue: (event: Event) => void;
+	readonly hub: EventHub;
+	readonly alarms: NodeAlarms;
+	readonly tasks: Tasks;
+	readonly times: StepTimes;
+	readonly values: SharedValues;
+	readonly queries: Queries;
+	readonly operator: OperatorCommands;
+	readonly control: ControlServer;
+	/** Disposed in reverse order at shutdown. */
+	readonly stack: AsyncDisposableStack;
+}
+
+/** The services that one feature uses. */
+export type Needs<Name extends keyof NodeBase> = Pick<NodeBase, Name>;

@@ -1,0 +1,107 @@
+/** Restores the core, and builds its loop and the services that the features share. */
+
+import type { CoreConfig, Effect } from '../../core/api.ts';
+import { step } from '../../core/poster.ts';
+import { CoreReader } from '../../core/reader.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Roster } from '../../domain/roster.ts';
+import { configuredEpochMs, configuredRoles } from '../base/config/config.ts';
+import { missingRoles } from '../base/config/roles.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import { ControlServer } from '../base/control/server.ts';
+import { Inbound } from '../base/membership/inbound.ts';
+import { loadRoster, type SignedRoster } from '../base/membership/roster-file.ts';
+import { RosterKeeper } from '../base/membership/roster-keeper.ts';
+import { OperatorCommands } from '../base/messaging/operator-commands.ts';
+import { Queries } from '../base/messaging/queries.ts';
+import { SharedValues } from '../base/messaging/shared-values.ts';
+import type { NodeBase } from '../base/node-base.ts';
+import { openRecorder } from '../base/recorder/recorder.ts';
+import { NodeAlarms } from '../base/runtime/alarms.ts';
+import { EventHub } from '../base/runtime/event-hub.ts';
+import { guardedLoop } from '../base/runtime/guarded-loop.ts';
+import type { Loop } from '../base/runtime/loop.ts';
+import { StepTimes } from '../base/runtime/step-times.ts';
+import { startCore } from '../base/runtime/stored-entries.ts';
+import { Tasks } from '../base/runtime/tasks.ts';
+import type { Services } from './services.ts';
+
+const SECOND_MS = 1000;
+/** An incarnation is a u32 on the wire. */
+const MAX_INCARNATION = 2 ** 32 - 1;
+
+/** Everything that this folder has to wire. A feature declares the part that it needs. */
+export interface Node extends NodeBase, Omit<Services, 'log'> {
+	readonly inbound: Inbound;
+	readonly keeper: RosterKeeper;
+	readonly loop: Loop;
+	/** Keys of the stored entries that were set aside. */
+	readonly aside: readonly string[];
+	/** Shuts the node down with an error. Only the proving path gets it. */
+	readonly fatal: (error: unknown) => void;
+}
+
+/** `run` starts an effect of the core. The caller starts the loop. */
+export async function openBase(
+	options: StartOptions,
+	services: Services,
+	stack: AsyncDisposableStack,
+	{ run, fatal }: Pick<Node, 'fatal'> & { readonly run: (effect: Effect) => void },
+): Promise<Node> {
+	const { clock, log, metrics, quarantine, wallet } = services;
+	const { mesh, streams } = services.net;
+	const { home, config, version } = options;
+	const self = home.identity.id;
+	const first = await loadRoster(home);
+	const { state, aside } = await startCore(services, coreConfig(options, services, first));
+	const core = new CoreReader(state, () => clock.now());
+	const recorder = openRecorder(options, services, state);
+	stack.defer(() => recorder.close());
+	const { loop, enqueue } = guardedLoop(services, {
+		step: (event, now) => recorder.watch(event, now, () => step(state, event, now)),
+		rest: () => recorder.rest(),
+		run,
+		epoch: () => core.epoch(),
+		fatal,
+	});
+	const inbound = new Inbound(
+		{ identity: home.identity, clock, metrics },
+		{ network: first.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
+		first.roster,
+	);
+	const hub = new EventHub(clock, log, metrics, (work) => core.itemOf(work));
+	const alarms = new NodeAlarms(hub);
+	const tasks = stack.use(new Tasks({ clock, log, alarms }));
+	const keeper = new RosterKeeper({ home, mesh, log, enqueue, moved: fatal }, first);
+	keeper.onChange((newest) => {
+		inbound.setRoster(newest);
+		wallet?.setRoster(newest);
+		alarms.replace('role-missing', missingRoles(config, newest, self));
+	});
+	const roster = (): Roster => keeper.current.roster;
+	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
+	const values = new SharedValues(core, tasks, enqueue);
+	const queries = new Queries(streams, self, roster, home);
+	const operator = await OperatorCommands.open({ ...services, ...home, tasks, values, queries, roster });
+	const control = new ControlServer(log);
+	const shared = { roster, core, enqueue, hub, alarms, tasks, times, values, queries, operator, control, stack };
+	return { ...services, ...shared, home, config, version, mesh, streams, inbound, keeper, loop, aside, fatal };
+}
+
+function coreConfig({ home, config }: StartOptions, services: Services, { roster, hash }: SignedRoster): CoreConfig {
+	const { workers, proofTypes, slotFilters, keysHash, blockDelaySeconds } = services;
+	return {
+		self: home.identity.id,
+		network: roster.network,
+		roster,
+		rosterHash: hash,
+		roles: configuredRoles(config),
+		slots: workers.slots.map(({ name }) => name),
+		slotFilters,
+		proofTypes,
+		keys: keysHash,
+		epochMs: configuredEpochMs(config, roster.network) ?? null,
+		epochMsGuess: (blockDelaySeconds ?? limits.epochSecondsGuess) * SECOND_MS,
+		firstIncarnation: Math.min(Math.max(1, Math.floor(services.clock.wallMs() / SECOND_MS)), MAX_INCARNATION),
+	};
+}

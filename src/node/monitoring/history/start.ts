@@ -1,0 +1,110 @@
+/** Keeps the history up to date in the background, and serves it. */
+import { ReadableStream as NodeStream } from 'node:stream/web';
+import { setImmediate as yieldToLoop } from 'node:timers/promises';
+import { z } from 'zod';
+import { minerAddress } from '../../../codec/address.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import type { NodeId, WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import { queryAmount, queryMiner, readQuery } from '../../base/control/body.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { fetchStepTimes, type StepMs } from '../../base/runtime/step-times.ts';
+import type { Task } from '../../base/runtime/tasks.ts';
+import type { MemberDirectory } from '../inventory/members.ts';
+import { History } from './history.ts';
+import { OutcomeObserver } from './observer.ts';
+import { fetchChanges, HISTORY_CHANGES, historySources } from './replication.ts';
+import type { HistoryReport } from './row.ts';
+
+const HistoryQuery = z
+	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, limit: queryAmount.int() })
+	.partial();
+
+/** The history is empty until its rows are loaded. Proving does not wait for that. */
+export function startHistory(
+	node: Needs<
+		| 'clock'
+		| 'log'
+		| 'store'
+		| 'streams'
+		| 'roster'
+		| 'core'
+		| 'hub'
+		| 'tasks'
+		| 'times'
+		| 'queries'
+		| 'control'
+		| 'stack'
+	>,
+	members: MemberDirectory,
+): History {
+	const { clock, log, roster, core, tasks, queries, stack } = node;
+	const history = new History(node.store, clock);
+	const observer = new OutcomeObserver(core, clock, history);
+	const warn = (error: unknown): void =>
+		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
+	let loading: Promise<void> | undefined;
+	const load = async (): Promise<void> => {
+		loading ??= history.load().catch(warn);
+		await loading.catch((error: unknown) => {
+			loading = undefined;
+			throw error;
+		});
+	};
+	const every = (name: string, pauseMs: number, task: Task): void =>
+		tasks.every(`history/${name}`, pauseMs, (signal) => load().then(() => task(signal)));
+	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
+		if (prover === core.self) return node.times.get(work);
+		// The other members get the times from the sources.
+		const isSource = historySources(members.list(), minerIds(roster())).has(core.self);
+		return isSource && !tasks.signal.aborted ? fetchStepTimes(node.streams, prover, work) : {};
+	};
+	const save = (): Promise<void> => {
+		observer.record();
+		return history.save().catch(warn);
+	};
+	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
+	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
+	every('chain', limits.operationsPollMs, () => observer.watchChain());
+	every('times', limits.operationsPollMs, () => observer.addTimes(timesOf));
+	every('exchange', limits.historyPollMs, async (signal) => {
+		const others = members.list().filter(({ self }) => !self);
+		await Promise.all(
+			[...historySources(others, minerIds(roster()))].map((id) => fetchChanges(history, queries, id, signal)),
+		);
+	});
+	every('save', limits.historyPollMs, save);
+	stack.defer(() =>
+		load()
+			.then(save)
+			.catch((error: unknown) => log.error({ error }, 'cannot save the history')),
+	);
+	queries.handle(HISTORY_CHANGES, (cursor) => load().then(() => history.changesAfter(cursor)));
+	node.control.routes.get('/history', async (context) => {
+		const filter = readQuery(context, HistoryQuery);
+		await load();
+		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
+		const body = NodeStream.from(jsonChunks(history.report(filter))) as ReadableStream;
+		return context.body(body, 200, { 'content-type': 'application/json' });
+	});
+	return history;
+}
+
+/** A mistyped miner must not look like one that missed nothing. A removed miner keeps its history. */
+function requireKnownMiner(history: History, miners: readonly string[], wanted: string): void {
+	if (miners.includes(wanted) || history.report({ miner: wanted, limit: 1 }).rows.length > 0) return;
+	throw new PosterError('miner-unknown', `the roster has no miner ${wanted}`, {
+		advice: `Its miners are: ${miners.join(', ')}`,
+	});
+}
+
+/** Serializing the whole history at once would delay heartbeats. */
+async function* jsonChunks({ totals, rows }: HistoryReport): AsyncGenerator<Uint8Array> {
+	yield Buffer.from(`{"totals":${JSON.stringify(totals)},"rows":[`);
+	for (let i = 0; i < rows.length; i += limits.historyPage) {
+		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));
+		await yieldToLoop();
+	}
+	yield Buffer.from(']}');
+}

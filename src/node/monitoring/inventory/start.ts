@@ -1,0 +1,57 @@
+/** Publishes this node's profile, and serves `nodes`. */
+import { availableParallelism, cpus } from 'node:os';
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import type { ProverSlot } from '../../../ports/prover.ts';
+import { queryFlag, readQuery } from '../../base/control/body.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { slotName } from '../../proving/workers/builtin-provers.ts';
+import { thisMachine } from '../../proving/workers/resources.ts';
+import type { MemberDirectory } from './members.ts';
+import { PROFILE, type Profile } from './profile.ts';
+import { WALL_CLOCK } from './wall-clock.ts';
+
+const NodesQuery = z.object({ clocks: queryFlag });
+
+export async function startInventory(
+	node: Needs<'config' | 'version' | 'clock' | 'core' | 'tasks' | 'values' | 'queries' | 'control'>,
+	members: MemberDirectory,
+	slots: readonly ProverSlot[],
+): Promise<void> {
+	const profile = await ownProfile(node, slots);
+	node.tasks.every('profile', limits.operationsPollMs, () => node.values.publish(PROFILE, '', profile()));
+	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
+	node.control.routes.get('/nodes', async (context) =>
+		context.json(readQuery(context, NodesQuery).clocks ? await members.reportWithClocks() : members.report()),
+	);
+}
+
+/** Reads the hardware once, and returns a function that builds the current profile. */
+async function ownProfile(
+	{ config, version, clock, core }: Needs<'config' | 'version' | 'clock' | 'core'>,
+	slots: readonly ProverSlot[],
+): Promise<() => Profile> {
+	const startedWallMs = clock.wallMs();
+	const { memoryBytes } = await thisMachine();
+	const cpu = { model: cpus()[0]?.model.trim().slice(0, limits.deviceChars) ?? '', cores: availableParallelism() };
+	const submits = (config.submitter?.miners ?? []).map(({ miner }) => miner);
+	const gpuSlots = new Map(
+		(config.prover?.slots ?? []).flatMap((slot, index) =>
+			slot.kind === 'gpu' ? [[slot.device ?? 0, slotName(slot, index)] as const] : [],
+		),
+	);
+	const spares = slots.filter(({ spareOf }) => spareOf !== undefined).map(({ name }) => name);
+	return () => ({
+		version,
+		startedWallMs,
+		roles: [...core.config.roles],
+		submits,
+		cpu,
+		memoryBytes,
+		gpus: [...gpuSlots].map(([index, slot]) => core.deviceOf(slot) ?? `GPU ${index}`),
+		slots: core
+			.slots()
+			.flatMap(({ name, ...accepts }) => (spares.includes(name) ? [] : { ...accepts, device: core.deviceOf(name) })),
+		draining: core.load().isDraining,
+	});
+}

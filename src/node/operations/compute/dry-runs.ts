@@ -1,0 +1,66 @@
+/**
+ * Starts dry runs through a chain node, which may be this one. `compute` checks a deadline's sectors first, and then
+ * proves only the good ones. The mesh would otherwise wait for a missing sector until its latest start time. Leaving a
+ * sector out gives the same statement as skipping it.
+ */
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import { CANCEL_DRY_RUN, DRY_RUN } from '../../monitoring/health/wire.ts';
+import type { DryRun, DryRunRequest } from '../../proving/chain/dry-run.ts';
+import { cancelDryRun, requestDryRun } from '../../proving/chain/dry-run-exchange.ts';
+
+/** Only the announcer can cancel a dry run. Provers then abandon unfinished jobs, and finished proofs stay. */
+export interface Announced {
+	readonly made: DryRun | null;
+	readonly retract: () => Promise<unknown>;
+}
+
+export interface DryRunClient {
+	/** Reads the run without announcing it. Undefined if no chain node supports that. */
+	plan(request: DryRunRequest): Promise<DryRun | undefined>;
+	announce(request: DryRunRequest): Promise<Announced>;
+	/** Uses the protocol of release 0.1, which cannot leave sectors out. */
+	announceUnchecked(request: DryRunRequest): Promise<Announced>;
+}
+
+const DEFAULTS = { includeFaulty: false, excluded: Bitfield.empty };
+
+export function dryRunClient(
+	{ streams, core, queries }: Needs<'streams' | 'core' | 'queries'>,
+	health: HealthMonitor,
+): DryRunClient {
+	return {
+		plan: (request) =>
+			health.ask(DRY_RUN, { ...DEFAULTS, ...request, announce: false }).catch((error: unknown) => {
+				if (isPosterError(error, 'chain-no-node', 'chain-unknown-miner') && !request.includeFaulty) return undefined;
+				throw error;
+			}),
+		announce: (request) =>
+			health.onChainNode(request.miner, async (id) => {
+				const made = await queries.ask(id, DRY_RUN, { ...DEFAULTS, ...request, announce: true }).catch(explainTooLong);
+				return { made, retract: () => queries.ask(id, CANCEL_DRY_RUN, made.challenge) };
+			}),
+		async announceUnchecked(request) {
+			let cause: unknown;
+			for (const { id } of core.members('chain').filter(({ isConnected }) => isConnected)) {
+				const made = await requestDryRun(streams, id, request).catch(expected);
+				if (!(made instanceof PosterError)) return { made, retract: () => cancelDryRun(streams, id, request.nonce) };
+				if (made.code.startsWith('compute-')) throw made;
+				cause = made;
+			}
+			throw new PosterError('compute-no-chain', 'no chain node responded', {
+				cause,
+				advice: "A dry run needs a connected chain node that follows the miner, to read the deadline's partitions.",
+			});
+		},
+	};
+}
+
+function explainTooLong(error: unknown): never {
+	if (!isPosterError(error, 'query-too-long')) throw error;
+	throw new PosterError('compute-too-many-skips', 'too many sectors are bad to prove the rest in one run', {
+		advice: 'Prove one partition at a time with --partition.',
+	});
+}

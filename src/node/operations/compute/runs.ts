@@ -1,0 +1,285 @@
+/**
+ * Tracks runs of `poster-node compute`. A plain run announces a dry run and follows it. A run with `submit` creates no
+ * jobs: it follows the due jobs, which the mesh proves anyway, until they are on chain.
+ */
+
+import { minerAddress } from '../../../codec/address.ts';
+import { challengeKey } from '../../../codec/work-id.ts';
+import type { ItemFilter, View } from '../../../core/api.ts';
+import type { CoreReader } from '../../../core/reader.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId, NodeId, WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import type { Challenge, ChallengeKey, WorkItem } from '../../../domain/work.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { fetchStepTimes } from '../../base/runtime/step-times.ts';
+import { chooseMiner } from '../../monitoring/health/reports.ts';
+import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from '../control/api.ts';
+import { claimRow, namesIn } from '../control/views.ts';
+import { type CheckDeadline, Diagnosis } from './diagnosis.ts';
+import type { Announced, DryRunClient } from './dry-runs.ts';
+
+export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roster' | 'times'> {
+	readonly core: Pick<CoreReader, 'view' | 'members' | 'storedResults'>;
+	readonly dryRuns: DryRunClient;
+	readonly checkDeadline: CheckDeadline;
+	readonly hasFullNode: boolean;
+	/** Returns a unique run number. */
+	readonly nonce: () => number;
+}
+
+interface Run {
+	readonly id: string;
+	readonly request: ComputeRequest;
+	readonly miner: ActorId;
+	/** Null for an empty deadline, and for a due deadline until its first result. */
+	challenge: Challenge | null;
+	readonly diagnosis: Diagnosis;
+	readonly startedWallMs: number;
+	readonly startedMs: number;
+	/** Step timings reported by other provers. */
+	readonly remoteTimes: Map<WorkId, StepMs>;
+	state: ComputeState['state'];
+	error: string | null;
+	partitions: readonly ComputePartition[];
+	wallMs: number;
+	/** The value of `wallMs` when a proving slot was last available or busy with this run. */
+	offeredMs: number;
+}
+
+const NO_PROVER = 'no prover in the mesh has a slot in service; run `poster-node status` on each prover to see why';
+const SENT: readonly string[] = ['included', 'done'];
+
+export class ComputeRuns {
+	readonly #parts: ComputeParts;
+	/** Oldest first. */
+	readonly #runs = new Map<string, Run>();
+
+	constructor(parts: ComputeParts) {
+		this.#parts = parts;
+	}
+
+	stop(): void {
+		for (const id of this.#runs.keys()) this.cancel(id);
+	}
+
+	/** Returns false for an unknown id. Finished proofs stay available. */
+	cancel(id: string): boolean {
+		const run = this.#runs.get(id);
+		if (run === undefined) return false;
+		if (run.state === 'running') run.state = 'cancelled';
+		run.diagnosis.abort.abort(
+			new PosterError('compute-cancelled', 'the run was cancelled', { advice: 'Run `poster-node compute` again.' }),
+		);
+		return true;
+	}
+
+	state(id: string): ComputeState | undefined {
+		const run = this.#runs.get(id);
+		if (run === undefined) return undefined;
+		const { request, miner, challenge, startedWallMs, state, error, partitions, wallMs, diagnosis } = run;
+		return {
+			id,
+			state,
+			error,
+			miner: minerAddress(miner),
+			deadline: request.deadline,
+			randomness: challenge?.randomness ?? null,
+			proofType: challenge?.proofType ?? null,
+			submit: request.submit,
+			startedWallMs,
+			wallMs,
+			partitions: diagnosis.merge(partitions),
+			check: diagnosis.check,
+			badSectors: diagnosis.badSectors,
+			faultyOmitted: diagnosis.faultyOmitted,
+		};
+	}
+
+	/** Rejects `compute-…` and the errors of chain and streams. */
+	async start(request: ComputeRequest): Promise<string> {
+		this.#makeRoom();
+		const miner = chooseMiner(minerIds(this.#parts.roster()), request.miner, 'compute-');
+		return request.submit ? this.#followDue(miner, request) : this.#dryRun(miner, request);
+	}
+
+	async #dryRun(miner: ActorId, request: ComputeRequest): Promise<string> {
+		const { dryRuns, nonce } = this.#parts;
+		const { deadline, partition = null, includeFaulty = false } = request;
+		const wanted = { nonce: nonce(), miner, deadline, partition, includeFaulty };
+		const planned = await dryRuns.plan(wanted);
+		if (planned === undefined) {
+			const announced = await dryRuns.announceUnchecked(wanted);
+			return this.#add(request, miner, (run) => this.#followAnnounced(run, announced));
+		}
+		return this.#add(request, miner, async (run) => {
+			if (planned.due.length === 0) return finish(run, 'empty');
+			run.challenge = planned.challenge;
+			const excluded = await run.diagnosis.before(planned.challenge, request);
+			run.wallMs = this.#parts.clock.now() - run.startedMs;
+			run.diagnosis.check.ms = run.wallMs;
+			if (run.state === 'running') await this.#followAnnounced(run, await dryRuns.announce({ ...wanted, excluded }));
+		});
+	}
+
+	async #followAnnounced(run: Run, { made, retract }: Announced): Promise<void> {
+		if (made === null || made.due.length === 0) return finish(run, 'empty');
+		run.challenge = made.challenge;
+		const key = challengeKey(this.#parts.roster().network, made.challenge);
+		await this.#follow(run, key).finally(async () => {
+			const error = await retract().catch(expected);
+			if (!(error instanceof PosterError)) return;
+			this.#parts.log.warn({ error, code: error.code }, 'failed to cancel a dry run; it continues until it expires');
+		});
+	}
+
+	#followDue(miner: ActorId, request: ComputeRequest): string {
+		if (!this.#parts.hasFullNode) {
+			throw new PosterError(
+				'compute-no-chain',
+				'--submit needs a full node to see the proofs land, and this node has none',
+				{
+					advice: 'Run the command on a chain node, or omit --submit.',
+				},
+			);
+		}
+		const { deadline } = request;
+		// Exclude the same deadline of the previous proving period, which the core may still hold.
+		const isDue: ItemFilter = (item, epochsLeft) =>
+			item.kind === 'post' && item.miner === miner && item.deadline === deadline && epochsLeft >= 0;
+		const first = this.#parts.core.view(isDue).items[0];
+		if (first === undefined) {
+			throw new PosterError('compute-not-due', `deadline ${deadline} of f0${miner} is not due now`, {
+				advice: "--submit works only between a deadline's challenge and its close. Omit it for a dry run.",
+			});
+		}
+		return this.#add(request, miner, (run) => this.#follow(run, first.key));
+	}
+
+	#add(request: ComputeRequest, miner: ActorId, drive: (run: Run) => Promise<void>): string {
+		const { clock } = this.#parts;
+		const run: Run = {
+			id: `${request.deadline}-${this.#parts.nonce().toString(16)}`,
+			request,
+			miner,
+			challenge: null,
+			diagnosis: new Diagnosis(this.#parts.checkDeadline),
+			startedWallMs: clock.wallMs(),
+			startedMs: clock.now(),
+			remoteTimes: new Map(),
+			state: 'running',
+			error: null,
+			partitions: [],
+			wallMs: 0,
+			offeredMs: 0,
+		};
+		this.#runs.set(run.id, run);
+		drive(run).catch((error: unknown) => {
+			if (isPosterError(error)) return fail(run, [error.message, error.advice ?? []].flat().join('. '));
+			this.#parts.log.error({ error, run: run.id }, 'a compute run failed');
+			fail(run, "an internal error occurred; see the node's log");
+		});
+		return run.id;
+	}
+
+	async #follow(run: Run, key: ChallengeKey): Promise<void> {
+		const announcedMs = run.wallMs;
+		run.offeredMs = announcedMs;
+		let seen = false;
+		while (run.state === 'running') {
+			const view = this.#parts.core.view((item) => item.key === key && isWanted(run, item));
+			const { items } = view;
+			seen ||= items.length > 0;
+			if (items.length > 0) await this.#refresh(run, view);
+			// The run may have been cancelled during the refresh.
+			if (run.state !== 'running') break;
+			run.wallMs = this.#parts.clock.now() - run.startedMs;
+			if (run.partitions.length > 0 && run.partitions.every((partition) => isComplete(run, partition))) {
+				if (run.challenge) await run.diagnosis.after(run.challenge, run.partitions).catch(expected);
+				finish(run, 'done');
+				break;
+			}
+			if (!seen && run.wallMs - announcedMs > limits.computeSeenMs)
+				fail(run, 'this node never received the announced partitions');
+			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
+			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
+			// The core drops a job some time after its close.
+			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
+				fail(run, 'the run expired before it finished');
+			} else await this.#parts.clock.sleep(limits.computePollMs);
+		}
+	}
+
+	/** True if no prover has been available for longer than a restart takes. */
+	#lacksProver(run: Run, { items, slots }: View): boolean {
+		const offered = this.#parts.core
+			.members('prover')
+			.some(({ self, isUp, record }) => isUp && (self ? slots.length : (record?.slots ?? 0)) > 0);
+		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
+		if (offered || !isWaiting) run.offeredMs = run.wallMs;
+		return run.wallMs - run.offeredMs > limits.computeOfferedMs;
+	}
+
+	async #refresh(run: Run, view: View): Promise<void> {
+		const nameOf = namesIn(view);
+		const results = new Map(this.#parts.core.storedResults().map((stored) => [stored.item.id, stored]));
+		const partitions: ComputePartition[] = [];
+		for (const item of view.items) {
+			const row = claimRow(item, view.epochMs, nameOf);
+			const stored = results.get(item.work);
+			const result = stored?.result;
+			run.challenge ??= stored?.item ?? null;
+			const prover = item.result?.prover;
+			if (prover !== undefined && prover !== view.self) await this.#fetchTimes(run, item.work, prover);
+			partitions.push({
+				partition: row.partition,
+				sectors: row.sectors,
+				phase: row.phase,
+				holder: row.result?.prover ?? row.holders[0]?.name ?? null,
+				permille: result === undefined ? (row.holders[0]?.permille ?? 0) : 1000,
+				stepMs: run.remoteTimes.get(item.work) ?? this.#parts.times.get(item.work),
+				skipped: result === undefined ? [] : [...result.skipped],
+				proof: result === undefined ? null : Buffer.from(result.proof).toString('base64'),
+			});
+		}
+		run.partitions = partitions;
+	}
+
+	/** Only the node that proved a job has the timings of all its steps. */
+	async #fetchTimes({ remoteTimes }: Run, work: WorkId, prover: NodeId): Promise<void> {
+		if (remoteTimes.has(work)) return;
+		remoteTimes.set(work, await fetchStepTimes(this.#parts.streams, prover, work));
+	}
+
+	/** Evicts the oldest finished run if the table is full. */
+	#makeRoom(): void {
+		if (this.#runs.size < limits.computeRuns) return;
+		const over = [...this.#runs.values()].find(({ state }) => state !== 'running');
+		if (over === undefined) {
+			throw new PosterError('compute-too-many', `${this.#runs.size} runs are already in progress`, {
+				advice: 'Wait for one to finish.',
+			});
+		}
+		this.#runs.delete(over.id);
+	}
+}
+
+function isWanted({ request }: Run, item: WorkItem): boolean {
+	return request.partition === undefined || request.partition === item.partition;
+}
+
+function finish(run: Run, state: 'done' | 'empty'): void {
+	if (run.diagnosis.error !== null) fail(run, run.diagnosis.error);
+	else if (run.state === 'running') run.state = state;
+}
+
+function fail(run: Run, error: string): void {
+	if (run.state !== 'running') return;
+	run.state = 'failed';
+	run.error = error;
+}
+
+function isComplete({ request }: Run, { proof, phase }: ComputePartition): boolean {
+	return request.submit ? SENT.includes(phase) : proof !== null;
+}

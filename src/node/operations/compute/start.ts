@@ -1,0 +1,80 @@
+/** Serves `compute`. A chain node also prepares and announces the dry runs of the other members. */
+import { randomInt } from 'node:crypto';
+import type { Context } from 'hono';
+import { z } from 'zod';
+import { challengeKey } from '../../../codec/work-id.ts';
+import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import { servedMinerIds } from '../../base/config/served-miners.ts';
+import { readJson } from '../../base/control/body.ts';
+import { type ControlServer, errorBody } from '../../base/control/server.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { notFollowed } from '../../monitoring/health/local-miners.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import { checkDeadline } from '../../monitoring/health/reports.ts';
+import { CANCEL_DRY_RUN, DRY_RUN, type RequestOf } from '../../monitoring/health/wire.ts';
+import { type DryRun, type DryRunRequest, makeDryRun } from '../../proving/chain/dry-run.ts';
+import { serveDryRuns } from '../../proving/chain/dry-run-exchange.ts';
+import type { DuePartitions } from '../../proving/chain/due-partitions.ts';
+import { dryRunClient } from './dry-runs.ts';
+import { ComputeRuns } from './runs.ts';
+
+/** A sanity bound. The chain's real limits are checked later. */
+const index = z.int().min(0).max(0xffff);
+const ComputeBody = z.strictObject({
+	miner: z.int().min(0).transform(actorId).exactOptional(),
+	deadline: index.transform(deadlineIndex),
+	partition: index.transform(partitionIndex).exactOptional(),
+	submit: z.boolean().default(false),
+	includeFaulty: z.boolean().exactOptional(),
+});
+
+/** `chain` is undefined without a full node. */
+export function startCompute(
+	node: Needs<'clock' | 'log' | 'streams' | 'roster' | 'core' | 'enqueue' | 'times' | 'queries' | 'control' | 'stack'>,
+	health: HealthMonitor,
+	chain: { readonly client: Chain; readonly partitions: DuePartitions } | undefined,
+): void {
+	const { roster, core, enqueue, queries } = node;
+	const runs = new ComputeRuns({
+		...node,
+		dryRuns: dryRunClient(node, health),
+		checkDeadline: (check) => checkDeadline(health, check),
+		hasFullNode: chain !== undefined,
+		nonce: () => randomInt(1, 2 ** 32),
+	});
+	node.stack.defer(() => runs.stop());
+	computeRoutes(node.control, runs);
+	if (chain === undefined) return;
+	const prepare = (request: DryRunRequest): Promise<DryRun> =>
+		makeDryRun(chain.client, chain.partitions, servedMinerIds(roster(), core.self), request);
+	const service = serveDryRuns(node.streams, {
+		async start(request) {
+			const run = await prepare(request);
+			if (run.due.length > 0) enqueue({ type: 'dry-run', ...run });
+			return run;
+		},
+		withdraw: (challenge) => enqueue({ type: 'dry-run-cancel', key: challengeKey(roster().network, challenge) }),
+		allows: (peer, request) => queries.allows(peer, DRY_RUN, request as RequestOf<typeof DRY_RUN>),
+	});
+	queries.handle(DRY_RUN, (request, peer) => {
+		if (!core.hasRole('chain', request.miner)) throw notFollowed(request.miner);
+		return request.announce ? service.start(request, peer) : prepare(request);
+	});
+	queries.handle(CANCEL_DRY_RUN, service.cancel);
+}
+
+export function computeRoutes({ routes }: ControlServer, runs: Pick<ComputeRuns, 'start' | 'state' | 'cancel'>): void {
+	const unknown = (context: Context): Response =>
+		context.json(errorBody('compute-unknown', 'the run is unknown or has expired'), 404);
+	routes.post('/compute', async (context) =>
+		context.json({ id: await runs.start(await readJson(context, ComputeBody)) }, 202),
+	);
+	routes.get('/compute/:id', (context) => {
+		const state = runs.state(context.req.param('id'));
+		return state === undefined ? unknown(context) : context.json(state);
+	});
+	routes.delete('/compute/:id', (context) =>
+		runs.cancel(context.req.param('id')) ? context.json({ cancelled: true }) : unknown(context),
+	);
+}

@@ -1,0 +1,69 @@
+/** Serves `claims`, and applies the operator's `claims reset` and `claims remove`. */
+import { z } from 'zod';
+import { actorIdOfAddress } from '../../../codec/address.ts';
+import type { ItemFilter } from '../../../core/api.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
+import { type WorkId, workIdOf } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { queryFlag, readQuery } from '../../base/control/body.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { nodeView } from '../../base/runtime/alarms.ts';
+import { rowKey } from '../../monitoring/history/row.ts';
+import { nextDeadline } from '../../monitoring/planning/forecast.ts';
+import type { Monitors } from '../../monitoring/planning/start.ts';
+import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
+import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
+import type { ClaimRow, ClaimsReport } from './api.ts';
+import { claimsReport, shownItems, withOutcome } from './views.ts';
+
+const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag });
+
+/** Returns the function that builds the report. With `all`, it includes every partition that the core still holds. */
+export function startClaims(
+	node: Needs<'clock' | 'core' | 'enqueue' | 'hub' | 'alarms' | 'tasks' | 'queries' | 'operator' | 'control' | 'stack'>,
+	{ members, health, history }: Pick<Monitors, 'members' | 'health' | 'history'>,
+	requests: { remove(work: WorkId): boolean },
+): (all: boolean) => ClaimsReport {
+	const { clock, core, enqueue, queries, operator } = node;
+	const { self } = core;
+	const attempts = new AttemptLog(self, clock, (work) => core.load().jobs.includes(work as WorkId));
+	const removed = new Map<string, true>();
+	node.stack.defer(node.hub.subscribe(node.tasks.guard('claims/events', (event) => attempts.onEvent(event))));
+	queries.handle(ATTEMPTS, (maxAgeMs) => attempts.report(maxAgeMs));
+	operator.handle(RESET_CLAIMS, (works) => {
+		attempts.clearErrors(works);
+		enqueue({ type: 'claims-reset', works: works.map(workIdOf) });
+	});
+	operator.handle(REMOVE_CLAIMS, (works) => {
+		for (const { item, announcers } of works.flatMap((work) => core.partition(workIdOf(work)) ?? [])) {
+			if (item.kind === 'request') requests.remove(item.id);
+			if (item.kind !== 'dry') continue;
+			setBounded(removed, item.key, true, limits.attemptsKept);
+			if (announcers.has(self)) enqueue({ type: 'dry-run-cancel', key: item.key });
+		}
+	});
+	const claims = (all: boolean): ClaimsReport => {
+		const shows: ItemFilter = (item, epochsLeft) => all || (shownItems(item, epochsLeft) && !removed.has(item.key));
+		const view = nodeView(core, node.alarms, shows);
+		const report = claimsReport(view, core.nameOf(self));
+		const settled = (row: ClaimRow): ClaimRow => {
+			// Before the close, a submitter's own view also reflects a deep reorg.
+			if (row.epochsLeft > 0 && core.hasRole('submitter', actorIdOfAddress(row.miner))) return row;
+			return withOutcome(row, history.get(rowKey({ ...row, close: view.epoch + row.epochsLeft })));
+		};
+		return {
+			...report,
+			claims: report.claims.filter(({ phase }) => all || phase !== 'cancelled').map(settled),
+			next: nextDeadline({ ...view, summaries: health.summaries() }),
+		};
+	};
+	node.control.routes.get('/claims', async (context) => {
+		const { all, detail } = readQuery(context, ClaimsQuery);
+		const report = claims(all);
+		if (!detail || report.claims.length === 0) return context.json(report);
+		const details = await collectAttempts(node, members.list(), all ? limits.historyMs : limits.attemptsShownMs);
+		const rows = report.claims.map((row) => ({ ...row, detail: details.get(row.work) ?? detailOf([]) }));
+		return context.json({ ...report, claims: rows });
+	});
+	return claims;
+}

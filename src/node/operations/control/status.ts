@@ -1,0 +1,81 @@
+/** Serves `status`, the metrics and the other reports about this node itself. */
+import { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { listen } from '../../../compat/listener.ts';
+import { ownRoles } from '../../base/config/roles.ts';
+import { unnamedMiners } from '../../base/config/served-miners.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { nodeView } from '../../base/runtime/alarms.ts';
+import type { Loop } from '../../base/runtime/loop.ts';
+import type { Monitors } from '../../monitoring/planning/start.ts';
+import type { ChainFollower } from '../../proving/chain/follower.ts';
+import type { ProofTimes } from '../../proving/prover/proof-times.ts';
+import type { NodeFacts } from './api.ts';
+import { openPosts, ViewMetrics } from './view-metrics.ts';
+import { noItems, statusReport } from './views.ts';
+
+export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes'> {
+	readonly loop: Pick<Loop, 'stalledMs'>;
+	readonly proofTimes: Pick<ProofTimes, 'all'>;
+	/** Undefined without a full node. */
+	readonly follower: Pick<ChainFollower, 'status' | 'follows'> | undefined;
+}
+
+/** Rejects `port-in-use` and `config-invalid` for `metrics.address`. */
+export async function startStatus(
+	node: Needs<
+		| 'config'
+		| 'version'
+		| 'clock'
+		| 'log'
+		| 'metrics'
+		| 'mesh'
+		| 'roster'
+		| 'core'
+		| 'alarms'
+		| 'times'
+		| 'control'
+		| 'stack'
+	>,
+	{ health, alerts, modes, loop, proofTimes, follower }: StatusParts,
+): Promise<void> {
+	const { config, clock, metrics, roster, core, alarms, stack } = node;
+	const { routes, publicRoutes } = node.control;
+	const startedWallMs = clock.wallMs();
+	const monitor = monitorLoop(clock, metrics, node.log);
+	stack.defer(() => monitor.stop());
+	const facts = (): NodeFacts => ({
+		version: node.version,
+		pid: process.pid,
+		name: core.nameOf(core.self),
+		...ownRoles(config, roster(), core.self),
+		addresses: node.mesh.addresses(),
+		startedWallMs,
+		unnamedMiners: unnamedMiners(config.submitter?.miners ?? [], roster()).map(minerAddress),
+		chain: follower?.status ?? 'none',
+		loopDelayP99Ms: monitor.current().p99Ms,
+		proofTimes: proofTimes.all(),
+		sectors: core.ownSectorCount(),
+		chainStalled: alarms.list().some(({ code }) => code === 'chain-stalled'),
+		miners: health.summaries().map(({ deadlines: _deadlines, paths: _paths, ...totals }) => totals),
+		storeStalledMs: loop.stalledMs(),
+	});
+	routes.get('/status', (context) =>
+		context.json({
+			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
+			modes: modes.rows(roster()),
+			meshAlarms: alerts.report().incidents,
+		}),
+	);
+	routes.get('/modes', (context) => context.json({ miners: modes.rows(roster()) }));
+	routes.get('/peers', (context) => context.json({ peers: core.view(noItems).peers }));
+	routes.get('/times', (context) => context.json({ times: node.times.all() }));
+	const gauges = new ViewMetrics(metrics, (miner) => follower?.follows(miner) ?? false);
+	// Metrics need no token: they contain no secrets, and a scraper cannot follow a token that changes on every start.
+	publicRoutes.get('/metrics', async (context) => {
+		gauges.update(nodeView(core, alarms, openPosts), facts(), roster().version);
+		return context.text(await metrics.text());
+	});
+	const { address } = config.metrics;
+	if (address !== undefined) stack.use(await listen(publicRoutes, 'metrics.address', address));
+}

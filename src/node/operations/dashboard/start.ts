@@ -1,0 +1,54 @@
+/** Connects the dashboard to the node's reports. */
+import { join } from 'node:path';
+import type { WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type PlannedDeadline, plan } from '../../monitoring/planning/plan.ts';
+import { type Monitors, situationOf } from '../../monitoring/planning/start.ts';
+import type { ClaimsReport } from '../control/api.ts';
+import { serveDashboard } from './server.ts';
+
+/** Returns the page's URL. */
+export async function startDashboard(
+	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control' | 'stack'>,
+	monitors: Monitors,
+	claims: (all: boolean) => ClaimsReport,
+): Promise<string> {
+	const { clock, log, core } = node;
+	const { members, health, history, alerts, modes } = monitors;
+	// A lease names the holder that it replaces only while it lasts.
+	const takeovers = new Map<WorkId, string>();
+	node.tasks.every('dashboard', limits.dashboardSnapshotMs, () => {
+		for (const { work, replaces, backup } of core.members().flatMap(({ record }) => record?.leases ?? [])) {
+			if (replaces !== null && !backup) takeovers.set(work, core.nameOf(replaces));
+		}
+		for (const work of takeovers.keys()) if (core.partition(work) === undefined) takeovers.delete(work);
+	});
+	// A plan reads the history, which costs too much for every snapshot.
+	let planned: { readonly tightest: PlannedDeadline | null; readonly untilMs: number } | undefined;
+	const tightest = (): PlannedDeadline | null => {
+		if (planned === undefined || clock.now() >= planned.untilMs) {
+			planned = { ...plan(situationOf(node, monitors), {}), untilMs: clock.now() + limits.dashboardPlanMs };
+		}
+		return planned.tightest;
+	};
+	const dashboard = await serveDashboard({
+		address: node.config.dashboard.address,
+		file: join(node.home.paths.root, 'dashboard.json'),
+		clock,
+		log,
+		reports: () => ({
+			claims: claims(false),
+			nodes: members.report().nodes,
+			alerts: alerts.report(),
+			miners: health.summaries(),
+			modes: modes.rows(node.roster()),
+			takeovers,
+			tightest,
+		}),
+		history: (sinceWallMs) => history.report({ sinceWallMs }),
+	});
+	const { url } = node.stack.use(dashboard);
+	node.control.routes.get('/dashboard', (context) => context.json({ url }));
+	return url;
+}

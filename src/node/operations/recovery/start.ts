@@ -1,0 +1,64 @@
+/** Starts automatic recovery and the funds alarms on a submitter, and serves `recover` on every node. */
+import { minerAddress } from '../../../codec/address.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { type ActorId, actorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { hasSender, minerIds } from '../../../domain/roster.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import { readJson } from '../../base/control/body.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { Health } from '../../monitoring/health/api.ts';
+import { chooseMiner } from '../../monitoring/health/reports.ts';
+import type { ChainFollower } from '../../proving/chain/follower.ts';
+import type { Submitter } from '../../proving/chain/submitter.ts';
+import { AutomaticRecovery } from './automatic.ts';
+import { forwardRecover, RECOVER } from './forward.ts';
+import { FundsWatch } from './funds-watch.ts';
+import { ManualRecovery } from './manual.ts';
+import { RecoverRequest } from './report.ts';
+
+const RecoverBody = RecoverRequest.partial({ miner: true }).strict();
+
+/** `chain` is undefined without a full node. */
+export function startRecovery(
+	node: Needs<'config' | 'clock' | 'log' | 'roster' | 'core' | 'enqueue' | 'alarms' | 'tasks' | 'queries' | 'control'>,
+	health: Health,
+	chain: { readonly client: Chain; readonly follower: ChainFollower; readonly submitter: Submitter } | undefined,
+): void {
+	const { config, roster, core, tasks, queries } = node;
+	// Repeating a request with the same id reports its progress.
+	node.control.routes.post('/recover', async (context) => {
+		const request = await readJson(context, RecoverBody);
+		const miner = chooseMiner(minerIds(roster()), request.miner === undefined ? undefined : actorId(request.miner));
+		const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
+		return context.json(await forwardRecover(queries, submitters, { ...request, miner }));
+	});
+	if (chain === undefined || config.submitter === undefined) return;
+	const signed = minerIds(config.submitter);
+	const miners = (): readonly ActorId[] =>
+		minerIds({ miners: roster().miners.filter(hasSender) }).filter(
+			(miner) => signed.includes(miner) && core.hasRole('submitter', miner),
+		);
+	const ports = { ...node, chain: chain.client, health };
+	const manual = new ManualRecovery(ports, tasks.signal);
+	queries.handle(RECOVER, (request) => {
+		if (miners().includes(actorId(request.miner))) return manual.poll(request);
+		throw new PosterError('wallet-not-allowed', 'the node has no sender or wallet for the miner', {
+			advice: 'Set the sender in the roster, and add the miner to submitter.miners in config.toml.',
+		});
+	});
+	const funds = new FundsWatch(ports, node.alarms, (miner) => chain.submitter.lastEstimate(miner));
+	const automatic = new AutomaticRecovery(ports);
+	let seen = -1;
+	tasks.every('recovery', limits.recoveryPollMs, async (signal) => {
+		const { head } = chain.follower;
+		if (head === undefined || head.height === seen) return;
+		seen = head.height;
+		// These are separate tasks, so that a failure of one leaves the others running. Each runs again at the next head.
+		await tasks.run('funds', () => funds.update(miners(), head));
+		for (const miner of config.recovery.enabled ? miners() : []) {
+			if (funds.hasFeeDebt(miner)) continue;
+			void tasks.run(`recovery/${minerAddress(miner)}`, () => automatic.run(miner, head.height, signal));
+		}
+	});
+}

@@ -1,0 +1,87 @@
+/** Starts the service for proofs that outside systems request. */
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { servedMinerIds } from '../../base/config/served-miners.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { ManifestStore } from '../chain/manifest-store.ts';
+import type { LocalVanilla } from '../gather/work-gather.ts';
+import type { Winning } from '../winning/start.ts';
+import { verifies } from '../workers/native-command.ts';
+import type { Workers } from '../workers/workers.ts';
+import { RequestService } from './request-service.ts';
+import { RequestSlots } from './request-slots.ts';
+import { requestRoutes } from './routes.ts';
+import { WindowRequests } from './window-requests.ts';
+
+export interface RequestParts
+	extends Needs<
+		| 'config'
+		| 'clock'
+		| 'log'
+		| 'metrics'
+		| 'roster'
+		| 'core'
+		| 'enqueue'
+		| 'hub'
+		| 'tasks'
+		| 'values'
+		| 'control'
+		| 'stack'
+	> {
+	readonly workers: Pick<Workers, 'verifier'>;
+	readonly manifestStore: ManifestStore;
+}
+
+export interface Requests {
+	/** The vanilla proofs that this node serves: those that callers supplied, or else those of its storage. */
+	readonly vanilla: LocalVanilla;
+	/** The loop must be running. */
+	readonly start: (winning: Winning | undefined) => RequestService;
+}
+
+export async function openRequests(node: RequestParts, storage: LocalVanilla | undefined): Promise<Requests> {
+	const { config, core, roster, tasks, hub, stack } = node;
+	const keys = verifies(config) ? await node.workers.verifier.keys() : [];
+	const slots = new RequestSlots(core, node.values);
+	const window = new WindowRequests({
+		...node,
+		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
+	});
+	const vanilla: LocalVanilla = {
+		async *generate(request, signal) {
+			const supplied = window.supplied(request);
+			if (supplied !== undefined) yield supplied;
+			else if (storage !== undefined) yield* storage.generate(request, signal);
+			else throw new PosterError('no-storage', 'this node has no storage role');
+		},
+	};
+	const unlisted = (miner: ActorId, sectors: Bitfield): Bitfield =>
+		core
+			.members('storage', miner)
+			.filter(({ isReachable }) => isReachable)
+			.reduce((rest, { id }) => rest.subtract(core.holdingsOf(id, miner)?.intersect(rest) ?? Bitfield.empty), sectors);
+	const start = (winning: Winning | undefined): RequestService => {
+		const service = new RequestService({
+			...node,
+			window,
+			winning: winning?.requests,
+			slots,
+			verifiable: keys.map(({ proofType }) => proofType),
+			miners: () => servedMinerIds(roster(), core.self),
+			hasStorage: (miner) => core.members('storage', miner).some(({ self }) => !self || storage !== undefined),
+			holds: (miner, sectors) => unlisted(miner, Bitfield.of(sectors)).size === 0,
+		});
+		tasks.every('requests', limits.requestCheckMs, () => {
+			slots.advertise(winning && { proofTypes: winning.provable(), miners: config.winning?.miners ?? null });
+			window.check();
+		});
+		stack.defer(() => window.close());
+		const check = tasks.guard('requests', () => window.check());
+		stack.defer(hub.subscribe(({ type }) => type === 'result-stored' && check()));
+		requestRoutes(node.control, service, winning !== undefined);
+		return service;
+	};
+	return { vanilla, start };
+}

@@ -1,0 +1,101 @@
+/** Builds the WinningPoSt client and server. */
+import { join } from 'node:path';
+import type { MemberView } from '../../../core/reader.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import { servedMinerIds } from '../../base/config/served-miners.ts';
+import { makeFolder } from '../../base/home/files.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { LocalVanilla } from '../gather/work-gather.ts';
+import type { WinningTypes } from '../params/proof-keys.ts';
+import type { ProofTimes } from '../prover/proof-times.ts';
+import type { Workers } from '../workers/workers.ts';
+import { EpochBudget } from './epoch-budget.ts';
+import type { WindowPause } from './window-pause.ts';
+import { WinningProver } from './winning-prover.ts';
+import { WinningRequests } from './winning-requests.ts';
+import { WinningServer } from './winning-server.ts';
+
+export interface Winning {
+	readonly requests: WinningRequests;
+	/** The types that this node can prove at once. */
+	readonly provable: () => readonly PoStProofType[];
+	readonly serve: (fatal: (error: unknown) => void) => void;
+}
+
+export interface WinningParts
+	extends Needs<'home' | 'config' | 'clock' | 'log' | 'metrics' | 'streams' | 'roster' | 'core' | 'enqueue' | 'stack'> {
+	readonly workers: Workers;
+	readonly winningTypes: WinningTypes | undefined;
+	readonly proofTimes: ProofTimes;
+}
+
+/** Undefined without [winning]. `local` is undefined without the storage role. */
+export async function openWinning(
+	node: WinningParts,
+	local: LocalVanilla | undefined,
+	pause: WindowPause,
+): Promise<Winning | undefined> {
+	const { home, config, clock, log, metrics, streams, roster, core, enqueue, stack } = node;
+	const { workers, winningTypes, proofTimes } = node;
+	if (config.winning === undefined || winningTypes === undefined || workers.checker === undefined) return undefined;
+	const self = home.identity.id;
+	const folder = join(config.spool.path ?? home.paths.spool, 'winning');
+	await makeFolder(folder);
+	const { miners, perEpoch } = config.winning;
+	// Without a chain node, a private network's epochs are never measured. A long guess would refuse real blocks.
+	const budget = (): EpochBudget =>
+		new EpochBudget(clock, perEpoch, () => core.shortEpochMs(limits.winningUnknownEpochMs));
+	const prover =
+		workers.winning === undefined || winningTypes.provable.length === 0
+			? undefined
+			: new WinningProver(
+					{ slot: workers.winning, checker: workers.checker, sample: workers.sample, pause, proofTimes, clock, log },
+					{ proofTypes: winningTypes.provable, folder, enqueue },
+				);
+	if (prover !== undefined) stack.defer(() => prover.stop());
+	const worksFor = (id: NodeId, miner: ActorId): boolean => servedMinerIds(roster(), id).includes(miner);
+	const server = new WinningServer({
+		local,
+		prover,
+		budget: budget(),
+		serves: (peer, miner) =>
+			worksFor(peer, miner) && worksFor(self, miner) && (miners === undefined || miners.includes(miner)),
+		clock,
+		metrics,
+	});
+	const requests = new WinningRequests({
+		self,
+		streams,
+		checker: workers.checker,
+		verifier: workers.verifier,
+		local,
+		prover,
+		budget: budget(),
+		proofTypes: winningTypes.verifiable,
+		holders: ({ miner, sector }) => {
+			const known = core.holdersOf(miner, Bitfield.of([sector.number]));
+			// Members whose holdings do not list the sector are asked last.
+			return connected(core.members('storage', miner), known);
+		},
+		provers: (miner) => connected(core.members('prover', miner)),
+		folder,
+		clock,
+		log,
+		metrics,
+	});
+	const serve = (fatal: (error: unknown) => void): void => {
+		if (local !== undefined || prover !== undefined) server.serveOn(streams);
+		prover?.start(fatal);
+	};
+	return { requests, provable: () => prover?.warmTypes() ?? [], serve };
+}
+
+/** This node, then the connected members. Those in `preferred` come before the others. */
+function connected(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
+	const others = members.filter(({ isConnected }) => isConnected).map(({ id }) => id);
+	const own = members.filter(({ self }) => self).map(({ id }) => id);
+	return [...new Set([...own, ...preferred.filter((id) => others.includes(id)), ...others])];
+}

@@ -1,0 +1,51 @@
+/** Lets invited machines join through this node, and shares its parameters. */
+
+import { isPosterError } from '../../domain/errors.ts';
+import { sectorSizeOf } from '../../domain/parameters.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import type { Chain } from '../../ports/chain.ts';
+import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
+import type { Needs } from '../base/node-base.ts';
+import { pullParams, serveParams } from '../proving/params/exchange.ts';
+import { listParameters, PARAMETER_LIST } from '../proving/params/listing.ts';
+import { paramsRoute } from '../proving/params/route.ts';
+import { admission } from './join/admission.ts';
+import type { MeshSettings } from './join/messages.ts';
+
+export interface JoinParts
+	extends Needs<'home' | 'config' | 'clock' | 'log' | 'streams' | 'roster' | 'queries' | 'control'> {
+	readonly keeper: RosterKeeper;
+	readonly net: { serveGuests(admit: ReturnType<typeof admission>): Promise<void> };
+	/** Undefined without a full node. */
+	readonly chain: Chain | undefined;
+	/** The types that this node can prove. */
+	readonly proofTypes: readonly PoStProofType[];
+}
+
+export async function startSetup(node: JoinParts): Promise<void> {
+	const { home, clock, log, streams, roster, queries, keeper, net } = node;
+	const { proofs, winning, epochMs = null } = node.config;
+	const settings = async (): Promise<MeshSettings> => ({
+		sectorSizes: proofs.sectorSizes ?? [...new Set((await proofTypes(node)).map(sectorSizeOf))],
+		testParameters: proofs.testParameters !== undefined,
+		winning: winning !== undefined,
+		epochMs,
+	});
+	queries.handle(PARAMETER_LIST, () => listParameters(proofs));
+	serveParams(streams, proofs.testParameters ?? proofs.params);
+	paramsRoute(node.control, { roster, pull: (...request) => pullParams(streams, ...request) });
+	await net.serveGuests(admission({ home, keeper, clock, log, settings }));
+}
+
+/** The miners' proof types. Without a full node, the types that this node can prove. */
+async function proofTypes({ chain, proofTypes: provable, roster }: JoinParts): Promise<readonly PoStProofType[]> {
+	if (chain === undefined) return provable;
+	try {
+		const { key } = await chain.head();
+		const infos = await Promise.all(roster().miners.map(({ miner }) => chain.minerInfo(miner, key)));
+		return infos.map(({ windowPoStProofType }) => windowPoStProofType);
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		return provable;
+	}
+}

@@ -1,0 +1,43 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CoreReader } from '../../../src/core/reader.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { CoreBench, idleRecord } from '../../support/core.ts';
+
+function setUp() {
+	const bench = new CoreBench({ self: ['chain'], p: ['prover'] });
+	const core = new CoreReader(bench.state, () => bench.now);
+	const peer = bench.id('p');
+	const heartbeat = () => bench.hear('p', { kind: 'rec', body: idleRecord() }, -1);
+	return { bench, core, peer, heartbeat, isUp: () => core.members('prover')[0].isUp };
+}
+
+test('a member is down as soon as its connection ends, and up again if others relay its heartbeats', () => {
+	const { bench, peer, heartbeat, isUp } = setUp();
+	bench.give({ type: 'connected', peer });
+	heartbeat();
+	assert.equal(isUp(), true);
+	bench.give({ type: 'disconnected', peer, cause: 'closed' });
+	heartbeat();
+	assert.equal(isUp(), false, 'its last heartbeat arrived late');
+	bench.now += limits.lastHeartbeatMs + 1;
+	heartbeat();
+	assert.equal(isUp(), true);
+});
+
+test('a frozen member is down although it keeps its connection', () => {
+	const { bench, peer, heartbeat, isUp } = setUp();
+	bench.give({ type: 'connected', peer });
+	heartbeat();
+	bench.now += limits.rankMs + 1;
+	assert.equal(isUp(), false);
+});
+
+test('a read sets no timer', () => {
+	const { bench, core, heartbeat } = setUp();
+	heartbeat();
+	bench.state.wakeAt = Number.MAX_SAFE_INTEGER;
+	core.members();
+	core.view(() => true);
+	assert.equal(bench.state.wakeAt, Number.MAX_SAFE_INTEGER);
+});

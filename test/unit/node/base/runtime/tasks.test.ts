@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as settle } from 'node:timers/promises';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
+import { recordedAlarms } from '../../../../support/alarms.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { memoryLog } from '../../../../support/memory-log.ts';
+
+function setUp() {
+	const [clock, log, { alarms, changes }] = [new ManualClock(), memoryLog(), recordedAlarms()];
+	const pass = async (seconds) => {
+		await settle();
+		for (let second = 0; second < seconds; second++) {
+			clock.advance(1000);
+			await settle();
+		}
+	};
+	return { tasks: new Tasks({ clock, log, alarms }), clock, log, changes, pass };
+}
+
+test('a task that fails now and then is retried, and is one alarm and one error in the log', async () => {
+	const { tasks, log, changes, pass } = setUp();
+	let runs = 0;
+	tasks.every('poll', 1000, () => assert.ok(++runs > 9 || runs % 2 === 0, 'a bug'));
+	await pass(20);
+	assert.deepEqual([runs, changes], [21, ['+task-failed poll']]);
+	assert.equal(log.entries.filter(({ level }) => level === 'error').length, 1);
+	await pass(limits.taskAlarmMs / 1000);
+	assert.deepEqual(changes, ['+task-failed poll', '-task-failed poll']);
+});
+
+test('a task that hangs is not started again, and delays no other task', async () => {
+	const { tasks, pass } = setUp();
+	const started = [];
+	tasks.every('timer', 1000, () => {
+		void tasks.run('hung', () => new Promise(() => started.push('hung')));
+		void tasks.run('quick', () => void started.push('quick'));
+	});
+	await pass(2);
+	assert.deepEqual(started, ['hung', 'quick', 'quick', 'quick']);
+});
+
+test('a guarded listener runs at once, and neither throws nor rejects', async () => {
+	const { tasks, changes } = setUp();
+	tasks.guard('throws', (text) => assert.fail(text))('a bug');
+	assert.deepEqual(changes, ['+task-failed throws']);
+	tasks.guard('rejects', async () => assert.fail('a bug'))();
+	await settle();
+	assert.deepEqual(changes, ['+task-failed throws', '+task-failed rejects']);
+});
+
+test('shutdown aborts the tasks, leaves no timer and raises no alarm', async () => {
+	const { tasks, clock, changes, pass } = setUp();
+	let runs = 0;
+	tasks.every('waits', 1000, (signal) => clock.sleep(5000, signal));
+	tasks.every('counts', 1000, () => void runs++);
+	await pass(1);
+	tasks[Symbol.dispose]();
+	await pass(1);
+	await tasks.run('late', () => void runs++);
+	assert.deepEqual([runs, changes, clock.timers], [2, [], 0]);
+});
+
+test('a task ends with its own signal', async () => {
+	const { tasks, pass } = setUp();
+	const until = new AbortController();
+	let runs = 0;
+	tasks.every('poll', 1000, () => void (++runs === 2 && until.abort()), until.signal);
+	await pass(5);
+	assert.equal(runs, 2);
+});
