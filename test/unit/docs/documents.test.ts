@@ -73,6 +73,14 @@ test('the module map lists exactly the directories of the source', () => {
 		const directories = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
 		assert.deepEqual(new Set(listed), new Set(directories), parent);
 	}
+	const groups = read('docs/architecture.md')
+		.split('### src/node\n')[1]
+		.split('\n#')[0]
+		.split(/^ {4}(?=\w)/m);
+	const features = groups.flatMap((group) =>
+		[...group.matchAll(/^ {6}([\w-]+)\//gm)].map(([, name]) => `${group.split('/')[0]}/${name}`),
+	);
+	assert.deepEqual(new Set(features), new Set(globSync('*/*/', { cwd: join(repository, 'src/node') })));
 });
 
 test('mentioned repository paths exist', () => {
