@@ -127,7 +127,8 @@ class HttpClient implements ControlClient {
 		const parsed = ErrorShape.safeParse(answer);
 		if (!parsed.success) return notRunning(this.#home, parsed.error);
 		const { code, message, advice } = parsed.data.error;
-		return new PosterError(code, message, advice === null ? {} : { advice });
+		const older = 'The running node may be an older release. Restart it, or run this command on an upgraded node.';
+		return new PosterError(code, message, { advice: advice ?? (code === 'control-not-found' ? older : undefined) });
 	}
 
 	async #send(

@@ -28,6 +28,18 @@ export function printText(text: string): void {
 	process.stdout.write(`${keepingColors(text, escapeControls)}\n`);
 }
 
+/** The options that nearly every command has. */
+export interface CommonOptions {
+	readonly home: string;
+	readonly json?: boolean;
+}
+
+/** Prints `value` with --json, and otherwise the text. */
+export function printResult(json: boolean | undefined, value: unknown, text: () => string): void {
+	if (json) printJson(value);
+	else printText(text());
+}
+
 export function printRemark(text: string): void {
 	process.stderr.write(`${safeScreen(text)}\n`);
 }

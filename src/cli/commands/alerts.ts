@@ -1,13 +1,13 @@
 /** `alerts` and `alerts test`. */
+
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport, ReceiverRow } from '../../node/monitoring/alerts/alerts.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
 import { renderIncidents } from '../render/alarms.ts';
-import type { NodeCommandOptions } from './status.ts';
 
-export async function alertsShow(options: NodeCommandOptions): Promise<void> {
+export async function alertsShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const report = await node.get<AlertsReport>('/alerts');
 	if (options.json) return printJson(report);
@@ -20,7 +20,7 @@ export async function alertsShow(options: NodeCommandOptions): Promise<void> {
 	printText([...alarms, '', senders, ...receivers.map(receiverText)].join('\n'));
 }
 
-export async function alertsTest(options: NodeCommandOptions): Promise<void> {
+export async function alertsTest(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const timeoutMs = limits.alertRequestMs + limits.controlAnswerMs;
 	const { receivers } = await node.post<Pick<AlertsReport, 'receivers'>>('/alerts/test', {}, timeoutMs);

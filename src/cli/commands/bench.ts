@@ -1,4 +1,5 @@
 /** `bench prove` measures the time per partition on the provers that the node would use. */
+
 import { join, resolve } from 'node:path';
 import { selfTest } from '../../adapters/native/self-test.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -27,15 +28,14 @@ import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../end-signals.ts';
 import { usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
-import { printJson, printText } from '../output.ts';
+import { type CommonOptions, printJson, printText } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { type DeviceSelfTest, renderBench, renderBenchStep, renderSelfTest } from '../render/bench.ts';
 import { openScratch } from '../scratch.ts';
 
 const STDERR = 2;
 
-export interface BenchProveOptions {
-	readonly home: string;
+export interface BenchProveOptions extends CommonOptions {
 	readonly config?: string;
 	readonly params?: string;
 	readonly testParameters?: string;
@@ -45,7 +45,6 @@ export interface BenchProveOptions {
 	readonly keep: boolean;
 	/** Run the built-in prover's self-test first. The `auto` engine requires it. */
 	readonly selfTest?: boolean;
-	readonly json?: boolean;
 }
 
 interface Measured {

@@ -1,4 +1,5 @@
 /** `check` challenges a deadline's sectors without computing a SNARK. */
+
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -6,7 +7,7 @@ import type { CheckProgress, CheckReport } from '../../node/monitoring/health/re
 import type { CheckLine } from '../../node/monitoring/health/routes.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printText } from '../output.ts';
+import { printResult } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { renderCheck } from '../render/sectors.ts';
 import type { MinerOptions } from './deadlines.ts';
@@ -25,8 +26,7 @@ export async function check(options: CheckOptions): Promise<void> {
 		line.show('check', `Checking: ${checked} of ${total} sectors`, checked / total);
 	}).finally(() => line.done());
 	const report = { ...whole, sectors: whole.sectors.filter(({ problems }) => !options.onlyBad || problems.length > 0) };
-	if (options.json) printJson(report);
-	else printText(renderCheck(report, options.faulty ? 'faulty' : 'live'));
+	printResult(options.json, report, () => renderCheck(report, options.faulty ? 'faulty' : 'live'));
 	if (options.strict && report.bad > 0) process.exitCode = EXIT.failed;
 }
 

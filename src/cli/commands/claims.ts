@@ -1,19 +1,18 @@
 /** `claims` lists due partitions, their provers, and why this node has not claimed them. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
-import { printJson, printRemark, printText, safeScreen } from '../output.ts';
+import { type CommonOptions, printJson, printRemark, printResult, printText, safeScreen } from '../output.ts';
 import { renderClaims } from '../render/claims.ts';
 
-export interface ClaimsOptions {
-	readonly home: string;
+export interface ClaimsOptions extends CommonOptions {
 	readonly watch?: boolean;
 	readonly all?: boolean;
 	readonly detail?: boolean;
-	readonly json?: boolean;
 }
 
 export async function claims(options: ClaimsOptions): Promise<void> {
@@ -21,8 +20,7 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	const path = `/claims?all=${options.all ?? false}&detail=${options.detail ?? false}`;
 	if (!options.watch) {
 		const report = await node.get<ClaimsReport>(path);
-		if (options.json) printJson(report);
-		else printText(renderClaims(report, process.stdout.columns));
+		printResult(options.json, report, () => renderClaims(report, process.stdout.columns));
 		return;
 	}
 	const ending = new AbortController();

@@ -1,4 +1,5 @@
 /** `compute` proves a deadline across the mesh and shows the time of each step. */
+
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
@@ -8,11 +9,10 @@ import { makeWritableFolder, writeFileAtomic } from '../../node/base/home/files.
 import type { ComputeState } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText, safeScreen } from '../output.ts';
+import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
 import { renderCompute } from '../render/compute.ts';
 
-export interface ComputeOptions {
-	readonly home: string;
+export interface ComputeOptions extends CommonOptions {
 	readonly deadline: number;
 	readonly partition?: number;
 	readonly miner?: ActorId;
@@ -20,7 +20,6 @@ export interface ComputeOptions {
 	readonly includeFaulty?: boolean;
 	readonly strict?: boolean;
 	readonly out?: string;
-	readonly json?: boolean;
 }
 
 /** These signals cancel the run. Otherwise the mesh would keep proving after the command exits. */
@@ -31,8 +30,9 @@ export async function compute(options: ComputeOptions): Promise<void> {
 	if (options.out !== undefined) await makeWritableFolder(options.out);
 	const state = await run(node, options);
 	const files = options.out === undefined ? [] : await saveProofs(state, options.out);
-	if (options.json) printJson({ ...state, files });
-	else printText([renderCompute(state), ...files.map((file) => `Saved ${file}`)].join('\n'));
+	printResult(options.json, { ...state, files }, () =>
+		[renderCompute(state), ...files.map((file) => `Saved ${file}`)].join('\n'),
+	);
 	if (options.strict && state.partitions.some(({ skipped }) => skipped.length > 0)) process.exitCode = EXIT.failed;
 	if (state.state !== 'done' && state.state !== 'empty') process.exitCode = EXIT.failed;
 }

@@ -1,9 +1,9 @@
 /** `dashboard` prints the URL of the running node's page. */
+
 import { hostname } from 'node:os';
 import { isLoopback } from '../../compat/listen.ts';
 import { connectControl } from '../control-client.ts';
-import { printJson, printRemark, printText } from '../output.ts';
-import type { NodeCommandOptions } from './status.ts';
+import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
 
 /** Includes the read-only token. Rejects `node-not-running`. */
 export async function dashboardUrl(home: string): Promise<string> {
@@ -11,7 +11,7 @@ export async function dashboardUrl(home: string): Promise<string> {
 	return (await node.get<{ url: string }>('/dashboard')).url;
 }
 
-export async function dashboard(options: NodeCommandOptions): Promise<void> {
+export async function dashboard(options: CommonOptions): Promise<void> {
 	const url = await dashboardUrl(options.home);
 	if (options.json) return printJson({ url });
 	printText(url);

@@ -1,17 +1,17 @@
 /** `deadlines` and `faults`. */
+
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
+import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { type FaultRow, renderDeadline, renderDeadlines, renderFaults } from '../render/deadlines.ts';
 
-export interface MinerOptions {
-	readonly home: string;
+export interface MinerOptions extends CommonOptions {
 	readonly miner?: ActorId;
-	readonly json?: boolean;
 }
 
 /** Reads the miners at the head. A miner that cannot be read sets the exit code. */
@@ -29,11 +29,10 @@ export async function deadlines(options: MinerOptions, index: number | undefined
 	const [node, report] = await connectAndRead(options);
 	const { epochMs } = report;
 	if (index === undefined) {
-		if (options.json) printJson(report);
-		else printText(report.miners.map((miner) => renderDeadlines(miner, epochMs)).join('\n\n'));
+		printResult(options.json, report, () => report.miners.map((miner) => renderDeadlines(miner, epochMs)).join('\n\n'));
 		return;
 	}
-	const found = [];
+	const found: { summary: MinerSummary; partitions: readonly PartitionRow[] }[] = [];
 	for (const summary of report.miners)
 		found.push({ summary, partitions: await partitionsOf(node, summary.minerId, index) });
 	const miners = found.map(({ summary, partitions }) => ({
@@ -42,9 +41,9 @@ export async function deadlines(options: MinerOptions, index: number | undefined
 		deadline: summary.deadlines[index],
 		partitions,
 	}));
-	if (options.json) printJson({ ...report, miners });
-	else
-		printText(found.map(({ summary, partitions }) => renderDeadline(summary, index, partitions, epochMs)).join('\n\n'));
+	printResult(options.json, { ...report, miners }, () =>
+		found.map(({ summary, partitions }) => renderDeadline(summary, index, partitions, epochMs)).join('\n\n'),
+	);
 }
 
 export async function faults(options: MinerOptions): Promise<void> {
@@ -65,8 +64,9 @@ export async function faults(options: MinerOptions): Promise<void> {
 		recovering,
 		powerBytes: faulty * sectorSize,
 	}));
-	if (options.json) printJson({ ...report, miners, faults: rows });
-	else printText(report.miners.map((miner) => renderFaults(miner, rows, report.epochMs)).join('\n\n'));
+	printResult(options.json, { ...report, miners, faults: rows }, () =>
+		report.miners.map((miner) => renderFaults(miner, rows, report.epochMs)).join('\n\n'),
+	);
 }
 
 async function partitionsOf(node: ControlClient, miner: number, deadline: number): Promise<readonly PartitionRow[]> {

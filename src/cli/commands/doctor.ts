@@ -1,10 +1,11 @@
 /** `doctor` checks what a deadline needs and prints the fix for each problem. */
+
 import { safeText } from '../../domain/safe-text.ts';
 import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
 import { type CheckResult, examine, type Target } from '../doctor/examine.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { printRemark, printResult, printText } from '../output.ts';
 
 const STATUS_WIDTH = 6;
 const CHECK_WIDTH = 12;
@@ -18,8 +19,7 @@ export async function doctor({ json, ...target }: Target & { readonly json?: boo
 	}
 	const count = (wanted: CheckResult['status']): number => checks.filter(({ status }) => status === wanted).length;
 	const ok = count('fail') === 0;
-	if (json) printJson({ ok, checks });
-	else printText(`\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
+	printResult(json, { ok, checks }, () => `\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
 	if (!ok) process.exitCode = EXIT.failed;
 }
 

@@ -1,4 +1,5 @@
 /** `mode` shows or changes what the mesh sends for a miner. */
+
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
@@ -7,10 +8,9 @@ import { parseMiner } from '../../domain/values.ts';
 import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { connectControl } from '../control-client.ts';
 import { deliveryText, sendOperatorCommand } from '../operator.ts';
-import { printJson, printText } from '../output.ts';
-import type { NodeCommandOptions } from './status.ts';
+import { type CommonOptions, printJson, printText } from '../output.ts';
 
-interface ModeOptions extends NodeCommandOptions {
+interface ModeOptions extends CommonOptions {
 	readonly beforeClose?: number;
 }
 

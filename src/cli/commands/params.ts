@@ -30,20 +30,18 @@ import { connectControl } from '../control-client.ts';
 import { onEnd } from '../end-signals.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
-import { printJson, printText } from '../output.ts';
+import { type CommonOptions, printJson, printResult, printText } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { watchTransfer } from '../transfer-watch.ts';
 
 const KINDS = { window: ['window'], winning: ['winning'], both: ['window', 'winning'] } as const;
 
-export interface ParamsScope {
-	readonly home: string;
+export interface ParamsScope extends CommonOptions {
 	readonly config?: string;
 	readonly dir?: string;
 	readonly size?: readonly SectorSizeName[];
 	readonly kind?: keyof typeof KINDS;
-	readonly json?: boolean;
 }
 
 export interface ParamsFetchOptions extends ParamsScope {
@@ -86,8 +84,9 @@ export async function paramsVerify(options: ParamsScope): Promise<void> {
 		});
 	}
 	const findings = await watched({ folder, files }, verifyParameters);
-	if (options.json) printJson({ dir: folder, files: findings.map(findingJson) });
-	else printText(findings.map(findingText).join('\n'));
+	printResult(options.json, { dir: folder, files: findings.map(findingJson) }, () =>
+		findings.map(findingText).join('\n'),
+	);
 	if (findings.some(({ problem }) => problem !== undefined)) process.exitCode = EXIT.failed;
 }
 

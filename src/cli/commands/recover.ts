@@ -1,21 +1,15 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoverReport } from '../../node/operations/recovery/report.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
-import { printJson, printText } from '../output.ts';
+import { printResult } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { recoverProgress, renderRecover } from '../render/recover.ts';
+import type { MinerOptions } from './deadlines.ts';
 
-export interface RecoverOptions {
-	readonly home: string;
-	readonly miner?: ActorId;
-	readonly json?: boolean;
-}
-
-export async function recover(sectors: readonly number[], { home, miner, json }: RecoverOptions): Promise<void> {
+export async function recover(sectors: readonly number[], { home, miner, json }: MinerOptions): Promise<void> {
 	if (sectors.length > limits.recoverSectors) {
 		throw usageError(
 			`at most ${limits.recoverSectors} sectors can be named`,
@@ -35,7 +29,6 @@ export async function recover(sectors: readonly number[], { home, miner, json }:
 	} finally {
 		line.done();
 	}
-	if (json) printJson(report);
-	else printText(renderRecover(report));
+	printResult(json, report, () => renderRecover(report));
 	if (report.state !== 'done') process.exitCode = EXIT.failed;
 }

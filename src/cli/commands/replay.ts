@@ -1,8 +1,9 @@
 /** `replay` feeds recorded events to the core, prints its decisions and compares them with the recording. */
+
 import { isPosterError } from '../../domain/errors.ts';
 import { findRecordings, openReplay, type ReplayedStep } from '../../node/base/recorder/replay.ts';
 import { EXIT } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { renderHead, renderReplayed, renderSummary, type SegmentReport } from '../render/replay.ts';
 
 export interface ReplayOptions {
@@ -65,7 +66,8 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 function printStep(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
 	for (const { work, ...described } of made.decisions) {
 		const { wallMs, step } = made;
-		if (json) printJson({ wallMs, step, node, ...described, work });
-		else printText(renderReplayed({ wallMs, step, node, ...described, work }));
+		printResult(json, { wallMs, step, node, ...described, work }, () =>
+			renderReplayed({ wallMs, step, node, ...described, work }),
+		);
 	}
 }

@@ -1,4 +1,5 @@
 /** `nodes`, `history`, `plan` and `maintenance`. */
+
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -6,30 +7,25 @@ import type { HistoryReport } from '../../node/monitoring/history/row.ts';
 import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
-import { printText } from '../output.ts';
+import { type CommonOptions, printText } from '../output.ts';
 import { historyCsv, renderHistory } from '../render/history.ts';
 import { renderNodes } from '../render/nodes.ts';
 import { renderMaintenance, renderPlan } from '../render/plan.ts';
 
-interface Common {
-	readonly home: string;
-	readonly json?: boolean;
-}
-
-export interface HistoryOptions extends Common {
+export interface HistoryOptions extends CommonOptions {
 	readonly miner?: ActorId;
 	readonly since?: number;
 	readonly limit?: number;
 	readonly csv?: boolean;
 }
 
-export interface PlanOptions extends Common {
+export interface PlanOptions extends CommonOptions {
 	readonly lose?: string;
 	readonly add?: number;
 	readonly miner?: ActorId;
 }
 
-export async function nodes(options: Common): Promise<void> {
+export async function nodes(options: CommonOptions): Promise<void> {
 	await show<NodesReport>(options, '/nodes', {}, renderNodes);
 }
 
@@ -47,7 +43,7 @@ export async function plan(options: PlanOptions): Promise<void> {
 	await show(options, '/plan', { lose, addBytes: add, miner: addressOf(miner) }, renderPlan);
 }
 
-export async function maintenance(options: Common & { readonly minutes: number }, node: string): Promise<void> {
+export async function maintenance(options: CommonOptions & { readonly minutes: number }, node: string): Promise<void> {
 	await show(options, '/maintenance', { node, minutes: options.minutes }, renderMaintenance);
 }
 
@@ -56,7 +52,7 @@ function addressOf(miner: ActorId | undefined): string | undefined {
 }
 
 async function show<Report>(
-	{ home, json }: Common,
+	{ home, json }: CommonOptions,
 	path: string,
 	query: Readonly<Record<string, string | number | undefined>>,
 	render: (report: Report) => string,

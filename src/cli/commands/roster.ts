@@ -2,6 +2,7 @@
  * `roster` commands. Every change starts from the newer of the running node's roster and the file. Starting from an
  * older version would silently undo later changes.
  */
+
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, nodeId } from '../../domain/ids.ts';
@@ -29,15 +30,10 @@ import {
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { openInvitations } from '../../node/setup/join/invitations.ts';
 import { type ControlClient, findControl } from '../control-client.ts';
-import { printJson, printText } from '../output.ts';
+import { type CommonOptions, printJson, printResult, printText } from '../output.ts';
 import { renderRoster, senderText } from '../render/roster.ts';
 
-interface Common {
-	readonly home: string;
-	readonly json?: boolean;
-}
-
-export interface RosterAddOptions extends Common {
+export interface RosterAddOptions extends CommonOptions {
 	readonly id: string;
 	readonly name: string;
 	readonly site: string;
@@ -54,7 +50,7 @@ export interface Known {
 	readonly node: ControlClient | undefined;
 }
 
-export async function rosterShow(options: Common): Promise<void> {
+export async function rosterShow(options: CommonOptions): Promise<void> {
 	const { home, newest } = await known(options.home);
 	const invitations = (await openInvitations(home, Date.now())).map(({ member: { name, roles }, expiresWallMs }) => ({
 		name,
@@ -64,8 +60,11 @@ export async function rosterShow(options: Common): Promise<void> {
 	const invited = invitations.map(
 		({ name, roles, expiresAt }) => `Invited: ${name} (${roles.join(', ')}) until ${expiresAt}`,
 	);
-	if (options.json) printJson({ ...newest.roster, hash: newest.hash, ...(invitations.length > 0 && { invitations }) });
-	else printText([renderRoster(newest.roster), ...invited].join('\n'));
+	printResult(
+		options.json,
+		{ ...newest.roster, hash: newest.hash, ...(invitations.length > 0 && { invitations }) },
+		() => [renderRoster(newest.roster), ...invited].join('\n'),
+	);
 }
 
 export async function rosterAdd(options: RosterAddOptions): Promise<void> {
@@ -74,7 +73,7 @@ export async function rosterAdd(options: RosterAddOptions): Promise<void> {
 	await change(options, (roster) => withPeer(roster, peer), `added ${name} (${id})`);
 }
 
-export async function rosterSet(options: Common & PeerChange, idOrName: string): Promise<void> {
+export async function rosterSet(options: CommonOptions & PeerChange, idOrName: string): Promise<void> {
 	const { home: _, json: __, ...peerChange } = options;
 	const names = Object.keys(peerChange);
 	if (names.length === 0) {
@@ -89,26 +88,29 @@ export async function rosterSet(options: Common & PeerChange, idOrName: string):
 	);
 }
 
-export async function rosterRemove(options: Common, idOrName: string): Promise<void> {
+export async function rosterRemove(options: CommonOptions, idOrName: string): Promise<void> {
 	await change(options, (roster) => withoutPeer(roster, idOrName), `removed ${idOrName}`);
 }
 
-export async function rosterMinerAdd(options: Common & { readonly sender?: string }, miner: ActorId): Promise<void> {
+export async function rosterMinerAdd(
+	options: CommonOptions & { readonly sender?: string },
+	miner: ActorId,
+): Promise<void> {
 	const { sender = withoutSender(miner).sender } = options;
 	const what = `added ${minerAddress(miner)}, which ${senderText({ miner, sender })}`;
 	await change(options, (roster) => withMiner(roster, { miner, sender }), what);
 }
 
-export async function rosterMinerSender(options: Common, miner: ActorId, sender: string): Promise<void> {
+export async function rosterMinerSender(options: CommonOptions, miner: ActorId, sender: string): Promise<void> {
 	const what = `${minerAddress(miner)} sends from ${sender}`;
 	await change(options, (roster) => withSender(roster, { miner, sender }), what);
 }
 
-export async function rosterMinerRemove(options: Common, miner: ActorId): Promise<void> {
+export async function rosterMinerRemove(options: CommonOptions, miner: ActorId): Promise<void> {
 	await change(options, (roster) => withoutMiner(roster, miner), `removed ${minerAddress(miner)}`);
 }
 
-export async function rosterNetwork(options: Common, network: string): Promise<void> {
+export async function rosterNetwork(options: CommonOptions, network: string): Promise<void> {
 	await change(
 		options,
 		(roster) => withNetwork(roster, network),
@@ -116,7 +118,7 @@ export async function rosterNetwork(options: Common, network: string): Promise<v
 	);
 }
 
-async function change(options: Common, evolve: (roster: Roster) => Roster, what: string): Promise<void> {
+async function change(options: CommonOptions, evolve: (roster: Roster) => Roster, what: string): Promise<void> {
 	const { home, newest, node } = await known(options.home);
 	const operator = await readOperatorKey(home);
 	const changed = evolve(newest.roster);

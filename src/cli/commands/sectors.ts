@@ -1,9 +1,10 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
+
 import { limits } from '../../domain/limits.ts';
 import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
 import type { ControlClient } from '../control-client.ts';
-import { printJson, printText } from '../output.ts';
+import { printResult } from '../output.ts';
 import { renderCoverage, renderLocations, renderSelection } from '../render/sectors.ts';
 import { connectAndRead, type MinerOptions } from './deadlines.ts';
 
@@ -27,8 +28,9 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 		if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
 		else outputs.push(filter === undefined ? coverage(summary) : await select(node, summary, filter));
 	}
-	if (options.json) printJson({ miners: outputs.map(({ json }) => json), errors });
-	else printText(outputs.map(({ text }) => text).join('\n\n'));
+	printResult(options.json, { miners: outputs.map(({ json }) => json), errors }, () =>
+		outputs.map(({ text }) => text).join('\n\n'),
+	);
 }
 
 function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | undefined {

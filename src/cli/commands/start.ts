@@ -1,4 +1,5 @@
 /** `start` runs the node until shutdown. */
+import { type CommonOptions, printResult } from '../output.ts';
 import '../../node/base/runtime/young-generation.ts';
 import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -18,17 +19,15 @@ import { flagLayer, type MachineFlags } from '../../node/setup/discovery/machine
 import { untilShutdown } from '../end-signals.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hostName } from '../new-home.ts';
-import { ignoreClosedStdout, printJson, printRemark, printText } from '../output.ts';
+import { ignoreClosedStdout, printRemark } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { watchTransfer } from '../transfer-watch.ts';
 
-export interface StartCommandOptions extends MachineFlags {
+export interface StartCommandOptions extends MachineFlags, CommonOptions {
 	readonly invite?: string;
-	readonly home: string;
 	readonly config?: string;
 	readonly bootstrap?: readonly string[];
-	readonly json?: boolean;
 }
 
 export async function start(options: StartCommandOptions): Promise<void> {
@@ -43,8 +42,9 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	const { startNode } = await import('../../node/compose/start-node.ts');
 	const node = await startNode(prepared);
 	const { id } = prepared.home.identity;
-	if (options.json) printJson({ event: 'started', id, addresses: node.addresses, control: node.controlUrl });
-	else printText([`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'));
+	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
+		[`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'),
+	);
 	await node.ended;
 }
 

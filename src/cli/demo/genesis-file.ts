@@ -10,16 +10,16 @@ import { readSmallFile } from '../../node/base/home/files.ts';
 
 const SectorShape = z.strictObject({
 	number: z.int().min(0),
-	count: z.int().min(1).optional(),
+	count: z.int().min(1).exactOptional(),
 	commR: z
 		.string()
 		.regex(/^[0-9a-f]{64}$/, 'expected 64 hex digits')
 		.transform(hex32),
 	sealProof: z.int(),
-	updated: z.boolean().optional(),
-	deadline: z.int().min(0).optional(),
-	faulty: z.boolean().optional(),
-	expiration: z.int().min(0).optional(),
+	updated: z.boolean().exactOptional(),
+	deadline: z.int().min(0).exactOptional(),
+	faulty: z.boolean().exactOptional(),
+	expiration: z.int().min(0).exactOptional(),
 });
 
 const MinerShape = z.strictObject({
@@ -30,13 +30,13 @@ const MinerShape = z.strictObject({
 		.min(10)
 		.max(14)
 		.transform((type) => type as PoStProofType),
-	partitionSectors: z.int().min(1).optional(),
-	periodOffset: z.int().min(0).optional(),
+	partitionSectors: z.int().min(1).exactOptional(),
+	periodOffset: z.int().min(0).exactOptional(),
 	workerKeyType: z.enum(['secp256k1', 'bls']).default('secp256k1'),
 	sectors: z.array(SectorShape),
 });
 
-const count = z.int().min(0).optional();
+const count = z.int().min(0).exactOptional();
 const GenesisShape = z.strictObject({
 	miners: z.array(MinerShape).min(1),
 	policy: z
@@ -84,20 +84,5 @@ export function parseGenesis(content: unknown, name: string): GenesisContent {
 		});
 	}
 	const { miners, policy } = parsed.data;
-	return { miners: miners.map(toMiner), policy: withoutUndefined(policy) };
-}
-
-function toMiner({ workerKeyType, sectors, ...miner }: z.output<typeof MinerShape>): GenesisMiner {
-	return {
-		...withoutUndefined(miner),
-		workerKey: { type: workerKeyType },
-		sectors: sectors.map((sector) => withoutUndefined(sector)),
-	} as GenesisMiner;
-}
-
-type Defined<T> = { [K in keyof T]: Exclude<T[K], undefined> };
-
-/** zod types omitted fields as `undefined`, but our optional properties must be absent. */
-function withoutUndefined<T extends object>(value: T): Partial<Defined<T>> {
-	return Object.fromEntries(Object.entries(value).filter(([, item]) => item !== undefined)) as Partial<Defined<T>>;
+	return { miners: miners.map(({ workerKeyType: type, ...miner }) => ({ ...miner, workerKey: { type } })), policy };
 }

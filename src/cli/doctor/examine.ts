@@ -76,8 +76,9 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 	}
 	yield* run('open-files', proving.openFiles());
 	yield* run('disk', checkDisk(node));
-	const { nodes = [] } =
-		(running && (yield* attempt('peers', running.control.get<NodesReport>('/nodes?clocks')))) ?? {};
+	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
+	const control = running?.status.meshAlarms && running.control;
+	const { nodes = [] } = (control && (yield* attempt('peers', control.get<NodesReport>('/nodes?clocks')))) ?? {};
 	yield* run('peers', checkPeers(nodes));
 	yield* run('clock', checkClock(node.roster.network, chain.head, nodes));
 	yield* run('alarms', checkAlarms(node));

@@ -20,8 +20,8 @@ const CLOCK_FIX = 'Run `timedatectl set-ntp true` on the machine whose clock is 
 export function* checkRoles({ home, config, roster, running }: ExaminedNode): Findings {
 	const { id } = home.identity;
 	const { name, roles: granted, slots } = ownEntry(roster, id);
-	// Flags of `start` may have added roles that the config file lacks.
-	const { roles, inactiveRoles } = running?.status ?? ownRoles(config, roster, id);
+	// Flags of `start` may have added roles that the config file lacks. Release 0.1 reports no inactive roles.
+	const { roles, inactiveRoles = [] } = running?.status ?? ownRoles(config, roster, id);
 	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
 	yield inactiveRoles.length === 0
 		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)

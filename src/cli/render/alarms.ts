@@ -2,7 +2,7 @@
 
 import { styleText } from 'node:util';
 import { duration } from '../../domain/text.ts';
-import { headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
+import { deadlineText, headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 
 type Alarm = StatusReport['alarms'][number];
@@ -25,11 +25,12 @@ export function renderIncidents(incidents: readonly Incident[], wallMs: number):
 	});
 }
 
-/** Shows a partition as miner, deadline and index. Its job id appears only in `--json` and the log. */
+/** Shows a partition or recovery by its miner and deadline. Its job id appears only in `--json` and the log. */
 function textOf({ subject, facts }: Alarm): string {
-	const { work, miner, deadline, partition, ...details } = facts;
-	if (partition === undefined) return [subject, ...pairs(facts)].join(' ');
-	const place = `${miner} deadline ${deadline} partition ${partition}`;
+	const { work, miner: _miner, deadline: _deadline, partition, ...details } = facts;
+	const deadline = deadlineText(facts);
+	if (deadline === undefined) return [subject, ...pairs(facts)].join(' ');
+	const place = partition === undefined ? deadline : `${deadline} partition ${partition}`;
 	// If the facts name a job, the subject is the member that caused the alarm.
 	return [...(work === undefined ? [] : [subject]), place, ...pairs(details)].join(' ');
 }

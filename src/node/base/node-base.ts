@@ -1,11 +1,12 @@
 /** The shared services on which every feature builds. None of them can stop the node. */
-import type { NodeMetrics } from '../../adapters/observe/metrics.ts';
+
 import type { Event } from '../../core/api.ts';
 import type { CoreReader } from '../../core/reader.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Mesh } from '../../ports/mesh.ts';
+import type { Metrics } from '../../ports/metrics.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Streams } from '../../ports/streams.ts';
 import type { StartOptions } from './config/start-options.ts';
@@ -21,7 +22,7 @@ import type { Tasks } from './runtime/tasks.ts';
 export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'version'> {
 	readonly clock: Clock;
 	readonly log: Log;
-	readonly metrics: NodeMetrics;
+	readonly metrics: Metrics;
 	readonly store: Store;
 	readonly mesh: Mesh;
 	readonly streams: Streams;

@@ -1,16 +1,15 @@
 /** Routes each effect of the core to the component that runs it. */
+
 import { sealEnvelope } from '../../codec/envelope.ts';
-import type { Effect, EffectOf, Event } from '../../core/api.ts';
+import type { Effect, EffectOf } from '../../core/api.ts';
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Directory } from '../../ports/directory.ts';
 import type { Identity } from '../../ports/identity.ts';
-import type { Log } from '../../ports/log.ts';
-import type { Mesh } from '../../ports/mesh.ts';
 import type { Verifier } from '../../ports/verifier.ts';
 import type { Prober } from '../base/membership/prober.ts';
 import type { SyncExchange } from '../base/membership/sync-exchange.ts';
-import type { EventHub } from '../base/runtime/event-hub.ts';
+import type { Needs } from '../base/node-base.ts';
 import type { LookupTimer } from '../base/runtime/lookup-timer.ts';
 import type { DuePartitions } from '../proving/chain/due-partitions.ts';
 import type { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
@@ -22,12 +21,9 @@ import type { HolderQuestions } from '../proving/gather/holder-questions.ts';
 import type { Proving } from '../proving/prover/proving.ts';
 import type { PrefetchLoader } from '../proving/storage/prefetch-loader.ts';
 
-export interface EffectParts {
+export interface EffectParts extends Needs<'mesh' | 'log' | 'hub' | 'enqueue'> {
 	readonly identity: Identity;
-	readonly mesh: Mesh;
 	readonly directory: Directory;
-	readonly log: Log;
-	readonly hub: EventHub;
 	readonly manifestStore: ManifestStore;
 	readonly manifests: ManifestExchange;
 	readonly sync: SyncExchange;
@@ -45,7 +41,6 @@ export interface EffectParts {
 	/** Undefined on nodes without a chain. */
 	readonly partitions: DuePartitions | undefined;
 	readonly verifier: Verifier;
-	readonly enqueue: (event: Event) => void;
 	/** Shuts the node down after an unexpected error. */
 	readonly fatal: (error: unknown) => void;
 }

@@ -31,7 +31,7 @@ const SECOND_MS = 1000;
 const MAX_INCARNATION = 2 ** 32 - 1;
 
 /** Everything that this folder has to wire. A feature declares the part that it needs. */
-export interface Node extends NodeBase, Omit<Services, 'log'> {
+export interface Node extends Omit<NodeBase, keyof Services>, Services {
 	readonly inbound: Inbound;
 	readonly keeper: RosterKeeper;
 	readonly loop: Loop;

@@ -42,7 +42,7 @@ export async function runNode(
 	services: Services,
 	stack: AsyncDisposableStack,
 ): Promise<RunningNode> {
-	const { log, net } = services;
+	const { log, metrics, net, proofTimes } = services;
 	const { signal } = options;
 	// The listener below would miss an abort that has already happened.
 	signal.throwIfAborted();
@@ -98,7 +98,7 @@ export async function runNode(
 	startRecovery(node, health, chain);
 	const claims = startClaims(node, monitors, requests);
 	await startDashboard(node, monitors, claims);
-	await startStatus(node, { ...monitors, loop, proofTimes: node.proofTimes, follower });
+	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
 	startStop(node, stop);
 	membershipRoutes(node);
 	eventRoute(node.control, node.hub);

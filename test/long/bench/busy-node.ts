@@ -100,7 +100,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	};
 	await startInventory(node, members, []);
 	startPlanning(node, monitors);
-	await startStatus(node, { ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
+	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	const claims = startClaims(node, monitors, {});
 	const server = await node.control.listen('127.0.0.1:0', homePaths(home).control);
 	stack.defer(() => server.close());

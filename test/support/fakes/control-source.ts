@@ -172,7 +172,7 @@ export async function serveFakeControl(
 		alerts: { report: () => ({ incidents: [] }) },
 		modes: { rows: () => [] },
 	};
-	await startStatus(node, { ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
+	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	startClaims(node, monitors, {});
 	startStop(node, () => source.stops++);
 	membershipRoutes(node);

@@ -4,11 +4,9 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { InTurn } from '../inventory/members.ts';
 import { headline, type Incident, type ReportedAlarm } from './incident.ts';
 import { type Liveness, MeshAlarms, type MeshStatus } from './mesh-alarms.ts';
@@ -16,11 +14,8 @@ import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Notification, Receiver } from './receivers.ts';
 
-export interface AlertsOptions {
+export interface AlertsOptions extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly self: NodeId;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'memberDownMs' | 'minSeverity'>;
 	readonly receivers: readonly Receiver[];

@@ -41,9 +41,9 @@ export function incidentsOf(
 	nameOf: (id: string) => string,
 	sinceWallMs: number,
 ): Incident[] {
-	const subjectOf = ({ subject, facts: { work, miner, deadline, partition } }: ReportedAlarm): string =>
+	const subjectOf = ({ subject, facts }: ReportedAlarm): string =>
 		// If the facts name a job, the subject is the member that caused the alarm.
-		partition === undefined || work !== undefined ? nameOf(subject) : `${miner} deadline ${deadline}`;
+		facts['work'] === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
 		const first = group[0] as ReportedAlarm;
 		const [severity, scope, summary, fix] = ALARMS[first.code];
@@ -60,6 +60,11 @@ export function incidentsOf(
 			sinceWallMs,
 		});
 	});
+}
+
+/** The deadline of an alarm about a partition or a recovery, such as `f01000 deadline 3`. */
+export function deadlineText({ miner, deadline, partition, method }: ReportedAlarm['facts']): string | undefined {
+	return partition === undefined && method !== 'DeclareFaultsRecovered' ? undefined : `${miner} deadline ${deadline}`;
 }
 
 function detailOf({ facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {

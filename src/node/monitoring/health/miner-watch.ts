@@ -1,11 +1,11 @@
 /** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
+
 import type { TipSet } from '../../../domain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
-import type { Queries } from '../../base/messaging/queries.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { MinerState, MinerSummary } from './api.ts';
 import { Copies } from './copies.ts';
 import { type CoverageReport, measureCoverage } from './coverage.ts';
@@ -14,11 +14,9 @@ import { MinerReader } from './miner-reader.ts';
 import { faultAlarm, type HealthAlarm, riskAlarm } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
 
-export interface WatchPorts {
+export interface WatchPorts extends Needs<'queries' | 'clock'> {
 	readonly chain: Chain;
-	readonly queries: Queries;
 	readonly members: MinerMembers;
-	readonly clock: Clock;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal;
 }

@@ -5,19 +5,15 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { AskOptions, Query } from '../../base/messaging/queries.ts';
-import type { NodeAlarms } from '../../base/runtime/alarms.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
 import { HEALTH_ALARMS } from './sector-alarms.ts';
 import { COMMITMENTS, MINER, type ResponseOf } from './wire.ts';
 
-export interface MonitorPorts extends CheckerPorts {
-	readonly alarms: NodeAlarms;
-	readonly metrics: Metrics;
-}
+export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics'> {}
 
 const SECTOR_STATES = [
 	['live', 'live'],

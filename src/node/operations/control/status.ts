@@ -1,5 +1,7 @@
 /** Serves `status`, the metrics and the other reports about this node itself. */
+
 import { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
+import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { listen } from '../../../compat/listener.ts';
 import { ownRoles } from '../../base/config/roles.ts';
@@ -15,6 +17,7 @@ import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
 export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes'> {
+	readonly metrics: NodeMetrics;
 	readonly loop: Pick<Loop, 'stalledMs'>;
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
 	/** Undefined without a full node. */
@@ -24,22 +27,11 @@ export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes
 /** Rejects `port-in-use` and `config-invalid` for `metrics.address`. */
 export async function startStatus(
 	node: Needs<
-		| 'config'
-		| 'version'
-		| 'clock'
-		| 'log'
-		| 'metrics'
-		| 'mesh'
-		| 'roster'
-		| 'core'
-		| 'alarms'
-		| 'times'
-		| 'control'
-		| 'stack'
+		'config' | 'version' | 'clock' | 'log' | 'mesh' | 'roster' | 'core' | 'alarms' | 'times' | 'control' | 'stack'
 	>,
-	{ health, alerts, modes, loop, proofTimes, follower }: StatusParts,
+	{ health, alerts, modes, metrics, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
-	const { config, clock, metrics, roster, core, alarms, stack } = node;
+	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
 	const startedWallMs = clock.wallMs();
 	const monitor = monitorLoop(clock, metrics, node.log);

@@ -2,6 +2,7 @@
  * The dashboard's listener. It has no route that changes anything, and the control API does not accept its token. All
  * data needs the token, so any Host header is allowed, as tunnels and proxies require.
  */
+
 import { hash, randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import { Hono } from 'hono';
@@ -10,22 +11,19 @@ import { z } from 'zod';
 import { hostPort, parseListen } from '../../../compat/listen.ts';
 import { listen } from '../../../compat/listener.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
 import { loadAssets } from './assets.ts';
 import { snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 import type { Reports } from './verdict.ts';
 
-export interface DashboardOptions {
+export interface DashboardOptions extends Needs<'clock' | 'log'> {
 	/** Undefined for the loopback port of the previous run, or else a free one. */
 	readonly address: string | undefined;
 	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
 	readonly file: string;
-	readonly clock: Clock;
-	readonly log: Log;
 	readonly reports: () => Reports;
 	readonly history: (sinceWallMs: number) => HistoryReport;
 }

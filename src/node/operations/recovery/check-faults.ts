@@ -1,25 +1,18 @@
 /** Checks faulty sectors with random challenges, and passes the good ones to the core to be declared. */
 
-import type { Event } from '../../../core/api.ts';
-import type { CoreReader } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { CheckResult, Health } from '../../monitoring/health/api.ts';
 import { undeclared } from '../../proving/chain/recovery-batch.ts';
 
-export interface RecoveryPorts {
+export interface RecoveryPorts extends Needs<'clock' | 'log' | 'core' | 'enqueue'> {
 	readonly chain: Chain;
 	readonly health: Pick<Health, 'state' | 'check'>;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly core: CoreReader;
-	readonly enqueue: (event: Event) => void;
 }
 
 /** Only an `active` miner's sectors are declared. */

@@ -2,6 +2,7 @@
  * `/poster/manifest/1`: the request is a 32-byte root, and the response is the manifest, or empty if the peer lacks it.
  * Any peer can serve a manifest, because the root authenticates it.
  */
+
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { toHex } from '../../../codec/hex.ts';
 import { manifestRoot } from '../../../codec/manifest.ts';
@@ -10,17 +11,14 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type Hex32, hex32, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Streams } from '../../../ports/streams.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from './manifest-store.ts';
 
 export const MANIFEST_PROTOCOL = '/poster/manifest/1';
 const ROOT_BYTES = 32;
 
-export interface ManifestExchangePorts {
-	readonly streams: Streams;
+export interface ManifestExchangePorts extends Needs<'streams' | 'log'> {
 	readonly manifestStore: ManifestStore;
-	readonly log: Log;
 }
 
 export interface ManifestExchangeOptions {

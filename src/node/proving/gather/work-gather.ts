@@ -2,6 +2,7 @@
  * Fetches one partition's vanilla proofs from several peers, checks them and writes them to a spool. Each peer's share
  * runs independently, so a failing peer affects only its own. The core decides whom to ask.
  */
+
 import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { EventOf, GatherShare } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -11,12 +12,10 @@ import type { Manifest } from '../../../domain/manifest.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { VanillaRequest } from '../../../domain/vanilla.ts';
 import type { WorkItem } from '../../../domain/work.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { Semaphore } from '../../../ports/semaphore.ts';
-import type { Streams } from '../../../ports/streams.ts';
 import type { SpoolSession, VanillaChecker } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { SectorBatch } from './sector-batch.ts';
 import type { SpoolFolder } from './spool-folder.ts';
 import { pullVanilla } from './vanilla-stream.ts';
@@ -28,15 +27,11 @@ export interface LocalVanilla {
 	generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<readonly VanillaRecord[]>;
 }
 
-export interface GatherPorts {
+export interface GatherPorts extends Needs<'streams' | 'clock' | 'log' | 'metrics'> {
 	readonly checker: VanillaChecker;
-	readonly streams: Streams;
 	/** Undefined on a node without the storage role. */
 	readonly local: LocalVanilla | undefined;
 	readonly spools: SpoolFolder;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 	/** Called for an unexpected error. */
 	readonly fatal: (error: unknown) => void;
 }

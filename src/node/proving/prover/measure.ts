@@ -5,28 +5,24 @@
  * A real job preempts the benchmark, which restarts in the next free slot unless a real proof has supplied the timing.
  * It never shares a process with a real proof, because cancelling it would kill both.
  */
+
 import type { Event } from '../../../core/api.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { dropJob } from './drop-job.ts';
 import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
 import type { ProofDone } from './proof-times.ts';
 import { engineEvents } from './proving.ts';
 
-export interface SlotBenchmarkPorts {
+export interface SlotBenchmarkPorts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
 	/** Creates a synthetic job that takes as long as a full partition. */
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export interface SlotBenchmarkOptions {

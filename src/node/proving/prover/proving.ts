@@ -8,13 +8,11 @@ import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { WorkItem } from '../../../domain/work.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { ProofOutput, ProverSlot } from '../../../ports/prover.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../../ports/verifier.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';
-import type { StepTimes } from '../../base/runtime/step-times.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import { planPadding } from './padding.ts';
 import { PhaseWatch } from './phase-watch.ts';
@@ -22,20 +20,16 @@ import { trackProgress } from './proof-progress.ts';
 import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
 import type { ProofDone, ProofTimes } from './proof-times.ts';
 
-export interface ProvingPorts {
+export interface ProvingPorts extends Needs<'clock' | 'log'> {
 	readonly slots: readonly ProverSlot[];
 	readonly verifier: Verifier;
 	readonly manifestStore: ManifestStore;
-	readonly clock: Clock;
-	readonly log: Log;
 }
 
-export interface ProvingOptions {
+export interface ProvingOptions extends Needs<'times' | 'enqueue'> {
 	/** Returns the finished spool of a job. Rejects with `spool-missing`. */
 	readonly spool: (work: WorkItem, signal: AbortSignal) => Promise<Spool>;
-	readonly times: StepTimes;
 	readonly proofTimes: ProofTimes;
-	readonly enqueue: (event: Event) => void;
 	/** @default never */
 	readonly pausedMs?: PausedMs;
 	/** Receives every phase report. */

@@ -1,14 +1,13 @@
 /** The entry point for proofs that outside systems request. It checks, bounds, logs and counts the calls. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { ProofRequest, ProofService, WindowProof } from '../../../ports/proof-service.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
 import { type ParsedRequest, parseRequest } from './parse-request.ts';
 import type { RequestSlots } from './request-slots.ts';
@@ -17,7 +16,7 @@ import { tooMany, type WindowRequests } from './window-requests.ts';
 
 type Kind = 'window' | 'winning';
 
-export interface RequestServiceParts {
+export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly window: WindowRequests;
 	/** Undefined without [winning]. */
 	readonly winning: Pick<WinningRequests, 'prove'> | undefined;
@@ -27,9 +26,6 @@ export interface RequestServiceParts {
 	readonly miners: () => readonly ActorId[];
 	readonly hasStorage: (miner: ActorId) => boolean;
 	readonly holds: ProofService['holds'];
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export class RequestService implements ProofService {

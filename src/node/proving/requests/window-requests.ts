@@ -2,6 +2,7 @@
  * This node's open WindowPoSt requests. It lists them in one statement, from which every core schedules them like due
  * partitions, and waits for their outcomes.
  */
+
 import { minerAddress } from '../../../codec/address.ts';
 import {
 	decodeOpenRequests,
@@ -11,8 +12,7 @@ import {
 	requestItem,
 } from '../../../codec/requests.ts';
 import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
-import type { Event } from '../../../core/api.ts';
-import type { CoreReader, RequestOutcome } from '../../../core/reader.ts';
+import type { RequestOutcome } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Extension } from '../../../domain/envelope.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -21,17 +21,14 @@ import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { WindowProof } from '../../../ports/proof-service.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 import { SharedCalls } from './shared-calls.ts';
 
-export interface WindowRequestsParts {
-	readonly core: CoreReader;
+export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
-	readonly clock: Clock;
-	readonly enqueue: (event: Event) => void;
 	readonly hasProver: (challenge: SectorChallenge) => boolean;
 }
 

@@ -1,4 +1,5 @@
 /** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
+
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { raceSignal } from 'race-signal';
 import type { EventOf } from '../../../core/api.ts';
@@ -6,23 +7,19 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { Holdings, StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
-import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 
 const UNAVAILABLE_ADVICE =
 	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths. If the path is new, create sealed/ in it.';
 const SLOW_ADVICE = 'Check the load on the disk, the file server and the network.';
 const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
 
-export interface HoldingsPorts {
+export interface HoldingsPorts extends Needs<'alarms' | 'clock' | 'log'> {
 	readonly source: Pick<VanillaSource, 'holdings'>;
 	readonly directory: Pick<Directory, 'provide'>;
-	readonly alarms: NodeAlarms;
-	readonly clock: Clock;
-	readonly log: Log;
 }
 
 export interface HoldingsOptions {

@@ -2,6 +2,7 @@
  * Serves vanilla proofs to peers and to the local gatherer, and prefetches those of due partitions into a bounded
  * cache. The worker checks every proof that it generates.
  */
+
 import { pipe } from 'it-pipe';
 import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { EventOf } from '../../../core/api.ts';
@@ -16,6 +17,7 @@ import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkWriter, Streams } from '../../../ports/streams.ts';
 import type { VanillaSource } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
 import { SectorBatch } from '../gather/sector-batch.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
@@ -25,11 +27,8 @@ import { type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from '
 import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
 import { RecordWriter } from './record-writer.ts';
 
-export interface VanillaServerPorts {
+export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly source: VanillaSource;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export interface VanillaServerOptions {

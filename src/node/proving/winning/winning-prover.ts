@@ -2,6 +2,7 @@
  * Proves WinningPoSt in a separate worker with resident parameters, so that a block never waits for a WindowPoSt. The
  * WindowPoSt slots are paused meanwhile. One proof runs at a time, and one more may queue.
  */
+
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
 import type { Event } from '../../../core/api.ts';
@@ -9,11 +10,10 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { WinningChallenge } from '../../../domain/winning.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { dropJob } from '../prover/drop-job.ts';
 import { PhaseWatch } from '../prover/phase-watch.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
@@ -21,14 +21,12 @@ import { engineEvents } from '../prover/proving.ts';
 import { withChecked } from './checked-spool.ts';
 import type { WindowPause } from './window-pause.ts';
 
-export interface WinningProverPorts {
+export interface WinningProverPorts extends Needs<'clock' | 'log'> {
 	readonly slot: ProverSlot;
 	readonly checker: VanillaChecker;
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
 	readonly pause: WindowPause;
 	readonly proofTimes: ProofTimes;
-	readonly clock: Clock;
-	readonly log: Log;
 }
 
 export interface WinningProverOptions {

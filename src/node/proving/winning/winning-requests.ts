@@ -2,6 +2,7 @@
  * Gets a WinningPoSt from the mesh: fetches the vanilla proof, asks two warm provers, and returns the first proof that
  * verifies. Signing the block is the caller's job.
  */
+
 import { join } from 'node:path';
 import {
 	decodeOfferAnswer,
@@ -15,12 +16,9 @@ import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
-import type { Clock } from '../../../ports/clock.ts';
-import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
-import type { Streams } from '../../../ports/streams.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
 import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
@@ -28,9 +26,8 @@ import { type Attempt, firstGood } from './first-good.ts';
 import type { WinningProver } from './winning-prover.ts';
 import { generateVanilla } from './winning-server.ts';
 
-export interface WinningRequestsParts {
+export interface WinningRequestsParts extends Needs<'streams' | 'clock' | 'log' | 'metrics'> {
 	readonly self: NodeId;
-	readonly streams: Streams;
 	readonly checker: VanillaChecker;
 	readonly verifier: Verifier;
 	/** This node's storage and prover, if it has those roles. */
@@ -45,9 +42,6 @@ export interface WinningRequestsParts {
 	readonly provers: (miner: ActorId) => readonly NodeId[];
 	/** Folder for spool files. */
 	readonly folder: string;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
 }
 
 export interface WinningProof {

@@ -2,6 +2,7 @@
  * Serves peers' WinningPoSt requests: vanilla proofs, time estimates and SNARKs. The roster must assign the miner to
  * both nodes, and requests are rate limited.
  */
+
 import {
 	decodeWinningRequest,
 	encodeWinningAnswer,
@@ -13,14 +14,14 @@ import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { Streams } from '../../../ports/streams.ts';
+import type { Needs } from '../../base/node-base.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import type { WinningProver } from './winning-prover.ts';
 
-export interface WinningServerParts {
+export interface WinningServerParts extends Needs<'clock' | 'metrics'> {
 	/** Undefined without the storage role. */
 	readonly local: LocalVanilla | undefined;
 	/** Undefined without WinningPoSt parameters. */
@@ -29,8 +30,6 @@ export interface WinningServerParts {
 	readonly budget: EpochBudget;
 	/** Whether both this node and the peer serve the miner. */
 	readonly serves: (peer: NodeId, miner: ActorId) => boolean;
-	readonly clock: Clock;
-	readonly metrics: Metrics;
 }
 
 export class WinningServer {

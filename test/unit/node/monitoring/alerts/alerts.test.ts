@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
+import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Alerts } from '../../../../../src/node/monitoring/alerts/alerts.ts';
@@ -104,6 +105,15 @@ test("a deadline's partitions on several nodes are one incident, but equal paths
 	const mesh = new Mesh();
 	mesh.alarms = { a: [missed(0), missed(1)], b: [missed(1)], c: [unmounted], disks: [unmounted] };
 	assert.deepEqual((await mesh.run()).sort(), ['a: firing /mnt/1', 'a: firing /mnt/1', 'a: firing f01000 deadline 7']);
+});
+
+test("a recovery's alarm names its miner and deadline, and not its job id", () => {
+	const facts = { miner: 'f01000', deadline: 3, method: 'DeclareFaultsRecovered' };
+	const alarm = { code: 'submission-refused', subject: 'ab'.repeat(32), facts };
+	const mesh = new Mesh();
+	mesh.alarms.a = [alarm];
+	assert.equal(mesh.shown('a')[0].subject, 'f01000 deadline 3');
+	assert.match(renderAlarms([alarm])[0], /submission-refused: f01000 deadline 3 method=DeclareFaultsRecovered/);
 });
 
 test('when the sender dies, the next node reports the death and resolves its incidents, and nothing repeats', async () => {

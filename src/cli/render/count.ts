@@ -1,1 +1,0 @@
-export { countOf } from '../../domain/text.ts';

@@ -1,1 +1,0 @@
-export { bytesText } from '../../../domain/text.ts';
