@@ -21,7 +21,7 @@ export function* checkRoles({ home, config, roster, running }: ExaminedNode): Fi
 	const { id } = home.identity;
 	const { name, roles: granted, slots } = ownEntry(roster, id);
 	// Flags of `start` may have added roles that the config file lacks. Release 0.1 reports no inactive roles.
-	const { roles, inactiveRoles = [] } = running?.status ?? ownRoles(config, roster, id);
+	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...running?.status };
 	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
 	yield inactiveRoles.length === 0
 		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)

@@ -181,5 +181,6 @@ export async function serveFakeControl(
 	requestRoutes(control, source, true);
 	paramsRoute(control, { roster, pull: (...request) => source.params(...request) });
 	const server = await control.listen(address, file);
-	return { url: server.url, close: () => server.close().finally(() => stack.disposeAsync()) };
+	stack.defer(() => server.close());
+	return { url: server.url, close: () => stack.disposeAsync() };
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { CLOSED_SESSION } from '../../../src/compat/lotus/registration.ts';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
@@ -172,6 +173,14 @@ test('the worker registers again after either side restarts, or when the miner s
 	await until('it has registered', () => miner.workers.size === 3);
 	await miner.heartbeat();
 	assert.equal(miner.workers.size, 1);
+});
+
+test('the session of a worker that is no longer configured is closed, and its token reaches no miner', async (t) => {
+	const { miner } = await setUp(t);
+	const verify = t.mock.method(miner.methods, 'AuthVerify');
+	const url = miner.worker('window').url.replace('/0/', '/9/');
+	const response = await post(url, 'another-miner', { id: 1, method: 'Filecoin.Session' });
+	assert.deepEqual([(await response.json()).result, verify.mock.callCount()], [CLOSED_SESSION, 0]);
 });
 
 test('a caller that disconnects cancels its proof', async (t) => {

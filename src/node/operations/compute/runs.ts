@@ -127,11 +127,14 @@ export class ComputeRuns {
 		if (made === null || made.due.length === 0) return finish(run, 'empty');
 		run.challenge = made.challenge;
 		const key = challengeKey(this.#parts.roster().network, made.challenge);
-		await this.#follow(run, key).finally(async () => {
+		try {
+			await this.#follow(run, key);
+		} finally {
 			const error = await retract().catch(expected);
-			if (!(error instanceof PosterError)) return;
-			this.#parts.log.warn({ error, code: error.code }, 'failed to cancel a dry run; it continues until it expires');
-		});
+			if (error instanceof PosterError) {
+				this.#parts.log.warn({ error, code: error.code }, 'failed to cancel a dry run; it continues until it expires');
+			}
+		}
 	}
 
 	#followDue(miner: ActorId, request: ComputeRequest): string {

@@ -50,7 +50,8 @@ async function startSubmitter(t) {
 	);
 	t.after(async () => {
 		end.abort();
-		await node.ended.finally(() => rm(root, { recursive: true }));
+		await node.ended;
+		await rm(root, { recursive: true });
 	});
 	const { token } = JSON.parse(await readFile(home.paths.control, 'utf8'));
 	const call = (path, method = 'GET') =>

@@ -64,6 +64,18 @@ async function collect(server: VanillaServer, request: VanillaRequest, signal = 
 const sectorsOf = (records: readonly VanillaRecord[]): number[] => records.map(({ sector }) => sector);
 const range = (from: number, to: number): number[] => Array.from({ length: to - from }, (_, i) => from + i);
 
+test('reads of named leaves share the read queue, but only equal leaves share a read', async (t) => {
+	const manifest = fakeManifest(1);
+	const { source, server } = setUp(manifest);
+	const generate = t.mock.method(source, 'generate');
+	const read = (challenges) => server.readLeaves({ ...requestFor(manifest), challenges }, manifest[0]);
+	await Promise.all([read([1, 2]), read([1, 2]), read([3, 4])]);
+	assert.deepEqual(
+		generate.mock.calls.map(({ arguments: [request] }) => request.challenges.join()),
+		['1,2', '3,4'],
+	);
+});
+
 test('each requested sector gets one proof or one failure', async () => {
 	const manifest = fakeManifest(...range(0, 100));
 	const { source, server } = setUp(manifest);
