@@ -136,6 +136,8 @@ function decodeLeb128(bytes: Uint8Array, text: string): { readonly value: number
 }
 
 function decodeBase32(characters: string, text: string): Uint8Array {
+	// The decoder accepts upper case and padding, which Filecoin refuses.
+	if (/[A-Z=]/.test(characters)) throw badAddress(text, 'it must be in lower case and without padding');
 	try {
 		return base32.baseDecode(characters);
 	} catch (cause) {

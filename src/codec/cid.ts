@@ -47,6 +47,7 @@ export function sealedCidOfCommR(commR: Hex32): CidText {
 
 function parseCid(text: string): CID {
 	try {
+		if (text.endsWith('=')) throw new SyntaxError('a CID has no padding');
 		return CID.parse(text);
 	} catch (cause) {
 		throw new PosterError('bad-cid', `${JSON.stringify(text.slice(0, 120))} is not a CID`, { cause });

@@ -93,6 +93,8 @@ test('malformed text and bytes are refused, never crash', () => {
 		'f4f',
 		'f410f',
 		'<empty>',
+		'f17uoq6tp427uzv7fztkbsnn64iwotfrristwpryY',
+		'f17uoq6tp427uzv7fztkbsnn64iwotfrristwpryy=',
 		'f3',
 	];
 	for (const text of bad)

@@ -147,6 +147,7 @@ test('every recorded sealed CID is the CID of its comm_r', () => {
 	}
 	assert.ok(count > 20);
 	assert.throws(() => commROfSealedCid(cidOfCbor(Uint8Array.of(0x80))), /sealed sector/);
+	assert.throws(() => cidBytes(`${cidOfCbor(Uint8Array.of(0x80))}=`), { code: 'bad-cid' });
 	assert.throws(
 		() => cidBytes('nocid'),
 		(error) => isPosterError(error, 'bad-cid'),
