@@ -1,40 +1,36 @@
-/**
- * Release 0.1 nodes and current nodes prove a deadline together. The old source comes from git history. It runs with the
- * current node_modules and the current native worker, whose protocol stays compatible.
- */
+/** Nodes of each earlier release prove a deadline with current nodes. All use the current native worker. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawnSync } from 'node:child_process';
-import { linkSync, mkdirSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { linkSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
-import { until } from '../support/until.ts';
+import { CLI_MAIN } from '../support/cli.ts';
+import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { RELEASED_SOURCES } from '../support/released-source.ts';
 
-const RELEASE = '713b965';
-const ROOT = resolve(import.meta.dirname, '../..');
 /** Each prover serves one miner, so both must read from storage nodes of both versions. */
 const [OLD_PROVER_MINER, NEW_PROVER_MINER] = [1100, 1101];
 const MINERS = [OLD_PROVER_MINER, NEW_PROVER_MINER];
 const DEADLINE = 1;
 
-const hasHistory = spawnSync('git', ['cat-file', '-e', `${RELEASE}^{commit}`], { cwd: ROOT }).status === 0;
-const skip = !hasHistory && `needs release 0.1 (commit ${RELEASE}) in the git history: use a full clone`;
+for (const release of RELEASED_SOURCES) {
+	test(`a mesh of release ${release.version} nodes and current nodes`, { skip: release.skip }, (t) => run(t, release));
+}
 
-test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
-	const bench = await MeshBench.start(
+async function run(t, { version, extract }) {
+	const bench = await MeshBench.startWithStandIn(
 		t,
 		MINERS.map((id) => ({ id, deadlines: { [DEADLINE]: [0, 1] } })),
 	);
 	const { cluster } = bench;
-	const oldMain = extractRelease(join(bench.folder, 'release'));
+	const oldMain = join(extract(join(bench.folder, 'release')), 'cli/main.ts');
 	await bench.found(bench.mesh(await members(bench)));
 	const names: string[] = [];
 	const start = async (name: string) => {
 		const node = cluster.node(name);
-		const main = name.startsWith('old') ? oldMain : join(ROOT, 'src/cli/main.ts');
+		const main = name.startsWith('old') ? oldMain : CLI_MAIN;
 		const peers = names
 			.flatMap((other) => cluster.node(other).addresses)
 			.flatMap((address) => ['--bootstrap', address]);
@@ -50,19 +46,8 @@ test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
 	await cluster.untilConnected(names, PATIENCE_MS);
 	// This node missed that gossip and depends on anti-entropy.
 	await start('new-prover');
+	await start('new-chain');
 	await cluster.untilConnected(names, PATIENCE_MS);
-	await cluster.chain.call('Devnet.Resume');
-	const { open, close } = epochsOf(DEADLINE);
-	const stored = () =>
-		bench.events.filter(({ type, node }) => type === 'result-stored' && node === 'new-prover').length;
-	// The deadline bounds this wait, because the epoch length follows the machine's speed.
-	await until(
-		'both proofs',
-		async () => stored() >= MINERS.length || (await cluster.chain.height()) >= close,
-		Infinity,
-		500,
-	);
-	await cluster.chain.call('Devnet.Mine', [Math.max(0, open - (await cluster.chain.height())), 0]);
 	await bench.closed('old-chain', DEADLINE, MINERS.length);
 
 	await bench.rule(t, 'provers of both versions prove every sector', async () => {
@@ -81,31 +66,26 @@ test('a mesh of release 0.1 nodes and current nodes', { skip }, async (t) => {
 			}
 		}
 	});
-	await bench.rule(t, 'current nodes get pages, and all nodes get the holdings that fit in a HOLD', async () => {
-		const author = cluster.node('new-storage').home.identity.id;
-		const storedBy = async (name: string) => {
-			const node = cluster.node(name);
-			await node.stop();
-			const store = await openStore(node.home.paths.store, node.home.identity.id);
-			const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
-			await store.close();
-			return [`h/${author}/${OLD_PROVER_MINER}`, `ext/${author}/holdings/${NEW_PROVER_MINER}/0`].map((key) =>
-				keys.includes(key),
-			);
-		};
-		assert.deepEqual(await storedBy('new-prover'), [true, true]);
-		assert.deepEqual(await storedBy('old-prover'), [true, false]);
-	});
+	await bench.rule(
+		t,
+		'nodes after release 0.1 get pages, and all nodes get the holdings that fit in a HOLD',
+		async () => {
+			const author = cluster.node('new-storage').home.identity.id;
+			const storedBy = async (name: string) => {
+				const node = cluster.node(name);
+				await node.stop();
+				const store = await openStore(node.home.paths.store, node.home.identity.id);
+				const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
+				await store.close();
+				return [`h/${author}/${OLD_PROVER_MINER}`, `ext/${author}/holdings/${NEW_PROVER_MINER}/0`].map((key) =>
+					keys.includes(key),
+				);
+			};
+			assert.deepEqual(await storedBy('new-prover'), [true, true]);
+			assert.deepEqual(await storedBy('old-prover'), [true, version !== '0.1']);
+		},
+	);
 	bench.finish();
-});
-
-/** Returns the entry point of release 0.1. */
-function extractRelease(folder: string) {
-	mkdirSync(folder);
-	execFileSync('git', ['archive', '-o', join(folder, 'source.tar'), RELEASE, 'src', 'package.json'], { cwd: ROOT });
-	execFileSync('tar', ['xf', 'source.tar'], { cwd: folder });
-	symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
-	return join(folder, 'src/cli/main.ts');
 }
 
 /** Links 40,000 more sector numbers to one real sector. They encode to 35 KB, which is too large for a HOLD. */
@@ -129,10 +109,11 @@ async function members(bench: MeshBench): Promise<MemberPlan[]> {
 		roles: ['prover'],
 		slots: 1,
 		miners: [actorId(miner)],
-		config: { prover: { slots: 1 } },
+		config: bench.standInConfig(),
 	});
 	return [
 		{ name: 'old-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
+		{ name: 'new-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
 		await storage('old-storage', 0),
 		await storage('new-storage', 1),
 		prover('old-prover', OLD_PROVER_MINER),

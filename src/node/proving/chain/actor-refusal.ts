@@ -11,6 +11,7 @@ export function actorRefusal(error: unknown): ActorRefusal | undefined {
 	return reason === undefined ? undefined : { exit: Number(exit), reason };
 }
 
+/** Forest may give only the exit code. */
 export function isOutOfGas(error: unknown): boolean {
-	return isPosterError(error, 'chain-rpc') && /out ?of ?gas/i.test(error.message);
+	return isPosterError(error, 'chain-rpc') && /out ?of ?gas|exit code: 7,/i.test(error.message);
 }

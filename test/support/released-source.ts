@@ -1,0 +1,21 @@
+/** The source of earlier releases, from git history. It runs with the current node_modules. */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+
+const ROOT = resolve(import.meta.dirname, '../..');
+
+export const RELEASED_SOURCES = Object.entries({ '0.1': '713b965', '0.2': 'ed569994' }).map(([version, commit]) => ({
+	version,
+	skip:
+		spawnSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: ROOT }).status !== 0 &&
+		`needs release ${version} (commit ${commit}) in the git history: use a full clone`,
+	/** Returns the release's `src` directory. */
+	extract(folder: string): string {
+		mkdirSync(folder, { recursive: true });
+		execFileSync('git', ['archive', '-o', join(folder, 'source.tar'), commit, 'src', 'package.json'], { cwd: ROOT });
+		execFileSync('tar', ['xf', 'source.tar'], { cwd: folder });
+		symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
+		return join(folder, 'src');
+	},
+}));
