@@ -4,7 +4,7 @@ import type { ManifestSector } from '../domain/manifest.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 
 export type ProofRequest = {
-	/** The adapter, for logs and metrics: `lotus`, `curio`, `damocles` or `control`. */
+	/** The adapter: `lotus`, `curio`, `damocles` or `control`. It selects the caller's times (`callerTimes`). */
 	readonly source: string;
 	readonly proofType: PoStProofType;
 	readonly miner: ActorId;
@@ -29,18 +29,28 @@ export interface WindowProof {
 }
 
 /**
+ * `gathered`: a prover holds all the vanilla proofs. `stalled`: a prover failed to get some from the mesh's storage, and
+ * the request goes on. Each is reported at most once per call, and a result may come without either.
+ */
+export type WindowProgress = 'gathered' | 'stalled';
+
+/**
  * Equal requests share one proof, which is cancelled when the last caller aborts. Methods reject with the signal's
  * reason, or with a `PosterError` whose message and advice are safe to pass to the caller: `request-invalid`,
  * `request-unknown-miner`, `request-unsupported`, `request-too-many`, `request-no-prover`, `request-timeout`,
- * `request-removed`, `request-no-storage`, `proof-type` or `winning-…`.
+ * `request-removed`, `request-no-storage`, `node-stopped`, `proof-type` or `winning-…`.
  */
 export interface ProofService {
-	proveWindow(request: ProofRequest, signal: AbortSignal): Promise<WindowProof>;
+	proveWindow(
+		request: ProofRequest,
+		signal: AbortSignal,
+		onProgress?: (progress: WindowProgress) => void,
+	): Promise<WindowProof>;
 	/** Takes exactly one sector or vanilla proof, and returns the verified proof. */
 	proveWinning(request: ProofRequest, signal: AbortSignal): Promise<Uint8Array>;
 	/**
 	 * The slots in service, busy or idle, on reachable provers that accept such requests. Without a miner, it counts
-	 * those of any miner. It is cheap enough to poll every second.
+	 * those of any miner. It is 0 while this node stops, and cheap enough to poll every second.
 	 */
 	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
 	/** False if requests for this miner must supply vanilla proofs. */

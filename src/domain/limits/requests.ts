@@ -9,11 +9,17 @@ export const requestLimits = {
 	requestCallers: 512,
 	/** Vanilla proofs that a node holds for its callers: 36 full partitions. */
 	requestVanillaBytes: 2 * KIB * KIB * KIB,
-	/** The time from a deadline's challenge to its close. A request is scheduled to finish within it, and then fails. */
+	/** The time from a deadline's challenge to its close. No request gets more. */
 	requestMs: 2_400_000,
+	/** Lotus starts 1 epoch after the challenge, which leaves 79. */
+	requestLotusMs: 2_370_000,
+	/** Damocles starts 10 epochs after the challenge, which leaves 70. */
+	requestDamoclesMs: 2_100_000,
+	/** Curio starts when the deadline opens, which leaves 60 epochs. */
+	requestCurioMs: 1_800_000,
 	/** A caller that lost its connection can still get the finished proof for this long. */
 	requestKeptMs: 600_000,
-	/** A request fails after this long without a prover in service, which is enough for a node to restart. */
+	/** A call from Lotus fails after this long without a prover in service. That is enough for a node to restart. */
 	requestNoProverMs: 30_000,
 	/** How long a request waits for an unreachable storage node. Its caller then has time to retry without the sectors. */
 	requestHolderMs: 600_000,
@@ -34,3 +40,23 @@ export const requestLimits = {
 	/** By default, standby sends this many epochs before the close. That leaves 12 before messages count as urgent. */
 	standbyEpochs: 20,
 } as const;
+
+export interface CallerTimes {
+	/** The time from the caller's first request for a deadline to its close. Provers order requests by it. */
+	readonly budgetMs: number;
+	/** How long a call waits while no prover is in service. */
+	readonly holdMs: number;
+}
+
+const { requestMs, requestLotusMs, requestDamoclesMs, requestCurioMs, requestNoProverMs } = requestLimits;
+
+/** Lotus retries without limit and has its own prover. Curio and Damocles give up after a few errors. */
+const CALLERS: Readonly<Record<string, CallerTimes>> = {
+	lotus: { budgetMs: requestLotusMs, holdMs: requestNoProverMs },
+	damocles: { budgetMs: requestDamoclesMs, holdMs: requestDamoclesMs },
+	curio: { budgetMs: requestCurioMs, holdMs: requestCurioMs },
+};
+
+export function callerTimes(source: string): CallerTimes {
+	return CALLERS[source] ?? { budgetMs: requestMs, holdMs: requestNoProverMs };
+}
