@@ -90,6 +90,12 @@ export class CoreReader {
 		return membership.nameOf(this.#state, id);
 	}
 
+	/** True once a sync with a peer has completed, or if there is no peer. With `orTimedOut`, also after `limits.firstSyncMs`. */
+	hasSynced(orTimedOut: boolean): boolean {
+		const isAlone = this.#state.roster.roster.peers.length === 1;
+		return isAlone || this.#state.catchUp.completed > 0 || (orTimedOut && this.#read(membership.isSynced));
+	}
+
 	/** True if this node is configured for the role and the roster grants it. */
 	hasRole(role: Role, miner?: ActorId): boolean {
 		return membership.selfHasRole(this.#state, role, miner);

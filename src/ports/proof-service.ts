@@ -30,7 +30,7 @@ export interface WindowProof {
 
 /**
  * `gathered`: a prover holds all the vanilla proofs. `stalled`: a prover failed to get some from the mesh's storage, and
- * the request goes on. Each is reported at most once per call, and a result may come without either.
+ * the request goes on. Each change is reported, and a result may come without either.
  */
 export type WindowProgress = 'gathered' | 'stalled';
 
@@ -46,8 +46,15 @@ export interface ProofService {
 		signal: AbortSignal,
 		onProgress?: (progress: WindowProgress) => void,
 	): Promise<WindowProof>;
-	/** Takes exactly one sector or vanilla proof, and returns the verified proof. */
-	proveWinning(request: ProofRequest, signal: AbortSignal): Promise<Uint8Array>;
+	/**
+	 * Takes exactly one sector or vanilla proof, and returns the verified proof. `read` is the caller's own source of
+	 * the vanilla proof, which races the mesh's storage nodes. A node that is stopping still takes these calls.
+	 */
+	proveWinning(
+		request: ProofRequest,
+		signal: AbortSignal,
+		read?: (signal: AbortSignal) => Promise<Uint8Array>,
+	): Promise<Uint8Array>;
 	/**
 	 * The slots in service, busy or idle, on reachable provers that accept such requests. Without a miner, it counts
 	 * those of any miner. It is 0 while this node stops, and cheap enough to poll every second.

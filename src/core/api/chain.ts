@@ -50,8 +50,8 @@ export interface ChainView {
 		readonly fault?: SenderFault | null;
 	};
 	readonly baseFee: AttoFil;
-	/** Absent means active. */
-	readonly mode?: MinerMode;
+	/** Absent means active. A node that has not learned the modes sends nothing. */
+	readonly mode?: MinerMode | { readonly mode: 'unknown' };
 	/** In standby mode: the open deadline's partitions that have a pending proof from any sender. Absent if unknown. */
 	readonly pendingPosts?: Bitfield;
 }
