@@ -55,6 +55,8 @@ interface Offer {
 	readonly usualMs: number;
 }
 
+type Read = (signal: AbortSignal) => Promise<Uint8Array>;
+
 const SECOND_MS = 1000;
 
 export class WinningRequests {
@@ -69,8 +71,14 @@ export class WinningRequests {
 	/**
 	 * Rejects `winning-no-key`, `winning-too-many`, `winning-budget`, `winning-no-holder`, `winning-no-prover`,
 	 * `winning-failed`, `winning-timeout`, or the signal's reason. `supplied` is the caller's own vanilla proof.
+	 * `read` is the caller's own source of it, which races the storage nodes.
 	 */
-	async prove(challenge: WinningChallenge, outer: AbortSignal, supplied?: Uint8Array): Promise<WinningProof> {
+	async prove(
+		challenge: WinningChallenge,
+		outer: AbortSignal,
+		supplied?: Uint8Array,
+		read?: Read,
+	): Promise<WinningProof> {
 		const { clock, metrics, log } = this.#parts;
 		this.#admit(challenge);
 		const startedMs = clock.now();
@@ -80,7 +88,8 @@ export class WinningRequests {
 		this.#running++;
 		let outcome = 'good';
 		try {
-			const checked = supplied === undefined ? this.#vanilla(challenge, signal) : this.#check(challenge, supplied);
+			const checked =
+				supplied === undefined ? this.#vanilla(challenge, signal, read) : this.#check(challenge, supplied);
 			const [vanilla, offers] = await Promise.all([checked, this.#offers(challenge, signal)]);
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
@@ -119,15 +128,20 @@ export class WinningRequests {
 	}
 
 	/** Fetches and checks the vanilla proof. An invalid one would waste the time of two provers. */
-	async #vanilla(challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
-		const { holders } = this.#parts;
-		const open = async (peer: NodeId, until: AbortSignal): Promise<Uint8Array> =>
-			this.#check(challenge, await this.#fetchVanilla(peer, challenge, until));
-		const patienceMs = limits.winningPatienceMs;
-		const attempts = holders(challenge).map((peer) => ({ go: (until: AbortSignal) => open(peer, until), patienceMs }));
+	async #vanilla(challenge: WinningChallenge, signal: AbortSignal, read?: Read): Promise<Uint8Array> {
+		const own = read === undefined ? [] : [read];
+		const holders = this.#parts.holders(challenge).map(
+			(peer): Read =>
+				(until) =>
+					this.#fetchVanilla(peer, challenge, until),
+		);
+		const attempts = [...own, ...holders].map((source) => ({
+			go: async (until: AbortSignal) => this.#check(challenge, await source(until)),
+			patienceMs: limits.winningPatienceMs,
+		}));
 		return this.#first(
 			attempts,
-			limits.winningHolders,
+			own.length + limits.winningHolders,
 			signal,
 			'winning-no-holder',
 			'no storage node supplied the vanilla proof',

@@ -189,6 +189,24 @@ test('a request finishes in time despite two silent storage nodes and two silent
 	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
 });
 
+test("the caller's own source races the storage nodes, and either one suffices", async () => {
+	const mesh = await setUp({ clock: new ManualClock() });
+	const warm = await proverOf();
+	await proveTwice(warm.prover);
+	mesh.serve('warm', { prover: warm.prover });
+	mesh.provers.push(nodeId('warm'));
+	const silent = (): Promise<never> => new Promise(() => undefined);
+	mesh.holder('holds', [sector]);
+	for (const read of [silent, async () => new Uint8Array(vanilla.length)]) {
+		await mesh.requests.prove(challenge, never, undefined, read);
+	}
+	mesh.holders.length = 0;
+	await mesh.requests.prove(challenge, never, undefined, async () => vanilla);
+	for (const name of ['mute', 'dumb']) mesh.answering(name, mesh.holders, silent);
+	const { proof } = await mesh.requests.prove(challenge, never, undefined, async () => vanilla);
+	assert.deepEqual([...proof], [...fakeProof(statement)]);
+});
+
 test('a disk that sleeps is asked again until it answers', async () => {
 	const mesh = await setUp({ clock: hurried(20) });
 	const source = new FakeVanillaSource(miner, [sector]);
