@@ -13,8 +13,8 @@ export function compatPorts() {
 	const slots = { window: 2, winning: 1 };
 	const alarms = new Map();
 	const clock = new ManualClock();
-	const prove = (request, signal) => {
-		const call = { request, signal, ...Promise.withResolvers() };
+	const prove = (request, signal, hook?) => {
+		const call = { request, signal, onProgress: hook, read: hook, ...Promise.withResolvers() };
 		calls.push(call);
 		return raceSignal(call.promise, signal);
 	};

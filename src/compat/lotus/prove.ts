@@ -4,13 +4,13 @@
  */
 import { setMaxListeners } from 'node:events';
 import { z } from 'zod';
-import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { SectorChallenge } from '../../domain/vanilla.ts';
-import type { WindowProof } from '../../ports/proof-service.ts';
+import type { WindowProgress, WindowProof } from '../../ports/proof-service.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import { invalidRequest, minerField, parseRequest } from '../input.ts';
 import type { CompatPorts } from '../ports.ts';
@@ -49,21 +49,20 @@ export async function generateWindow(context: ProveContext, params: unknown, sig
 
 /** A skipped sector becomes faulty, so it is reported only if the miner's own machines cannot read it either. */
 async function proveWindow(
-	{ service, reader, log }: ProveContext,
+	context: ProveContext,
 	challenge: SectorChallenge,
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
 ): Promise<WindowProof> {
-	const request = { source: 'lotus', ...challenge };
-	const numbers = sectors.map(({ number }) => number);
-	// Waiting for a storage node that is down would cost minutes for each of the deadline's messages.
-	if (service.hasStorage(challenge.miner) && !service.holds(challenge.miner, numbers)) {
-		const { proofs, failures } = await readSectors(reader, challenge, sectors, signal);
-		if (failures.length === 0) return service.proveWindow({ ...request, vanilla: proofs }, signal);
-	}
+	const { service, reader, log } = context;
+	const request = { source: 'lotus', ...challenge } as const;
 	const result = service.hasStorage(challenge.miner)
-		? await service.proveWindow({ ...request, sectors }, signal)
-		: { proof: null, skipped: numbers };
+		? await proveOrRead(context, challenge, sectors, signal)
+		: { proof: null, skipped: sectors.map(({ number }) => number) };
+	if ('vanilla' in result) {
+		log.warn({ miner: challenge.miner }, "read a partition through lotus-miner, because the mesh's storage stalled");
+		return service.proveWindow({ ...request, ...result }, signal);
+	}
 	if (result.skipped.length === 0) return result;
 	const missing = new Set(result.skipped);
 	const { lacking = [], held = [] } = Object.groupBy(sectors, ({ number }) =>
@@ -83,25 +82,56 @@ async function proveWindow(
 	return service.proveWindow({ ...request, vanilla }, signal);
 }
 
+/**
+ * Has the mesh prove from its storage. If that stalls, reads the partition through the miner meanwhile. A complete read
+ * cancels a request that is still stalled, which would otherwise wait minutes for a storage node.
+ */
+async function proveOrRead(
+	{ service, reader }: ProveContext,
+	challenge: SectorChallenge,
+	sectors: readonly ManifestSector[],
+	signal: AbortSignal,
+): Promise<WindowProof | { readonly vanilla: readonly Uint8Array[] }> {
+	const done = new AbortController();
+	const until = AbortSignal.any([signal, done.signal]);
+	const numbers = sectors.map(({ number }) => number);
+	let stall = Promise.withResolvers<void>();
+	let isStalled = false;
+	const onProgress = (progress: WindowProgress): void => {
+		if (progress === 'stalled') stall.resolve();
+		else if (isStalled) stall = Promise.withResolvers();
+		isStalled = progress === 'stalled';
+	};
+	if (!service.holds(challenge.miner, numbers)) onProgress('stalled');
+	const read = stall.promise.then(async () => {
+		const { proofs, failures } = await readSectors(reader, challenge, sectors, until);
+		await stall.promise;
+		return failures.length === 0 ? { vanilla: proofs } : proving;
+	});
+	const proving = service.proveWindow({ source: 'lotus', ...challenge, sectors }, until, onProgress);
+	try {
+		return await Promise.race([proving, read.catch(() => proving)]);
+	} finally {
+		done.abort();
+		// An equal request would join this one until it has ended.
+		await Promise.allSettled([proving]);
+	}
+}
+
 export async function generateWinning(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
 	const [proofType, miner, sectors, randomness] = parseRequest(WINNING, params);
 	checkRequest(context, 'winning', { proofType, miner }, sectors.length);
 	const { service, reader } = context;
-	const request = { source: 'lotus', proofType, miner, randomness };
-	try {
-		if (service.hasStorage(miner))
-			return [encodeProof(proofType, await service.proveWinning({ ...request, sectors }, signal))];
-	} catch (error) {
-		if (!isPosterError(error, 'winning-no-holder')) throw error;
-	}
-	const { proofs, failures } = await readSectors(reader, request, sectors, signal);
-	const [failure] = failures;
-	if (failure !== undefined) {
-		throw new PosterError('winning-no-holder', `cannot read sector ${failure.sector}: ${failure.detail}`, {
+	const request = { source: 'lotus', proofType, miner, randomness } as const;
+	const read = async (until: AbortSignal): Promise<Uint8Array> => {
+		const { proofs, failures } = await readSectors(reader, request, sectors, until);
+		if (proofs[0] !== undefined) return proofs[0];
+		throw new PosterError('winning-no-holder', `cannot read sector ${failures[0]?.sector}: ${failures[0]?.detail}`, {
 			advice: 'Check its files with `lotus-miner storage find`.',
 		});
-	}
-	const proof = await service.proveWinning({ ...request, vanilla: proofs }, signal);
+	};
+	const source = service.hasStorage(miner) ? { sectors } : { vanilla: [await read(signal)] };
+	const proof = await service.proveWinning({ ...request, ...source }, signal, read);
 	return [encodeProof(proofType, proof)];
 }
 

@@ -29,10 +29,9 @@ export class Registration {
 	#minerSession = '';
 	#proofType: PoStProofType | undefined;
 	#calls = 0;
-	#service = new AbortController();
 	#heartbeatMs = 0;
 	#hadProverMs = 0;
-	#hadAllSlotsMs = 0;
+	#missedCheck = false;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
 		this.#ports = ports;
@@ -43,20 +42,21 @@ export class Registration {
 	/** Answers the miner's check of a session. */
 	heartbeat(session: string): string {
 		if (session === this.session) {
-			this.#heartbeatMs = this.#ports.clock.now();
+			const now = this.#ports.clock.now();
+			this.#missedCheck ||= now - this.#heartbeatMs >= limits.lotusLateMs;
+			this.#heartbeatMs = now;
 			return session;
 		}
 		// An error only disables the worker. Lotus panics if it retries a running call on a worker that it has removed.
-		if (this.#calls > 0) throw new Error('this session was replaced and is finishing its proofs');
+		if (this.#calls > 0) throw new Error('this session has ended and is finishing its proofs');
 		return CLOSED_SESSION;
 	}
 
-	/** Runs a proof, which fails when the mesh has no prover left. */
-	async run<T>(prove: (signal: AbortSignal) => Promise<T>, signal: AbortSignal): Promise<T> {
-		this.#service.signal.throwIfAborted();
+	/** Keeps Lotus from removing the worker during a proof. */
+	async run<T>(prove: () => Promise<T>): Promise<T> {
 		this.#calls++;
 		try {
-			return await prove(AbortSignal.any([signal, this.#service.signal]));
+			return await prove();
 		} finally {
 			this.#calls--;
 		}
@@ -70,15 +70,15 @@ export class Registration {
 			this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
 		if (slots > 0) this.#hadProverMs = now;
-		if (slots >= this.slots) this.#hadAllSlotsMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
 		if (slots === 0) {
-			if (isClosed || now - this.#hadProverMs >= limits.lotusNoProverMs) this.#disconnect(this.#whyIdle(miner));
-			return;
+			if (!isClosed && now - this.#hadProverMs < limits.lotusNoProverMs) return;
+			this.session = CLOSED_SESSION;
+			throw this.#whyIdle(miner);
 		}
-		const isResized = slots > this.slots || now - this.#hadAllSlotsMs >= limits.lotusShrinkMs;
 		const isForgotten = now - this.#heartbeatMs >= limits.lotusSilenceMs;
-		if (isClosed || isForgotten || (isResized && this.kind === 'window')) await this.#connect(urlOf, slots, signal);
+		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
+		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
 	}
 
 	/** A new miner session means a restart, which forgets all workers. */
@@ -97,10 +97,10 @@ export class Registration {
 	/** Every attempt has its own session and URL. Lotus can panic when it removes a session that registered twice. */
 	async #connect(urlOf: (session: string) => string, slots: number, signal: AbortSignal): Promise<void> {
 		const { clock, log } = this.#ports;
-		if (this.#service.signal.aborted) this.#service = new AbortController();
 		this.session = randomUUID();
 		this.slots = slots;
-		this.#heartbeatMs = this.#hadAllSlotsMs = clock.now();
+		this.#heartbeatMs = clock.now();
+		this.#missedCheck = false;
 		try {
 			await this.rpc.call('WorkerConnect', [urlOf(this.session)], z.unknown(), signal);
 		} catch (error) {
@@ -113,13 +113,6 @@ export class Registration {
 			});
 		}
 		log.info({ miner: this.miner, kind: this.kind, slots, session: this.session }, 'registered with lotus-miner');
-	}
-
-	/** Fails the calls first. A partition that still waits in Lotus's queue when the worker is removed waits forever. */
-	#disconnect(reason: PosterError): never {
-		this.#service.abort(reason);
-		if (this.#calls === 0) this.session = CLOSED_SESSION;
-		throw reason;
 	}
 
 	#whyIdle(miner: ActorId): PosterError {

@@ -1,4 +1,4 @@
-/** The `WorkerInfo` that makes Lotus's PoSt scheduler (storage/sealer/sched_post.go) fill the mesh's slots. */
+/** The `WorkerInfo` for Lotus's PoSt scheduler (storage/sealer/sched_post.go). */
 import { totalmem } from 'node:os';
 
 export type WorkerKind = 'window' | 'winning';
@@ -17,13 +17,14 @@ const ONE_CORE = {
 	MaxConcurrent: 0,
 };
 
-/** Each slot appears as one core. `MaxConcurrent` cannot set the limit, because Lotus counts all PoSt tasks as one. */
+/** The slots at the time of registration appear as cores. They limit nothing. */
 export function workerInfo(name: string, kind: WorkerKind, slots: number): object {
 	const table = Object.fromEntries(Array.from({ length: SEAL_PROOFS }, (_, sealProof) => [sealProof, ONE_CORE]));
 	return {
 		Hostname: `poster-node-${name}-${kind}`,
-		// Lotus gives up a block instead of waiting for a busy worker.
-		IgnoreResources: kind === 'winning',
+		// Calls must queue in the mesh. Lotus gives up a block instead of waiting for a busy worker, and never wakes a
+		// waiting partition when it enables a worker again.
+		IgnoreResources: true,
 		Resources: {
 			// `lotus-miner proving workers` divides by the memory and by the cores.
 			MemPhysical: totalmem(),

@@ -18,8 +18,8 @@ export const compatLimits = {
 	compatIdleMs: 120_000,
 	/** The Lotus worker disconnects after this long without a prover. A prover's worker restarts faster. */
 	lotusNoProverMs: 5_000,
-	/** The Lotus worker registers again after this long with fewer slots than it announced. */
-	lotusShrinkMs: 30_000,
+	/** lotus-miner checks a worker every 10 s and waits 5 s for the answer. A gap this long means that a check failed. */
+	lotusLateMs: 14_000,
 	/** lotus-miner checks a worker every 10 s. After three missed checks, the worker registers again. */
 	lotusSilenceMs: 35_000,
 	/** Concurrent sector reads for one partition that the Lotus worker fetches itself, and for `/remote/vanilla/single`. */

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CLOSED_SESSION } from '../../../src/compat/lotus/registration.ts';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
-import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { post } from '../../support/fakes/json-server.ts';
@@ -85,9 +84,9 @@ test('a sector that only lotus-miner can read is proven, not skipped', async (t)
 	const { ports, replay } = await setUp(t);
 	for (const [exchange, fail, result, count] of [
 		[WINDOW, (call) => call.resolve({ proof: null, skipped: [3] }), PROVEN, 2],
+		[WINDOW, (call) => call.onProgress('stalled'), PROVEN, 2],
 		[WINDOW, undefined, PROVEN, 2],
 		[WINNING, undefined, BLOCK_PROOF, 1],
-		[WINNING, (call) => call.reject(new PosterError('winning-no-holder', '')), BLOCK_PROOF, 1],
 	]) {
 		ports.service.hasStorage = () => fail !== undefined;
 		const replayed = replay(exchange);
@@ -102,60 +101,101 @@ test('a sector that only lotus-miner can read is proven, not skipped', async (t)
 test('a request waits for an absent storage node only if lotus-miner cannot read the sectors', async (t) => {
 	const { miner, ports, replay } = await setUp(t);
 	ports.service.holds = () => false;
-	for (const form of ['vanilla', 'sectors']) {
-		const replayed = replay(WINDOW);
+	let replayed = replay(WINDOW);
+	const waiting = await ports.nextCall();
+	const supplied = await ports.nextCall();
+	assert.deepEqual([waiting.signal.aborted, supplied.request.vanilla.length], [true, 2]);
+	supplied.resolve(PROVEN);
+	await replayed;
+	for (const find of [() => [], () => assert.fail('the index is locked')]) {
+		const found = t.mock.method(miner.methods, 'StorageFindSector', (_id, _files, _size, _fetch) => find());
+		replayed = replay(WINDOW);
 		const call = await ports.nextCall();
-		assert.equal(call.request[form].length, 2);
+		await until('lotus-miner was asked', () => found.mock.callCount() === 2);
+		await miner.heartbeat();
 		call.resolve(PROVEN);
 		await replayed;
-		miner.index = {};
+	}
+	assert.deepEqual(ports.calls, []);
+});
+
+test('a proof whose storage came back is restarted only if it stalls again', async (t) => {
+	let checked = 0;
+	const { miner, ports, replay } = await setUp(t, () => ({ check: async () => ({ ok: ++checked > 0 }) }));
+	const replayed = replay(WINDOW);
+	const call = await ports.nextCall();
+	call.onProgress('stalled');
+	call.onProgress('gathered');
+	await until('lotus-miner has read the sectors', () => checked === 2);
+	await miner.heartbeat();
+	assert.equal(call.signal.aborted, false);
+	call.onProgress('stalled');
+	(await ports.nextCall()).resolve(PROVEN);
+	await replayed;
+});
+
+test("a block's request offers lotus-miner as a second source", async (t) => {
+	const { miner, ports, replay } = await setUp(t);
+	const replayed = replay(WINNING);
+	const call = await ports.nextCall();
+	assert.ok((await call.read(call.signal)).length > 0);
+	miner.index = {};
+	await assert.rejects(call.read(call.signal), { code: 'winning-no-holder' });
+	call.resolve(BLOCK_PROOF);
+	await replayed;
+});
+
+test('Lotus never queues for a worker, whatever the number of slots', async (t) => {
+	const { miner, ports, tick } = await setUp(t);
+	for (const slots of [5, 1]) {
+		ports.slots.window = slots;
+		await tick();
+		assert.deepEqual(
+			[...miner.workers.values()].map(({ info }) => info.IgnoreResources),
+			[true, true],
+		);
 	}
 });
 
-test('Lotus sees one core per slot, and a replaced session finishes its proofs', async (t) => {
+test('a late check makes the worker register again, and the replaced session finishes its proofs', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
-	const capacity = () => {
-		const { CPUs, Resources } = miner.worker('window').info.Resources;
-		return CPUs / Resources['post/v0/windowproof'][8].MaxParallelism;
-	};
 	const old = miner.worker('window');
-	assert.equal(capacity(), 2);
 	const proving = prove();
 	const call = await ports.nextCall();
-	ports.slots.window = 5;
-	await tick();
+	for (const [gapMs, workers] of [
+		[10_000, 2],
+		[15_000, 4],
+	]) {
+		await tick(gapMs);
+		await miner.heartbeat();
+		await tick();
+		assert.equal(miner.workers.size, workers);
+	}
 	await miner.heartbeat();
-	assert.deepEqual([capacity(), old.enabled, miner.workers.size], [5, false, 3]);
+	assert.deepEqual([old.enabled, miner.workers.size], [false, 3]);
 	call.resolve(PROVEN);
 	await proving;
 	await miner.heartbeat();
 	assert.equal(miner.workers.size, 2);
-	ports.slots.window = 4;
-	await tick();
-	assert.equal(capacity(), 5);
-	await tick(limits.lotusShrinkMs);
-	assert.equal(capacity(), 4);
 });
 
-test('without a prover the worker fails its calls, then disconnects, and returns with the prover', async (t) => {
+test('without slots the worker takes no new call, finishes the open ones, leaves, and returns with a slot', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
 	await tick(limits.compatStartMs);
-	await miner.heartbeat();
-	const failed = assert.rejects(prove(), /no WindowPoSt prover/);
-	const { signal } = await ports.nextCall();
+	const proving = prove();
+	const call = await ports.nextCall();
 	ports.slots.window = 0;
-	await tick();
-	assert.equal(signal.aborted, false);
 	await tick(limits.lotusNoProverMs);
-	await failed;
+	const old = miner.worker('window');
 	await miner.heartbeat();
-	await assert.rejects(prove(), /no WindowPoSt prover/, "Lotus's queue drains before the worker leaves");
-	await tick();
+	assert.deepEqual([old.enabled, miner.workers.has(old.session), call.signal.aborted], [false, true, false]);
+	call.resolve(PROVEN);
+	await proving;
 	await miner.heartbeat();
-	assert.deepEqual([miner.worker('window'), miner.workers.size, ports.alarms.size], [undefined, 1, 1]);
+	assert.deepEqual([miner.workers.has(old.session), ports.alarms.size], [false, 1]);
 	ports.slots.window = 1;
 	await tick();
-	assert.deepEqual([miner.workers.size, ports.alarms.size], [2, 0]);
+	assert.deepEqual([miner.worker('window').enabled, ports.alarms.size], [true, 0]);
 });
 
 test('the worker registers again after either side restarts, or when the miner stops checking it', async (t) => {
