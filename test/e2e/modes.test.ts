@@ -1,5 +1,6 @@
 /** One node runs beside another system, which the test plays. */
 import assert from 'node:assert/strict';
+import { readFile, rm } from 'node:fs/promises';
 import { test } from 'node:test';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -32,9 +33,12 @@ test('a miner goes from shadow to standby mode', async (t) => {
 			async () => (await node.claims()).claims.map((row) => row.submission.reason).join() === reasons.join(),
 		);
 
-	await bench.rule(t, 'shadow mode survives a restart, proves and sends nothing', async () => {
+	await bench.rule(t, 'shadow mode survives the loss of the store, proves and sends nothing', async () => {
 		assert.match((await run('mode', 'f01100', 'shadow')).stdout, /f01100: shadow.*\nApplied on 1 of 1/);
+		const saved = () => readFile(node.home.paths.settings, 'latin1').catch(() => '');
+		await bench.told('the mode is saved', async () => (await saved()).includes('shadow'));
 		await node.kill();
+		await rm(node.home.paths.store, { recursive: true });
 		await cluster.startNodes(['one'], []);
 		await bench.mineTo(close - 25);
 		await reasonsAre('shadow', 'shadow', 'shadow');
@@ -51,6 +55,10 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		await bench.mineTo(close - 15);
 		await reasonsAre('posted', 'confirmed', 'shadow');
 		assert.equal(bench.events.filter(({ type }) => type === 'sign').length, 1);
+	});
+	await bench.rule(t, 'adding a sender reports that it makes the miner active', async () => {
+		const { stdout } = await run('roster', 'miner', 'sender', 'f01101', miners[1].sender);
+		assert.match(stdout, /f01101: active/);
 	});
 	await bench.rule(t, "the history has the lead over the other system's proof", () =>
 		bench.told('a lead', async () => {

@@ -28,7 +28,7 @@ export async function mode(options: ModeOptions, words: readonly (string | undef
 	const [row] = miners;
 	if (row === undefined)
 		throw usage(`the roster has no miner ${address ?? 'yet'}`, 'Add it with `poster-node roster miner add`.');
-	if (name === undefined) return options.json ? printJson({ miners }) : printText(miners.map(describe).join('\n'));
+	if (name === undefined) return options.json ? printJson({ miners }) : printText(miners.map(describeMode).join('\n'));
 	if (miners.length > 1) throw usage(`name one of the miners: ${miners.map((each) => each.miner).join(', ')}`);
 	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 	await change(options, row, name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name });
@@ -42,16 +42,17 @@ async function change({ home, json }: ModeOptions, row: ModeRow, setting: MinerM
 	const delivery = await sendOperatorCommand(home, MODE, row.miner, setting);
 	const changed = { ...row, beforeCloseEpochs: null, ...setting };
 	if (json) return printJson({ ...changed, ...delivery });
-	printText(`${describe(changed)}\n${deliveryText(delivery)}`);
+	printText(`${describeMode({ ...changed, known: true })}\n${deliveryText(delivery)}`);
 	if (delivery.unreached.length > 0) {
 		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
 	}
 }
 
-function describe({ miner, mode: name, beforeCloseEpochs, sender }: ModeRow): string {
+export function describeMode({ miner, mode: name, beforeCloseEpochs, sender, known }: ModeRow): string {
+	if (known === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	const meaning = {
 		shadow: `sends nothing, so another system must submit the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		standby: `sends what has neither landed nor is pending, from ${beforeCloseEpochs} epochs before the close`,
+		standby: `sends what the other system has not landed, from ${beforeCloseEpochs} epochs before the close`,
 		active: 'sends every proof',
 	};
 	return `${miner}: ${name}. The mesh ${meaning[name]}.`;

@@ -28,10 +28,12 @@ import {
 	verifyRoster,
 } from '../../node/base/membership/roster-file.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
+import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { openInvitations } from '../../node/setup/join/invitations.ts';
 import { type ControlClient, findControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printResult, printText } from '../output.ts';
 import { renderRoster, senderText } from '../render/roster.ts';
+import { describeMode } from './mode.ts';
 
 export interface RosterAddOptions extends CommonOptions {
 	readonly id: string;
@@ -104,6 +106,12 @@ export async function rosterMinerAdd(
 export async function rosterMinerSender(options: CommonOptions, miner: ActorId, sender: string): Promise<void> {
 	const what = `${minerAddress(miner)} sends from ${sender}`;
 	await change(options, (roster) => withSender(roster, { miner, sender }), what);
+	if (options.json) return;
+	// A miner without a sender was in shadow mode by default, so its first sender can make it active.
+	const node = await findControl(options.home);
+	const modes = await node?.get<{ miners: readonly ModeRow[] }>('/modes').catch(() => undefined);
+	const row = modes?.miners.find((each) => each.miner === minerAddress(miner));
+	printText(row ? describeMode(row) : 'The miner is active unless you have set another mode with `poster-node mode`.');
 }
 
 export async function rosterMinerRemove(options: CommonOptions, miner: ActorId): Promise<void> {

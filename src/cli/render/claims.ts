@@ -46,6 +46,7 @@ export const UNSENT: Readonly<Record<string, string>> = {
 	'turn-has-come': 'preparing the message',
 	'no-submitter-role': 'not a submitter',
 	'not-synced': 'still syncing',
+	'mode-unknown': "learning the miner's mode from a peer",
 	shadow: 'shadow mode',
 	standby: 'standby mode',
 	'pending-elsewhere': "another system's proof is pending",

@@ -43,6 +43,7 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 }
 
 function modeLines({ modes = [], chainNodes }: StatusReport): (readonly [string, string])[] {
+	if (modes.some(({ known }) => known === false)) return [['Mode', 'not known until this node has synced with a peer']];
 	const held = chainNodes === 0 ? [] : modes.filter(({ mode }) => mode !== 'active');
 	return held.map(({ miner, mode }) => ['Mode', `${miner}: ${mode}, so another system must submit its proofs`]);
 }

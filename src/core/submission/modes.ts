@@ -1,19 +1,36 @@
-/** Holds back the messages of a miner for which another system still submits. */
+/** Holds back the messages of a miner for which another system may still submit. */
 
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
-import { isEpochReached, type Runtime } from '../runtime/index.ts';
+import { bestResult } from '../proofs/index.ts';
+import { isEpochReached } from '../runtime/index.ts';
+import type { Uses } from './state.ts';
 
-/**
- * Why the miner's mode forbids a message for the partition now, or null. Standby yields to any pending message, because
- * a message with several partitions fails whole if one of them lands first.
- */
-export function whyModeHolds(state: Runtime, { item }: Partition, { mode, pendingPosts }: ChainView): string | null {
+/** False if not even a message that is already signed may be pushed or replaced. */
+export function maySend({ mode }: ChainView): boolean {
+	return mode?.mode !== 'shadow' && mode?.mode !== 'unknown';
+}
+
+/** Why the miner's mode forbids a message for the partition now, or null. */
+export function whyModeHolds(
+	state: Uses<'partitions' | 'results'>,
+	{ item }: Partition,
+	{ mode, pendingPosts }: ChainView,
+): string | null {
+	if (mode?.mode === 'unknown') return 'mode-unknown';
 	if (mode?.mode === 'shadow') return 'shadow';
 	if (mode?.mode !== 'standby') return null;
 	if (!isEpochReached(state, item.close - mode.beforeCloseEpochs)) return 'standby';
 	// Near the close, the risk of a collision is better than a miss.
-	if (pendingPosts === undefined) return isEpochReached(state, item.close - limits.hurryEpochs) ? null : 'no-pool';
-	return pendingPosts.has(item.partition) ? 'pending-elsewhere' : null;
+	const isUrgent = isEpochReached(state, item.close - limits.hurryEpochs);
+	if (pendingPosts === undefined) return isUrgent ? null : 'no-pool';
+	if (!pendingPosts.has(item.partition) || isEpochReached(state, item.close - limits.lastEpochs)) return null;
+	// The pending message fails whole once one of its partitions has landed, so the mesh must be able to send them all.
+	const lacksProof = (other: Partition): boolean =>
+		other.item.key === item.key &&
+		pendingPosts.has(other.item.partition) &&
+		!other.posted &&
+		bestResult(state, other) === null;
+	return isUrgent && !state.partitions.values().some(lacksProof) ? null : 'pending-elsewhere';
 }

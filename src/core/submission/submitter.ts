@@ -9,6 +9,7 @@ import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
 import { clearAlarm, type Runtime, raiseAlarm } from '../runtime/index.ts';
 import { prepareRecovery, yieldToProofs } from './declare.ts';
 import { trackInclusion } from './inclusion.ts';
+import { maySend } from './modes.ts';
 import { repushMissing } from './mpool.ts';
 import { fillGap } from './nonce-gaps.ts';
 import { unpostedOf, whyViewUnusable } from './readiness.ts';
@@ -31,7 +32,7 @@ export function driveSubmissions(state: SubmissionContext): void {
 		resolveWithheld(state, view, sender);
 		trackInclusion(state, view, sender);
 		yieldToProofs(state, view, sender);
-		const sends = view.mode?.mode !== 'shadow';
+		const sends = maySend(view);
 		if (sends) repushMissing(state, view, sender);
 		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
 		if (sends && isSynced(state) && !state.identity.cloned) {

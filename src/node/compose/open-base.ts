@@ -14,6 +14,7 @@ import { loadRoster, type SignedRoster } from '../base/membership/roster-file.ts
 import { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import { OperatorCommands } from '../base/messaging/operator-commands.ts';
 import { Queries } from '../base/messaging/queries.ts';
+import { settingsFile } from '../base/messaging/settings-file.ts';
 import { SharedValues } from '../base/messaging/shared-values.ts';
 import type { NodeBase } from '../base/node-base.ts';
 import { openRecorder } from '../base/recorder/recorder.ts';
@@ -82,7 +83,8 @@ export async function openBase(
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const values = new SharedValues(core, tasks, enqueue);
 	const queries = new Queries(streams, self, roster, home);
-	const operator = await OperatorCommands.open({ ...services, ...home, tasks, values, queries, roster });
+	const file = settingsFile(home.paths, log);
+	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
 	const control = new ControlServer(log);
 	const shared = { roster, core, enqueue, hub, alarms, tasks, times, values, queries, operator, control, stack };
 	return { ...services, ...shared, home, config, version, mesh, streams, inbound, keeper, loop, aside, fatal };

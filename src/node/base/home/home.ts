@@ -20,6 +20,8 @@ export interface HomePaths {
 	readonly meshKey: string;
 	/** Signed roster, the newest version that this node knows. */
 	readonly roster: string;
+	/** The operator's signed settings, such as modes. They outlive a lost store. */
+	readonly settings: string;
 	/** Bootstrap multiaddrs from the invitation, one per line. */
 	readonly addresses: string;
 	/** The members' last known multiaddrs, one per line. */
@@ -73,6 +75,7 @@ export function homePaths(folder: string): HomePaths {
 		identityKey: join(root, 'identity.key'),
 		meshKey: join(root, 'mesh.key'),
 		roster: join(root, 'roster.cbor'),
+		settings: join(root, 'settings.cbor'),
 		addresses: join(root, 'addresses.txt'),
 		knownAddresses: join(root, 'known-addresses.txt'),
 		invitations: join(root, 'invitations'),

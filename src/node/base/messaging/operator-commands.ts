@@ -1,6 +1,7 @@
 /** Commands that the operator key signs and that every member verifies and applies. */
 import { z } from 'zod';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import type { CoreReader } from '../../../core/reader.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,6 +13,7 @@ import type { Store } from '../../../ports/store.ts';
 import type { Tasks } from '../runtime/tasks.ts';
 import { bytes as Bytes } from './bounds.ts';
 import type { Queries, Query } from './queries.ts';
+import type { SettingsFile } from './settings-file.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
 
 export interface OperatorCommand<T> {
@@ -34,6 +36,8 @@ interface Parts {
 	readonly identity: Identity;
 	readonly operatorId: NodeId;
 	readonly store: Store;
+	readonly file: SettingsFile;
+	readonly core: Pick<CoreReader, 'hasSynced'>;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly tasks: Tasks;
@@ -75,7 +79,7 @@ export function signCommand<T>(
 	return Buffer.concat([operator.sign(Buffer.concat([SIGNING_PREFIX, payload])), payload]);
 }
 
-export class OperatorCommands implements Disposable {
+export class OperatorCommands {
 	readonly #parts: Parts;
 	/** A handler returns false if it cannot read the value. */
 	readonly #handlers = new Map<string, (command: Verified) => boolean>();
@@ -85,6 +89,11 @@ export class OperatorCommands implements Disposable {
 	#unpublished: readonly Verified[] = [];
 	/** The version of the newest command that is not durable. */
 	#lastVersion = -1;
+	/** An earlier run learned the settings, so this one does not depend on reaching a peer. */
+	#wasKnown = false;
+	readonly #known = Promise.withResolvers<void>();
+	/** The settings in the file. Undefined until this run has written it. */
+	#saved: readonly Verified[] | undefined;
 
 	static async open(parts: Parts): Promise<OperatorCommands> {
 		const commands = new OperatorCommands(parts);
@@ -92,6 +101,11 @@ export class OperatorCommands implements Disposable {
 			if (key === LAST_KEY) commands.#lastVersion = Number(Buffer.from(bytes).toString()) || 0;
 			const setting = commands.#verify(bytes);
 			if (setting !== null) commands.#settings.set(setting.key, setting);
+		}
+		const saved = await parts.file.read();
+		commands.#wasKnown = saved !== undefined;
+		for (const setting of (saved ?? []).flatMap((bytes) => commands.#verify(bytes) ?? [])) {
+			if (setting.version > commands.#versionOf(setting.key)) commands.#settings.set(setting.key, setting);
 		}
 		parts.queries.handle(COMMAND, async (bytes) => {
 			await commands.#accept(bytes);
@@ -103,6 +117,11 @@ export class OperatorCommands implements Disposable {
 
 	private constructor(parts: Parts) {
 		this.#parts = parts;
+	}
+
+	/** Resolves when the settings that peers hold have been applied. Until then, a setting may be missing or outdated. */
+	get known(): Promise<void> {
+		return this.#known.promise;
 	}
 
 	/** Calls `apply` now for each stored setting, and later for each new command. */
@@ -139,10 +158,6 @@ export class OperatorCommands implements Disposable {
 		const names = (status: string): string[] =>
 			peers.flatMap(({ name }, i) => (answers[i]?.status === status ? [name] : [])).sort();
 		return { applied: names('fulfilled'), unreached: names('rejected') };
-	}
-
-	[Symbol.dispose](): void {
-		// `Tasks` ends the poll.
 	}
 
 	async #accept(bytes: Uint8Array): Promise<Verified> {
@@ -197,7 +212,8 @@ export class OperatorCommands implements Disposable {
 
 	/** Adopts newer settings. Publishes a setting again if its statement has expired or its author was removed. */
 	async #poll(): Promise<void> {
-		const { values, log } = this.#parts;
+		const { values, log, core } = this.#parts;
+		const hasSynced = core.hasSynced(this.#wasKnown);
 		const published = values.list(SETTING).flatMap(({ value }) => this.#verify(value) ?? []);
 		const adopt = async ({ key, version, durable, bytes }: Verified): Promise<void> => {
 			if (!durable || version <= this.#versionOf(key)) return;
@@ -215,5 +231,15 @@ export class OperatorCommands implements Disposable {
 		}
 		this.#unpublished = unpublished;
 		await adopted;
+		if (!hasSynced) return;
+		this.#known.resolve();
+		await this.#save();
+	}
+
+	async #save(): Promise<void> {
+		const settings = [...this.#settings.values()];
+		if (this.#saved !== undefined && settings.every((setting) => this.#saved?.includes(setting))) return;
+		await this.#parts.file.write(settings.map(({ bytes }) => bytes));
+		this.#saved = settings;
 	}
 }

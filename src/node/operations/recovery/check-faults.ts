@@ -15,9 +15,10 @@ export interface RecoveryPorts extends Needs<'clock' | 'log' | 'core' | 'enqueue
 	readonly health: Pick<Health, 'state' | 'check'>;
 }
 
-/** Only an `active` miner's sectors are declared. */
+/** Only an `active` miner's sectors are declared. They may be checked before the mode is known, because the core waits. */
 export function modeOf({ core }: RecoveryPorts, miner: ActorId): string {
-	return core.chainView(miner)?.mode?.mode ?? 'active';
+	const mode = core.chainView(miner)?.mode?.mode ?? 'unknown';
+	return mode === 'unknown' ? 'active' : mode;
 }
 
 /** True if a declaration can no longer land before the cutoff. */

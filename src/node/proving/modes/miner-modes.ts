@@ -21,17 +21,32 @@ export interface ModeRow {
 	/** Null unless the mode is standby. */
 	readonly beforeCloseEpochs: number | null;
 	readonly sender: string | null;
+	/** False while the node is learning the modes. It sends nothing meanwhile. */
+	readonly known: boolean;
 }
 
 export class MinerModes {
 	readonly #settings = new Map<string, MinerMode>();
 	readonly #listeners = new Set<() => void>();
+	#isKnown = false;
 
-	constructor(operator: Pick<OperatorCommands, 'handle'>) {
+	constructor(operator: Pick<OperatorCommands, 'handle' | 'known'>) {
+		const changed = (): void => {
+			for (const listener of this.#listeners) listener();
+		};
 		operator.handle(MODE, (mode, miner) => {
 			this.#settings.set(miner, mode);
-			for (const listener of this.#listeners) listener();
+			changed();
 		});
+		void operator.known.then(() => {
+			this.#isKnown = true;
+			changed();
+		});
+	}
+
+	/** False until this node has learned the modes from its peers. `of` may be outdated until then. */
+	get isKnown(): boolean {
+		return this.#isKnown;
 	}
 
 	onChange(listener: () => void): void {
@@ -50,6 +65,12 @@ export class MinerModes {
 
 	row(entry: RosterMiner): ModeRow {
 		const sender = hasSender(entry) ? entry.sender : null;
-		return { miner: minerAddress(entry.miner), beforeCloseEpochs: null, ...this.of(entry), sender };
+		return {
+			miner: minerAddress(entry.miner),
+			beforeCloseEpochs: null,
+			...this.of(entry),
+			sender,
+			known: this.#isKnown,
+		};
 	}
 }

@@ -10,6 +10,7 @@ export function withModes(views: Views, modes: MinerModes, pending: PendingPosts
 	return {
 		async read(query) {
 			const view = await views.read(query);
+			if (!modes.isKnown) return { ...view, mode: { mode: 'unknown' } };
 			const before = modes.of(query);
 			const pendingPosts =
 				before.mode === 'standby' ? await pending?.read(view, before.beforeCloseEpochs, query.head) : undefined;

@@ -17,11 +17,10 @@ function see(bench, epoch, change) {
 	return [...bench.give({ type: 'chain-view', view }), ...bench.give({ type: 'head', epoch })];
 }
 
-/** Returns a function that shows a view to a submitter with two proofs, and lists the partitions that it prepares. */
-function submitter() {
+/** Returns a function that shows a view to a submitter with proofs, and lists the partitions that it prepares. */
+function submitter(proven = [0, 1]) {
 	const bench = new SubmitBench();
-	bench.prove(0);
-	bench.prove(1);
+	for (const partition of proven) bench.prove(partition);
 	return (epoch, change) => of(see(bench, epoch, change), 'prepare').map(({ work }) => work.partition);
 }
 
@@ -50,4 +49,25 @@ test('standby mode with an unreadable mpool sends only near the close', () => {
 	const prepared = submitter();
 	assert.deepEqual(prepared(close - limits.hurryEpochs - 1, standby()), []);
 	assert.deepEqual(prepared(close - limits.hurryEpochs, standby()), [0]);
+});
+
+test('a node that does not know the mode neither signs nor pushes, even at the close', () => {
+	const unknown = { mode: { mode: 'unknown' } };
+	const prepared = submitter();
+	for (let epoch = NOW; epoch <= close - 2; epoch++) assert.deepEqual(prepared(epoch, unknown), []);
+	const { bench, submission } = signedOnce();
+	bench.give({ type: 'pushed', cid: submission.cid, code: null });
+	assert.deepEqual(of(see(bench, NOW + 10, unknown), 'push'), []);
+});
+
+test('standby mode overtakes a stuck message while there is time to land', () => {
+	const prepared = submitter();
+	assert.deepEqual(prepared(close - limits.hurryEpochs - 1, standby([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.hurryEpochs, standby([0, 1])), [0]);
+});
+
+test('standby mode spares a stuck message with a partition that it cannot send, until the last chance', () => {
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.lastEpochs - 1, standby([0, 1])), []);
+	assert.deepEqual(prepared(close - limits.lastEpochs, standby([0, 1])), [0]);
 });

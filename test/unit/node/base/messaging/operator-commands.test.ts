@@ -26,7 +26,8 @@ function mesh() {
 	const peers = Object.entries(keys).map(([name, { id }]) => member(name, [], { id }));
 	const online = new Map<string, MemoryStreams>();
 	const published: { value: unknown }[] = [];
-	const start = async (name: keyof typeof keys, store = new MemoryStore()) => {
+	const sync = { completed: false, timedOut: false };
+	const start = async (name: keyof typeof keys, store = new MemoryStore(), disk = {}) => {
 		const identity = keys[name];
 		const streams = new MemoryStreams(identity.id, (peer) => online.get(peer));
 		online.set(identity.id, streams);
@@ -36,6 +37,8 @@ function mesh() {
 			identity,
 			operatorId: operator.id,
 			store,
+			file: { read: async () => disk.saved, write: async (saved) => void Object.assign(disk, { saved }) },
+			core: { hasSynced: (orTimedOut) => sync.completed || (orTimedOut && sync.timedOut) },
 			clock,
 			log: silentLog,
 			values: { list: () => published as never, publish: (_type, _subject, value) => void published.push({ value }) },
@@ -45,9 +48,10 @@ function mesh() {
 		const applied: string[] = [];
 		commands.handle(MODE, (value) => applied.push(value));
 		commands.handle(RESET, (value) => applied.push(value));
+		void commands.known.then(() => sync.onKnown?.([...applied]));
 		return { commands, applied, store, tasks };
 	};
-	return { clock, keys, published, start };
+	return { clock, keys, published, sync, start };
 }
 
 test("a command without the operator's signature changes nothing", async () => {
@@ -96,4 +100,40 @@ test('a command applies once, also after a restart, and the next one applies alt
 	for (const bytes of used) await assert.rejects(restarted.commands.submit(bytes), { code: 'operator-older' });
 	await restarted.commands.submit(reset('third', restarted.commands.nextVersion()));
 	assert.deepEqual([a.applied, restarted.applied, published], [['first', 'second', 'third'], ['third'], []]);
+});
+
+async function poll(clock) {
+	await setImmediate();
+	await clock.advance(limits.operationsPollMs);
+	await setImmediate();
+}
+
+test('a new node knows the settings only after a sync, and has applied them by then', async () => {
+	const { clock, published, sync, start } = mesh();
+	const known = [];
+	Object.assign(sync, { timedOut: true, onKnown: (applied) => known.push(applied) });
+	const disk = {};
+	await start('b', new MemoryStore(), disk);
+	await poll(clock);
+	assert.deepEqual([known, disk], [[], {}]);
+	published.push({ value: signed('shadow', 5) });
+	sync.completed = true;
+	await poll(clock);
+	assert.deepEqual(known, [['shadow']]);
+});
+
+test('a node that lost its store and reaches no peer keeps its settings', async () => {
+	const { clock, published, sync, start } = mesh();
+	const disk = {};
+	sync.completed = true;
+	const first = await start('a', new MemoryStore(), disk);
+	await first.commands.submit(signed('shadow', 5));
+	await poll(clock);
+	first.tasks[Symbol.dispose]();
+	published.length = 0;
+	const known = [];
+	Object.assign(sync, { completed: false, timedOut: true, onKnown: (applied) => known.push(applied) });
+	await start('a', new MemoryStore(), disk);
+	await poll(clock);
+	assert.deepEqual(known, [['shadow']]);
 });

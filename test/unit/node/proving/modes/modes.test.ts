@@ -8,6 +8,7 @@ import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { missingRoles } from '../../../../../src/node/base/config/roles.ts';
 import { MinerModes } from '../../../../../src/node/proving/modes/miner-modes.ts';
+import { withModes } from '../../../../../src/node/proving/modes/mode-views.ts';
 import { PendingPosts } from '../../../../../src/node/proving/modes/pending-posts.ts';
 import { DUE_CHALLENGE as challenge, MINER } from '../../../../support/core.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
@@ -42,10 +43,22 @@ test("every partition of the miner's own pending message counts, until the state
 test('a miner is active by default, and always in shadow mode without a sender', () => {
 	const modes = new MinerModes({
 		handle: (_command, apply) => apply({ mode: 'standby', beforeCloseEpochs: 9 }, 'f01000'),
+		known: Promise.resolve(),
 	});
 	assert.equal(modes.of({ miner: 2000, sender: 'f1a' }).mode, 'active');
 	assert.equal(modes.of({ miner: MINER, sender: 'f1a' }).mode, 'standby');
 	assert.equal(modes.of(withoutSender(MINER)).mode, 'shadow');
+});
+
+test('a view has no mode until the settings are known', async () => {
+	const known = Promise.withResolvers();
+	const modes = new MinerModes({ handle: () => undefined, known: known.promise });
+	const views = withModes({ read: async () => ({}) }, modes, undefined);
+	const mode = async () => (await views.read({ miner: MINER, sender: 'f1a' })).mode.mode;
+	assert.equal(await mode(), 'unknown');
+	known.resolve();
+	await known.promise;
+	assert.equal(await mode(), 'active');
 });
 
 test('a miner without a sender needs only a prover', () => {
