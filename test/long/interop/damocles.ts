@@ -31,22 +31,25 @@ export function damoclesWorker(mesh: InteropMesh, tally: Tally) {
 	});
 }
 
+/** Starts an ext-prover as pkg/extproc/extproc.go does. The result sends one request at a time. */
+export async function openExtProver(stage: string, home: string, stack, stderr: 'inherit' | number) {
+	const args = [CLI_MAIN, 'ext-prover', stage, '--home', home];
+	const child = stack.use(spawn(process.execPath, args, { stdio: ['pipe', 'pipe', stderr] }));
+	const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
+	assert.equal((await lines.next()).value, `${stage} processor ready`);
+	let id = 0;
+	return async (wanted) => {
+		child.stdin.write(`${JSON.stringify({ id: ++id, task: extProverTask(wanted) })}\n`);
+		const response = JSON.parse((await lines.next()).value);
+		assert.equal(response.id, id);
+		if (response.err_msg !== null) throw new Error(response.err_msg);
+		return response.output;
+	};
+}
+
 export async function damoclesExtProver(mesh: InteropMesh, tally: Tally) {
 	using stack = new DisposableStack();
-	const open = async (stage: string) => {
-		const args = [CLI_MAIN, 'ext-prover', stage, '--home', mesh.gateway.home.paths.root];
-		const child = stack.use(spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] }));
-		const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
-		assert.equal((await lines.next()).value, `${stage} processor ready`);
-		let id = 0;
-		return async (wanted) => {
-			child.stdin.write(`${JSON.stringify({ id: ++id, task: extProverTask(wanted) })}\n`);
-			const response = JSON.parse((await lines.next()).value);
-			assert.equal(response.id, id);
-			if (response.err_msg !== null) throw new Error(response.err_msg);
-			return response.output;
-		};
-	};
+	const open = (stage: string) => openExtProver(stage, mesh.gateway.home.paths.root, stack, 'inherit');
 	const askWindow = await open('window_post');
 	await tally.step('an unknown miner is refused', () =>
 		assert.rejects(askWindow({ ...statement('window', 1), miner: 7 }), /request-unknown-miner/),

@@ -78,7 +78,7 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 	await Promise.all(['gateway', 'machine'].map(start));
 	const revive = () => Promise.all(PROVERS.filter((name) => !nodes.get(name).running).map(start));
 	await Promise.all([revive(), short ? Promise.resolve() : start('prover-winning')]);
-	await eventually('the worker announces both slots', () => miner.worker('window')?.info.Resources.CPUs === 2);
+	await eventually('the worker is registered', () => miner.worker('window') !== undefined);
 
 	const mesh = {
 		short,

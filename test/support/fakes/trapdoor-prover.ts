@@ -1,5 +1,5 @@
 /**
- * An external prover that replaces only the SNARK. It forges WindowPoSt proofs with the public secrets of
+ * An external prover that replaces only the SNARK. It forges PoSt proofs with the public secrets of
  * `poster-native params generate-test --fast`. The real verifier accepts them under that key and no other.
  *
  * Usage: node trapdoor-prover.ts --params DIR [--seed N] [--delay-ms N] [--hold FILE]

@@ -1,4 +1,4 @@
-/** Forges WindowPoSt proofs with the trapdoor of the fast test setup (native/test-setup). */
+/** Forges PoSt proofs with the trapdoor of the fast test setup (native/test-setup). */
 import { createHash, randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { bls12_381 } from '@noble/curves/bls12-381.js';
@@ -14,7 +14,7 @@ type Point = typeof G1.BASE;
 const G1_BYTES = 96;
 /** A verifying key starts with three G1 points, three G2 points and the number of input points. */
 const INPUT_POINTS_OFFSET = 9 * G1_BYTES + 4;
-const CHALLENGES = 10;
+const CHALLENGES = { window: 10, winning: 66 };
 
 /**
  * The verifier checks e(A, B) = e(alpha, beta) e(S, gamma) e(C, delta), where S is the MSM of the public inputs.
@@ -42,18 +42,22 @@ export async function forgeProof(
 	return Buffer.concat([G1.BASE.multiplyUnsafe(a).toBytes(), G2.BASE.multiplyUnsafe(b).toBytes(), c.toBytes()]);
 }
 
-/** The constant one, then each sector's CommR and challenged leaves. The last sector pads a partial partition. */
+/**
+ * The constant one, then each sector's CommR and challenged leaves. The last sector pads a partial partition.
+ * WinningPoSt repeats its sector for each leaf.
+ */
 function publicInputs({ proofType, randomness, sectors }: PostStatement): bigint[] {
-	const { partitionSectors, sectorSize } = proofShape(proofType);
+	const { kind, partitionSectors, sectorSize } = proofShape(proofType);
 	const blocks = sectors.map(({ number, commR }) => {
 		const preimage = Buffer.alloc(48);
 		preimage.write(randomness, 'hex');
 		preimage.writeBigUInt64LE(BigInt(number), 32);
-		const leaves = Array.from({ length: CHALLENGES }, (_, index) => {
+		const leaves = Array.from({ length: CHALLENGES[kind] }, (_, index) => {
 			preimage.writeBigUInt64LE(BigInt(index), 40);
 			return sha256(preimage).readBigUInt64LE() % BigInt(sectorSize / 32);
 		});
-		return [bytesToNumberLE(Buffer.from(commR, 'hex')), ...leaves];
+		const root = bytesToNumberLE(Buffer.from(commR, 'hex'));
+		return kind === 'window' ? [root, ...leaves] : leaves.flatMap((leaf) => [root, leaf]);
 	});
 	return [1n, ...Array.from({ length: partitionSectors }, (_, i) => blocks[i] ?? blocks.at(-1) ?? []).flat()];
 }

@@ -1,0 +1,99 @@
+/**
+ * How damocles-manager 4235a895 gets its WindowPoSt proofs. Paths are relative to damocles-manager/. Every sector passes
+ * the manager's own check, and neither mode falls back to its prover.
+ */
+import assert from 'node:assert/strict';
+import { EventEmitter, once } from 'node:events';
+import { open } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fakeDamoclesManager } from '../../../support/fakes/damocles-manager.ts';
+import { openExtProver } from '../damocles.ts';
+import { type Caller, type Duty, without } from './caller.ts';
+
+/** Proving starts ten epochs after the challenge (`DefaultChallengeConfidence` in modules/poster/poster.go). */
+const EPOCHS = 70;
+/** `DefaultWorkerProverConfig` in modules/config.go. */
+const JOB_MAX_TRY = 2;
+const HEARTBEAT_TIMEOUT_MS = 15_000;
+/** `RetryFailedJobsInterval` in dep/prover.go. */
+const SWEEP_MS = 10_000;
+
+/** `generatePoStForPartitionBatch` in modules/poster/runner.go. It gives up on an error, and repeats after faults. */
+async function runBatch(duty: Duty, ask): Promise<void> {
+	for (let good = duty.wanted; good.sectors.length > 0; ) {
+		// `sectorsForProof` puts the first good sector in the place of each skipped one.
+		const sectors = duty.wanted.sectors.map((sector) => (good.sectors.includes(sector) ? sector : good.sectors[0]));
+		const { proofs, faults } = await ask({ ...good, sectors });
+		if (faults.length === 0) return duty.accept(good, Buffer.from(proofs[0] ?? '', 'base64'));
+		duty.skip(faults);
+		good = without(good, faults);
+		await sleep(5_000, undefined, { signal: duty.signal });
+	}
+}
+
+/** modules/impl/prover/ext/prover.go. The manager starts its ext-prover once and waits without a timeout. */
+export function extProverCaller({ stack }): Caller {
+	let ask: (wanted) => Promise<object>;
+	return {
+		epochs: EPOCHS,
+		config: async () => ({}),
+		async attach({ gateway }) {
+			const log = stack.use(await open(`${gateway.process.logFile}.ext-prover`, 'a'));
+			ask = await openExtProver('window_post', gateway.home.paths.root, stack, log.fd);
+		},
+		prove: (duty) => runBatch(duty, ask),
+	};
+}
+
+/** prover.go and job_mgr_kv.go in modules/impl/prover/worker. */
+export async function workerProverCaller({ stack, note }, { jobMaxTry = JOB_MAX_TRY }): Promise<Caller> {
+	const manager = await fakeDamoclesManager();
+	stack.defer(manager.close);
+	const { methods, jobs } = manager;
+	const allocate = methods.WdPoStAllocateJobs;
+	const running = () => ({ state: 'running', heartbeatMs: performance.now() });
+	methods.WdPoStAllocateJobs = (spec, most, worker) => {
+		const taken = allocate(spec, most, worker);
+		for (const job of taken.map(({ Id }) => jobs.get(Id))) {
+			Object.assign(job, running(), { tries: job.tries + 1 });
+			note(`try ${job.tries} of ${job.Id} started`);
+		}
+		return taken;
+	};
+	// A heartbeat also takes back a job that waits for its next try, and that does not count as a try.
+	methods.WdPoStHeartbeatJobs = (ids, _worker) => {
+		const listed = ids.map((id) => jobs.get(id));
+		assert.ok(
+			listed.every((job) => job !== undefined && job.state !== 'finished'),
+			'key not found',
+		);
+		for (const job of listed) Object.assign(job, running());
+	};
+	const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= jobMaxTry);
+	const sweeps = new EventEmitter();
+	// `MakeJobsDie`, then `RetryFailedJobs`.
+	const sweep = () => {
+		for (const job of jobs.values()) {
+			if (job.state === 'running' && performance.now() - job.heartbeatMs > HEARTBEAT_TIMEOUT_MS)
+				Object.assign(job, { state: 'finished', error: 'heartbeat timeout' });
+			if (job.state !== 'finished' || isFinal(job)) continue;
+			note(`try ${job.tries} of ${job.Id} failed: ${job.error}`);
+			job.state = 'ready';
+		}
+		sweeps.emit('swept');
+	};
+	stack.use(setInterval(sweep, SWEEP_MS));
+	return {
+		epochs: EPOCHS,
+		config: async () => ({ damocles_worker: { managers: [`/ip4/127.0.0.1/tcp/${manager.port}`] } }),
+		checked: () => once(sweeps, 'swept'),
+		prove: (duty) =>
+			runBatch(duty, async (wanted) => {
+				const job = Object.assign(manager.add(wanted), { tries: 0 });
+				// `runNotifyJobDone`
+				while (!isFinal(job)) await sleep(3_000, undefined, { signal: duty.signal });
+				if (job.error !== '') throw new Error(`the last of ${jobMaxTry} tries failed: ${job.error}`);
+				return job.output;
+			}),
+	};
+}

@@ -1,0 +1,99 @@
+/** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover always work. */
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { encodeSector } from '../../../../src/compat/lotus/wire.ts';
+import { fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
+import { freePort } from '../../../support/free-port.ts';
+import { sectorsOf } from '../../../support/lotus-recordings.ts';
+import { eventually } from '../mesh.ts';
+import { type Caller, type Duty, EPOCH_MS, partitionsOf, without } from './caller.ts';
+import { MinerPanic, PostScheduler } from './lotus-scheduler.ts';
+
+export async function lotusCaller({ shared, stack, note }, { kind, section = {}, unoffered = false }): Promise<Caller> {
+	const miner = await fakeLotusMiner();
+	const ending = new AbortController();
+	stack.defer(() => {
+		ending.abort();
+		miner.close();
+	});
+	const scheduler = new PostScheduler(`post/v0/${kind}proof`, note);
+	const connect = miner.methods.WorkerConnect;
+	miner.methods.WorkerConnect = async (url) => {
+		await connect(url);
+		const worker = [...miner.workers.values()].findLast((each) => each.url === url);
+		if (worker.kind === kind) scheduler.add(worker, ending.signal);
+	};
+	let current: Duty;
+	// `generateSingleVanillaProof` in storage/paths/http_handler.go
+	miner.vanilla = async ({ Sector }) => {
+		const [proof] = await shared.vanilla({ ...current.wanted, sectors: sectorsOf(Sector.SectorNumber) });
+		return { status: 200, base64: Buffer.from(proof).toString('base64') };
+	};
+	return {
+		// WindowPoSt starts one epoch after the challenge (`ChallengeConfidence` in storage/wdpost/wdpost_changehandler.go).
+		// Mining starts 10 s into an epoch, and the other miners collect blocks until 10 s into the next
+		// (`PropagationDelaySecs` in build/buildconstants/params_mainnet.go).
+		epochs: kind === 'window' ? 79 : 1,
+		env: { MINER_API_INFO: miner.apiInfo },
+		config: async () => ({ lotus_worker: { listen: `127.0.0.1:${await freePort()}`, ...section } }),
+		attach: () =>
+			eventually('a worker is registered', () => (unoffered ? miner.workers.size > 0 : scheduler.hasWorker)),
+		checked: () => once(scheduler, 'checked', { signal: ending.signal }),
+		async prove(duty) {
+			current = duty;
+			const started = performance.now();
+			for (;;) {
+				try {
+					return await (kind === 'window' ? proveDeadline : proveBlock)(scheduler, duty, note);
+				} catch (error) {
+					if (error instanceof MinerPanic || duty.signal.aborted) throw error;
+					note(`the attempt failed: ${error.message}`);
+				}
+				// A deadline starts again at the next head (`processPostResult` in wdpost_changehandler.go), and a block after
+				// one second (`mine` in miner/miner.go).
+				const pauseMs = kind === 'window' ? EPOCH_MS - ((performance.now() - started) % EPOCH_MS) : 1_000;
+				await sleep(pauseMs, undefined, { signal: duty.signal });
+			}
+		},
+	};
+}
+
+/** `runPoStCycle` in storage/wdpost/wdpost_run.go, and `GenerateWindowPoSt` in storage/sealer/manager_post.go. */
+async function proveDeadline(scheduler: PostScheduler, duty: Duty, note): Promise<void> {
+	for (let { wanted } = duty; wanted.sectors.length > 0; ) {
+		if (!scheduler.hasWorker) return note('Lotus used its own prover');
+		const partitions = partitionsOf(wanted);
+		// All partitions run at once, and Lotus waits for every one, also after an error.
+		const results = await Promise.allSettled(
+			partitions.map((part, index) =>
+				scheduler.schedule(true, 'GenerateWindowPoSt', paramsOf(part, index), duty.signal),
+			),
+		);
+		const errors = results.flatMap(({ reason }) => reason ?? []);
+		const skipped = results.flatMap(({ value }) => value?.Skipped ?? []).map((id) => id.Number);
+		for (const [index, { value }] of results.entries()) {
+			const proof = value?.PoStProofs.ProofBytes;
+			if (proof) await duty.accept(partitions[index], Buffer.from(proof, 'base64'));
+			else if (value !== undefined && skipped.length === 0) errors.push(new Error('neither a proof nor a skip'));
+		}
+		const panic = errors.find((error) => error instanceof MinerPanic);
+		if (panic !== undefined) throw panic;
+		if (skipped.length === 0 && errors.length > 0) throw errors[0];
+		if (skipped.length === 0) return;
+		duty.skip(skipped);
+		wanted = without(wanted, skipped);
+	}
+}
+
+/** `GenerateWinningPoSt` in storage/sealer/manager_post.go. */
+async function proveBlock(scheduler: PostScheduler, duty: Duty, note): Promise<void> {
+	if (!scheduler.hasWorker) return note('Lotus used its own prover');
+	const [{ ProofBytes }] = await scheduler.schedule(false, 'GenerateWinningPoSt', paramsOf(duty.wanted), duty.signal);
+	await duty.accept(duty.wanted, Buffer.from(ProofBytes, 'base64'));
+}
+
+function paramsOf(wanted, ...partition: number[]) {
+	const sectors = wanted.sectors.map((sector) => encodeSector(wanted, sector));
+	const randomness = Buffer.from(wanted.randomness, 'hex').toString('base64');
+	return [wanted.proofType, wanted.miner, sectors, ...partition, randomness];
+}
