@@ -28,10 +28,24 @@ export async function fakeDamoclesManager() {
 						state === 'ready' && allows(AllowedMiners, Input.MinerId) && allows(AllowedProofTypes, Input.ProofType),
 				)
 				.slice(0, most)
-				.map((job) => Object.assign(job, { state: 'running', worker }))
+				.map((job) =>
+					Object.assign(job, { state: 'running', worker, tries: job.tries + 1, heartbeatMs: performance.now() }),
+				)
 				.map(({ Id, Input }) => ({ Id, Input })),
-		WdPoStHeartbeatJobs: (ids, _worker) => {
-			for (const job of ids.map(find)) job.heartbeats++;
+		// A heartbeat also takes back a job that waits for its next try, and that does not count as a try.
+		WdPoStHeartbeatJobs: (ids, worker) => {
+			const listed = ids.map(find);
+			if (listed.some(({ state }) => state === 'finished')) assert.fail('key not found');
+			for (const job of listed)
+				Object.assign(job, {
+					state: 'running',
+					worker,
+					heartbeats: job.heartbeats + 1,
+					heartbeatMs: performance.now(),
+				});
+		},
+		WdPoStResetJob: (id) => {
+			Object.assign(jobs.get(id) ?? assert.fail(`job '${id}' does not exist`), { state: 'ready', tries: 0 });
 		},
 		WdPoStFinishJob: (id, output, error) => void Object.assign(find(id), { state: 'finished', output, error }),
 	};
@@ -47,7 +61,7 @@ export async function fakeDamoclesManager() {
 			Accesses,
 		}));
 		const Input = { Sectors, MinerId: miner, ProofType: TYPE_NAMES[proofType], Seed: bytes(randomness) };
-		const job = { Id: `job${++count}`, Input, state: 'ready', heartbeats: 0 };
+		const job = { Id: `job${++count}`, Input, state: 'ready', tries: 0, heartbeats: 0 };
 		jobs.set(job.Id, job);
 		return job;
 	};

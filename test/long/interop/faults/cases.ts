@@ -41,7 +41,7 @@ function cases(adapter: string, faults: string[], variant = {}): Case[] {
 
 const NODE_FAULTS = ['prover-outage', 'two-restarts', 'freeze'];
 const STORAGE_LOSSES = ['dead-storage', 'empty-mount'];
-const DAMOCLES_FAULTS = [...NODE_FAULTS, 'kill', 'storage-outage', 'mount-outage', 'damaged-sector'];
+const DAMOCLES_FAULTS = [...NODE_FAULTS, 'two-kills', 'kill', 'storage-outage', 'mount-outage', 'damaged-sector'];
 const kind = 'winning';
 
 export const CASES: readonly Case[] = [
@@ -63,7 +63,6 @@ export const CASES: readonly Case[] = [
 	...cases('curio', ['kill'], { setUp: 'second-node', members: { second: { adapter: true, slots: 1 } } }),
 
 	...cases('damoclesWorker', DAMOCLES_FAULTS),
-	...cases('damoclesWorker', ['two-kills'], { setUp: 'job-max-try-5', jobMaxTry: 5 }),
 	...cases('damoclesWorker', STORAGE_LOSSES, {
 		epochs: 4,
 		unwinnable:
@@ -71,7 +70,7 @@ export const CASES: readonly Case[] = [
 	}),
 	...cases('damoclesWorker', STORAGE_LOSSES, { setUp: 'second-storage', members: { second: { storage: 'paths' } } }),
 
-	...cases('damoclesExtProver', [...DAMOCLES_FAULTS, 'two-kills']),
+	...cases('damoclesExtProver', DAMOCLES_FAULTS),
 	...cases('damoclesExtProver', STORAGE_LOSSES, {
 		setUp: 'manager-stores',
 		members: { gateway: { adapter: true, slots: 1, storage: 'damocles_config' } },

@@ -2,7 +2,6 @@
  * How damocles-manager 4235a895 gets its WindowPoSt proofs. Paths are relative to damocles-manager/. Every sector passes
  * the manager's own check, and neither mode falls back to its prover.
  */
-import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -46,38 +45,18 @@ export function extProverCaller({ stack }): Caller {
 }
 
 /** prover.go and job_mgr_kv.go in modules/impl/prover/worker. */
-export async function workerProverCaller({ stack, note }, { jobMaxTry = JOB_MAX_TRY }): Promise<Caller> {
+export async function workerProverCaller({ stack, note }): Promise<Caller> {
 	const manager = await fakeDamoclesManager();
 	stack.defer(manager.close);
-	const { methods, jobs } = manager;
-	const allocate = methods.WdPoStAllocateJobs;
-	const running = () => ({ state: 'running', heartbeatMs: performance.now() });
-	methods.WdPoStAllocateJobs = (spec, most, worker) => {
-		const taken = allocate(spec, most, worker);
-		for (const job of taken.map(({ Id }) => jobs.get(Id))) {
-			Object.assign(job, running(), { tries: job.tries + 1 });
-			note(`try ${job.tries} of ${job.Id} started`);
-		}
-		return taken;
-	};
-	// A heartbeat also takes back a job that waits for its next try, and that does not count as a try.
-	methods.WdPoStHeartbeatJobs = (ids, _worker) => {
-		const listed = ids.map((id) => jobs.get(id));
-		assert.ok(
-			listed.every((job) => job !== undefined && job.state !== 'finished'),
-			'key not found',
-		);
-		for (const job of listed) Object.assign(job, running());
-	};
-	const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= jobMaxTry);
+	const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
 	const sweeps = new EventEmitter();
 	// `MakeJobsDie`, then `RetryFailedJobs`.
 	const sweep = () => {
-		for (const job of jobs.values()) {
+		for (const job of manager.jobs.values()) {
 			if (job.state === 'running' && performance.now() - job.heartbeatMs > HEARTBEAT_TIMEOUT_MS)
 				Object.assign(job, { state: 'finished', error: 'heartbeat timeout' });
 			if (job.state !== 'finished' || isFinal(job)) continue;
-			note(`try ${job.tries} of ${job.Id} failed: ${job.error}`);
+			note(`${job.Id} is offered again, with ${job.tries} tries used: ${job.error}`);
 			job.state = 'ready';
 		}
 		sweeps.emit('swept');
@@ -89,10 +68,10 @@ export async function workerProverCaller({ stack, note }, { jobMaxTry = JOB_MAX_
 		checked: () => once(sweeps, 'swept'),
 		prove: (duty) =>
 			runBatch(duty, async (wanted) => {
-				const job = Object.assign(manager.add(wanted), { tries: 0 });
+				const job = manager.add(wanted);
 				// `runNotifyJobDone`
 				while (!isFinal(job)) await sleep(3_000, undefined, { signal: duty.signal });
-				if (job.error !== '') throw new Error(`the last of ${jobMaxTry} tries failed: ${job.error}`);
+				if (job.error !== '') throw new Error(`the last of ${JOB_MAX_TRY} tries failed: ${job.error}`);
 				return job.output;
 			}),
 	};
