@@ -6,12 +6,13 @@ import { getRequestListener } from '@hono/node-server';
 import type { Hono } from 'hono';
 import { limits } from '../domain/limits.ts';
 import { listenError, parseListen } from './listen.ts';
+import { OpenCalls } from './open-calls.ts';
 
 export interface Listener extends AsyncDisposable {
 	/** The bound IP address. */
 	readonly host: string;
 	readonly port: number;
-	/** Idempotent. Drops open connections, because Lotus tries another worker only after a connection error. */
+	/** Idempotent. Lets POST requests finish briefly, then drops them: Lotus tries another worker after a connection error. */
 	close(): Promise<void>;
 }
 
@@ -35,12 +36,21 @@ export async function listen(
 ): Promise<Listener> {
 	// The handler answers its own errors, so its promise never rejects.
 	const handle = getRequestListener(app.fetch, { overrideGlobalObjects: false });
-	const server = createServer(options, (request, response) => void handle(request, response));
+	const posts = new OpenCalls();
+	const server = createServer(options, (request, response) => {
+		if (request.method === 'POST') posts.add(once(response, 'close'));
+		void handle(request, response);
+	});
 	server.maxConnections = maxConnections;
 	await once(server.listen(parseListen(address)), 'listening').catch((error: unknown) => {
 		throw listenError(option, address, error);
 	});
 	const { address: host, port } = server.address() as AddressInfo;
-	const close = (): Promise<void> => new Promise((resolve) => server.close(() => resolve()).closeAllConnections());
+	const close = async (): Promise<void> => {
+		const closed = new Promise((resolve) => server.close(resolve));
+		await posts.finish();
+		server.closeAllConnections();
+		await closed;
+	};
 	return { host, port, close, [Symbol.asyncDispose]: close };
 }

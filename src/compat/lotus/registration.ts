@@ -32,6 +32,10 @@ export class Registration {
 	#heartbeatMs = 0;
 	#hadProverMs = 0;
 	#missedCheck = false;
+	/** When the miner last checked a registered session. */
+	#checkedMs = Number.NEGATIVE_INFINITY;
+	#isConnecting = false;
+	#onLeft: (() => void) | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
 		this.#ports = ports;
@@ -45,11 +49,24 @@ export class Registration {
 			const now = this.#ports.clock.now();
 			this.#missedCheck ||= now - this.#heartbeatMs >= limits.lotusLateMs;
 			this.#heartbeatMs = now;
+			if (!this.#isConnecting) this.#checkedMs = now;
 			return session;
 		}
+		this.#onLeft?.();
 		// An error only disables the worker. Lotus panics if it retries a running call on a worker that it has removed.
 		if (this.#calls > 0) throw new Error('this session has ended and is finishing its proofs');
 		return CLOSED_SESSION;
+	}
+
+	/** Ends the session. Lotus sends blocks here until its next check, so a WinningPoSt worker waits for that. */
+	async leave(): Promise<void> {
+		const { clock } = this.#ports;
+		const waitMs = this.#checkedMs + limits.lotusLateMs - clock.now();
+		this.session = CLOSED_SESSION;
+		if (this.kind === 'window' || waitMs <= 0) return;
+		const { promise, resolve } = Promise.withResolvers<void>();
+		this.#onLeft = resolve;
+		await promise.finally(clock.after(waitMs, resolve));
 	}
 
 	/** Keeps Lotus from removing the worker during a proof. */
@@ -72,7 +89,7 @@ export class Registration {
 		if (slots > 0) this.#hadProverMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
 		if (slots === 0) {
-			if (!isClosed && now - this.#hadProverMs < limits.lotusNoProverMs) return;
+			if (!isClosed && this.kind === 'window' && now - this.#hadProverMs < limits.lotusNoProverMs) return;
 			this.session = CLOSED_SESSION;
 			throw this.#whyIdle(miner);
 		}
@@ -101,6 +118,7 @@ export class Registration {
 		this.slots = slots;
 		this.#heartbeatMs = clock.now();
 		this.#missedCheck = false;
+		this.#isConnecting = true;
 		try {
 			await this.rpc.call('WorkerConnect', [urlOf(this.session)], z.unknown(), signal);
 		} catch (error) {
@@ -111,6 +129,8 @@ export class Registration {
 			throw new PosterError(error.code, error.message.replaceAll(session, 'SESSION'), {
 				advice: 'lotus-miner must reach this node. Check lotus_worker.listen, lotus_worker.announce and the firewall.',
 			});
+		} finally {
+			this.#isConnecting = false;
 		}
 		log.info({ miner: this.miner, kind: this.kind, slots, session: this.session }, 'registered with lotus-miner');
 	}
@@ -129,7 +149,7 @@ export class Registration {
 		}
 		const proof = this.kind === 'window' ? 'WindowPoSt' : 'WinningPoSt';
 		return new PosterError('request-no-prover', `no ${proof} prover is in service for f0${miner}`, {
-			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning]'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`). Until then, lotus-miner uses its other workers or its built-in prover.`,
+			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning] that is fast enough for a block'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`). Until then, lotus-miner uses its other workers or its built-in prover.`,
 		});
 	}
 }

@@ -61,9 +61,12 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 		};
 		poll(ports, `lotus-${kind}/${new URL(rpc.label).host}`, () => registration.update(urlOf, signal), signal);
 	}
-	const close = (): Promise<void> => {
-		stopping.abort();
-		return listener.close();
+	const close = async (): Promise<void> => {
+		if (!signal.aborted) {
+			stopping.abort();
+			await Promise.all(workers.map(({ registration }) => registration.leave()));
+		}
+		await listener.close();
 	};
 	return { ...listener, close, [Symbol.asyncDispose]: close };
 }

@@ -1,4 +1,4 @@
-/** Limits of the adapters for lotus-miner and Damocles. */
+/** Limits of the adapters for lotus-miner, Curio and Damocles. */
 import { KIB } from './units.ts';
 
 export const compatLimits = {
@@ -16,7 +16,9 @@ export const compatLimits = {
 	compatConnections: 1024,
 	/** Go closes idle connections after 90 s. Closing one earlier could race with a request, which Go does not repeat. */
 	compatIdleMs: 120_000,
-	/** The Lotus worker disconnects after this long without a prover. A prover's worker restarts faster. */
+	/** A closing listener or worker has this long to deliver its last answers. */
+	compatCloseMs: 3_000,
+	/** The Lotus WindowPoSt worker disconnects after this long without a prover. A prover's worker restarts faster. */
 	lotusNoProverMs: 5_000,
 	/** lotus-miner checks a worker every 10 s and waits 5 s for the answer. A gap this long means that a check failed. */
 	lotusLateMs: 14_000,
@@ -37,10 +39,14 @@ export const compatLimits = {
 	damoclesHeartbeatMs: 3_000,
 	/** A Damocles job is dropped after this long, which exceeds a deadline and its challenge lookback. */
 	damoclesJobMs: 3_600_000,
+	/** Failed Damocles jobs that a node remembers, so that their further tries count. */
+	damoclesFailedJobs: 1024,
 	/** Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21. */
 	damoclesPartitions: 16,
 	/** Unanswered requests of one ext-prover. Each takes a connection to the control API. */
 	extProverRequests: 32,
-	/** An ext-prover waits this long for a restarting node or prover, because Damocles does not repeat a failed WindowPoSt. */
-	extProverRetryMs: 60_000,
+	/** WindowPoSt calls from Curio that the mesh works on at once. That many full partitions fit in `requestVanillaBytes`. */
+	curioPartitions: 36,
+	/** Running and waiting WindowPoSt calls from Curio. A connection has `winningRequests` more streams, for blocks. */
+	curioWindowCalls: 72,
 } as const;

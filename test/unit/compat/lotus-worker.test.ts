@@ -26,7 +26,11 @@ async function setUp(t, changes = (_miner) => ({})) {
 		...changes(miner),
 	};
 	const listener = await startLotusWorker(ports, options);
-	t.after(() => listener.close().then(miner.close));
+	t.after(async () => {
+		const closed = listener.close();
+		ports.clock.advance(limits.lotusLateMs);
+		await closed.then(miner.close);
+	});
 	const tick = async (ms = limits.compatPollMs) => {
 		ports.clock.advance(ms);
 		await until('both registrations are idle', () => ports.clock.timers === 2);
@@ -196,6 +200,30 @@ test('without slots the worker takes no new call, finishes the open ones, leaves
 	ports.slots.window = 1;
 	await tick();
 	assert.deepEqual([miner.worker('window').enabled, ports.alarms.size], [true, 0]);
+});
+
+test('a closing worker serves blocks until Lotus has seen it leave, and delivers its last answers', async (t) => {
+	const { miner, ports, listener, tick, prove, replay } = await setUp(t);
+	await tick(10_000);
+	await miner.heartbeat();
+	const proving = prove();
+	const last = await ports.nextCall();
+	const closed = listener.close();
+	const replayed = replay(WINNING);
+	(await ports.nextCall()).resolve(BLOCK_PROOF);
+	await replayed;
+	await miner.heartbeat();
+	assert.equal(miner.worker('winning'), undefined);
+	last.resolve(PROVEN);
+	await Promise.all([closed, proving]);
+});
+
+test('the WinningPoSt worker leaves at once when no prover fits a block', async (t) => {
+	const { miner, ports, tick } = await setUp(t);
+	ports.slots.winning = 0;
+	await tick();
+	await miner.heartbeat();
+	assert.deepEqual([miner.worker('winning'), miner.workers.size], [undefined, 1]);
 });
 
 test('the worker registers again after either side restarts, or when the miner stops checking it', async (t) => {
