@@ -21,7 +21,7 @@ const start = (service, options = {}) =>
 
 test('Prove passes WindowPoSt and WinningPoSt to the mesh', async (t) => {
 	const service = { proveWindow: t.mock.fn(proving.proveWindow), proveWinning: t.mock.fn(async () => proof) };
-	using server = await start(service);
+	await using server = await start(service);
 	for (const [method, proofType] of [
 		[service.proveWindow, 13],
 		[service.proveWinning, 3],
@@ -32,7 +32,7 @@ test('Prove passes WindowPoSt and WinningPoSt to the mesh', async (t) => {
 });
 
 test('bad calls get a reason, and the server carries on', async () => {
-	using server = await start(proving);
+	await using server = await start(proving);
 	for (const [message, expected] of [
 		[proveRequest(WINDOW, [], { proofKind: 2 }), /status 2: .*SNAP_DEALS_UPDATE is not supported.*Cuzk.Address/],
 		[proveRequest(WINDOW, vanilla, { sectorSize: 2048 }), /status 2: .*sector_size 2048/],
@@ -49,7 +49,7 @@ test('bad calls get a reason, and the server carries on', async () => {
 test('a cancelled call aborts its request', async () => {
 	const caller = new AbortController();
 	let aborted: Promise<Event[]>;
-	using server = await start({
+	await using server = await start({
 		proveWindow: async (_request, signal) => {
 			aborted = once(signal, 'abort');
 			caller.abort();
@@ -61,9 +61,39 @@ test('a cancelled call aborts its request', async () => {
 	assert.equal((await aborted)[0].type, 'abort');
 });
 
+test('WindowPoSt calls wait for room, and never take the streams that a block needs', async () => {
+	const held = Promise.withResolvers();
+	let running = 0;
+	const proveWindow = () => {
+		running++;
+		return held.promise;
+	};
+	await using server = await start({ proveWindow, proveWinning: async () => proof });
+	// These clients share one connection.
+	const calls = Array.from({ length: limits.curioWindowCalls + 1 }, () => callProve(server.address, request));
+	await assert.rejects(Promise.race(calls), /request-too-many/);
+	assert.deepEqual(await callProve(server.address, proveRequest({ ...WINDOW, proofType: 3 }, vanilla)), proof);
+	assert.equal(running, limits.curioPartitions);
+	held.resolve({ proof, skipped: [] });
+	const results = await Promise.allSettled(calls);
+	assert.equal(results.filter((result) => result.status === 'fulfilled').length, limits.curioWindowCalls);
+});
+
+test('a closing server delivers its last answers', async () => {
+	let closed: PromiseLike<void> | undefined;
+	const server = await start({
+		proveWindow: () => {
+			closed = server[Symbol.asyncDispose]();
+			return proving.proveWindow();
+		},
+	});
+	assert.deepEqual(await callProve(server.address, request), proof);
+	await closed;
+});
+
 test('another machine may call only if it is on the allow-list', async (t) => {
 	const from = t.mock.method(Socket.prototype, '_getpeername', () => ({ address: '192.0.2.9' }));
-	using server = await start(proving, { allow: ['192.0.2.0/24'] });
+	await using server = await start(proving, { allow: ['192.0.2.0/24'] });
 	assert.deepEqual(await callProve(server.address, request), proof);
 	from.mock.mockImplementation(() => ({ address: '198.51.100.9' }));
 	await assert.rejects(callProve(server.address, request), { code: status.PERMISSION_DENIED });
@@ -76,6 +106,6 @@ test('the listener is on loopback by default, needs an allow-list elsewhere, and
 	assert.throws(() => section('listen = "nonsense"'), /curio.listen/);
 	assert.throws(() => section('allow = ["curio-1"]'), /curio.allow/);
 	assert.deepEqual(section('listen = "0.0.0.0:9820"\nallow = ["192.0.2.9"]').allow, ['192.0.2.9']);
-	using server = await start(proving);
+	await using server = await start(proving);
 	await assert.rejects(start(proving, { listen: server.address }), { code: 'port-in-use' });
 });

@@ -12,7 +12,9 @@ import { proofShape } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
+import { Semaphore } from '../../ports/semaphore.ts';
 import { allowList, hostPort, listenError, parseListen } from '../listen.ts';
+import { OpenCalls } from '../open-calls.ts';
 import {
 	decodeProveRequest,
 	encodeProveResponse,
@@ -29,7 +31,7 @@ export interface CurioPorts {
 	readonly log: Log;
 }
 
-export interface CurioServer extends Disposable {
+export interface CurioServer extends AsyncDisposable {
 	readonly address: string;
 }
 
@@ -45,7 +47,7 @@ subscribe('http2.server.stream.start', (message) => {
 	session.settings({ initialWindowSize: WINDOW_BYTES });
 });
 
-/** Disposing the server cancels its calls. Rejects `port-in-use` or `config-invalid`. */
+/** Disposing the server lets its calls finish briefly, then cancels them. Rejects `port-in-use` or `config-invalid`. */
 export async function startCurioServer(
 	ports: CurioPorts,
 	{ listen, allow }: { readonly listen: string; readonly allow: readonly string[] },
@@ -54,11 +56,12 @@ export async function startCurioServer(
 	grpc.setLogVerbosity(grpc.logVerbosity.NONE);
 	const server = new grpc.Server({
 		'grpc.max_receive_message_length': limits.curioMessageBytes,
-		'grpc.max_concurrent_streams': limits.curioCalls,
+		'grpc.max_concurrent_streams': limits.curioWindowCalls + limits.winningRequests,
 		'grpc.keepalive_time_ms': limits.curioKeepaliveMs,
 		'grpc.enable_channelz': 0,
 		interceptors: [onlyFrom(allowList(allow))],
 	});
+	const room = new Semaphore(limits.curioPartitions);
 	const handle: grpc.handleUnaryCall<Buffer, ProveResult> = (call, respond) => {
 		const left = new AbortController();
 		call.once('cancelled', () =>
@@ -67,7 +70,7 @@ export async function startCurioServer(
 		// The library emits this event at the end of every call, and releases its two copies of the message afterwards.
 		if (call.request.length >= limits.curioCollectBytes)
 			call.once('cancelled', () => ports.clock.after(0, collectGarbage));
-		answer(ports, call.request, left.signal).then(
+		answer(ports, room, call.request, left.signal).then(
 			(result) => respond(null, result),
 			(error: unknown) => {
 				ports.log.error({ error }, 'unexpected error in a cuzk call');
@@ -84,7 +87,13 @@ export async function startCurioServer(
 	});
 	const address = hostPort(parseListen(listen).host, port);
 	ports.log.info({ address }, 'listening for Curio');
-	return { address, [Symbol.dispose]: () => server.forceShutdown() };
+	const close = async (): Promise<void> => {
+		const calls = new OpenCalls();
+		calls.add(new Promise((resolve) => server.tryShutdown(resolve)));
+		await calls.finish();
+		server.forceShutdown();
+	};
+	return { address, [Symbol.asyncDispose]: close };
 }
 
 /** V8 collects rarely on an idle node, so the buffers of one partition would remain when the next one arrives. */
@@ -110,13 +119,18 @@ function onlyFrom(isAllowed: (address: string | undefined) => boolean): grpc.Ser
 }
 
 /** Every refusal is FAILED, the only status whose message Curio logs (lib/cuzk/client.go). */
-async function answer({ service, clock }: CurioPorts, message: Buffer, signal: AbortSignal): Promise<ProveResult> {
+async function answer(
+	{ service, clock }: CurioPorts,
+	room: Semaphore,
+	message: Buffer,
+	signal: AbortSignal,
+): Promise<ProveResult> {
 	const startedMs = clock.now();
 	let jobId = '';
 	try {
 		const request = decodeProveRequest(message);
 		jobId = request.requestId;
-		const proof = await prove(service, request, signal);
+		const proof = await prove(service, room, request, signal);
 		return { jobId, status: STATUS.completed, proof, totalMs: clock.now() - startedMs };
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
@@ -125,7 +139,12 @@ async function answer({ service, clock }: CurioPorts, message: Buffer, signal: A
 	}
 }
 
-async function prove(service: ProofService, request: ProveRequest, signal: AbortSignal): Promise<Uint8Array> {
+async function prove(
+	service: ProofService,
+	room: Semaphore,
+	request: ProveRequest,
+	signal: AbortSignal,
+): Promise<Uint8Array> {
 	const { proofKind, registeredProof: proofType, sectorSize, minerId, randomness, vanillaProofs: vanilla } = request;
 	const kind = PROOF_KINDS[proofKind] ?? proofKind;
 	if (kind !== 'WINDOW_POST_PARTITION' && kind !== 'WINNING_POST') {
@@ -146,7 +165,14 @@ async function prove(service: ProofService, request: ProveRequest, signal: Abort
 	const seed = hex32(toHex(randomness.subarray(0, RANDOMNESS_BYTES + 1)));
 	const wanted = { source: 'curio', proofType, miner: actorId(minerId), randomness: seed, vanilla };
 	if (kind === 'WINNING_POST') return service.proveWinning(wanted, signal);
-	const { proof } = await service.proveWindow(wanted, signal);
+	// Curio gives up a partition after five errors, so a call waits unless it would take the streams that a block needs.
+	if (limits.curioPartitions + room.queued >= limits.curioWindowCalls) {
+		throw new PosterError('request-too-many', `${limits.curioWindowCalls} WindowPoSt calls are already open`, {
+			advice: 'Divide the Curio machines among several nodes with [curio].',
+		});
+	}
+	const release = await room.acquire(signal);
+	const { proof } = await service.proveWindow(wanted, signal).finally(release);
 	assert(proof !== null, 'ready vanilla proofs are never skipped');
 	return proof;
 }
