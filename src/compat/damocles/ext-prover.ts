@@ -4,7 +4,9 @@
  */
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
+import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { invalidRequest, minerField, parseRequest, sectorField } from '../input.ts';
 import { errorText } from '../ports.ts';
@@ -20,6 +22,7 @@ export interface ExtProverOptions {
 	readonly prove: (task: WindowBatch) => Promise<WindowProof>;
 }
 
+const TRANSIENT = ['node-not-running', 'node-stopped', 'adapter-unreachable', 'request-no-prover', 'request-too-many'];
 const NEWLINE = 10;
 const LINE = z.object({ id: z.int().min(0), task: z.unknown().optional() });
 const REPLICAS = z.array(
@@ -56,6 +59,28 @@ export async function serveExtProver(options: ExtProverOptions): Promise<void> {
 		if (running.size >= limits.extProverRequests) await Promise.race(running);
 	}
 	await Promise.all(running);
+}
+
+/** Damocles never repeats a failed request (modules/poster/runner.go), so a node may restart any number of times. */
+export async function retryUntilLate<T>(
+	stage: Stage,
+	ask: () => Promise<T>,
+	{ clock, warn }: { readonly clock: Clock; readonly warn: (text: string) => void },
+	signal: AbortSignal,
+): Promise<T> {
+	const lateMs = clock.now() + (stage === 'window_post' ? limits.requestDamoclesMs : limits.winningMs);
+	let lastCode = '';
+	for (;;) {
+		try {
+			return await ask();
+		} catch (error) {
+			const leftMs = lateMs - clock.now();
+			if (!isPosterError(error, ...TRANSIENT) || leftMs <= 0) throw error;
+			if (error.code !== lastCode) warn(`${errorText(error)} Retrying for ${Math.ceil(leftMs / 1000)} s.`);
+			lastCode = error.code;
+			await clock.sleep(limits.compatPollMs, signal);
+		}
+	}
 }
 
 async function answer({ stage, prove }: ExtProverOptions, line: string): Promise<object> {

@@ -22,15 +22,29 @@ export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSe
 
 /**
  * Proves the partitions in parallel and concatenates their proofs, because a message holds exactly one `PoStProof`.
- * It reports the skipped sectors of all partitions together, so that one more request suffices.
+ * It reports the skipped sectors of all partitions together, so that one more request suffices. Damocles then regroups
+ * the sectors, so after the first skip the other partitions run only until they are gathered.
  */
 export async function proveBatch(service: ProofService, batch: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
+	const skip = Promise.withResolvers<void>();
 	const done = new AbortController();
-	const running = AbortSignal.any([signal, done.signal]);
+	const prove = async (sectors: readonly ManifestSector[]): Promise<WindowProof> => {
+		const gathered = Promise.withResolvers<void>();
+		const ended = new AbortController();
+		const result = await Promise.race([
+			service.proveWindow(
+				{ ...batch, source: 'damocles', sectors },
+				AbortSignal.any([signal, done.signal, ended.signal]),
+				(progress) => progress === 'gathered' && gathered.resolve(),
+			),
+			Promise.all([skip.promise, gathered.promise]).then(() => ({ proof: null, skipped: [] })),
+		]);
+		ended.abort();
+		if (result.skipped.length > 0) skip.resolve();
+		return result;
+	};
 	try {
-		const results = await Promise.all(
-			splitPartitions(batch).map((sectors) => service.proveWindow({ ...batch, source: 'damocles', sectors }, running)),
-		);
+		const results = await Promise.all(splitPartitions(batch).map(prove));
 		const skipped = results.flatMap((result) => result.skipped);
 		return { proof: skipped.length > 0 ? null : Buffer.concat(results.flatMap(({ proof }) => proof ?? [])), skipped };
 	} finally {

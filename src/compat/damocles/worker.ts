@@ -1,8 +1,10 @@
 /** Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker). */
 import { z } from 'zod';
+import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { minerField, parseRequest, sectorField } from '../input.ts';
+import { OpenCalls } from '../open-calls.ts';
 import { type CompatPorts, errorText, poll } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
 import { proveBatch, splitPartitions } from './partitions.ts';
@@ -29,18 +31,23 @@ export class DamoclesWorker {
 	readonly #name: string;
 	/** The number of partitions of each running job. */
 	readonly #jobs = new Map<string, number>();
-	readonly #stopping = new AbortController();
+	readonly #failed = new Map<string, true>();
+	readonly #runs = new OpenCalls();
+	readonly #closing = new AbortController();
+	readonly #closed = new AbortController();
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
 		this.#rpc = new RpcClient(manager, 'Venus');
 		this.#name = `poster-node-${name}`;
-		poll(ports, `damocles/${new URL(manager.label).host}`, () => this.#allocate(), this.#stopping.signal);
+		poll(ports, `damocles/${new URL(manager.label).host}`, () => this.#allocate(), this.#closing.signal);
 	}
 
-	/** The manager reassigns the running jobs when their heartbeats stop. */
-	close(): void {
-		this.#stopping.abort();
+	/** The manager reassigns the unfinished jobs when their heartbeats stop. */
+	async close(): Promise<void> {
+		this.#closing.abort();
+		await this.#runs.finish();
+		this.#closed.abort();
 	}
 
 	/** Takes one job at a time, because a job's number of partitions is unknown until it arrives. */
@@ -55,11 +62,26 @@ export class DamoclesWorker {
 		}
 		const params = [{ AllowedMiners: miners, AllowedProofTypes: WINDOW_NAMES }, 1, this.#name];
 		while (this.#jobs.values().reduce((sum, count) => sum + count, 0) < service.slots('window')) {
-			const jobs = await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#stopping.signal);
-			// `wdpost reset` offers a running job again.
-			const fresh = jobs?.filter(({ Id }) => !this.#jobs.has(Id)) ?? [];
-			if (fresh.length === 0) return;
-			for (const { Id, Input } of fresh) void this.#run(Id, Input);
+			const [job] = (await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal)) ?? [];
+			if (job === undefined) return;
+			if (!this.#failed.has(job.Id)) await this.#returnTry(job.Id);
+			// Missed heartbeats and `wdpost reset` offer a running job again.
+			if (this.#jobs.has(job.Id)) return;
+			this.#runs.add(this.#run(job.Id, job.Input));
+		}
+	}
+
+	/**
+	 * The manager counts each allocation against `JobMaxTry`, which is 2 by default, so two restarts would lose the
+	 * deadline. A reset clears the count, and a heartbeat takes the job back (job_mgr_kv.go).
+	 */
+	async #returnTry(job: string): Promise<void> {
+		const { signal } = this.#closed;
+		try {
+			await this.#rpc.call('WdPoStResetJob', [job], z.unknown(), signal);
+			await this.#report('WdPoStHeartbeatJobs', [[job], this.#name], signal);
+		} catch (error) {
+			this.#ports.log.warn({ job, reason: errorText(error) }, 'cannot reset the tries of a Damocles job');
 		}
 	}
 
@@ -67,7 +89,7 @@ export class DamoclesWorker {
 	async #run(job: string, input: unknown): Promise<void> {
 		const { clock, log } = this.#ports;
 		const ending = new AbortController();
-		const signal = AbortSignal.any([ending.signal, this.#stopping.signal]);
+		const signal = AbortSignal.any([ending.signal, this.#closed.signal]);
 		const cancel = clock.after(limits.damoclesJobMs, () => ending.abort(new Error('the job outlasted its deadline')));
 		this.#jobs.set(job, 1);
 		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
@@ -79,7 +101,7 @@ export class DamoclesWorker {
 			if (outcome[0] === null) log.warn({ job, reason: outcome[1] }, 'a Damocles job failed');
 			else log.info({ job }, 'finished a Damocles job');
 		} catch (error) {
-			if (!this.#stopping.signal.aborted) log.warn({ job, reason: errorText(error) }, 'dropped a Damocles job');
+			if (!this.#closed.signal.aborted) log.warn({ job, reason: errorText(error) }, 'dropped a Damocles job');
 		} finally {
 			cancel();
 			ending.abort();
@@ -97,6 +119,7 @@ export class DamoclesWorker {
 			return [{ proofs: proof === null ? [] : [Buffer.from(proof).toString('base64')], faults: skipped }, ''];
 		} catch (error) {
 			signal.throwIfAborted();
+			setBounded(this.#failed, job, true, limits.damoclesFailedJobs);
 			return [null, errorText(error)];
 		}
 	}

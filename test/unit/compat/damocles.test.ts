@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { test } from 'node:test';
-import { serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
+import { retryUntilLate, serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
 import { DamoclesWorker } from '../../../src/compat/damocles/worker.ts';
+import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { extProverTask, fakeDamoclesManager } from '../../support/fakes/damocles-manager.ts';
@@ -19,12 +20,18 @@ async function setUp(t, slots = 2) {
 	const manager = await fakeDamoclesManager();
 	const ports = compatPorts();
 	ports.slots.window = slots;
+	const reset = t.mock.fn((id) => void Object.assign(manager.jobs.get(id), { state: 'ready' }));
+	manager.methods.WdPoStResetJob = (id) => reset(id);
+	manager.methods.WdPoStHeartbeatJobs = ([id], _worker) => {
+		const job = manager.jobs.get(id) ?? assert.fail('key not found');
+		Object.assign(job, { state: job.state === 'ready' ? 'running' : job.state, heartbeats: job.heartbeats + 1 });
+	};
 	const worker = new DamoclesWorker(ports, manager.target, 'a');
 	t.after(() => worker.close());
 	t.after(manager.close);
 	const finished = (job) => ports.runUntil('the job is finished', () => job.state === 'finished');
 	const requested = (count) => ports.runUntil('the proofs are requested', () => ports.calls.length === count);
-	return { manager, ports, finished, requested };
+	return { manager, ports, worker, reset, finished, requested };
 }
 
 test('a job is deduplicated, sorted, proven in parallel and returned as one proof', async (t) => {
@@ -55,6 +62,50 @@ test('faults are reported without an error, and survive an outage of the manager
 	assert.deepEqual([job.output, job.error, finish.mock.callCount()], [{ proofs: [], faults: [3] }, '', 2]);
 });
 
+test('faults are reported when gathering ends, and gathered partitions give up their slots', async (t) => {
+	const { manager, ports, finished, requested } = await setUp(t);
+	const job = manager.add(batch(1, 2, 3, 4, 5, 6, 7));
+	await requested(4);
+	const [early, faulty, queued, late] = ports.calls;
+	early.onProgress('gathered');
+	queued.onProgress('stalled');
+	assert.equal(early.signal.aborted, false);
+	faulty.resolve({ proof: null, skipped: [3] });
+	await ports.runUntil('the useless proof is cancelled', () => early.signal.aborted);
+	late.onProgress('gathered');
+	assert.equal(queued.signal.aborted, false);
+	queued.resolve({ proof: null, skipped: [6] });
+	await finished(job);
+	assert.deepEqual([job.output, job.error], [{ proofs: [], faults: [3, 6] }, '']);
+});
+
+test('taking a job costs no try, unless this node has already failed it', async (t) => {
+	const { manager, ports, reset, requested } = await setUp(t);
+	const job = manager.add(batch(1));
+	await requested(1);
+	assert.deepEqual([reset.mock.callCount(), job.state], [1, 'running']);
+	await ports.runUntil('it is taken again after missed heartbeats', () => {
+		if (reset.mock.callCount() === 1) job.state = 'ready';
+		return reset.mock.callCount() === 2 && job.state === 'running';
+	});
+	ports.calls[0].reject(new Error('no such key'));
+	await ports.runUntil('the job has failed', () => ports.log.entries.some(({ level }) => level === 'warn'));
+	job.state = 'ready';
+	await requested(2);
+	assert.equal(reset.mock.callCount(), 2);
+});
+
+test('a closing worker delivers its last answers and takes no new job', async (t) => {
+	const { manager, ports, worker, requested } = await setUp(t, 1);
+	const job = manager.add(batch(1));
+	await requested(1);
+	const closed = worker.close();
+	const next = manager.add(batch(2));
+	ports.calls[0].resolve({ proof: Uint8Array.of(1), skipped: [] });
+	await closed;
+	assert.deepEqual([job.output, next.state], [{ proofs: ['AQ=='], faults: [] }, 'ready']);
+});
+
 test('removing a job cancels its proof and no other', async (t) => {
 	const { manager, ports, requested } = await setUp(t);
 	const [removed, kept] = [manager.add(batch(1)), manager.add(batch(2))];
@@ -73,6 +124,37 @@ test('the worker takes no job without a prover or for another miner, and fails a
 	await finished(malformed);
 	assert.match(malformed.error, /Seed/);
 	assert.deepEqual([malformed.output, foreign.state], [null, 'ready']);
+});
+
+test('the ext-prover retries over any number of restarts until the proof would be late', async () => {
+	let now = 0;
+	const clock = {
+		now: () => now,
+		sleep: async (ms) => {
+			now += ms;
+		},
+	};
+	const run = (stage, codeAt) => {
+		now = 0;
+		const ask = async () => {
+			if (codeAt() !== undefined) throw new PosterError(codeAt(), '');
+			return 'proof';
+		};
+		return retryUntilLate(stage, ask, { clock, warn: () => undefined }, new AbortController().signal);
+	};
+	const restarts = ['adapter-unreachable', 'node-stopped', 'node-not-running'];
+	assert.equal(await run('window_post', () => restarts[Math.floor(now / 600_000)]), 'proof');
+	for (const [stage, code, afterMs] of [
+		['window_post', 'node-not-running', 70 * 30_000],
+		['winning_post', 'node-not-running', limits.winningMs],
+		['window_post', 'request-invalid', 0],
+	]) {
+		await assert.rejects(
+			run(stage, () => code),
+			{ code },
+		);
+		assert.equal(now, afterMs);
+	}
 });
 
 test('the ext-prover answers bad lines with errors and carries on', async () => {
