@@ -199,7 +199,7 @@ class Deaths {
 			return undefined;
 		};
 		let death: Awaited<ReturnType<typeof dying>>;
-		await this.#bench.told('every survivor sees the lease of a running proof', async () => {
+		await this.#bench.waitFor('every survivor sees the lease of a running proof', async () => {
 			death ??= await dying();
 			return death !== undefined;
 		});

@@ -50,7 +50,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	const evil = await joinEvil(t, bench, bootstrap);
 	await startOutsiders(bench, bootstrap);
 	const others = running.length + evil.size - 1;
-	await bench.told('everybody is connected', async () => {
+	await bench.waitFor('everybody is connected', async () => {
 		const reports = await Promise.all(running.map((name) => cluster.node(name).status()));
 		return reports.every(({ connected, synced }) => connected >= others && synced);
 	});

@@ -28,7 +28,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	const node = cluster.node('one');
 	const run = (...args) => cli(...args, '--home', node.home.paths.root);
 	const reasonsAre = (...reasons) =>
-		bench.told(
+		bench.waitFor(
 			reasons.join(),
 			async () => (await node.claims()).claims.map((row) => row.submission.reason).join() === reasons.join(),
 		);
@@ -61,7 +61,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		assert.match(stdout, /f01101: active/);
 	});
 	await bench.rule(t, "the history has the lead over the other system's proof", () =>
-		bench.told('a lead', async () => {
+		bench.waitFor('a lead', async () => {
 			await chain.call('Devnet.Mine', [5, 0]);
 			const { rows } = JSON.parse((await run('history', '--json')).stdout);
 			return rows.some(({ outcome, leadMs }) => outcome === 'posted' && leadMs !== null);

@@ -71,7 +71,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	await cluster.startNodes(['chain-1', 'prover-1', 'prover-2'], cluster.node('storage-1').addresses);
 	await cluster.untilConnected([...cluster.nodes.keys()], PATIENCE_MS);
 	await bench.rule(t, "a storage node's alarm reaches the webhook and another node's status", async () => {
-		await bench.told('the notification', async () => sent('storage-unavailable').length > 0);
+		await bench.waitFor('the notification', async () => sent('storage-unavailable').length > 0);
 		const { stdout } = await cli('status', '--home', home('chain-1'));
 		assert.match(stdout, /storage-unavailable.* on storage-1\n.*\n +Fix: +\w/);
 	});
@@ -101,7 +101,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 			[null, 'the receiver did not answer within 8 s'],
 		);
 	});
-	await bench.told('the resolve', async () => sent('storage-unavailable').includes('resolved'));
+	await bench.waitFor('the resolve', async () => sent('storage-unavailable').includes('resolved'));
 
 	await bench.mineTo(epochsOf(1).challenge);
 	const holders = (name) =>
@@ -109,7 +109,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 			.node(name)
 			.claims()
 			.then(({ claims }) => claims[0]?.holders ?? []);
-	await bench.told('both provers see one lease', async () =>
+	await bench.waitFor('both provers see one lease', async () =>
 		(await Promise.all(['prover-1', 'prover-2'].map(holders))).every(
 			(all) => all.length === 1 && all[0].phase === 'prove',
 		),
@@ -128,7 +128,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 			hook.requests
 				.slice(before)
 				.filter(({ url, body }) => url === '/ok' && body.subject === victim && body.status === 'firing');
-		await bench.told('the death is reported', async () => deaths().length > 0);
+		await bench.waitFor('the death is reported', async () => deaths().length > 0);
 		assert.equal(deaths().length, 1);
 		assert.deepEqual(sent('storage-unavailable'), ['firing', 'resolved']);
 	});

@@ -33,8 +33,8 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 		return stdout + stderr;
 	};
 	const proverRow = async () => (await main.get<NodesReport>('/nodes')).nodes[1];
-	await bench.told('the prover is timed', async () => (await proverRow())?.proofTimes.length === 1);
-	await bench.told('the plan fits', () =>
+	await bench.waitFor('the prover is timed', async () => (await proverRow())?.proofTimes.length === 1);
+	await bench.waitFor('the plan fits', () =>
 		prover.get<{ fits: boolean }>('/plan').then(
 			({ fits }) => fits,
 			() => false,
@@ -63,10 +63,10 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 	await bench.rule(t, "removing another node's dry run ends it", async () => {
 		const started = await prover.control.post<{ id: string }>('/compute', { deadline: 1 });
 		const dry = async (node: typeof main) => (await node.claims()).claims.find(({ kind }) => kind === 'dry');
-		await bench.told('the dry run is known', async () => (await dry(prover)) !== undefined);
+		await bench.waitFor('the dry run is known', async () => (await dry(prover)) !== undefined);
 		await run(main, `claims remove ${(await dry(main))?.work}`);
 		assert.equal(await dry(prover), undefined);
-		await bench.told(
+		await bench.waitFor(
 			'the run ends',
 			async () => (await prover.get<{ state: string }>(`/compute/${started.id}`)).state === 'cancelled',
 		);
@@ -79,16 +79,16 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 			code: 'request-removed',
 		});
 		const listed = async () => (await main.claims()).claims.find(({ kind }) => kind === 'request');
-		await bench.told('the request is known', async () => (await listed()) !== undefined);
+		await bench.waitFor('the request is known', async () => (await listed()) !== undefined);
 		await run(main, `claims remove ${(await listed())?.work}`);
 		await refused;
-		await bench.told('the request is gone', async () => (await listed()) === undefined);
+		await bench.waitFor('the request is gone', async () => (await listed()) === undefined);
 	});
 
 	await bench.rule(t, 'a drained node delivers its running proof before it stops', async () => {
 		prover.closing();
 		const drained = run(prover, 'stop --drain');
-		await bench.told('the prover drains', async () => (await proverRow())?.state === 'draining');
+		await bench.waitFor('the prover drains', async () => (await proverRow())?.state === 'draining');
 		await bench.releaseProofs();
 		assert.match(await drained, /Start this node again at once.*\nWaiting for 1 running proof/);
 		assert.equal((await prover.process.exited).code, 0);
@@ -96,12 +96,12 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 	});
 
 	await bench.rule(t, 'a node that was down learns how the partition ended', async () => {
-		await bench.told('the message is in the mpool', async () =>
+		await bench.waitFor('the message is in the mpool', async () =>
 			(await main.claims()).claims.some(({ phase }) => phase === 'pending'),
 		);
 		await cluster.chain.call('Devnet.Mine', [limits.confirmationEpochs + 2, 0]);
 		await cluster.startNodes(['prover'], main.addresses);
-		await bench.told(
+		await bench.waitFor(
 			'the history arrives',
 			async () => (await prover.get<HistoryReport>('/history')).totals.landed === 1,
 		);

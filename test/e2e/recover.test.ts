@@ -45,7 +45,7 @@ test('faulty sectors are declared by command and automatically', async (t) => {
 	const recovering = async () => String(await chain.call('Filecoin.StateMinerRecoveries', [ADDRESS, null]));
 
 	await bench.rule(t, 'fee debt is reported with its amount until it is paid', async () => {
-		await bench.told('the alarm', async () => (await debt()) === '2.5');
+		await bench.waitFor('the alarm', async () => (await debt()) === '2.5');
 		assert.equal(JSON.parse((await recover('--json')).stdout).error.code, 'recover-fee-debt');
 		await chain.call('Devnet.SetBalance', [ADDRESS, String(10n ** 19n)]);
 		await bench.mineUntil('the alarm clears', async () => (await debt()) === undefined, START + 10);

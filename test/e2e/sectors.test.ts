@@ -38,7 +38,7 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 	const json = async (...args: string[]) => JSON.parse((await run(...args, '--json')).stdout);
 	const alarm = async (code: string) => (await node.status()).alarms.find((one) => one.code === code);
 	const atRisk = (sectors?: string) =>
-		bench.told(`at risk: ${sectors}`, async () => (await alarm('sectors-at-risk'))?.facts['sectors'] === sectors);
+		bench.waitFor(`at risk: ${sectors}`, async () => (await alarm('sectors-at-risk'))?.facts['sectors'] === sectors);
 
 	await bench.rule(t, 'an empty mount point that was never indexed raises alarms', async () => {
 		await atRisk('3-4');
@@ -97,7 +97,7 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 	});
 
 	await bench.rule(t, 'the paused chain shows as stalled', async () => {
-		await bench.told('the alarm', async () => (await alarm('chain-stalled')) !== undefined);
+		await bench.waitFor('the alarm', async () => (await alarm('chain-stalled')) !== undefined);
 		assert.match((await run('status')).stdout, /State +the chain head is stalled/);
 	});
 	bench.finish();

@@ -75,11 +75,11 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		{ alertname: 'storage-unavailable', instance: 'storage-1' },
 		{ alertname: 'PosterAlarmCritical', code: 'storage-unavailable', instance: node },
 	];
-	await bench.told('both fire', async () => routes.every((labels) => statuses(labels).length > 0));
+	await bench.waitFor('both fire', async () => routes.every((labels) => statuses(labels).length > 0));
 	await bench.storage('late', { 1100: [0, 1] });
 	assert.equal((await cli('alerts', 'test', '--home', cluster.node('storage-1').home.paths.root)).code, 0);
-	await bench.told('the test arrives', async () => statuses({ alertname: 'test' }).length > 0);
-	await bench.told('both resolve', async () => routes.every((labels) => statuses(labels).includes('resolved')));
+	await bench.waitFor('the test arrives', async () => statuses({ alertname: 'test' }).length > 0);
+	await bench.waitFor('both resolve', async () => routes.every((labels) => statuses(labels).includes('resolved')));
 	for (const labels of routes) assert.deepEqual(statuses(labels), ['firing', 'resolved']);
 	bench.finish();
 });

@@ -58,7 +58,7 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		assert.deepEqual([await bench.faults(A), await bench.faults(B)], expected, `faults at epoch ${epoch}`);
 	};
 	const reach = (proofs, recoveries) =>
-		bench.told(`${proofs} proofs and ${recoveries} recoveries`, async () => {
+		bench.waitFor(`${proofs} proofs and ${recoveries} recoveries`, async () => {
 			const stats = await chain.stats();
 			return stats.acceptedPartitions >= proofs && stats.recoveries.declared >= recoveries;
 		});

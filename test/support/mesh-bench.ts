@@ -18,23 +18,20 @@ import { Cluster } from '../../src/cli/demo/cluster.ts';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import type { GenesisFile } from '../../src/cli/demo/genesis-file.ts';
 import type { MeshPlan } from '../../src/cli/demo/mesh-homes.ts';
-import {
-	prepareNative,
-	prepareParameters,
-	prepareSectors,
-	type SealedSectors,
-} from '../../src/cli/demo/preparation.ts';
+import { prepareNative, prepareParameters, type SealedSectors } from '../../src/cli/demo/preparation.ts';
 import type { PartitionStatistics } from '../../src/devnet/statistics.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, deadlineIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { readSecretFile } from '../../src/node/base/home/files.ts';
 import type { ClaimRow, ControlEvent } from '../../src/node/operations/control/api.ts';
+import { ensureSectors } from './native-fixtures.ts';
 import { until } from './until.ts';
 
 const EPOCH_MS = 30_000;
 const NETWORK = 'poster-e2e';
 const WINDOW_2KIB = 10;
+const SEAL_2KIB = 5;
 const PERIOD_EPOCHS = 48 * 60;
 /** Epochs from the start to the first challenge. */
 const LEAD_EPOCHS = 8;
@@ -117,11 +114,7 @@ export class MeshBench {
 		const native = await prepareNative(() => undefined);
 		const testParameters = await prepareKeys(native, () => undefined);
 		const sealed = new Map<number, SealedSectors>();
-		for (const { id, deadlines } of miners) {
-			const dir = join(defaultCacheDir(process.env), 'test-sectors', `f0${id}`);
-			const numbers = Object.values(deadlines).flat();
-			sealed.set(id, await prepareSectors(native, { dir, miner: id, numbers }, () => undefined));
-		}
+		for (const miner of miners) sealed.set(miner.id, await sectorsOf(miner));
 		const folder = await mkdtemp(join(tmpdir(), 'poster-e2e-'));
 		const cluster = await Cluster.start(folder, {
 			genesis: { miners: genesisOf(miners, sealed).miners.map(changeMiner), policy },
@@ -247,7 +240,7 @@ export class MeshBench {
 	}
 
 	/** Polls until the condition holds, and retries when a busy node does not respond. */
-	async told(what: string, holds: () => Promise<boolean>): Promise<void> {
+	async waitFor(what: string, holds: () => Promise<boolean>): Promise<void> {
 		const asked = async (): Promise<boolean> => {
 			try {
 				return await holds();
@@ -269,7 +262,7 @@ export class MeshBench {
 	/** Work id of a partition, once the node knows it. */
 	async workOf(node: string, miner: number, deadline: number, partition: number): Promise<string> {
 		let work: string | undefined;
-		await this.told(`work of f0${miner}/${deadline}/${partition}`, async () => {
+		await this.waitFor(`work of f0${miner}/${deadline}/${partition}`, async () => {
 			const { claims } = await this.cluster.node(node).claims();
 			work = claims.find(
 				(row) => row.miner === `f0${miner}` && row.deadline === deadline && row.partition === partition,
@@ -290,7 +283,7 @@ export class MeshBench {
 		const { chain } = this.cluster;
 		const seen = new Set<string>();
 		let minedAt = performance.now();
-		await this.told(what, async () => {
+		await this.waitFor(what, async () => {
 			if (await holds()) return true;
 			const known = seen.size;
 			const pending = await chain.call<readonly unknown[] | null>('Filecoin.MpoolPending', [null]);
@@ -319,7 +312,7 @@ export class MeshBench {
 		await this.mineTo(epochsOf(deadline).challenge);
 		// Each proof gets its own timeout.
 		for (let count = 1; count <= partitions; count++) {
-			await this.told(
+			await this.waitFor(
 				`proof ${count} of deadline ${deadline}`,
 				async () => (await this.#count(witness, deadline, ({ result }) => result?.skipped === 0)) >= count,
 			);
@@ -336,7 +329,7 @@ export class MeshBench {
 		// The second half of the window is left for the messages themselves and their confirmation.
 		await this.mineUntil(`deadline ${deadline} is on chain`, () => reached('included', 'done'), (open + close) / 2);
 		await this.cluster.chain.call('Devnet.Mine', [limits.confirmationEpochs, 0]);
-		await this.told(`deadline ${deadline} is confirmed`, () => reached('done'));
+		await this.waitFor(`deadline ${deadline} is confirmed`, () => reached('done'));
 	}
 
 	/** As `confirmed`, and then mines past the close. */
@@ -376,7 +369,7 @@ export class MeshBench {
 	}
 
 	async metricAtLeast(node: string, name: string, least: number): Promise<void> {
-		await this.told(`${name} of ${node}`, async () => (await this.metric(node, name)) >= least);
+		await this.waitFor(`${name} of ${node}`, async () => (await this.metric(node, name)) >= least);
 	}
 
 	/** Sums a node's series of one metric whose labels match. */
@@ -389,6 +382,13 @@ export class MeshBench {
 			.filter((line) => line.startsWith(name) && labels.test(line))
 			.reduce((sum, line) => sum + Number(line.slice(line.lastIndexOf(' '))), 0);
 	}
+}
+
+async function sectorsOf({ id, deadlines }: MinerLayout): Promise<SealedSectors> {
+	const numbers = Object.values(deadlines).flat();
+	const { dir, sectors } = await ensureSectors(id, Math.max(...numbers) + 1);
+	const used = sectors.filter(({ number }) => numbers.includes(number));
+	return { dir, sectors: used.map((sector) => ({ ...sector, sealProof: SEAL_2KIB })) };
 }
 
 /** Returns the folder with a verifying key whose trapdoor the stand-in prover knows. */

@@ -47,7 +47,7 @@ test('100,000 faulty sectors are declared', async (t) => {
 	const { cluster } = bench;
 	if (!READS) process.env.NODE_OPTIONS = `--import=${import.meta.resolve('../../support/fakes/instant-checks.ts')}`;
 	await cluster.startNodes(['node'], []);
-	await bench.told('the sectors are indexed', async () => (await cluster.node('node').status()).sectors >= SECTORS);
+	await bench.waitFor('the sectors are indexed', async () => (await cluster.node('node').status()).sectors >= SECTORS);
 	await cluster.chain.call('Devnet.Resume');
 	const startedMs = performance.now();
 	const delays = { p99: 0, max: 0 };
