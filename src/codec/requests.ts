@@ -22,6 +22,8 @@ import { encodeMeshBitfield } from './rle-plus.ts';
 import { workItem } from './work-id.ts';
 
 export const OPEN_REQUESTS_KEY = 'requests/open';
+/** A separate statement, because release 0.2 refuses an open request with further fields. */
+export const TIME_LEFT_KEY = 'requests/time-left';
 export const UNREADABLE_KEY = 'requests/unreadable';
 
 /** A mesh without a chain node knows no epoch, so these statements are replaced instead of expiring. */
@@ -38,14 +40,20 @@ export interface OpenRequest extends SectorChallenge {
 	readonly supplied: boolean;
 }
 
-/** The sectors of a request for which a prover could get no valid vanilla proof. */
+/** The time that a request's caller had left when the statement was made. */
+export interface TimeLeft {
+	readonly work: WorkId;
+	readonly ms: number;
+}
+
+/** The sectors of a request that a prover reports as unreadable. Empty if it failed to get some and is still trying. */
 export interface Unreadable {
 	readonly work: WorkId;
 	readonly sectors: Bitfield;
 }
 
 /** The id covers only what to prove, so equal requests to any nodes are one item. The nonce gives each its own key. */
-export function requestItem(network: string, request: OpenRequest): WorkItem {
+export function requestItem(network: string, request: Omit<OpenRequest, 'supplied'>): WorkItem {
 	const { miner, proofType, randomness, sectorCount, sectorRoot } = request;
 	const nonce = Number.parseInt(sectorRoot.slice(0, NONCE_DIGITS), 16);
 	const none = epoch(0);
@@ -83,6 +91,17 @@ export function decodeOpenRequests(extension: Extension | undefined): readonly O
 	});
 }
 
+export function encodeTimeLeft(times: readonly TimeLeft[]): Extension {
+	return { key: TIME_LEFT_KEY, expires: NEVER, data: encodeCbor(times.map(({ work, ms }) => [hexBytes(work), ms])) };
+}
+
+export function decodeTimeLeft(extension: Extension | undefined): readonly TimeLeft[] {
+	return decodeEntries(extension, (entry) => {
+		const [work, ms] = cborTuple(entry, 2, 'time left');
+		return { work: cborWorkId(work, 'work id'), ms: cborInteger(ms, 0, limits.requestMs, 'milliseconds') };
+	});
+}
+
 /** Omits entries that do not fit. They follow when the requests before them are withdrawn. */
 export function encodeUnreadable(reports: readonly Unreadable[]): Extension {
 	let room = limits.extensionBytes - ENTRY_BYTES;
@@ -101,14 +120,22 @@ export function decodeUnreadable(extension: Extension | undefined): readonly Unr
 	});
 }
 
+/** The rules read every statement in each run. */
+const decoded = new WeakMap<Extension, readonly unknown[]>();
+
 /** A missing or malformed statement has no entries. */
 function decodeEntries<T>(extension: Extension | undefined, read: (entry: unknown) => T): readonly T[] {
 	if (extension === undefined) return [];
 	const { key, data } = extension;
 	try {
-		return cborList(decodeCbor(data, limits.extensionBytes, key), limits.openRequests, key).map(read);
+		if (!decoded.has(extension))
+			decoded.set(
+				extension,
+				cborList(decodeCbor(data, limits.extensionBytes, key), limits.openRequests, key).map(read),
+			);
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
-		return [];
+		decoded.set(extension, []);
 	}
+	return decoded.get(extension) as readonly T[];
 }

@@ -224,6 +224,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		slots.drainSlots(state);
 		leases.releaseSlotless(state);
 	},
+	'shadow-miners': leases.onShadowMiners,
 	'claims-reset': leases.resetClaims,
 	'set-aside': onSetAside,
 	'publish-extension': (state, { key, expires, data }) => extensions.publishExtension(state, { key, expires, data }),

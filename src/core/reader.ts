@@ -13,7 +13,7 @@ import type { Role, RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { Alarm, ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, type Partition } from './deadlines/index.ts';
-import { type RequestOutcome, requestOutcome } from './leases/index.ts';
+import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
 import { bestResult, replicasOf } from './proofs/index.ts';
@@ -151,6 +151,10 @@ export class CoreReader {
 
 	requestOutcome(work: WorkId): RequestOutcome | null {
 		return this.#read((state) => requestOutcome(state, work));
+	}
+
+	requestProgress(work: WorkId): 'gathered' | 'stalled' | null {
+		return this.#read((state) => requestProgress(state, work));
 	}
 
 	storedResults(): readonly StoredResult[] {

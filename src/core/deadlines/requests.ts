@@ -3,14 +3,20 @@
  * that still wait for it. Requests run on local time, so they work in a mesh that knows no epoch.
  */
 
-import { decodeOpenRequests, OPEN_REQUESTS_KEY, requestItem } from '../../codec/requests.ts';
+import {
+	decodeOpenRequests,
+	decodeTimeLeft,
+	OPEN_REQUESTS_KEY,
+	requestItem,
+	TIME_LEFT_KEY,
+} from '../../codec/requests.ts';
 import type { Extension } from '../../domain/envelope.ts';
 import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import { senderOf, type Version } from '../membership/index.ts';
-import { currentEpoch, derived, isReached, longEpochMs, msUntil, type Runtime } from '../runtime/index.ts';
+import { currentEpoch, derived, isReached, longEpochMs, msUntil } from '../runtime/index.ts';
 import { addPartition } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
@@ -69,15 +75,23 @@ function listingsOf(state: Uses<'roster' | 'peers' | 'extensions'>, from: NodeId
 	return listings.filter(({ item: { miner } }) => senderOf(state, miner) !== undefined && isAssigned(member, miner));
 }
 
-/** Returns the request's due time. Each new requester gets the full time, and the last one to leave ends it. */
-function updateRequesters(state: Runtime, partition: Partition, listings: readonly Listing[]): number {
+/** Release 0.2 lists no time, so its requests get the longest. */
+function listedMs(state: Uses<'extensions'>, { from, item }: Listing): number {
+	const times = decodeTimeLeft(state.extensions.get(from)?.get(TIME_LEFT_KEY)?.envelope.body);
+	return times.find(({ work }) => work === item.id)?.ms ?? limits.requestMs;
+}
+
+/** Returns the request's due time. The requester with the most time decides, and the last one to leave ends it. */
+function updateRequesters(state: Uses<'extensions'>, partition: Partition, listings: readonly Listing[]): number {
 	const { announcers } = partition;
+	const leftMs = Math.max(0, ...listings.map((listing) => listedMs(state, listing)));
 	let dueAt = partition.request?.dueAt ?? state.now;
-	if (listings.some(({ from }) => !announcers.has(from))) dueAt = state.now + limits.requestMs;
 	if (listings.length === 0) dueAt = Math.min(dueAt, state.now);
+	else if (leftMs !== partition.request?.leftMs || listings.some(({ from }) => !announcers.has(from)))
+		dueAt = state.now + leftMs;
 	for (const from of announcers.keys()) announcers.delete(from);
 	for (const { from, version } of listings) announcers.set(from, version);
-	partition.request = { dueAt, suppliers: listings.filter(({ supplied }) => supplied).map(({ from }) => from) };
+	partition.request = { dueAt, leftMs, suppliers: listings.filter(({ supplied }) => supplied).map(({ from }) => from) };
 	return dueAt;
 }
 

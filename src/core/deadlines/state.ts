@@ -23,8 +23,8 @@ export interface Partition {
 	localView: 'agrees' | 'differs' | 'unknown';
 	/** The local full node shows the partition in the deadline's PostSubmissions. */
 	posted: boolean;
-	/** Set for a request. `suppliers` are the requesters that have its vanilla proofs. */
-	request?: { readonly dueAt: number; readonly suppliers: readonly NodeId[] };
+	/** Set for a request. `suppliers` are the requesters that have its vanilla proofs. `leftMs` is the last listed time. */
+	request?: { readonly dueAt: number; readonly leftMs: number; readonly suppliers: readonly NodeId[] };
 }
 
 /** Read-only queries that keep partitions in use from being evicted. The caller supplies them. */

@@ -21,7 +21,8 @@ export {
 	retryOwnVerifications,
 } from './prove.ts';
 export { reportCrashes } from './quarantine.ts';
-export { type RequestOutcome, requestOutcome } from './requests.ts';
+export { type RequestOutcome, requestOutcome, requestProgress } from './request-reports.ts';
+export { onShadowMiners } from './requests.ts';
 export { resetClaims } from './reset.ts';
 export { leaseReaders } from './restore.ts';
 export { scheduleJobs } from './scheduler.ts';

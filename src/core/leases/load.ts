@@ -20,6 +20,7 @@ import {
 import { isSlow, liveLeases } from './expiry.ts';
 import { isQueued } from './jobs.ts';
 import { servesMiner } from './peer-leases.ts';
+import { yieldsToRequests } from './requests.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** The load during one run of the rules. It is computed lazily, because most runs do not need it. */
@@ -95,8 +96,8 @@ function isBeingProven(state: LeasesContext, partition: Partition): boolean {
 	return liveLeases(state, partition).some((held) => held.lease.phase === 'prove' && !isSlow(state, partition, held));
 }
 
-/** Excludes partitions that nobody will prove, so that they do not rush the others. */
-function needsProof(state: Uses<'roster' | 'manifests' | 'results'>, partition: Partition): boolean {
+/** Excludes partitions that nobody will prove now, so that they do not rush the others. */
+function needsProof(state: LeasesContext, partition: Partition): boolean {
 	const open =
 		partition.item.kind !== 'dry' &&
 		bestResult(state, partition) === null &&
@@ -104,6 +105,7 @@ function needsProof(state: Uses<'roster' | 'manifests' | 'results'>, partition: 
 		!isClosed(state, partition);
 	return (
 		open &&
+		!yieldsToRequests(state, partition) &&
 		whyNotDue(state, partition) === null &&
 		(isConfirmed(state, partition) || manifestOf(state, partition) !== null)
 	);

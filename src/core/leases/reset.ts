@@ -9,9 +9,9 @@ export function resetClaims(state: Uses<'partitions' | 'claims'>, { works }: Eve
 	for (const id of works) {
 		const partition = state.partitions.get(id);
 		if (partition === undefined) continue;
-		const { term } = claimOf(state, partition);
+		const { term, supplied } = claimOf(state, partition);
 		state.claims.delete(id);
-		claimOf(state, partition).term = term;
+		Object.assign(claimOf(state, partition), { term, supplied });
 		del(state, keys.crashes(id));
 		clearAlarm(state, 'crashing-partition', id);
 		clearAlarm(state, 'nothing-left-to-prove', id);

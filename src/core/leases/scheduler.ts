@@ -6,18 +6,20 @@ import { planGathers } from './gather.ts';
 import { hedgePartitions } from './hedge.ts';
 import { currentLoad } from './load.ts';
 import { releaseHung } from './prove.ts';
-import { publishUnreadable } from './requests.ts';
+import { publishReports } from './request-reports.ts';
+import { followSources } from './requests.ts';
 import type { LeasesContext } from './state.ts';
 
 /** Runs the lease rules in order. Returns true if this node took a new lease. */
 export function scheduleJobs(state: LeasesContext, partitions: readonly Partition[]): boolean {
 	const load = currentLoad(state, partitions);
+	followSources(state);
 	yieldLeases(state);
 	releaseHung(state);
 	const { claimed, hadUnclaimed } = claimPartitions(state, partitions, load);
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	planGathers(state, load);
 	assignSlots(state, load);
-	publishUnreadable(state);
+	publishReports(state, load);
 	return claimed || hedged;
 }

@@ -12,7 +12,7 @@ import { allStreamsStalled, finishGather } from './gather-streams.ts';
 import { releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
 import { preempt } from './preemption.ts';
-import { releaseUnobtainable } from './requests.ts';
+import { releaseUnobtainable } from './request-reports.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /**
@@ -48,7 +48,7 @@ export function skipOrRelease(
 	const backed = backedSkips(state, partition, unobtainable).size === unobtainable.size;
 	if (others.size > 0 && !(late && later.size === 0 && allStreamsStalled(state, job))) return;
 	if (partition.item.kind === 'request') {
-		releaseUnobtainable(state, job, partition, missing);
+		releaseUnobtainable(state, job, partition, missing, load);
 		return;
 	}
 	if (!backed && !late) {

@@ -49,8 +49,14 @@ export interface Claim {
 	incomplete: number;
 	/** No sector arrived at all, so do not retry even at the latest start time. */
 	nothingGathered: boolean;
-	/** For a request: the sectors that this node reports as unreadable. */
+	/** The remaining fields are for requests. The sectors that this node reports once it has the evidence. */
 	unreadable: Bitfield | null;
+	/** This node failed to get sectors from storage, and no prover has gathered them since. */
+	stalled: boolean;
+	/** Since when any prover has been stalled. */
+	stalledAt: number | null;
+	/** A requester supplies the vanilla proofs. */
+	supplied: boolean;
 }
 
 /** This node's work on a partition that it has leased: gather, ready, prove, verify. */
@@ -116,6 +122,8 @@ export interface LeasesState {
 	readonly provers: SortedMap<NodeId, ProverHistory>;
 	/** This node's leases that ended without a result, newest first. */
 	released: readonly { readonly work: WorkId; readonly reason: ReleaseReason }[];
+	/** The miners that are known to be in shadow mode. */
+	shadowMiners: readonly ActorId[];
 }
 
 /** Everything that this module can see. It changes a lower module's state only through that module's functions. */
@@ -139,6 +147,7 @@ export function createLeasesState(): LeasesState {
 		claims: new SortedMap(),
 		provers: new SortedMap(),
 		released: [],
+		shadowMiners: [],
 	};
 }
 
@@ -164,6 +173,9 @@ function createClaim(): Claim {
 		incomplete: 0,
 		nothingGathered: false,
 		unreadable: null,
+		stalled: false,
+		stalledAt: null,
+		supplied: false,
 	};
 }
 

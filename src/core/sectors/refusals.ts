@@ -6,7 +6,17 @@ import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { hasRole, isNewer, publish, selfHasRole } from '../membership/index.ts';
-import { currentEpoch, del, ignore, keys, put, SortedMap, type StatementOf, writeStatement } from '../runtime/index.ts';
+import {
+	currentEpoch,
+	del,
+	ignore,
+	keys,
+	longEpochMs,
+	put,
+	SortedMap,
+	type StatementOf,
+	writeStatement,
+} from '../runtime/index.ts';
 import type { LocalReads, Uses } from './state.ts';
 
 /** The latest refusal of each storage node for the partition. */
@@ -46,8 +56,9 @@ export function onRefusal(state: Uses<'roster' | 'partitions' | 'refusals'>, sta
 		ignore(state, 'refusal-without-role');
 		return;
 	}
-	// An empty refusal retracts an earlier one and needs no second failure.
-	if (sectors.size > 0 && (envelope.epoch <= first || first < partition.item.challenge)) {
+	// An empty refusal retracts an earlier one and needs no second failure. Requests need no epoch.
+	const isDated = sectors.size > 0 && partition.item.kind !== 'request';
+	if (isDated && (envelope.epoch <= first || first < partition.item.challenge)) {
 		ignore(state, 'refusal-too-quick');
 		return;
 	}
@@ -71,7 +82,10 @@ export function onSectorsRead(
 ): void {
 	const partition = state.partitions.get(id);
 	if (partition === undefined) return;
-	const epoch = currentEpoch(state.clock, state.now);
+	const known = currentEpoch(state.clock, state.now);
+	// A mesh that knows no epoch still serves requests. The holder then counts epochs of local time.
+	const epoch =
+		known < 0 && partition.item.kind === 'request' ? Math.floor(state.now / longEpochMs(state.clock)) : known;
 	const reads = state.localReads.obtain(id, () => initialReads(state, partition));
 	const bad = Bitfield.of(failed.map(({ sector }) => sector)).subtract(ok);
 	const again = noteFailures(reads, ok, bad, epoch);

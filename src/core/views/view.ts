@@ -47,7 +47,7 @@ type ViewsContext = Runtime &
 	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'submissions' | 'senders' | 'messages'> &
 	Pick<SlotsState, 'slots' | 'durations'> &
-	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released'>;
+	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released' | 'shadowMiners'>;
 
 /** The part of the context that one function needs. */
 type Uses<K extends keyof ViewsContext> = Runtime & Pick<ViewsContext, K>;

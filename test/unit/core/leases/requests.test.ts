@@ -1,7 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeUnreadable, encodeOpenRequests, requestItem, UNREADABLE_KEY } from '../../../../src/codec/requests.ts';
+import {
+	decodeUnreadable,
+	encodeOpenRequests,
+	encodeTimeLeft,
+	encodeUnreadable,
+	requestItem,
+	UNREADABLE_KEY,
+} from '../../../../src/codec/requests.ts';
 import { resultHash } from '../../../../src/codec/work-id.ts';
+import { CoreReader } from '../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../src/domain/roster.ts';
@@ -54,6 +62,12 @@ function deliver(bench, from, failed = []) {
 		...bench.give({ type: 'gather-ended', work, peer, code: null }),
 	];
 }
+
+const timeLeft = (bench, ms, id = work) =>
+	bench.hear('a', { kind: 'ext', body: encodeTimeLeft([{ work: id, ms }]) }, -1);
+const reader = (bench) => new CoreReader(bench.state, () => bench.now);
+const refuse = (bench, numbers) =>
+	bench.hear('disk', { kind: 'ref', body: { work, sectors: Bitfield.of(numbers), first: 0 } }, -1);
 
 function reported(bench) {
 	const body = bench.state.extensions.get(bench.id('self'))?.get(UNREADABLE_KEY)?.envelope.body;
@@ -137,7 +151,7 @@ test('a request goes before an earlier deadline only if the mesh cannot send tha
 	assert.deepEqual(bench.state.jobs.keys(), [work]);
 });
 
-test('a sector that its holder fails twice is reported without a proof, and the report ends with the request', () => {
+test('a sector that its holder refuses is reported without a proof, and the report ends with the request', () => {
 	const bench = chainless();
 	const failed = [{ sector: 2, code: 'unreadable' }];
 	list(bench, 'a', [REQUEST]);
@@ -145,6 +159,8 @@ test('a sector that its holder fails twice is reported without a proof, and the 
 	wait(bench, 31_000);
 	assert.deepEqual(reported(bench), []);
 	assert.deepEqual(of([...deliver(bench, 'disk', failed), ...wait(bench, 1000)], 'prove'), []);
+	assert.deepEqual(reported(bench), []);
+	refuse(bench, [2]);
 	assert.deepEqual(reported(bench), [2]);
 	list(bench, 'a', []);
 	assert.deepEqual(reported(bench), []);
@@ -159,6 +175,116 @@ test('the sectors of an offline holder are reported only after a long wait', () 
 	assert.deepEqual(reported(bench), []);
 	wait(bench, 40_000);
 	assert.deepEqual(reported(bench), [1, 2]);
+});
+
+test('the wait for a holder starts at the first failed gather, not when the request arrives', () => {
+	const bench = chainless();
+	bench.give({ type: 'slots', slots: [] });
+	list(bench, 'a', [REQUEST]);
+	wait(bench, limits.requestHolderMs);
+	bench.give({ type: 'disconnected', peer: bench.id('disk'), cause: 'closed' });
+	bench.give({ type: 'slots', slots: ['slot0'] });
+	wait(bench, limits.requestHolderMs - 5000);
+	assert.deepEqual(reported(bench), []);
+});
+
+test('the wait for a holder ends at the latest start', () => {
+	const bench = chainless();
+	bench.give({ type: 'disconnected', peer: bench.id('disk'), cause: 'closed' });
+	bench.give({ type: 'measured', proofType: 10, sectors: 2, ms: 10_000 });
+	timeLeft(bench, 480_000);
+	list(bench, 'a', [REQUEST]);
+	wait(bench, 60_000);
+	assert.deepEqual(reported(bench), []);
+	wait(bench, 220_000);
+	assert.deepEqual(reported(bench), [1, 2]);
+});
+
+test('a sector that nobody lists is reported in seconds, unless a storage node cannot tell', () => {
+	for (const [code, expected] of [
+		['missing', [2]],
+		['unavailable', []],
+	]) {
+		const bench = chainless();
+		bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } }, -1);
+		list(bench, 'a', [REQUEST]);
+		for (let i = 0; i < 8; i++) {
+			deliver(bench, 'disk', [{ sector: 2, code }]);
+			wait(bench, 1000);
+		}
+		assert.deepEqual(reported(bench), expected);
+	}
+});
+
+test("a requester accepts a prover's early report only with the holder's refusal", () => {
+	const bench = chainless();
+	bench.give({ type: 'slots', slots: [] });
+	list(bench, 'a', [REQUEST]);
+	bench.hear('p', { kind: 'rec', body: idleRecord() }, -1);
+	bench.hear('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.of([2]) }]) }, -1);
+	assert.equal(reader(bench).requestOutcome(work), null);
+	refuse(bench, [2]);
+	assert.deepEqual([...reader(bench).requestOutcome(work).unreadable], [2]);
+});
+
+test('a holder refuses a sector after two failed reads in a mesh that knows no epoch', () => {
+	const bench = new CoreBench({ self: ['storage'], a: [] });
+	list(bench, 'a', [REQUEST]);
+	const opened = { type: 'opened', work, ok: Bitfield.empty, failed: [{ sector: 2, code: 'missing' }] };
+	assert.deepEqual(published([...bench.give(opened), ...bench.give(opened)], 'ref'), []);
+	wait(bench, 30_000);
+	assert.equal(published(bench.give(opened), 'ref').length, 1);
+});
+
+test('a request is stalled within seconds of a dead, failing or hung holder, and gathered once it delivers', () => {
+	const unavailable = [1, 2].map((sector) => ({ sector, code: 'unavailable' }));
+	for (const fault of [
+		(bench, peer) => {
+			bench.give({ type: 'disconnected', peer, cause: 'reset' });
+			bench.give({ type: 'gather-ended', work, peer, code: 'stream-reset' });
+		},
+		(bench) => deliver(bench, 'disk', unavailable),
+		(bench) => wait(bench, limits.gatherStallMs),
+	]) {
+		const bench = chainless();
+		list(bench, 'a', [REQUEST]);
+		assert.equal(reader(bench).requestProgress(work), null);
+		fault(bench, bench.id('disk'));
+		assert.equal(reader(bench).requestProgress(work), 'stalled');
+		assert.equal(reader(bench).requestOutcome(work), null);
+		deliver(bench, 'disk');
+		assert.equal(reader(bench).requestProgress(work), 'gathered');
+	}
+});
+
+test('supplied vanilla proofs are fetched at once after storage has hung or failed', () => {
+	for (const fault of [() => {}, (bench) => deliver(bench, 'disk', [{ sector: 2, code: 'missing' }])]) {
+		const bench = chainless();
+		list(bench, 'a', [REQUEST]);
+		fault(bench);
+		assert.equal(of(list(bench, 'a', [SUPPLIED]), 'gather')[0].shares[0].peer, bench.id('a'));
+		assert.deepEqual(reported(bench), []);
+	}
+});
+
+test('requests are proven in the order of the time that their callers have left', () => {
+	const requests = [REQUEST, { ...REQUEST, sectorRoot: '55'.repeat(32) }];
+	for (const { id } of requests.map((request) => requestItem('corenet', request))) {
+		const bench = chainless();
+		timeLeft(bench, limits.requestCurioMs, id);
+		assert.equal(decided(list(bench, 'a', requests), 'claim')[0].work, id);
+	}
+});
+
+test('a request goes before the proofs of a miner in shadow mode that has a sender', () => {
+	const bench = new ClaimBench();
+	bench.announce(itemOf(0));
+	list(bench, 'a', [REQUEST]);
+	bench.give({ type: 'shadow-miners', miners: [MINER] });
+	assert.deepEqual(bench.state.jobs.keys(), [work]);
+	bench.give({ type: 'shadow-miners', miners: [] });
+	bench.second();
+	assert.ok(bench.state.jobs.has(itemOf(0).id));
 });
 
 test('an invalid supplied vanilla proof is reported at once', () => {
