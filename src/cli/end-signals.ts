@@ -20,6 +20,15 @@ export async function untilShutdown(run: (signal: AbortSignal) => Promise<void>)
 	}
 }
 
+/** Aborts at the first SIGINT or SIGTERM after `first` has aborted. */
+export function secondSignal(first: AbortSignal): AbortSignal {
+	const second = new AbortController();
+	first.addEventListener('abort', () => {
+		for (const signal of SIGNALS) process.once(signal, () => second.abort());
+	});
+	return second.signal;
+}
+
 /** Calls `end` on a shutdown request, or immediately if the IPC channel is already closed. */
 export function onEnd(end: () => void): void {
 	for (const signal of SIGNALS) process.once(signal, end);

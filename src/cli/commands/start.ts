@@ -16,7 +16,7 @@ import { programVersion } from '../../node/base/runtime/version.ts';
 import { missingParameters } from '../../node/proving/params/required.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';
 import { flagLayer, type MachineFlags } from '../../node/setup/discovery/machine-flags.ts';
-import { untilShutdown } from '../end-signals.ts';
+import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hostName } from '../new-home.ts';
 import { ignoreClosedStdout, printRemark } from '../output.ts';
@@ -40,7 +40,7 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	const prepared = await prepare(options, signal);
 	await fetchMissing(prepared);
 	const { startNode } = await import('../../node/compose/start-node.ts');
-	const node = await startNode(prepared);
+	const node = await startNode({ ...prepared, hurry: secondSignal(signal) });
 	const { id } = prepared.home.identity;
 	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
 		[`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'),

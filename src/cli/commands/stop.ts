@@ -31,9 +31,10 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 	await warnIfNeeded(node, id);
 	const ending = new AbortController();
 	const unproven = watchFailures(await node.events(ending.signal));
-	const proofs = await startDrain(node, (count) => {
-		if (count === 0 || json) return;
-		printRemark(`Waiting for ${countOf(count, 'running proof')}. To stop at once, run \`poster-node stop\`.`);
+	const proofs = await startDrain(node, (count, requests = 0) => {
+		if (count + requests === 0 || json) return;
+		const open = requests === 0 ? '' : ` and ${countOf(requests, 'open request')}`;
+		printRemark(`Waiting for ${countOf(count, 'running proof')}${open}. To stop at once, run \`poster-node stop\`.`);
 	}).catch((error: unknown) => {
 		ending.abort();
 		throw error;
@@ -46,10 +47,10 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 }
 
 /** Returns the number of running proofs, once the node will stop by itself. */
-async function startDrain(node: ControlClient, onWait: (proofs: number) => void): Promise<number> {
+async function startDrain(node: ControlClient, onWait: (proofs: number, requests?: number) => void): Promise<number> {
 	try {
-		const { proofs } = await node.post<{ proofs: number }>('/drain', {});
-		onWait(proofs);
+		const { proofs, requests } = await node.post<{ proofs: number; requests?: number }>('/drain', {});
+		onWait(proofs, requests);
 		return proofs;
 	} catch (error) {
 		if (!isPosterError(error, 'control-not-found')) throw error;

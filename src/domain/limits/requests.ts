@@ -5,7 +5,7 @@ export const requestLimits = {
 	// Requested proofs.
 	/** Open requests per node. Their list takes 11 KiB. */
 	openRequests: 128,
-	/** Callers that wait on one node, including those that share a request. */
+	/** Callers that wait on one node, including those that share a request. Each kind of PoSt has its own count. */
 	requestCallers: 512,
 	/** Vanilla proofs that a node holds for its callers: 36 full partitions. */
 	requestVanillaBytes: 2 * KIB * KIB * KIB,
@@ -17,22 +17,32 @@ export const requestLimits = {
 	requestDamoclesMs: 2_100_000,
 	/** Curio starts when the deadline opens, which leaves 60 epochs. */
 	requestCurioMs: 1_800_000,
+	/** Later requests for a deadline get the time that remains, but at least this much. */
+	requestLeastMs: 300_000,
+	/** How often a node lists the time left again, for provers that have restarted. */
+	requestRenewMs: 30_000,
 	/** A caller that lost its connection can still get the finished proof for this long. */
 	requestKeptMs: 600_000,
-	/** A call from Lotus fails after this long without a prover in service. That is enough for a node to restart. */
+	/** A call from Lotus fails after this long without a prover in service. Lotus then uses its own prover. */
+	requestLotusHoldMs: 10_000,
+	/** The same for a caller of no known kind. It is enough for a node to restart. */
 	requestNoProverMs: 30_000,
-	/** How long a request waits for an unreachable storage node. Its caller then has time to retry without the sectors. */
+	/** How long a request waits for a storage node after a gather fails. Its caller can then retry without the sectors. */
 	requestHolderMs: 600_000,
 	/** How often a node checks its open requests and advertises changes to its slots. */
 	requestCheckMs: 250,
+	/** How long open requests delay a shutdown by signal. The service manager's stop timeout must be longer. */
+	requestStopMs: 600_000,
+	/** The time that a stopping node gives its adapters to deliver the last proof. */
+	requestDeliverMs: 2_000,
 
 	// Curio.
 	/** A full partition of vanilla proofs takes 56 MiB. */
 	curioMessageBytes: 64 * KIB * KIB,
 	/** A call of this size is followed by a garbage collection. */
 	curioCollectBytes: 16 * KIB * KIB,
-	/** Concurrent calls per connection. Curio's default MaxPending is 10. */
-	curioCalls: 32,
+	/** Concurrent calls per connection. It exceeds `openRequests`, so that a WinningPoSt never queues behind them. */
+	curioCalls: 160,
 	/** Pings an idle caller, to cancel the requests of a machine that lost power. */
 	curioKeepaliveMs: 30_000,
 
@@ -48,11 +58,12 @@ export interface CallerTimes {
 	readonly holdMs: number;
 }
 
-const { requestMs, requestLotusMs, requestDamoclesMs, requestCurioMs, requestNoProverMs } = requestLimits;
+const { requestMs, requestLotusMs, requestDamoclesMs, requestCurioMs, requestLotusHoldMs, requestNoProverMs } =
+	requestLimits;
 
 /** Lotus retries without limit and has its own prover. Curio and Damocles give up after a few errors. */
 const CALLERS: Readonly<Record<string, CallerTimes>> = {
-	lotus: { budgetMs: requestLotusMs, holdMs: requestNoProverMs },
+	lotus: { budgetMs: requestLotusMs, holdMs: requestLotusHoldMs },
 	damocles: { budgetMs: requestDamoclesMs, holdMs: requestDamoclesMs },
 	curio: { budgetMs: requestCurioMs, holdMs: requestCurioMs },
 };

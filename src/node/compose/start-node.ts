@@ -1,4 +1,5 @@
 /** Starts a node. This folder only wires the features together, and no feature imports it. */
+import { addAbortListener } from 'node:events';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
@@ -26,8 +27,11 @@ import { openAdapters } from './open-adapters.ts';
 import { type Node, openBase } from './open-base.ts';
 import { openServices, type Services } from './services.ts';
 
+/** The start options' `signal` lets open requests finish. `hurry` ends that wait. */
+type RunOptions = StartOptions & { readonly hurry?: AbortSignal };
+
 /** Closes everything that it opened if startup fails. */
-export async function startNode(options: StartOptions): Promise<RunningNode> {
+export async function startNode(options: RunOptions): Promise<RunningNode> {
 	const stack = new AsyncDisposableStack();
 	try {
 		return await runNode(options, await openServices(options, stack), stack);
@@ -38,19 +42,20 @@ export async function startNode(options: StartOptions): Promise<RunningNode> {
 }
 
 export async function runNode(
-	options: StartOptions,
+	options: RunOptions,
 	services: Services,
 	stack: AsyncDisposableStack,
 ): Promise<RunningNode> {
 	const { log, metrics, net, proofTimes } = services;
-	const { signal } = options;
+	const { signal, hurry } = options;
 	// The listener below would miss an abort that has already happened.
 	signal.throwIfAborted();
 	const shutdown = new Shutdown(log, () => stack.disposeAsync());
 	const fatal = (error: unknown): void => shutdown.fail(error);
 	const stop = (): void => shutdown.stop(signal.reason ?? new PosterError('node-stopped', 'shutdown was requested'));
-	signal.addEventListener('abort', stop, { once: true });
-	stack.defer(() => signal.removeEventListener('abort', stop));
+	let onSignal = stop;
+	stack.use(addAbortListener(signal, () => onSignal()));
+	if (hurry !== undefined) stack.use(addAbortListener(hurry, stop));
 
 	// The proving path.
 	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
@@ -62,6 +67,7 @@ export async function runNode(
 	await startSetup(node);
 	startLoop(node);
 	const requests = proving.start();
+	followModes(node, modes);
 
 	// Peers draw conclusions from a query that a node does not answer, so these features start before the network.
 	const members = new MemberDirectory(node);
@@ -99,7 +105,7 @@ export async function runNode(
 	const claims = startClaims(node, monitors, requests);
 	await startDashboard(node, monitors, claims);
 	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
-	startStop(node, stop);
+	const finishAndStop = startStop(node, requests, stop);
 	membershipRoutes(node);
 	eventRoute(node.control, node.hub);
 
@@ -108,6 +114,7 @@ export async function runNode(
 	const control = await node.control.listen(node.config.control.address, node.home.paths.control);
 	stack.defer(() => control.close());
 	shutdown.running();
+	onSignal = finishAndStop;
 	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'started');
 	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }
@@ -128,6 +135,17 @@ function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node
 			);
 	};
 	stack.defer(clock.after(limits.carefulMs, survived));
+}
+
+/** Every prover needs to know which proofs are shadow proofs. An unknown mode is not shadow mode. */
+function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
+	const update = (): void => {
+		const shadowed = roster().miners.filter((entry) => modes.of(entry).mode === 'shadow');
+		enqueue({ type: 'shadow-miners', miners: shadowed.map(({ miner }) => miner) });
+	};
+	modes.onChange(update);
+	keeper.onChange(update);
+	update();
 }
 
 /** Of two processes with one key, a recently started one exits. An older one keeps running but stops claiming. */

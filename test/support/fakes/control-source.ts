@@ -174,7 +174,7 @@ export async function serveFakeControl(
 	};
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	startClaims(node, monitors, {});
-	startStop(node, () => source.stops++);
+	startStop(node, { drain: ignore, openCalls: () => 0 }, () => source.stops++);
 	membershipRoutes(node);
 	eventRoute(control, source);
 	computeRoutes(control, source);

@@ -1,34 +1,59 @@
-/** Serves `stop` and `stop --drain`. */
+/** Serves `stop` and `stop --drain`, and finishes the open requests after a signal. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { RequestService } from '../../proving/requests/request-service.ts';
 
-/** A draining node stops once its last proof has ended and a peer has stored it, or had time to. */
+type StopParts = Needs<'clock' | 'log' | 'core' | 'enqueue' | 'tasks' | 'control'>;
+
+/**
+ * A draining node first finishes its callers' requests, which may need its slots. It stops once its last proof has ended
+ * and a peer has stored it, or had time to. Returns the handler of a signal, which waits only for the requests.
+ */
 export function startStop(
-	{ clock, log, core, enqueue, tasks, control }: Needs<'clock' | 'log' | 'core' | 'enqueue' | 'tasks' | 'control'>,
+	{ clock, log, core, enqueue, tasks, control }: StopParts,
+	service: Pick<RequestService, 'drain' | 'openCalls'>,
 	stop: () => void,
-): void {
-	control.routes.post('/stop', (context) => {
-		stop();
-		return context.json({ stopping: true }, 202);
-	});
-	control.routes.post('/drain', (context) => {
-		const { busySlots: proofs, isDraining } = core.load();
-		if (!isDraining) {
-			log.info({ proofs }, 'draining');
-			enqueue({ type: 'drain' });
-		}
-		return context.json({ proofs }, 202);
-	});
+): () => void {
+	let drainedAt: number | undefined;
+	let signalledAt: number | undefined;
+	let calledAt = Number.NEGATIVE_INFINITY;
 	let idleSince: number | undefined;
 	let handedOverAt: number | undefined;
-	tasks.every('drain', limits.operationsPollMs, () => {
-		const { jobs, isDraining } = core.load();
-		if (!isDraining || jobs.length > 0) return;
+	const hasCallers = (): boolean => {
+		if (service.openCalls() > 0) calledAt = clock.now();
+		return clock.now() - calledAt < limits.requestDeliverMs;
+	};
+	const check = (): void => {
 		const now = clock.now();
+		if (signalledAt !== undefined && (!hasCallers() || now - signalledAt >= limits.requestStopMs)) stop();
+		if (drainedAt === undefined || (hasCallers() && now - drainedAt < limits.requestMs)) return;
+		const { jobs, isDraining } = core.load();
+		if (!isDraining) enqueue({ type: 'drain' });
+		if (!isDraining || jobs.length > 0) return;
 		idleSince ??= now;
 		const isWaiting = core.holdsOnlyCopy() && core.members().some(({ isConnected }) => isConnected);
 		if (!isWaiting || now - idleSince >= limits.drainHandoverMs) handedOverAt ??= now;
 		// Peers fetch the last proof's step times at their next poll.
 		if (handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs) stop();
+	};
+	tasks.every('drain', limits.operationsPollMs, check);
+	control.routes.post('/stop', (context) => {
+		stop();
+		return context.json({ stopping: true }, 202);
 	});
+	control.routes.post('/drain', (context) => {
+		const open = { proofs: core.load().busySlots, requests: service.openCalls() };
+		if (drainedAt === undefined) log.info(open, 'draining');
+		drainedAt ??= clock.now();
+		service.drain();
+		check();
+		return context.json(open, 202);
+	});
+	return () => {
+		const requests = service.openCalls();
+		if (requests > 0) log.info({ requests }, 'finishing the open requests; a second signal stops at once');
+		signalledAt = clock.now();
+		service.drain();
+		check();
+	};
 }

@@ -3,18 +3,20 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber, WorkId } from '../../../domain/ids.ts';
+import { callerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { ProofRequest, ProofService, WindowProof } from '../../../ports/proof-service.ts';
+import type { ProofRequest, ProofService, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
 import { type ParsedRequest, parseRequest } from './parse-request.ts';
 import type { RequestSlots } from './request-slots.ts';
 import { SharedCalls } from './shared-calls.ts';
-import { tooMany, type WindowRequests } from './window-requests.ts';
+import { nodeStopped, tooMany, type WindowRequests } from './window-requests.ts';
 
 type Kind = 'window' | 'winning';
+type Read = Parameters<ProofService['proveWinning']>[2];
 
 export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly window: WindowRequests;
@@ -31,27 +33,33 @@ export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> 
 export class RequestService implements ProofService {
 	readonly #parts: RequestServiceParts;
 	readonly #winningCalls = new SharedCalls<WinningProof>();
-	#callers = 0;
+	readonly #callers = { window: 0, winning: 0 };
+	#isDraining = false;
 
 	constructor(parts: RequestServiceParts) {
 		this.#parts = parts;
 	}
 
-	proveWindow(request: ProofRequest, signal: AbortSignal): Promise<WindowProof> {
-		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, signal));
+	proveWindow(
+		request: ProofRequest,
+		signal: AbortSignal,
+		onProgress?: (progress: WindowProgress) => void,
+	): Promise<WindowProof> {
+		const caller = { ...callerTimes(request.source), signal, onProgress };
+		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, caller));
 	}
 
-	async proveWinning(request: ProofRequest, signal: AbortSignal): Promise<Uint8Array> {
-		return (await this.winningProof(request, signal)).proof;
+	async proveWinning(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<Uint8Array> {
+		return (await this.winningProof(request, signal, read)).proof;
 	}
 
 	/** Also names the prover and the time that it took. */
-	winningProof(request: ProofRequest, signal: AbortSignal): Promise<WinningProof> {
+	winningProof(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<WinningProof> {
 		const { winning } = this.#parts;
 		return this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
 			assert(sector !== undefined && winning !== undefined, 'the request was admitted');
 			const challenge = { ...rest, sector };
-			const prove = (abandoned: AbortSignal) => winning.prove(challenge, abandoned, vanilla?.get(sector.number));
+			const prove = (abandoned: AbortSignal) => winning.prove(challenge, abandoned, vanilla?.get(sector.number), read);
 			return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
 		});
 	}
@@ -59,7 +67,7 @@ export class RequestService implements ProofService {
 	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {
 		const { slots, winning, verifiable } = this.#parts;
 		const types = verifiable.filter((type) => type === (proofType ?? type));
-		return kind === 'winning' && winning === undefined ? 0 : slots.count(kind, types, miner);
+		return this.#isDraining || (kind === 'winning' && winning === undefined) ? 0 : slots.count(kind, types, miner);
 	}
 
 	hasStorage(miner: ActorId): boolean {
@@ -79,6 +87,15 @@ export class RequestService implements ProofService {
 		return this.#parts.window.remove(work);
 	}
 
+	/** Refuses further WindowPoSt calls. A block takes seconds and cannot wait for a restart, so those calls go on. */
+	drain(): void {
+		this.#isDraining = true;
+	}
+
+	openCalls(): number {
+		return this.#callers.window + this.#callers.winning;
+	}
+
 	async #run<T extends Partial<WindowProof>>(
 		kind: Kind,
 		request: ProofRequest,
@@ -90,7 +107,7 @@ export class RequestService implements ProofService {
 		const facts = { source, kind, miner: minerAddress(request.miner) };
 		const startedMs = clock.now();
 		let outcome = 'cancelled';
-		this.#callers++;
+		this.#callers[kind]++;
 		try {
 			const result = await prove(this.#admit(kind, request));
 			const { skipped = [] } = result;
@@ -109,14 +126,15 @@ export class RequestService implements ProofService {
 			log.warn({ ...facts, code: outcome, error }, 'requested proof failed');
 			throw error;
 		} finally {
-			this.#callers--;
+			this.#callers[kind]--;
 			metrics.count('poster_requests_total', { source, kind, outcome });
 		}
 	}
 
 	#admit(kind: Kind, request: ProofRequest): ParsedRequest {
 		const { winning, verifiable, hasStorage } = this.#parts;
-		if (this.#callers > limits.requestCallers) throw tooMany(limits.requestCallers);
+		if (this.#isDraining && kind === 'window') throw nodeStopped();
+		if (this.#callers[kind] > limits.requestCallers) throw tooMany(limits.requestCallers);
 		const parsed = parseRequest(kind, request, this.miners());
 		const { proofType, miner, vanilla } = parsed;
 		if (kind === 'winning' && winning === undefined) {

@@ -3,10 +3,12 @@
  * partitions, and waits for their outcomes.
  */
 
+import { raceSignal } from 'race-signal';
 import { minerAddress } from '../../../codec/address.ts';
 import {
 	decodeOpenRequests,
 	encodeOpenRequests,
+	encodeTimeLeft,
 	OPEN_REQUESTS_KEY,
 	type OpenRequest,
 	requestItem,
@@ -17,46 +19,58 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Extension } from '../../../domain/envelope.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
+import type { CallerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
-import type { WindowProof } from '../../../ports/proof-service.ts';
+import type { WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
-import { SharedCalls } from './shared-calls.ts';
 
 export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly hasProver: (challenge: SectorChallenge) => boolean;
 }
 
-interface Pending extends OpenRequest, ParsedRequest {
-	readonly startedAt: number;
+interface Caller extends CallerTimes {
+	readonly signal: AbortSignal;
+	readonly onProgress: ((progress: WindowProgress) => void) | undefined;
+}
+
+interface Call extends Caller {
+	readonly dueAt: number;
+	progress: WindowProgress | null;
+}
+
+/** Equal calls share one request. It has the longest of their times, and ends when the last one leaves. */
+interface Pending extends Omit<OpenRequest, 'supplied'> {
+	vanilla: ParsedRequest['vanilla'];
 	/** When a prover was last in service. */
 	proverAt: number;
+	readonly calls: Set<Call>;
 	readonly outcome: PromiseWithResolvers<RequestOutcome>;
 }
 
 export class WindowRequests {
 	readonly #parts: WindowRequestsParts;
-	readonly #calls = new SharedCalls<RequestOutcome>();
 	readonly #pending = new Map<WorkId, Pending>();
+	/** When each recent deadline closes, by miner and randomness. */
+	readonly #closes = new Map<string, number>();
 	#checkedList: Extension | undefined;
+	#timesAt = 0;
 
 	constructor(parts: WindowRequestsParts) {
 		this.#parts = parts;
 	}
 
-	async prove(request: ParsedRequest, signal: AbortSignal): Promise<WindowProof> {
-		const { core, manifestStore, enqueue } = this.#parts;
+	async prove(request: ParsedRequest, caller: Caller): Promise<WindowProof> {
+		const { manifestStore, enqueue } = this.#parts;
 		const { sectors, vanilla } = request;
 		const sectorRoot = await manifestStore.put(sectors);
 		enqueue({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of(sectors.map(({ number }) => number)) });
-		const open = { ...request, sectorRoot, sectorCount: sectors.length, supplied: vanilla !== undefined };
-		const { id } = requestItem(core.config.network, open);
-		const outcome = await this.#calls.join(id, (abandoned) => this.#open(id, open, abandoned), signal);
+		const outcome = await this.#join({ ...request, sectorRoot, sectorCount: sectors.length }, caller);
 		if ('proof' in outcome) return { proof: outcome.proof, skipped: [] };
 		const skipped = sectors.map(({ number }) => number).filter((number) => outcome.unreadable.has(number));
 		if (vanilla === undefined) return { proof: null, skipped };
@@ -76,8 +90,7 @@ export class WindowRequests {
 	/** Withdraws every request, so that the provers need not wait for this node to fall silent. */
 	close(): void {
 		if (this.#pending.size === 0) return;
-		const error = new PosterError('node-stopped', 'the node is shutting down', { advice: 'Retry after its restart.' });
-		for (const { outcome } of this.#pending.values()) outcome.reject(error);
+		for (const { outcome } of this.#pending.values()) outcome.reject(nodeStopped());
 		this.#pending.clear();
 		this.#publish();
 	}
@@ -102,10 +115,13 @@ export class WindowRequests {
 		for (const [work, pending] of this.#pending) {
 			const outcome = core.requestOutcome(work);
 			if (hasProver(pending)) pending.proverAt = now;
+			const holdMs = Math.max(...pending.calls.values().map((call) => call.holdMs));
 			if (outcome !== null) pending.outcome.resolve(outcome);
-			else if (now - pending.proverAt >= limits.requestNoProverMs) pending.outcome.reject(noProver(pending));
-			else if (now - pending.startedAt >= limits.requestMs) pending.outcome.reject(timedOut());
+			else if (now - pending.proverAt >= holdMs) pending.outcome.reject(noProver(pending));
+			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver(pending) ? timedOut() : noProver(pending));
+			else reportProgress(pending, core.requestProgress(work));
 		}
+		if (this.#pending.size > 0 && now - this.#timesAt >= limits.requestRenewMs) this.#publishTimes();
 		// The callers of a previous run are gone.
 		const list = core
 			.extensions(OPEN_REQUESTS_KEY)
@@ -114,27 +130,84 @@ export class WindowRequests {
 		this.#checkedList = list;
 	}
 
-	async #open(work: WorkId, request: OpenRequest & ParsedRequest, abandoned: AbortSignal): Promise<RequestOutcome> {
-		const all = [...this.#pending.values(), request];
+	async #join(request: Omit<OpenRequest, 'supplied'> & ParsedRequest, caller: Caller): Promise<RequestOutcome> {
+		const { core, clock } = this.#parts;
+		caller.signal.throwIfAborted();
+		const { id } = requestItem(core.config.network, request);
+		const pending = this.#pending.get(id) ?? {
+			...request,
+			proverAt: clock.now(),
+			calls: new Set<Call>(),
+			outcome: Promise.withResolvers<RequestOutcome>(),
+		};
+		const vanilla = pending.vanilla ?? request.vanilla;
+		const isNews = !this.#pending.has(id) || vanilla !== pending.vanilla;
+		const all = [...new Map(this.#pending).set(id, { ...pending, vanilla }).values()];
 		const bytes = all.reduce(
 			(sum, each) => sum + (each.vanilla?.size ?? 0) * proofShape(each.proofType).vanillaBytes,
 			0,
 		);
 		if (all.length > limits.openRequests || bytes > limits.requestVanillaBytes) throw tooMany(this.#pending.size);
-		const outcome = Promise.withResolvers<RequestOutcome>();
-		const now = this.#parts.clock.now();
-		this.#pending.set(work, { ...request, startedAt: now, proverAt: now, outcome });
-		this.#publish();
-		abandoned.addEventListener('abort', () => {
-			this.#pending.delete(work);
+		const call = { ...caller, dueAt: this.#dueAt(request, caller), progress: null };
+		pending.vanilla = vanilla;
+		pending.calls.add(call);
+		this.#pending.set(id, pending);
+		if (isNews) {
+			this.#publishTimes();
 			this.#publish();
-		});
-		return outcome.promise;
+		}
+		try {
+			return await raceSignal(pending.outcome.promise, caller.signal);
+		} finally {
+			pending.calls.delete(call);
+			if (pending.calls.size === 0 && this.#pending.delete(id)) this.#publish();
+		}
+	}
+
+	/** A retry or a later batch has the same randomness as the first request, and the same close. */
+	#dueAt({ miner, randomness }: SectorChallenge, { budgetMs }: CallerTimes): number {
+		const now = this.#parts.clock.now();
+		for (const [key, at] of this.#closes) {
+			if (at <= now || this.#closes.size > limits.requestCallers) this.#closes.delete(key);
+		}
+		const key = `${miner}/${randomness}`;
+		const closeAt = Math.min(this.#closes.get(key) ?? Number.POSITIVE_INFINITY, now + budgetMs);
+		this.#closes.set(key, closeAt);
+		return Math.max(closeAt, now + limits.requestLeastMs);
 	}
 
 	#publish(): void {
-		this.#parts.enqueue({ type: 'publish-extension', ...encodeOpenRequests([...this.#pending.values()]) });
+		const open = [...this.#pending.values()].map((each) => ({ ...each, supplied: each.vanilla !== undefined }));
+		this.#parts.enqueue({ type: 'publish-extension', ...encodeOpenRequests(open) });
 	}
+
+	#publishTimes(): void {
+		const now = this.#parts.clock.now();
+		const times = [...this.#pending].map(([work, each]) => ({
+			work,
+			ms: Math.max(0, Math.floor(dueAtOf(each) - now)),
+		}));
+		this.#timesAt = now;
+		this.#parts.enqueue({ type: 'publish-extension', ...encodeTimeLeft(times) });
+	}
+}
+
+function dueAtOf({ calls }: Pending): number {
+	return Math.max(...calls.values().map(({ dueAt }) => dueAt));
+}
+
+function reportProgress({ calls, vanilla }: Pending, progress: WindowProgress | null): void {
+	// A prover's last report may date from before the vanilla proofs were supplied.
+	if (progress === null || (progress === 'stalled' && vanilla !== undefined)) return;
+	for (const call of calls) {
+		if (call.progress === progress) continue;
+		call.progress = progress;
+		call.onProgress?.(progress);
+	}
+}
+
+export function nodeStopped(): PosterError {
+	return new PosterError('node-stopped', 'the node is shutting down', { advice: 'Retry after its restart.' });
 }
 
 export function tooMany(count: number): PosterError {
@@ -154,7 +227,7 @@ function noProver({ miner, proofType }: SectorChallenge): PosterError {
 }
 
 function timedOut(): PosterError {
-	return new PosterError('request-timeout', `the proof was not ready after ${limits.requestMs / 60_000} minutes`, {
+	return new PosterError('request-timeout', "the proof was not ready before the caller's deadline closed", {
 		advice: '`poster-node claims` shows why a request waits.',
 	});
 }

@@ -2,13 +2,20 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { encodeManifest, manifestRoot } from '../../../../../src/codec/manifest.ts';
-import { encodeUnreadable } from '../../../../../src/codec/requests.ts';
+import {
+	decodeOpenRequests,
+	decodeTimeLeft,
+	encodeUnreadable,
+	OPEN_REQUESTS_KEY,
+	TIME_LEFT_KEY,
+} from '../../../../../src/codec/requests.ts';
 import { resultHash } from '../../../../../src/codec/work-id.ts';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { RequestService } from '../../../../../src/node/proving/requests/request-service.ts';
 import { WindowRequests } from '../../../../../src/node/proving/requests/window-requests.ts';
+import { leaseOf } from '../../../../support/claim-bench.ts';
 import { CoreBench, idleRecord, MINER } from '../../../../support/core.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
@@ -16,6 +23,8 @@ import { silentLog } from '../../../../support/silent-log.ts';
 const sector = (number, commR = '01'.repeat(32)) => ({ number, commR, updated: false });
 const CHALLENGE = { source: 'test', proofType: 10, miner: MINER, randomness: 'ff'.repeat(32) };
 const REQUEST = { ...CHALLENGE, sectors: [sector(1), sector(2)] };
+const WINNING = { ...CHALLENGE, proofType: 0, sectors: [sector(1)] };
+const winning = { prove: async () => ({ proof: 1 }) };
 const never = new AbortController().signal;
 
 function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProver = true, ...change } = {}) {
@@ -36,7 +45,8 @@ function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProv
 		await settle();
 		return bench.state.partitions.values().flatMap(({ item, announcers }) => (announcers.size > 0 ? item.id : []));
 	};
-	return { bench, service, open };
+	const statement = (key) => bench.state.extensions.get(bench.id('self')).get(key).envelope.body;
+	return { bench, service, open, statement };
 }
 
 test('equivalent calls share one request, and get its proof only after it verifies here', async () => {
@@ -85,20 +95,88 @@ test('unreadable sectors are returned as skipped', async () => {
 	assert.deepEqual(await call, { proof: null, skipped: [2] });
 });
 
-test('a request fails when it is removed, has no prover or takes too long', async () => {
-	for (const [code, hasProver, ms] of [
-		['request-removed', true, 0],
-		['request-no-prover', false, limits.requestNoProverMs],
-		['request-timeout', true, limits.requestMs],
+test("a request fails when it is removed, or has no prover or no proof within its caller's times", async () => {
+	for (const [code, hasProver, ms, source] of [
+		['request-removed', true, 0, 'test'],
+		['request-no-prover', false, limits.requestNoProverMs, 'test'],
+		['request-no-prover', false, 10_000, 'lotus'],
+		['request-no-prover', false, 30 * 60_000, 'curio'],
+		['request-no-prover', false, 35 * 60_000, 'damocles'],
+		['request-timeout', true, limits.requestMs, 'test'],
+		['request-timeout', true, 30 * 60_000, 'curio'],
 	]) {
 		const { bench, service, open } = requester({ hasProver });
-		const call = assert.rejects(service.proveWindow(REQUEST, never), { code });
+		const call = assert.rejects(service.proveWindow({ ...REQUEST, source }, never), { code });
 		const [work] = await open();
-		bench.now += ms;
+		bench.now += ms - 1;
+		assert.deepEqual(await open(), [work]);
+		bench.now++;
 		if (ms === 0) service.remove(work);
 		assert.deepEqual(await open(), []);
 		await call;
 	}
+});
+
+test('the listed time counts down from the first request for a deadline', async () => {
+	const { bench, service, open, statement } = requester();
+	const minutes = () => decodeTimeLeft(statement(TIME_LEFT_KEY)).map(({ ms }) => ms / 60_000);
+	void service.proveWindow({ ...REQUEST, source: 'damocles' }, never);
+	await open();
+	bench.now += 10 * 60_000;
+	await open();
+	assert.deepEqual(minutes(), [25]);
+	void service.proveWindow({ ...REQUEST, source: 'damocles', sectors: [sector(1)] }, never);
+	void service.proveWindow({ ...REQUEST, source: 'curio', randomness: '00'.repeat(32) }, never);
+	await open();
+	assert.deepEqual(minutes(), [25, 25, 30]);
+});
+
+test("a caller is told each change of its request's progress", async () => {
+	const { bench, service, open } = requester();
+	const reports = [];
+	void service.proveWindow(REQUEST, never, (progress) => reports.push(progress));
+	const [work] = await open();
+	bench.hear('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.empty }]) }, -1);
+	for (const phase of ['gather', 'gather', 'ready', 'prove', 'gather']) {
+		bench.hear('p', { kind: 'rec', body: idleRecord({ leases: [{ ...leaseOf({ id: work }), phase }] }) }, -1);
+		assert.deepEqual(await open(), [work]);
+	}
+	assert.deepEqual(reports, ['stalled', 'gathered', 'stalled']);
+});
+
+test('a caller that joins a request adds its vanilla proofs and its longer hold', async () => {
+	const { bench, service, open, statement } = requester({ hasProver: false });
+	const proof = new Uint8Array(5680).fill(1).fill(0, 1, 8);
+	void service.proveWindow({ ...REQUEST, source: 'lotus', sectors: [sector(1)] }, never);
+	await open();
+	void service.proveWindow({ ...CHALLENGE, source: 'curio', vanilla: [proof] }, never);
+	bench.now += 60_000;
+	assert.equal((await open()).length, 1);
+	assert.equal(decodeOpenRequests(statement(OPEN_REQUESTS_KEY))[0].supplied, true);
+});
+
+test('WindowPoSt calls at every limit leave room for a block', async () => {
+	const { service, open } = requester({ winning });
+	for (let i = 0; i < limits.requestCallers; i++)
+		void service.proveWindow({ ...REQUEST, sectors: [sector(i % limits.openRequests)] }, never);
+	await open();
+	await assert.rejects(service.proveWindow(REQUEST, never), { code: 'request-too-many' });
+	assert.equal(await service.proveWinning(WINNING, never), 1);
+	assert.ok(limits.curioCalls >= limits.openRequests + limits.winningRequests, "a block's call does not queue");
+});
+
+test('a draining service offers no slot and refuses WindowPoSt, but finishes its calls and proves a block', async () => {
+	const { service, open } = requester({ winning, slots: { count: () => 1 } });
+	const call = assert.rejects(service.proveWindow(REQUEST, never), { code: 'request-removed' });
+	service.drain();
+	assert.deepEqual([service.slots('window'), service.slots('winning')], [0, 0]);
+	await assert.rejects(service.proveWindow(REQUEST, never), { code: 'node-stopped' });
+	assert.equal(await service.proveWinning(WINNING, never), 1);
+	const [work] = await open();
+	assert.equal(service.openCalls(), 1);
+	service.remove(work);
+	await call;
+	assert.equal(service.openCalls(), 0);
 });
 
 test('bad requests are refused before they reach the mesh', async () => {
@@ -125,7 +203,6 @@ test('bad requests are refused before they reach the mesh', async () => {
 test('equal WinningPoSt calls share one proof', async () => {
 	let proofs = 0;
 	const { service } = requester({ winning: { prove: async () => ({ proof: ++proofs }) } });
-	const request = { ...CHALLENGE, proofType: 0, sectors: [sector(1)] };
-	assert.deepEqual(await Promise.all([1, 2].map(() => service.proveWinning(request, never))), [1, 1]);
-	await assert.rejects(requester().service.proveWinning(request, never), { code: 'request-unsupported' });
+	assert.deepEqual(await Promise.all([1, 2].map(() => service.proveWinning(WINNING, never))), [1, 1]);
+	await assert.rejects(requester().service.proveWinning(WINNING, never), { code: 'request-unsupported' });
 });
