@@ -36,7 +36,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	await bench.rule(t, 'shadow mode survives the loss of the store, proves and sends nothing', async () => {
 		assert.match((await run('mode', 'f01100', 'shadow')).stdout, /f01100: shadow.*\nApplied on 1 of 1/);
 		const saved = () => readFile(node.home.paths.settings, 'latin1').catch(() => '');
-		await bench.told('the mode is saved', async () => (await saved()).includes('shadow'));
+		await bench.waitFor('the mode is saved', async () => (await saved()).includes('shadow'));
 		await node.kill();
 		await rm(node.home.paths.store, { recursive: true });
 		await cluster.startNodes(['one'], []);
