@@ -4,7 +4,7 @@ import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { circuitName, sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { bytesText } from '../../domain/text.ts';
+import { bytesText, duration } from '../../domain/text.ts';
 import { NO_KEYS, readProofKeys, readWinningTypes } from '../../node/proving/params/proof-keys.ts';
 import { checkGpuLocks } from '../../node/proving/workers/gpu-locks.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';
@@ -66,10 +66,15 @@ export class ProvingChecks {
 		checkCores(config, this.#machine);
 		await checkGpuLocks(config);
 		if (running !== undefined) {
-			const { slots, slotsOut } = running.status;
+			const { slots, slotsOut, proofTimes, alarms } = running.status;
 			if (slots.length > 0) yield ok(`${slots.length} in service`);
 			for (const { slot, reason, advice } of slotsOut)
 				yield fail(`${slot}: ${reason}`, advice ?? "See the node's log.");
+			// `checkAlarms` reports a WinningPoSt that is too slow.
+			for (const { proof, engine, whole } of proofTimes) {
+				if (!proof.startsWith('winning') || alarms.some(({ subject }) => subject === proof)) continue;
+				yield ok(`${proof} takes ${duration(whole.p50Ms)} with the ${engine ?? 'stock'} engine`);
+			}
 			return;
 		}
 		if (this.#workload.proofTypes.length === 0) return yield skip('needs the parameters');

@@ -131,6 +131,10 @@ export const provingLimits = {
 	winningProofMs: 120_000,
 	/** Retry interval after a failed warm-up. */
 	winningWarmMs: 60_000,
+	/** A prover that is too slow for a block is measured again after this long. The interval doubles while it stays slow. */
+	winningMeasureMs: 60_000,
+	/** The longest such interval, and that of a fast prover. A measurement pauses WindowPoSt as a block does. */
+	winningMeasureMaxMs: 3_600_000,
 	/** The window of `per_epoch` while the epoch duration is unknown. Its default then stays within a peer's call quota. */
 	winningUnknownEpochMs: 2_500,
 

@@ -152,6 +152,11 @@ export const winning = z
 			unit: 'count',
 			trade: 'A miner needs one per epoch that it wins. A high limit lets a member starve WindowPoSt.',
 		}),
+		max_proof_ms: duration(1, 3_600_000).default(15_000).register(optionDocs, {
+			what: 'Longest measured proof time at which this prover is offered to lotus-miner. A slower one raises `winning-slow`.',
+			unit: 'duration',
+			trade: 'Lotus starts a block 20 s before it is due, and must also read the sector and select messages.',
+		}),
 		worker: command.optional().register(optionDocs, {
 			what: 'Program that computes WinningPoSt instead of the native CPU worker.',
 			unit: 'command and arguments',

@@ -33,7 +33,9 @@ export type NodeAlarmCode =
 	/** A storage path hangs, returns I/O errors or is not mounted. */
 	| 'storage-unavailable'
 	/** A background task threw an unexpected error. */
-	| 'task-failed';
+	| 'task-failed'
+	/** This node's WinningPoSt takes too long for a block. */
+	| 'winning-slow';
 
 /** What is wrong, how to fix it, and any figures that help. */
 export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };

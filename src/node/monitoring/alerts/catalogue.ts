@@ -58,4 +58,5 @@ export const ALARMS: Readonly<Record<AnyAlarm['code'] | DerivedAlarmCode, Entry>
 	'task-failed': ['warning', 'node', 'A background task fails'],
 	'unbacked-skip': ['critical', 'mesh', 'A proof skips sectors whose storage did not answer', 'Restore the offline storage node or hung mount before the message is sent.'],
 	'verifier-unavailable': ['critical', 'node', 'A node cannot verify proofs', 'Run `poster-node params verify`, and free memory.'],
+	'winning-slow': ['warning', 'node', 'WinningPoSt is too slow for a block'],
 };

@@ -20,13 +20,15 @@ import { WinningServer } from './winning-server.ts';
 
 export interface Winning {
 	readonly requests: WinningRequests;
-	/** The types that this node can prove at once. */
+	/** The types that this node can prove at once, and fast enough for a block. */
 	readonly provable: () => readonly PoStProofType[];
 	readonly serve: (fatal: (error: unknown) => void) => void;
 }
 
 export interface WinningParts
-	extends Needs<'home' | 'config' | 'clock' | 'log' | 'metrics' | 'streams' | 'roster' | 'core' | 'enqueue' | 'stack'> {
+	extends Needs<
+		'home' | 'config' | 'clock' | 'log' | 'metrics' | 'streams' | 'roster' | 'core' | 'enqueue' | 'stack' | 'alarms'
+	> {
 	readonly workers: Workers;
 	readonly winningTypes: WinningTypes | undefined;
 	readonly proofTimes: ProofTimes;
@@ -38,13 +40,13 @@ export async function openWinning(
 	local: LocalVanilla | undefined,
 	pause: WindowPause,
 ): Promise<Winning | undefined> {
-	const { home, config, clock, log, metrics, streams, roster, core, enqueue, stack } = node;
+	const { home, config, clock, log, metrics, streams, roster, core, enqueue, stack, alarms } = node;
 	const { workers, winningTypes, proofTimes } = node;
 	if (config.winning === undefined || winningTypes === undefined || workers.checker === undefined) return undefined;
 	const self = home.identity.id;
 	const folder = join(config.spool.path ?? home.paths.spool, 'winning');
 	await makeFolder(folder);
-	const { miners, perEpoch } = config.winning;
+	const { miners, perEpoch, maxProofMs } = config.winning;
 	// Without a chain node, a private network's epochs are never measured. A long guess would refuse real blocks.
 	const budget = (): EpochBudget =>
 		new EpochBudget(clock, perEpoch, () => core.shortEpochMs(limits.winningUnknownEpochMs));
@@ -52,8 +54,17 @@ export async function openWinning(
 		workers.winning === undefined || winningTypes.provable.length === 0
 			? undefined
 			: new WinningProver(
-					{ slot: workers.winning, checker: workers.checker, sample: workers.sample, pause, proofTimes, clock, log },
-					{ proofTypes: winningTypes.provable, folder, enqueue },
+					{
+						slot: workers.winning,
+						checker: workers.checker,
+						sample: workers.sample,
+						pause,
+						proofTimes,
+						clock,
+						log,
+						alarms,
+					},
+					{ proofTypes: winningTypes.provable, maxProofMs, folder, enqueue },
 				);
 	if (prover !== undefined) stack.defer(() => prover.stop());
 	const worksFor = (id: NodeId, miner: ActorId): boolean => servedMinerIds(roster(), id).includes(miner);
@@ -90,7 +101,7 @@ export async function openWinning(
 		if (local !== undefined || prover !== undefined) server.serveOn(streams);
 		prover?.start(fatal);
 	};
-	return { requests, provable: () => prover?.warmTypes() ?? [], serve };
+	return { requests, provable: () => prover?.fastTypes() ?? [], serve };
 }
 
 /** This node, then the connected members. Those in `preferred` come before the others. */

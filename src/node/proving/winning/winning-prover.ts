@@ -18,10 +18,11 @@ import { dropJob } from '../prover/drop-job.ts';
 import { PhaseWatch } from '../prover/phase-watch.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
 import { engineEvents } from '../prover/proving.ts';
+import { BlockSpeed } from './block-speed.ts';
 import { withChecked } from './checked-spool.ts';
 import type { WindowPause } from './window-pause.ts';
 
-export interface WinningProverPorts extends Needs<'clock' | 'log'> {
+export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
 	readonly slot: ProverSlot;
 	readonly checker: VanillaChecker;
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
@@ -31,6 +32,7 @@ export interface WinningProverPorts extends Needs<'clock' | 'log'> {
 
 export interface WinningProverOptions {
 	readonly proofTypes: readonly PoStProofType[];
+	readonly maxProofMs: number;
 	/** Folder for spool files. */
 	readonly folder: string;
 	readonly enqueue: (event: Event) => void;
@@ -46,6 +48,7 @@ const HUNG = 'The worker is being restarted. If this repeats, check the memory o
 export class WinningProver {
 	readonly #ports: WinningProverPorts;
 	readonly #options: WinningProverOptions;
+	readonly #speed: BlockSpeed;
 	readonly #turn = new Semaphore(1);
 	readonly #stop = new AbortController();
 	/** Proofs per type by the current engine and process. Read it through `#madeOf`. */
@@ -64,6 +67,7 @@ export class WinningProver {
 	constructor(ports: WinningProverPorts, options: WinningProverOptions) {
 		this.#ports = ports;
 		this.#options = options;
+		this.#speed = new BlockSpeed(ports, options.maxProofMs);
 	}
 
 	/** Warms up each type in the background, so that the first block finds its parameters in memory. */
@@ -76,8 +80,9 @@ export class WinningProver {
 		await this.#warming;
 	}
 
-	warmTypes(): readonly PoStProofType[] {
-		return this.#options.proofTypes.filter((type) => this.#isWarm(type));
+	/** The types to advertise. A slow prover still makes offers, because some callers have no prover of their own. */
+	fastTypes(): readonly PoStProofType[] {
+		return this.#options.proofTypes.filter((type) => this.#isWarm(type) && this.#speed.fits(type));
 	}
 
 	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
@@ -122,7 +127,7 @@ export class WinningProver {
 			releasePermit = await this.#turn.acquire(signal);
 			signal.throwIfAborted();
 			resumes.push(pause.begin());
-			return await this.#prove(job, this.#stop.signal);
+			return await this.#prove(job, this.#stop.signal, true);
 		} finally {
 			signal.removeEventListener('abort', resume);
 			resume();
@@ -130,15 +135,15 @@ export class WinningProver {
 		}
 	}
 
-	async #prove(job: ProofJob, signal: AbortSignal): Promise<ProofOutput> {
+	async #prove(job: ProofJob, signal: AbortSignal, isBlock: boolean): Promise<ProofOutput> {
 		const { slot, clock, proofTimes, pause } = this.#ports;
 		const { proofType } = job.statement;
 		const hung = new AbortController();
 		const giveUp = (): void =>
 			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
 		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
-		// The timings apply only to a warm worker that has the CPU to itself.
-		const hasTimeouts = pause.isOn && this.#isWarm(proofType);
+		// The timings apply only to a warm worker that has the CPU to itself. A slow measurement must not kill it.
+		const hasTimeouts = isBlock && pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
 			known: (engine) => (hasTimeouts ? proofTimes.bounds(slot.name, proofType, engine) : {}),
 			attempts: this.#hung,
@@ -167,7 +172,10 @@ export class WinningProver {
 			this.#made.set(proofType, isFirst ? 1 : before + 1);
 			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
 			// A first proof includes reading the parameters, so its time is not representative.
-			if (!isFirst) await proofTimes.learn(slot.name, proofType, { ms: clock.now() - startedMs, ...made });
+			if (isFirst) return made;
+			const done = { ms: clock.now() - startedMs, ...made };
+			this.#speed.record(proofType, done);
+			await proofTimes.learn(slot.name, proofType, done);
 			return made;
 		} catch (error) {
 			const isOwnEngine = isPosterError(error, 'prover-crashed') && error.meta['ownEngine'] === true;
@@ -192,19 +200,23 @@ export class WinningProver {
 		return this.#madeOf(proofType) >= WARM;
 	}
 
-	/** Keeps running, because a restarted worker needs a new warm-up. */
+	#isDue(proofType: PoStProofType): boolean {
+		return !this.#isWarm(proofType) || this.#speed.isDue(proofType);
+	}
+
+	/** Keeps running, because a restarted worker needs a new warm-up, and a machine's speed changes. */
 	async #warmUp(): Promise<void> {
 		const { clock, log } = this.#ports;
 		const { signal } = this.#stop;
 		while (!signal.aborted) {
-			const cold = this.#options.proofTypes.find((type) => !this.#isWarm(type));
+			const due = this.#options.proofTypes.find((type) => this.#isDue(type));
 			try {
-				if (cold === undefined || this.#jobs > 0) await clock.sleep(limits.tickMs, signal);
-				else await this.#warmOne(cold, signal);
+				if (due === undefined || this.#jobs > 0) await clock.sleep(limits.tickMs, signal);
+				else await this.#warmOne(due, signal);
 			} catch (error) {
 				if (signal.aborted) return;
 				if (!isPosterError(error)) throw error;
-				log.warn({ error, code: error.code, proofType: cold }, 'WinningPoSt warm-up failed');
+				log.warn({ error, code: error.code, proofType: due }, 'WinningPoSt warm-up failed');
 				await clock.sleep(limits.winningWarmMs, signal).catch(ignore);
 			}
 		}
@@ -214,8 +226,7 @@ export class WinningProver {
 		const job = await this.#ports.sample(proofType, signal);
 		let alarm: string | undefined;
 		try {
-			// Warm-ups do not pause WindowPoSt. A block waits for at most one of them, because cancelling it would kill the
-			// worker.
+			// A block waits for at most one of these proofs, because cancelling it would kill the worker.
 			for (let i = 0; i < WARM; i++) alarm = await this.#warmOnce(job, signal);
 		} finally {
 			await dropJob(job, this.#ports.log);
@@ -224,12 +235,16 @@ export class WinningProver {
 		this.#ports.log.info({ proofType }, 'WinningPoSt warm-up finished');
 	}
 
-	/** Proves the sample unless a real block has warmed the worker meanwhile. Returns the alarm of an engine fallback. */
+	/** Proves the sample unless a real block has taken its place. Returns the alarm of an engine fallback. */
 	async #warmOnce(job: ProofJob, signal: AbortSignal): Promise<string | undefined> {
 		const releasePermit = await this.#turn.acquire(signal);
+		const { proofType } = job.statement;
+		// Only a repeated measurement pauses WindowPoSt, to get a block's conditions.
+		const resume = this.#isWarm(proofType) && this.#isDue(proofType) ? this.#ports.pause.begin() : ignore;
 		try {
-			return this.#isWarm(job.statement.proofType) ? undefined : (await this.#prove(job, signal)).alarm;
+			return this.#isDue(proofType) ? (await this.#prove(job, signal, false)).alarm : undefined;
 		} finally {
+			resume();
 			releasePermit();
 		}
 	}

@@ -16,6 +16,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, type NodeId, nodeId, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { WinningChallenge } from '../../../../../src/domain/winning.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
 import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
@@ -107,6 +108,7 @@ async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
 
 let slots = 0;
 async function proverOf(clock: Clock = systemClock) {
+	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
 	const slot = new FakeProverSlot('winning');
 	const told: string[] = [];
 	const window = {
@@ -130,12 +132,13 @@ async function proverOf(clock: Clock = systemClock) {
 			},
 			pause: new WindowPause(clock, [window], () => undefined),
 			proofTimes,
+			alarms,
 			clock,
 			log: memoryLog(),
 		},
-		{ proofTypes: [3], folder: await mkdtemp(join(root, 'prover-')), enqueue: () => undefined },
+		{ proofTypes: [3], maxProofMs: 15_000, folder: await mkdtemp(join(root, 'prover-')), enqueue: () => undefined },
 	);
-	return { slot, prover, told, proofTimes };
+	return { slot, prover, told, proofTimes, alarms };
 }
 
 /** A prover is warm after two proofs. */
@@ -383,6 +386,52 @@ test('a prover warms itself up, and again after its worker died', async (t) => {
 	await assert.rejects(prover.prove(challenge, vanilla, never), { code: 'prover-crashed' });
 	assert.throws(() => prover.offer(3), { code: 'winning-cold' });
 	await until('warm again', warm);
+});
+
+test('a prover that is too slow for a block is withdrawn, still proves, and returns when a measurement fits', async (t) => {
+	const clock = new ManualClock();
+	const { slot, prover, told, alarms } = await proverOf(clock);
+	const { prove } = slot;
+	let proofMs = 15_001;
+	const startedMs: number[] = [];
+	slot.prove = async (...job) => {
+		startedMs.push(clock.now());
+		const made = await prove.call(slot, ...job);
+		clock.advance(proofMs);
+		return made;
+	};
+	const state = () => [prover.fastTypes(), alarms.list().map(({ code }) => code)];
+	/** Advances the clock only while the prover sleeps. */
+	const measured = async (afterMs: number) => {
+		const count = startedMs.length;
+		const isIdle = () => clock.timers === 1 && told.length % 2 === 0;
+		await until('it is idle', isIdle);
+		clock.advance(afterMs - limits.tickMs);
+		await until('it is idle', isIdle);
+		assert.equal(startedMs.length, count);
+		clock.advance(limits.tickMs);
+		await until('it has measured', () => startedMs.length > count && isIdle());
+	};
+	await proveTwice(prover);
+	assert.deepEqual(state(), [[], ['winning-slow']]);
+	assert.ok(prover.offer(3) > 0, 'Curio and Damocles have no other prover');
+	prover.start((error) => assert.fail(String(error)));
+	t.after(() => prover.stop());
+	told.length = 0;
+	await measured(limits.winningMeasureMs);
+	assert.deepEqual(
+		[state(), told],
+		[
+			[[], ['winning-slow']],
+			['stopped', 'goes on'],
+		],
+	);
+	proofMs = 15_000;
+	await measured(2 * limits.winningMeasureMs);
+	assert.deepEqual(state(), [[3], []]);
+	proofMs = 38_000;
+	await measured(limits.winningMeasureMaxMs);
+	assert.deepEqual(state(), [[], ['winning-slow']]);
 });
 
 test('requests do not interrupt a warm-up, and wait for at most one of its proofs', async (t) => {

@@ -1,0 +1,41 @@
+/** Judges by the latest measurement whether this node's WinningPoSt is fast enough for a block. */
+import { limits } from '../../../domain/limits.ts';
+import { circuitName } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { ProofDone } from '../prover/proof-times.ts';
+
+const ADVICE =
+	'lotus-miner no longer uses this prover, and Curio or Damocles may miss blocks. Free its CPU, add a faster prover with [winning], or see docs/proving.md#choosing-the-engine.';
+
+export class BlockSpeed {
+	readonly #ports: Needs<'clock' | 'alarms'>;
+	readonly #maxProofMs: number;
+	/** `slow` counts consecutive slow proofs. */
+	readonly #latest = new Map<PoStProofType, { readonly slow: number; readonly atMs: number }>();
+
+	constructor(ports: Needs<'clock' | 'alarms'>, maxProofMs: number) {
+		this.#ports = ports;
+		this.#maxProofMs = maxProofMs;
+	}
+
+	record(proofType: PoStProofType, { ms, engine = 'stock' }: ProofDone): void {
+		const { clock, alarms } = this.#ports;
+		const slow = ms > this.#maxProofMs ? (this.#latest.get(proofType)?.slow ?? 0) + 1 : 0;
+		this.#latest.set(proofType, { slow, atMs: clock.now() });
+		const name = circuitName(proofType);
+		const reason = `${name} took ${Math.ceil(ms / 1000)} s with the ${engine} engine, and winning.max_proof_ms allows ${this.#maxProofMs / 1000} s`;
+		if (slow === 0) alarms.clear('winning-slow', name);
+		else alarms.raise('winning-slow', name, { reason, advice: ADVICE });
+	}
+
+	fits(proofType: PoStProofType): boolean {
+		return this.#latest.get(proofType)?.slow === 0;
+	}
+
+	isDue(proofType: PoStProofType): boolean {
+		const { slow = 0, atMs = Number.NEGATIVE_INFINITY } = this.#latest.get(proofType) ?? {};
+		const backoffMs = slow === 0 ? Number.POSITIVE_INFINITY : limits.winningMeasureMs * 2 ** (slow - 1);
+		return this.#ports.clock.now() - atMs >= Math.min(backoffMs, limits.winningMeasureMaxMs);
+	}
+}
