@@ -47,7 +47,7 @@ function holdingsOf(disks: readonly Disk[]): Holdings {
 export function healthWorld(deadlines: Record<number, readonly PartitionState[]>, isPublic = false) {
 	const clock = new ManualClock();
 	const { signal } = new AbortController();
-	const script = { height: 0, version: 28, meshEpoch: -1, partitionCalls: 0 };
+	const script = { height: 0, version: 28, meshEpoch: -1, partitionCalls: 0, lotusPaths: [] };
 	const head = () =>
 		({ key: [String(script.height)], height: script.height, timestamp: script.height * 30 }) as unknown as TipSet;
 	const period = {
@@ -96,6 +96,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			miners: () => [MINER],
 			storage: () => [...stores].map(([one, store]) => ({ id: nodeId(one), name: one, ...store })),
 			chain: () => (name === 'chain' ? [] : [nodeId('chain')]),
+			lotusPaths: () => script.lotusPaths,
 			epochMs: () => EPOCH_MS,
 		};
 		return {

@@ -7,6 +7,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { fetchThroughProxy } from './proxy.ts';
 
 export interface OpenedFile {
 	/** The file size that the source reported. */
@@ -62,7 +63,7 @@ export function httpSource(clock: Clock, { name, urlOf, headers = {} }: HttpSour
 	const open = async (file: ParameterFile, offset: number, signal: AbortSignal): Promise<OpenedFile> => {
 		const idle = new IdleTimeout(clock, signal);
 		try {
-			const response = await fetch(urlOf(file), {
+			const response = await fetchThroughProxy(urlOf(file), {
 				// With compression, the reported lengths would not match the file.
 				headers: { ...headers, 'accept-encoding': 'identity', ...(offset > 0 && { range: `bytes=${offset}-` }) },
 				signal: idle.signal,

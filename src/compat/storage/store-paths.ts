@@ -1,18 +1,20 @@
-/** Reads storage paths from the config files of Lotus, Curio and Damocles. All three lay out a path the same way. */
+/** Reads the storage paths of Lotus, Curio and Damocles. All three lay out a path the same way. */
 import { glob, readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { parse as parseToml } from 'smol-toml';
+import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
 import { PosterError } from '../../domain/errors.ts';
 import { decodeText } from '../../domain/values.ts';
+import type { RpcClient } from '../rpc-client.ts';
 
-/** The config template of Damocles has an entry without a path. */
+/** Go reads null as an empty list. The config template of Damocles has an entry without a path. */
 const PATHS = z
-	.array(z.object({ Path: z.string().optional() }))
-	.transform((all) => all.flatMap(({ Path }) => Path || []));
-const LOTUS = z.object({ StoragePaths: PATHS });
+	.array(z.object({ path: z.string().optional() }))
+	.nullish()
+	.transform((all) => all?.flatMap(({ path }) => path || []) ?? []);
+const LOTUS = z.object({ storagepaths: PATHS });
 const DAMOCLES = z.object({
-	Common: z.object({ PersistStores: PATHS.default([]), ScanPersistStores: z.array(z.string()).default([]) }),
+	common: z.object({ persiststores: PATHS, scanpersiststores: z.array(z.string()).default([]) }).prefault({}),
 });
 
 /** Takes storage.json or the repo that contains it. Rejects `config-path`. */
@@ -21,17 +23,34 @@ export function lotusPaths(path: string): Promise<string[]> {
 		'storage.lotus_storage',
 		path,
 		'storage.json',
-		async (text) => LOTUS.parse(JSON.parse(text)).StoragePaths,
+		async (text) => LOTUS.parse(lowerKeys(JSON.parse(text))).storagepaths,
 	);
 }
 
 /** Takes sector-manager.cfg or the home that contains it. Rejects `config-path`. */
 export function damoclesPaths(path: string): Promise<string[]> {
 	return readPaths('storage.damocles_config', path, 'sector-manager.cfg', async (text) => {
-		const { PersistStores, ScanPersistStores } = DAMOCLES.parse(parseToml(text)).Common;
-		const markers = await Array.fromAsync(glob(ScanPersistStores.map((pattern) => join(pattern, 'sectorstore.json'))));
-		return [...PersistStores, ...markers.map((marker) => dirname(marker)).sort()];
+		const parsed = parseToml(text, { integersAsBigInt: 'asNeeded' });
+		const { persiststores, scanpersiststores } = DAMOCLES.parse(lowerKeys(parsed)).common;
+		const markers = await Array.fromAsync(glob(scanpersiststores.map((pattern) => join(pattern, 'sectorstore.json'))));
+		return [...persiststores, ...markers.map((marker) => dirname(marker)).sort()];
 	});
+}
+
+/** The paths on a lotus-miner's own machine. Needs an admin token, and rejects `adapter-…`. */
+export async function minerPaths(miner: RpcClient, signal = new AbortController().signal): Promise<string[]> {
+	return Object.values(
+		(await miner.call('StorageLocal', [], z.record(z.string(), z.string()).nullable(), signal)) ?? {},
+	);
+}
+
+/** Go's JSON and TOML decoders ignore the case of keys. The names of environment variables keep theirs. */
+export function lowerKeys(value: unknown): unknown {
+	if (Array.isArray(value)) return value.map(lowerKeys);
+	if (typeof value !== 'object' || value === null) return value;
+	return Object.fromEntries(
+		Object.entries(value).map(([key, item]) => [key.toLowerCase(), /^envs$/i.test(key) ? item : lowerKeys(item)]),
+	);
 }
 
 async function readPaths(
@@ -41,18 +60,25 @@ async function readPaths(
 	parse: (text: string) => Promise<string[]>,
 ): Promise<string[]> {
 	let file = path;
-	let problem = 'lists no storage paths';
+	let problem: string | undefined;
 	try {
 		if ((await stat(path)).isDirectory()) file = join(path, name);
 		const paths = await parse(decodeText(await readFile(file)));
 		if (paths.length > 0) return paths.map((entry) => resolve(dirname(file), entry));
 	} catch (error) {
-		// A parser's error quotes the file, which may contain tokens.
-		const { syscall, code } = error as NodeJS.ErrnoException;
-		problem = syscall === undefined ? `is not a valid ${name}` : `cannot be read (${code})`;
+		problem = problemOf(error, name);
 	}
-	throw new PosterError('config-path', `${option}: ${file} ${problem}`, {
+	throw new PosterError('config-path', `${option}: ${file} ${problem ?? 'lists no storage paths'}`, {
 		advice: `Set ${option} to a ${name} that this user can read, or list the directories in storage.paths.`,
-		meta: { option, path: file },
+		meta: { option, path: file, isEmpty: problem === undefined },
 	});
+}
+
+/** A parser's own message quotes the file, which may contain tokens. */
+function problemOf(error: unknown, name: string): string {
+	const { syscall, code } = error as NodeJS.ErrnoException;
+	if (syscall !== undefined) return `cannot be read (${code})`;
+	const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
+	const cause = issue ? `${issue.path.join('.')}: ${issue.message}` : 'syntax error';
+	return `is not a valid ${name} (${cause}${error instanceof TomlError ? ` in line ${error.line}` : ''})`;
 }

@@ -28,7 +28,13 @@ test("storage paths come from Lotus's and Damocles' own files, which errors neve
 	const load = () => loadConfig(join(root, 'config.toml'));
 	assert.deepEqual((await load()).storage.paths, ['/a', '/MINER_REPO', join(root, 'store-1')]);
 	await write('sector-manager.cfg', 'Token = secret');
-	await assert.rejects(load(), { code: 'config-path', message: /cfg is not a valid sector-manager.cfg$/ });
+	await assert.rejects(load(), {
+		code: 'config-path',
+		message: /cfg is not a valid sector-manager.cfg \(syntax error in line 1\)$/,
+	});
+	// Go ignores the case of keys, and reads integers that JavaScript cannot hold.
+	await write('sector-manager.cfg', 'Big = 9223372036854775807\n[[common.persistStores]]\npath = "/b"');
+	assert.deepEqual((await load()).storage.paths, ['/a', '/MINER_REPO', '/b']);
 });
 
 test('listeners default to loopback, and a section that cannot work is refused', () => {

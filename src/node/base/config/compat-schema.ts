@@ -34,6 +34,12 @@ export const foreignStorage = {
 		trade: 'A running node picks up new paths. Restart it after detaching one.',
 		example: '["~/.lotusminer/storage.json"]',
 	}),
+	lotus_miner: z.strictObject({ url: apiInfo.trim(), token_file: path.optional() }).optional().register(optionDocs, {
+		what: "A lotus-miner's API. Its storage paths that exist on this machine are added to paths.",
+		unit: '{ url = URL, token_file = path }',
+		trade: 'Needs an admin token. Keep the known paths in paths too, so that they are read while the miner is down.',
+		example: '{ url = "http://127.0.0.1:2345", token_file = "~/.lotusminer/token" }',
+	}),
 	damocles_config: path.optional().register(optionDocs, {
 		what: 'sector-manager.cfg of Damocles. Its PersistStores and ScanPersistStores are added to paths.',
 		unit: 'path',

@@ -1,12 +1,15 @@
 /** Resolves the addresses and secrets that the adapters' config refers to. */
+import { stat } from 'node:fs/promises';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import type { RpcTarget } from '../../../compat/rpc-client.ts';
+import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
+import { minerPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { registerSecret } from '../../../domain/safe-text.ts';
 import { decodeText } from '../../../domain/values.ts';
 import { readSecretFile } from '../home/files.ts';
 import { ENV_REFERENCE } from './compat-schema.ts';
+import { readToken } from './token-file.ts';
 
 /** Throws `config-invalid`. An address that is listed twice counts once. */
 export function rpcTargets(option: string, entries: readonly string[]): RpcTarget[] {
@@ -30,6 +33,18 @@ export function minerTargets(option: string, entries: readonly string[], fallbac
 		registerSecret(token);
 		return { href, label, token };
 	});
+}
+
+/** The paths of `storage.lotus_miner` that exist on this machine. Rejects `adapter-…`, or like `readToken`. */
+export async function localMinerPaths(miner: {
+	readonly url: string;
+	readonly tokenFile?: string | undefined;
+}): Promise<string[]> {
+	const token = miner.tokenFile && (await readToken(miner.tokenFile));
+	const targets = minerTargets('storage.lotus_miner', [miner.url], token);
+	const paths = (await Promise.all(targets.map((target) => minerPaths(new RpcClient(target))))).flat();
+	const found = await Promise.allSettled(paths.map((path) => stat(path)));
+	return paths.filter((_, i) => found[i]?.status === 'fulfilled');
 }
 
 /** Accepts the bare base64 value or the line from Curio's config. Rejects `config-path`, `key-mode`. */

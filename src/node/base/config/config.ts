@@ -7,6 +7,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
+import { PUBLIC_GATEWAY } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
@@ -73,11 +74,20 @@ function validate(table: Table, file: string, origin: string): Config {
 	const config = {
 		...parsed,
 		...(chain && { chain: withUrl(chain, file, origin) }),
-		proofs: { ...parsed.proofs, params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)) },
+		proofs: {
+			...parsed.proofs,
+			params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)),
+			sources: parsed.proofs.sources.map((source) => (source === PUBLIC_GATEWAY ? defaultGateway() : source)),
+		},
 	};
 	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
 	if (problems.length > 0) throw invalid(file, origin, problems);
 	return config;
+}
+
+/** Only downloads use the variable, so a wrong value fails there and does not stop the node. */
+function defaultGateway(): string {
+	return fromEnv(process.env, 'IPFS_GATEWAY', String) ?? PUBLIC_GATEWAY;
 }
 
 /** The other full nodes of FULLNODE_API_INFO come before the configured fallbacks. */

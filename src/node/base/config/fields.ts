@@ -100,6 +100,7 @@ export const address = parsed(parsePeerAddress).pipe(z.string().max(limits.multi
 export const listenAddress = parsed(parseListenAddress).pipe(z.string().max(limits.multiaddrChars));
 export const path = checked(parsePath);
 export const wallet = checked(parseWallet).transform(parseWallet);
+export const PUBLIC_GATEWAY = 'https://proofs.filecoin.io/ipfs/';
 export const parameterSource = checked(parseParameterSource).transform(parseParameterSource);
 
 /** True if the text of this unwrapped field names a file or directory. The loader makes it absolute. */

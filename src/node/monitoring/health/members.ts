@@ -17,5 +17,7 @@ export interface MinerMembers {
 	storage(miner: ActorId): readonly StorageMember[];
 	/** The other reachable chain nodes, highest epoch first. */
 	chain(miner: ActorId): readonly NodeId[];
+	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
+	lotusPaths(miner: ActorId): readonly string[];
 	epochMs(): number;
 }

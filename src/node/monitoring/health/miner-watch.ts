@@ -61,7 +61,13 @@ export class MinerWatch {
 	}
 
 	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly HealthAlarm[] {
-		const situation = { summary, copies: this.copies, epochMs: this.#ports.members.epochMs() };
+		const { members } = this.#ports;
+		const situation = {
+			summary,
+			copies: this.copies,
+			lotusPaths: members.lotusPaths(state.miner),
+			epochMs: members.epochMs(),
+		};
 		const now = this.#ports.clock.now();
 		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
 		const largest = risks.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);

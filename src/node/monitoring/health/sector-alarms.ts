@@ -19,6 +19,7 @@ export interface HealthAlarm {
 export interface Situation {
 	readonly summary: MinerSummary;
 	readonly copies: Copies;
+	readonly lotusPaths: readonly string[];
 	readonly epochMs: number;
 }
 
@@ -103,18 +104,28 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 	};
 }
 
-function explain({ summary, copies }: Situation, sector: number): { node: string; path: string; cause: string } {
+function explain(
+	{ summary, copies, lotusPaths }: Situation,
+	sector: number,
+): { node: string; path: string; cause: string } {
 	const copy = copies.of(sector).at(-1);
-	const { node, path, detail } = copy === undefined ? explainUnseen(summary) : { ...copy, detail: copy.problem };
+	const { node, path, detail } =
+		copy === undefined ? explainUnseen(summary, lotusPaths) : { ...copy, detail: copy.problem };
 	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
 }
 
-/** For a sector that was never seen, the paths that are unavailable or empty are the likely place. */
-export function explainUnseen(summary: MinerSummary): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
+/** For a sector that was never seen, the likely places are paths that are unavailable, empty or known only to Lotus. */
+export function explainUnseen(
+	summary: MinerSummary,
+	lotusPaths: readonly string[],
+): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
 	const empty = summary.paths.filter(({ sectors }) => sectors === 0);
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
 	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
+	const unread = new Set(lotusPaths).difference(new Set(summary.paths.map(({ path }) => path)));
+	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
+	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no node lists in storage.paths`);
 	const names = (key: keyof Place): string | null =>
 		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
 	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };

@@ -14,6 +14,7 @@ import type { MemberDirectory } from '../inventory/members.ts';
 import { FullNodeWatch } from './full-node-watch.ts';
 import { LocalMiners } from './local-miners.ts';
 import { SectorHealth } from './local-sectors.ts';
+import { shareLotusPaths } from './lotus-paths.ts';
 import type { MinerMembers } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { HealthMonitor } from './monitor.ts';
@@ -33,12 +34,23 @@ export interface HealthParts {
 
 export function startHealth(
 	node: Needs<
-		'config' | 'clock' | 'log' | 'metrics' | 'streams' | 'roster' | 'core' | 'alarms' | 'tasks' | 'queries' | 'control'
+		| 'config'
+		| 'clock'
+		| 'log'
+		| 'metrics'
+		| 'streams'
+		| 'roster'
+		| 'core'
+		| 'alarms'
+		| 'tasks'
+		| 'queries'
+		| 'values'
+		| 'control'
 	>,
 	{ directory, chain, storage }: HealthParts,
 ): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
 	const { config, clock, log, core, tasks, queries } = node;
-	const members = minerMembers(node);
+	const members = { ...minerMembers(node), lotusPaths: shareLotusPaths(node) };
 	const ports = { queries, members, clock, signal: tasks.signal };
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
@@ -72,7 +84,7 @@ export function startHealth(
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
 }
 
-function minerMembers({ core, roster }: Needs<'core' | 'roster'>): MinerMembers {
+function minerMembers({ core, roster }: Needs<'core' | 'roster'>): Omit<MinerMembers, 'lotusPaths'> {
 	return {
 		self: core.self,
 		miners: () => minerIds(roster()),

@@ -11,6 +11,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
+import { localMinerPaths } from '../../base/config/compat-targets.ts';
 import { type Config, type ExternalProverConfig, storagePaths } from '../../base/config/config.ts';
 import { GrowingSource } from '../storage/growing-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
@@ -132,7 +133,7 @@ function openSource(
 	open: OpenChild,
 	{ clock, log }: NativeComponents,
 ): VanillaSource {
-	const { worker, threads, lotusStorage, damoclesConfig } = storage;
+	const { worker, threads, lotusStorage, lotusMiner, damoclesConfig } = storage;
 	const place = { isForeign: worker !== undefined, isReplaceable: true };
 	if (worker !== undefined) return new NativeVanillaSource(open('vanilla', worker, place), clock);
 	const openOn = (current: readonly string[]): VanillaSource => {
@@ -142,8 +143,12 @@ function openSource(
 		const name = current.length === storage.paths.length ? 'vanilla' : `vanilla-${current.length}`;
 		return new NativeVanillaSource(open(name, line, place), clock, sectorIndex);
 	};
-	if (lotusStorage === undefined && damoclesConfig === undefined) return openOn(paths);
-	return new GrowingSource({ listPaths: () => storagePaths(storage), open: openOn, log }, paths);
+	if ((lotusStorage ?? lotusMiner ?? damoclesConfig) === undefined) return openOn(paths);
+	const listPaths = async (): Promise<string[]> => [
+		...(await storagePaths(storage)),
+		...(lotusMiner ? await localMinerPaths(lotusMiner) : []),
+	];
+	return new GrowingSource({ listPaths, open: openOn, log }, paths);
 }
 
 type Command = readonly [string, ...string[]];

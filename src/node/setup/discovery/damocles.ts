@@ -59,7 +59,7 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 	const provers = (wdpost ?? processors?.window_post ?? []).filter(
 		({ bin = '', args }) => basename(bin) !== 'poster-node' && !args.includes('ext-prover'),
 	);
-	const stores = common && (await findings.optional('the storage paths', () => damoclesPaths(file)));
+	const stores = common && (await findings.storageFile('the storage paths', () => damoclesPaths(file)));
 	return {
 		origin: file,
 		fullNodes: common?.api && fullNodes(common.api),

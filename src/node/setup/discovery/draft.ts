@@ -42,6 +42,13 @@ export async function draftConfig(
 	{ file, roles, miners, defaults = {} }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
+	const [unreadable] = findings.unreadable;
+	if (unreadable !== undefined && findings.get('storage') === undefined && (roles?.includes('storage') ?? true)) {
+		throw new PosterError(unreadable.code, unreadable.message, {
+			advice:
+				'Correct the file or its permissions, name the directories with --storage, or leave storage out of --roles.',
+		});
+	}
 	const notes = [...findings.notes];
 	const given = await flagLayer(flags, miners, env);
 	const winning = findings.get('winning');

@@ -1,5 +1,6 @@
 /** What one source, such as a Lotus repo or an environment variable, says about this machine. */
 import type { z } from 'zod';
+import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -39,6 +40,8 @@ export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
 export class Findings {
 	readonly #sources: Source[] = [];
 	readonly notes: string[] = [];
+	/** Why files that may list storage paths could not be read. */
+	readonly unreadable: PosterError[] = [];
 
 	add(...sources: readonly Source[]): void {
 		this.#sources.push(...sources);
@@ -67,6 +70,16 @@ export class Findings {
 		}
 	}
 
+	/** Like `optional`, for a file that may list storage paths. */
+	storageFile<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
+		return this.optional(what, () =>
+			step().catch((error: unknown) => {
+				if (isPosterError(error) && error.meta['isEmpty'] !== true) this.unreadable.push(error);
+				throw error;
+			}),
+		);
+	}
+
 	#first(key: keyof Facts): Source | undefined {
 		return this.#sources.find((source) => [source[key] ?? []].flat().length > 0);
 	}
@@ -77,20 +90,11 @@ export async function readText(file: string): Promise<string | undefined> {
 	return bytes && decodeText(bytes);
 }
 
-/** A missing file counts as empty. Keys become lower case, because Go's TOML decoder ignores their case. */
+/** A missing file counts as empty. Keys become lower case. */
 export async function readForeignToml<T>(file: string, schema: z.ZodType<T>): Promise<T> {
 	const { data, error } = schema.safeParse(lowerKeys(parseToml((await readText(file)) ?? '', file)));
 	if (error === undefined) return data;
 	throw new PosterError('config-invalid', `${file}: ${error.issues[0]?.path.join('.')}: ${error.issues[0]?.message}`, {
 		advice: 'Correct the file, or give the values as flags. See `poster-node init --help`.',
 	});
-}
-
-function lowerKeys(value: unknown): unknown {
-	if (Array.isArray(value)) return value.map(lowerKeys);
-	if (typeof value !== 'object' || value === null) return value;
-	// The names of environment variables keep their case.
-	return Object.fromEntries(
-		Object.entries(value).map(([key, item]) => [key.toLowerCase(), /^envs$/i.test(key) ? item : lowerKeys(item)]),
-	);
 }

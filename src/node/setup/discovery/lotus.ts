@@ -28,7 +28,9 @@ export async function readLotusRepo(
 	const endpoint = url === undefined ? undefined : { url, ...(existsSync(tokenFile) && { tokenFile }) };
 	const hasStorage = existsSync(storageFile);
 	if (hasStorage || config.sealing !== undefined || config.proving !== undefined) {
-		const paths = hasStorage ? await findings.optional('the storage paths', () => lotusPaths(storageFile)) : undefined;
+		const paths = hasStorage
+			? await findings.storageFile('the storage paths', () => lotusPaths(storageFile))
+			: undefined;
 		const storage = paths && { section: { lotus_storage: [storageFile] }, paths };
 		return { origin: repo, minerApi: endpoint, storage, maxFee: config.fees?.maxwindowpostgasfee };
 	}

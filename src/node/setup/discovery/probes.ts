@@ -70,7 +70,8 @@ export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<
 	);
 	const { here: paths, away } = Object.groupBy(listed ?? [], (path) => (existsSync(path) ? 'here' : 'away'));
 	if (away !== undefined) findings.notes.push(`These paths of lotus-miner are not on this machine: ${away.join(', ')}`);
-	return { ...source, storage: paths && { section: { paths }, paths } };
+	const api = { url: endpoint.url, ...(endpoint.tokenFile && { token_file: endpoint.tokenFile }) };
+	return { ...source, storage: paths && { section: { paths, lotus_miner: api }, paths } };
 }
 
 /** A sealed file is named after its miner and is as long as its sector. Rejects `file-io`. */

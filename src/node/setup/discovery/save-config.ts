@@ -11,9 +11,15 @@ const MODE = 0o600;
 
 /** Moves each token into a file of its own, which the node reloads when the token is replaced. */
 export async function saveConfig(file: string, { chain, ...others }: Table): Promise<void> {
+	const { storage } = others;
+	const miner = isTable(storage) ? storage['lotus_miner'] : undefined;
 	const layer: Table = {
 		...others,
 		chain: isTable(chain) ? await extractTokens(chain, dirname(file), 'chain-token') : chain,
+		...(isTable(storage) &&
+			isTable(miner) && {
+				storage: { ...storage, lotus_miner: await extractTokens(miner, dirname(file), 'miner-token', 'v0') },
+			}),
 	};
 	const text =
 		layer['extends'] === undefined
@@ -22,10 +28,10 @@ export async function saveConfig(file: string, { chain, ...others }: Table): Pro
 	await writeFileAtomic(file, text, MODE);
 }
 
-async function extractTokens(section: Table, folder: string, name: string): Promise<Table> {
+async function extractTokens(section: Table, folder: string, name: string, version?: 'v0'): Promise<Table> {
 	const { url, fallback } = section;
 	if (typeof url !== 'string') return section;
-	const { href, token } = parseApiInfo(url);
+	const { href, token } = parseApiInfo(url, version);
 	const isInline = token !== undefined && section['token_file'] === undefined;
 	if (isInline) await writeFileAtomic(join(folder, name), `${token}\n`, MODE);
 	const others =

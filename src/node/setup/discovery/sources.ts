@@ -17,7 +17,7 @@ const MINER_REPOS = [
 ] as const;
 const DAMOCLES_FILES = ['sector-manager.cfg', 'ext-prover.cfg'];
 
-/** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only a note. */
+/** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only recorded. */
 export async function addSources(findings: Findings, from: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
 	for (const path of from) {
 		const sources = await readPath(resolve(path), findings);
@@ -48,7 +48,9 @@ export async function addSources(findings: Findings, from: readonly string[], en
 	const repos = [...(findings.get('fullNodes') === undefined ? [DAEMON_REPO] : []), ...(hasMiner ? [] : MINER_REPOS)];
 	for (const [usual, ...variables] of repos) {
 		const repo = variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
-		findings.add(...((await findings.optional(repo, () => readPath(repo, findings))) ?? []));
+		const read = (): Promise<Source[]> => readPath(repo, findings);
+		const sources = await (usual === DAEMON_REPO[0] ? findings.optional(repo, read) : findings.storageFile(repo, read));
+		findings.add(...(sources ?? []));
 	}
 }
 

@@ -33,6 +33,14 @@ test('sectors that were never seen are blamed on the empty path', async () => {
 	assert.partialDeepStrictEqual(await world.pass(4), [{ facts: { sectors: '3,70000', node: 's1', path: '/b' } }]);
 });
 
+test('sectors that were never seen point to a path that only lotus-miner knows', async () => {
+	const world = healthWorld(layout());
+	world.storage('s1', a);
+	world.script.lotusPaths = ['/a', '/b'];
+	const [{ facts }] = await world.pass(4);
+	assert.match(facts.reason, /lotus-miner also has \/b, which no node lists/);
+});
+
 test('a deleted sector is reported with its last place', async () => {
 	const world = healthWorld(layout());
 	const store = world.storage('s1', a, b);

@@ -9,6 +9,7 @@ import { json } from 'node:stream/consumers';
 import { after, test } from 'node:test';
 import { startConfig } from '../../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
+import { localMinerPaths } from '../../../../../src/node/base/config/compat-targets.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { readToken } from '../../../../../src/node/base/config/token-file.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
@@ -59,6 +60,8 @@ for (const [path, text] of Object.entries({
 	'miner/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
 	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
 	'damocles/ext-prover.cfg': `[[WdPost]]\n[WdPost.Envs]\nCUDA_VISIBLE_DEVICES = "3"\nTMPDIR = "${root}"\nFIL_PROOFS_PARAMETER_CACHE = "/params"\n[[WdPost]]\nBin = "${process.execPath}"\nArgs = ["a,b"]\nConcurrent = 2\nEnvs = { My_Key = "1" }`,
+	'broken/storage.json': '{"StoragePaths":[{"Path":7}]}',
+	'empty/storage.json': '{"StoragePaths":null}',
 	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
 	'worker.toml': '[sealing]\nallowed_miners = [1003]\nallowed_sizes = ["64GiB"]\n[[attached]]\nlocation = "./disk"',
 	'bin/nvidia-smi': '#!/bin/sh\necho "0, GPU-aa"; echo "1, GPU-bb"; echo "2, GPU-cc"',
@@ -89,6 +92,7 @@ test('init needs only the two variables of Lotus, and writes the token only into
 	assert.match(notes.join(), /not on this machine: .*elsewhere/);
 	const { chain, storage, proofs } = await loadConfig(at('home/config.toml'));
 	assert.deepEqual([storage.paths, proofs.sectorSizes], [[at('disk')], ['2KiB']]);
+	assert.deepEqual(await localMinerPaths(storage.lotusMiner), [at('disk')]);
 	assert.equal(await readToken(chain.fallback[0].tokenFile), TOKEN);
 	assert.doesNotMatch(stdout + stderr + (await readFile(at('home/config.toml'))), /s3cret/);
 });
@@ -115,6 +119,16 @@ test('a Damocles home gives the full node, miners, stores, GPUs and external pro
 	}
 	const { config, miners } = await discover({ from: [at('worker.toml')] });
 	assert.deepEqual([miners, config.proofs.sectorSizes, config.storage.paths], [[1003], ['64GiB'], [at('disk')]]);
+});
+
+test('an unreadable storage file is an error, unless the storage role does not depend on it', async () => {
+	const cause = { code: 'config-path', message: /storage.json \(storagepaths.0.path: .*expected string/ };
+	await assert.rejects(discover({ from: [at('broken')] }), cause);
+	await assert.rejects(discover({}, { LOTUS_MINER_PATH: at('broken') }), cause);
+	for (const flags of [{ roles: ['prover'] }, { storage: [at('disk')] }]) {
+		assert.match((await discover({ from: [at('broken')], ...flags })).notes.join(), /Skipped the storage paths/);
+	}
+	assert.match((await discover({ from: [at('empty')] })).notes.join(), /lists no storage paths/);
 });
 
 test('flags win over discovered values', async () => {

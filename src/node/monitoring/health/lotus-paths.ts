@@ -1,0 +1,42 @@
+/** Shares the storage paths that each lotus-miner knows, so that an alarm can name one that the mesh does not read. */
+import { z } from 'zod';
+import { RpcClient } from '../../../compat/rpc-client.ts';
+import { minerPaths } from '../../../compat/storage/store-paths.ts';
+import { expected } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { parseMiner } from '../../../domain/values.ts';
+import { minerTargets } from '../../base/config/compat-targets.ts';
+import type { ValueType } from '../../base/messaging/shared-values.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { fitStatement } from '../alerts/incident.ts';
+
+/** The subject is the miner's actor id. */
+const LOTUS_PATHS: ValueType<string[]> = {
+	name: 'lotus-paths',
+	schema: z.array(z.string()),
+	epochs: limits.retentionEpochs,
+	renew: true,
+};
+
+/** Only a node with [lotus_worker] can ask a miner. Returns the paths that any member has learned. */
+export function shareLotusPaths({
+	config,
+	tasks,
+	values,
+}: Needs<'config' | 'tasks' | 'values'>): (miner: ActorId) => readonly string[] {
+	for (const target of minerTargets('lotus_worker.api_info', config.lotusWorker?.apiInfo ?? [])) {
+		const rpc = new RpcClient(target);
+		const publish = async (signal: AbortSignal): Promise<void> => {
+			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));
+			values.publish(LOTUS_PATHS, String(miner), fitStatement(await minerPaths(rpc, signal)));
+		};
+		// The Lotus worker reports a miner that does not answer.
+		tasks.every(
+			`lotus-paths/${rpc.label}`,
+			limits.healthPollMaxMs,
+			async (signal) => void (await publish(signal).catch(expected)),
+		);
+	}
+	return (miner) => values.list(LOTUS_PATHS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+}

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { test } from 'node:test';
+import { gatewaySource } from '../../../../src/adapters/params/source.ts';
+import { parseConfig } from '../../../../src/node/base/config/config.ts';
+import { FileServer } from '../../../support/fakes/file-server.ts';
+import { systemClock } from '../../../support/system-clock.ts';
+
+function setEnv(t, variables) {
+	const { env } = process;
+	t.after(() => Object.assign(process, { env }));
+	process.env = variables;
+}
+
+/** A proxy that sends every request to one local file server, whatever host it names. */
+async function proxied(t) {
+	const files = new FileServer(Buffer.from('parameters'));
+	const local = await files.start();
+	const hosts = [];
+	const proxy = createServer(async (request, response) => {
+		hosts.push(request.headers.host);
+		response.end(Buffer.from(await (await fetch(local)).arrayBuffer()));
+	}).listen(0, '127.0.0.1');
+	proxy.on('connect', (request, socket) => {
+		hosts.push(request.url.replace(/:80$/, ''));
+		socket.write('HTTP/1.1 200 OK\r\n\r\n');
+		const upstream = connect(Number(new URL(local).port), '127.0.0.1');
+		socket
+			.on('error', () => upstream.destroy())
+			.pipe(upstream.on('error', () => socket.destroy()))
+			.pipe(socket);
+	});
+	await once(proxy, 'listening');
+	t.after(() => {
+		files.stop();
+		proxy.close();
+	});
+	return { hosts, local, address: `127.0.0.1:${proxy.address().port}` };
+}
+
+async function download(gateway) {
+	const { chunks } = await gatewaySource(systemClock, gateway).open({ cid: 'Qm' }, 0, new AbortController().signal);
+	return String(Buffer.concat(await Array.fromAsync(chunks)));
+}
+
+test('a download uses the proxy of its scheme, except on loopback', async (t) => {
+	const { hosts, local, address } = await proxied(t);
+	setEnv(t, { http_proxy: address, HTTPS_PROXY: `http://${address}` });
+	assert.equal(await download('http://gateway.invalid/ipfs/'), 'parameters');
+	// The file server speaks no TLS.
+	await assert.rejects(download('https://gateway.invalid/ipfs/'), { code: 'params-source-failed' });
+	assert.equal(await download(local), 'parameters');
+	assert.deepEqual(hosts, ['gateway.invalid', 'gateway.invalid:443']);
+});
+
+test('a malformed proxy is named without its value', async (t) => {
+	setEnv(t, { HTTPS_PROXY: 'http://user:s3cret@[' });
+	await assert.rejects(download('https://gateway.invalid/'), { message: /^HTTPS_PROXY is not a URL(?!.*s3cret)/ });
+});
+
+test('IPFS_GATEWAY replaces the public gateway and no other source', (t) => {
+	setEnv(t, { IPFS_GATEWAY: 'https://mirror.invalid/ipfs/' });
+	const sources = (text) => parseConfig(text, '/config.toml').proofs.sources;
+	assert.deepEqual(sources(''), ['https://mirror.invalid/ipfs/']);
+	assert.deepEqual(sources('proofs.sources = ["mesh", "/share"]'), ['mesh', '/share']);
+});
