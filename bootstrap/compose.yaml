@@ -24,8 +24,8 @@ x-node: &node
   # Nodes exit with code 0 at a reboot, so on-failure would not restart them. Docker also restarts a node after
   # `poster-node stop`. To stop one for good, run `docker compose -f bootstrap/compose.yaml stop prover`.
   restart: unless-stopped
-  # On SIGTERM the node first releases its leases.
-  stop_grace_period: 30s
+  # On SIGTERM the node finishes its callers' open requests, for up to 10 minutes, and then releases its leases.
+  stop_grace_period: 630s
 
 services:
   bootstrap:

@@ -72,7 +72,7 @@ async function openShell(t: TestContext, native: string) {
 
 /** Stands for the webhook, Alertmanager and dead man's switch. */
 async function openReceiver(t: TestContext) {
-	const paths = new Set();
+	const paths = new Set<string>();
 	const server = createServer((request, response) => {
 		paths.add(request.url.split('/')[1]);
 		request.resume().on('end', () => response.end());

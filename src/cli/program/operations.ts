@@ -41,7 +41,7 @@ export function addMaintenanceCommands(root: Command): void {
 		.requiredOption('--minutes <count>', 'the downtime, including the restart', count(1, YEAR_MINUTES))
 		.action(async (node, options) => (await import('../commands/reports.ts')).maintenance(options, node));
 	declare(root, 'stop', 'shut the node down gracefully', ['stop', 'stop --drain'])
-		.option('--drain', 'finish running proofs first, and wait until the node has stopped')
+		.option('--drain', 'finish open requests and running proofs first, and wait until the node has stopped')
 		.action(async (options) => (await import('../commands/stop.ts')).stop(options));
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 
 const folder = join(import.meta.dirname, '../../../bootstrap');
@@ -19,6 +20,16 @@ test('the bootstrap config enables no role', () => {
 
 test('systemd keeps the node running when a worker is OOM-killed', () => {
 	assert.match(readFileSync(join(folder, 'poster-node.service'), 'utf8'), /^OOMPolicy=continue$/m);
+});
+
+test('systemd and Docker let a stopping node finish its open requests', () => {
+	for (const [file, timeout] of [
+		['poster-node.service', /^TimeoutStopSec=(\d+)$/m],
+		['compose.yaml', /stop_grace_period: (\d+)s$/m],
+	]) {
+		const seconds = Number(timeout.exec(readFileSync(join(folder, file), 'utf8'))?.[1]);
+		assert.ok(seconds * 1000 > limits.requestStopMs + limits.lotusLateMs, file);
+	}
 });
 
 test('containers restart after a reboot although their nodes exited with code 0', () => {
