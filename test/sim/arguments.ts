@@ -10,6 +10,7 @@ export const USAGE = `npm run sim -- [options]
   --kind short|full  400 virtual seconds, or a whole window of 40 minutes (default short)
   --faults LIST      all, none, or some of ${FAULT_CLASSES.join(', ')} (default all)
   --recoveries       also declare faulty sectors recovered
+  --attached         also draw miner modes, callers that request proofs, and graceful stops
   --only LIST        with one seed: indexes of the faults to keep
   --jobs J           processes (default 1)
   --trace            with one seed: print everything that was decided
@@ -25,6 +26,7 @@ export interface Arguments {
 	readonly faults: string;
 	readonly only: readonly number[] | null;
 	readonly recoveries: boolean;
+	readonly attached: boolean;
 	readonly jobs: number;
 	readonly trace: boolean;
 	readonly json: boolean;
@@ -47,6 +49,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 			only: { type: 'string' },
 			jobs: { type: 'string', default: '1' },
 			recoveries: { type: 'boolean', default: false },
+			attached: { type: 'boolean', default: false },
 			trace: { type: 'boolean', default: false },
 			json: { type: 'boolean', default: false },
 		},
@@ -66,6 +69,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 		only: only === undefined ? null : listOf(only).map((part) => integer('--only', part, 0, SEED_MOST)),
 		jobs: integer('--jobs', values.jobs, 1, JOBS_MOST),
 		recoveries: values.recoveries,
+		attached: values.attached,
 		trace,
 		json: values.json,
 	};

@@ -35,6 +35,8 @@ export type Lie = (typeof LIES)[number];
 export type Fault =
 	/** The process dies; with `silent` no connection is reset (power, cable). `until` null: it never comes back. */
 	| ({ readonly kind: 'crash' | 'power'; readonly at: number; readonly until: number | null } & OfNode)
+	/** The operator stops the process gracefully, and restarts it `downMs` after it has ended. */
+	| ({ readonly kind: 'drain' | 'signal'; readonly at: number; readonly until: null; readonly downMs: number } & OfNode)
 	/** The process pauses with its connections open. */
 	| ({ readonly kind: 'pause' } & Span & OfNode)
 	/** Nothing passes between these machines and the others. */

@@ -4,6 +4,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { NodeId, WorkId } from '../../src/domain/ids.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { SimNode } from './node.ts';
+import type { Served } from './storage.ts';
 
 export class SimGather {
 	readonly #node: SimNode;
@@ -38,7 +39,9 @@ export class SimGather {
 
 	#take({ id: work }: WorkItem, peer: NodeId, sectors: Bitfield, from: SimNode): void {
 		const node = this.#node;
-		const served = node.world.network.reaches(node, from) ? from.storage.serve(sectors) : null;
+		const serve = (): Served =>
+			node.world.callers.supplies(from, work) ? { ok: sectors, failed: [] } : from.storage.serve(sectors);
+		const served = node.world.network.reaches(node, from) ? serve() : null;
 		if (served === null) {
 			node.give({ type: 'gather-ended', work, peer, code: 'stream-reset' });
 			return;

@@ -1,4 +1,4 @@
-/** Checks the safety invariants S1 to S5 on every change and at the end. S6 and S7 have their own tests. */
+/** Checks the safety invariants S1 to S5 and M1 to M3 on every change and at the end. S6 and S7 have their own tests. */
 
 import { resultHash } from '../../src/codec/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
@@ -94,6 +94,7 @@ export class Invariants {
 				if (write.type === 'put') this.#keeps(node, write.value);
 				else if (!isMisled && this.#isDue(write.key.slice(2) as WorkId))
 					this.#violate(`S3 ${this.#name(node)} deletes a result`);
+				else if (!isMisled) this.#results.get(node)?.delete(write.key.slice(2) as WorkId);
 			} else if (write.type === 'del' && write.key.startsWith('s/') && !isMisled) {
 				this.#violate(`S3 ${this.#name(node)} deletes a submission`);
 			}
@@ -131,10 +132,27 @@ export class Invariants {
 		return this.#world.chain.slots.some((slot) => this.#world.itemsOf(slot).some(({ id }) => id === work));
 	}
 
+	/** M1, M2: a mode holds back messages. M3: no shadow proof starts while a prover knows of an open request. */
+	#checkMode(node: SimNode, effect: Effect): void {
+		const { modes, chain } = this.#world;
+		const { state } = node;
+		if (effect.type === 'prove' && effect.work.kind === 'post' && modes.get(effect.work.miner)?.mode === 'shadow') {
+			if (state?.partitions.values().some(({ item, announcers }) => item.kind === 'request' && announcers.size > 0))
+				this.#violate('M3 a shadow proof goes before a request');
+		}
+		const work = effect.type === 'push' ? state?.messages.get(effect.cid)?.submission.work : undefined;
+		const item = state?.partitions.get(effect.type === 'sign' ? effect.work : (work as WorkId))?.item;
+		const mode = item && modes.get(item.miner);
+		if (mode?.mode === 'shadow') this.#violate('M1 a message is sent in shadow mode');
+		if (item !== undefined && mode?.mode === 'standby' && chain.epoch < item.close - mode.beforeCloseEpochs)
+			this.#violate('M2 a message is sent too early in standby mode');
+	}
+
 	/** Records the visible peers at decision time. More may be visible by the time the effect runs. */
 	decided(node: SimNode, effects: readonly Effect[]): void {
 		const { state } = node;
 		for (const effect of effects) {
+			if (this.#world.modes.size > 0 && this.#world.isHonest(node)) this.#checkMode(node, effect);
 			if (state === null || effect.type !== 'decision' || effect.decision.name !== 'result-acknowledged') continue;
 			const seen = this.#world.nodes.filter(({ id }) => isPresent(state, id)).length;
 			const mine = this.#seen.get(node) ?? new Map<WorkId, number>();

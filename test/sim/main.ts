@@ -65,10 +65,14 @@ function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (li
 	for (const line of trace.filter((entry) => !entry.includes(' <- ')).slice(-TRACE_LINES)) say(`    ${line}`);
 }
 
-function command({ nodes, kind, faults, recoveries }: Arguments, seed: number, only: readonly number[] | null): string {
+function command(
+	{ nodes, kind, faults, recoveries, attached }: Arguments,
+	seed: number,
+	only: readonly number[] | null,
+): string {
 	const size = nodes === null ? '' : ` --nodes ${nodes}`;
 	const part = only === null ? '' : ` --only ${only.join(',') || '""'}`;
-	return `npm run sim -- --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${recoveries ? ' --recoveries' : ''} --trace`;
+	return `npm run sim -- --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${recoveries ? ' --recoveries' : ''}${attached ? ' --attached' : ''} --trace`;
 }
 
 try {

@@ -45,6 +45,12 @@ export class Nemesis {
 				}
 				return;
 			}
+			case 'drain':
+			case 'signal': {
+				const node = this.#node(fault);
+				node.stopper.begin(fault.kind, () => heap.after(fault.downMs, () => world.startNode(node)));
+				return;
+			}
 			case 'disk-loss': {
 				const node = this.#node(fault);
 				if (!world.crash(node)) return;

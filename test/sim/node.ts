@@ -6,9 +6,10 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
 import { createState, isIdle, type State, step, view } from '../../src/core/poster.ts';
+import { CoreReader } from '../../src/core/reader.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/core/recording/snapshot.ts';
 import { buildDigest } from '../../src/core/sync/digest.ts';
-import type { Bitfield } from '../../src/domain/bitfield.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import { epoch, type Hex32, type NodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -23,6 +24,7 @@ import { SimProver } from './prover.ts';
 import { Random } from './random.ts';
 import { offerRecoveries } from './recoveries.ts';
 import { sealOwn } from './seal.ts';
+import { SimStopper } from './stopper.ts';
 import { SimStorage } from './storage.ts';
 import type { World } from './world.ts';
 
@@ -53,6 +55,7 @@ export class SimNode implements Actor {
 	readonly storage: SimStorage;
 	readonly prover: SimProver;
 	readonly gather: SimGather;
+	readonly stopper = new SimStopper(this);
 	/** Null on machines without the chain role. */
 	readonly fullNode: FullNode | null;
 	/** Peers' requests that await the core's answer. */
@@ -115,6 +118,11 @@ export class SimNode implements Actor {
 		return this.clock.read(this.world.heap.now);
 	}
 
+	/** The machine must be up. */
+	reader(): CoreReader {
+		return new CoreReader(this.state as State, () => this.now);
+	}
+
 	view(): View | null {
 		return this.state === null ? null : view(this.state, this.now);
 	}
@@ -141,6 +149,7 @@ export class SimNode implements Actor {
 				this.give({ type: 'holdings', miner, sectors: this.world.heldOf(this, miner) });
 			}
 		}
+		if (this.world.modes.size > 0) this.showModes();
 		this.showHead();
 	}
 
@@ -301,6 +310,11 @@ export class SimNode implements Actor {
 
 	// -------------------------------------------------------------------------------------------------- chain, manifests
 
+	showModes(): void {
+		const miners = [...this.world.modes].flatMap(([miner, { mode }]) => (mode === 'shadow' ? [miner] : []));
+		this.give({ type: 'shadow-miners', miners });
+	}
+
 	/** Delivers the current head, then a view of each miner. */
 	showHead(): void {
 		const { fullNode } = this;
@@ -313,7 +327,9 @@ export class SimNode implements Actor {
 			for (const miner of this.world.chain.miners) {
 				const shown = fullNode.view(miner, withPool);
 				for (const { due } of shown.challenges) for (const { sectorRoot } of due) this.holdManifest(sectorRoot);
-				this.give({ type: 'chain-view', view: shown });
+				const mode = this.world.modes.get(miner.miner);
+				// The provider's own system never has a message pending.
+				this.give({ type: 'chain-view', view: mode ? { ...shown, mode, pendingPosts: Bitfield.empty } : shown });
 			}
 			if (withPool) offerRecoveries(this, fullNode.head);
 		});

@@ -6,7 +6,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { FAULT_CLASSES, type Fault, type FaultClass, type FaultKind } from './faults.ts';
 import { extend, intersect, lasting, NEVER, type Spans, spans, subtract, union } from './intervals.ts';
-import { challengeEpoch, closeEpoch, LOOKBACK, type Machine, type Plan, sectorsOf } from './plan.ts';
+import { challengeEpoch, closeEpoch, LOOKBACK, type Machine, type Plan, sectorsOf, WINDOW } from './plan.ts';
 import { SLOWEST_PERMILLE, STRAGGLER_FACTOR } from './prover.ts';
 
 /** After a start: connections and the first sync. */
@@ -30,7 +30,9 @@ export type Excuse = FaultClass | 'several';
 /** Null if the partition could have been proven and submitted despite the faults. */
 export function excuseFor(plan: Plan, miner: number, deadline: number, partition: number): Excuse | null {
 	const sectors = Bitfield.of(sectorsOf(plan, miner, deadline, partition));
-	const span = [challengeEpoch(plan, miner, deadline), closeEpoch(plan, miner, deadline)] as const;
+	const mode = plan.attached?.[miner]?.mode;
+	const sendEpochs = mode?.mode === 'standby' ? mode.beforeCloseEpochs : WINDOW;
+	const span = [challengeEpoch(plan, miner, deadline), closeEpoch(plan, miner, deadline), sendEpochs] as const;
 	if (isPossible(plan, plan.faults, sectors, span)) return null;
 	for (const name of FAULT_CLASSES) {
 		const without = plan.faults.filter(({ kind }) => CLASS_OF[kind] !== name);
@@ -71,7 +73,7 @@ function isPossible(
 	plan: Plan,
 	faults: readonly Fault[],
 	sectors: Bitfield,
-	[challenge, close]: readonly [number, number],
+	[challenge, close, sendEpochs = WINDOW]: readonly [number, number, number?],
 ) {
 	const closeMs = close * plan.epochMs;
 	const view = new View(plan, faults, [(challenge + 2) * plan.epochMs, closeMs]);
@@ -79,7 +81,7 @@ function isPossible(
 	const fallbacks = Math.max(0, submitters - 1) * limits.fallbackEpochs;
 	const perTipset = Math.ceil((plan.partitions * plan.miners) / 4);
 	const submitMs = (INCLUSION_EPOCHS + fallbacks + perTipset) * plan.epochMs;
-	const from = (challenge + LOOKBACK + limits.submitDelayEpochs) * plan.epochMs;
+	const from = Math.max(challenge + LOOKBACK + limits.submitDelayEpochs, close - sendEpochs) * plan.epochMs;
 	return view.provingsOf(sectors).some(({ proven, provers }) =>
 		view.honest('submitter').some((submitter) => {
 			// The prover must survive long enough to deliver the result.
@@ -151,7 +153,7 @@ class View {
 	/** When the machine is running, can write and can use its links. */
 	up(node: number): Spans {
 		return this.#once(`up/${node}`, () => {
-			const gone = this.#badNode(node, BOOT_MS + HEAL_MS, ['crash', 'power', 'pause', 'disk-loss']);
+			const gone = this.#badNode(node, BOOT_MS + HEAL_MS, ['crash', 'drain', 'signal', 'power', 'pause', 'disk-loss']);
 			const stalled = this.#badNode(node, HEAL_MS, ['disk']);
 			// A network storm affects every machine.
 			const weather = this.#bad(HEAL_MS, ({ kind }) => kind === 'weather');
@@ -269,7 +271,13 @@ class View {
 		const strays = mayStray ? STRAGGLER_FACTOR : 1;
 		const oneMs = Math.ceil((proveMs * SLOWEST_PERMILLE * SKEW_PERMILLE) / 1_000_000);
 		const claimMs = TAKEOVER_MS + limits.loneAnnouncerEpochs * epochMs + limits.loneAnnouncerMs;
-		return claimMs + GATHER_MS + Math.ceil((partitions * miners * deadlines) / Math.max(1, slots)) * oneMs * strays;
+		// In standby mode a partition is proven for the mesh and again for the caller.
+		const standby = this.#plan.attached?.filter(({ mode }) => mode.mode === 'standby').length ?? 0;
+		return (
+			claimMs +
+			GATHER_MS +
+			Math.ceil((partitions * (miners + standby) * deadlines) / Math.max(1, slots)) * oneMs * strays
+		);
 	}
 }
 
@@ -287,6 +295,8 @@ function separates(fault: Fault, a: number, b: number): boolean {
 
 export const CLASS_OF: Readonly<Record<FaultKind, FaultClass>> = {
 	crash: 'crash',
+	drain: 'crash',
+	signal: 'crash',
 	power: 'power',
 	pause: 'pause',
 	split: 'split',

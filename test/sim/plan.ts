@@ -3,7 +3,10 @@
  * oracle can read it and the shrinker can reduce it.
  */
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { limits } from '../../src/domain/limits.ts';
+import { type MinerMode, MODES } from '../../src/domain/mode.ts';
 import type { Role } from '../../src/domain/roster.ts';
+import type { CallOptions } from './callers.ts';
 import { drawFaults, type Fault, type FaultClass } from './faults.ts';
 import { Random } from './random.ts';
 
@@ -66,10 +69,20 @@ export interface Plan {
 	readonly faults: readonly Fault[];
 	/** Each miner also has faulty sectors to declare recovered. */
 	readonly recoveries?: boolean;
+	/** By miner. Absent if all are active. */
+	readonly attached?: readonly Attached[];
 	/** Dry runs that operators request. */
 	readonly dryRuns?: readonly DryRun[];
 	/** All faults have ended by this time. */
 	readonly calmMs: number;
+}
+
+/** A miner's mode. Unless it is active, the provider's own system requests every partition through `node`. */
+export interface Attached extends CallOptions {
+	readonly mode: MinerMode;
+	readonly node: number;
+	/** Sectors whose files are gone. */
+	readonly lost: readonly number[];
 }
 
 export interface DryRun {
@@ -98,9 +111,10 @@ export interface Wanted {
 	readonly kind: Kind;
 	readonly classes: readonly FaultClass[];
 	readonly recoveries?: boolean;
+	readonly attached?: boolean;
 }
 
-export function drawPlan({ seed, nodes, kind, classes, recoveries = false }: Wanted): Plan {
+export function drawPlan({ seed, nodes, kind, classes, recoveries = false, attached = false }: Wanted): Plan {
 	const random = Random.of(seed, 'plan');
 	const count = nodes ?? random.between(2, 20);
 	const { epochMs, firstChallenge, endMs, proveMs: range, delayMs } = TIMING[kind];
@@ -136,7 +150,35 @@ export function drawPlan({ seed, nodes, kind, classes, recoveries = false }: Wan
 		calmMs: 0,
 	};
 	const plan = { ...calm, recoveries, holdings: dealSectors(calm, random), dryRuns: drawDryRuns(calm) };
-	return { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
+	const faulty = { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
+	return attached ? attach(faulty, Random.of(seed, 'attached')) : faulty;
+}
+
+/** Adds modes, callers and a graceful stop. Every second plan keeps one fault, after which all requests must succeed. */
+function attach(plan: Plan, random: Random): Plan {
+	const node = (): number => random.between(0, plan.machines.length - 1);
+	const attached = Array.from({ length: plan.miners }, (_, miner): Attached => {
+		const mode = random.pick(miner === 0 ? (['shadow', 'shadow', 'standby'] as const) : MODES);
+		const supplied = random.chance(300);
+		return {
+			mode: mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode },
+			node: node(),
+			supplied,
+			regroups: random.chance(700),
+			lost: mode === 'shadow' && random.chance(300) ? [random.pick(sectorsOf(plan, miner, 0, 0))] : [],
+		};
+	});
+	if (plan.faults.length === 0) return { ...plan, attached };
+	const [from] = windowMs(plan);
+	const stop: Fault = {
+		kind: random.pick(['drain', 'signal']),
+		node: random.chance(700) ? (attached[0]?.node ?? 0) : node(),
+		at: from + random.between(0, 2 * plan.proveMs),
+		until: null,
+		downMs: random.between(1_000, 5 * plan.epochMs),
+	};
+	const faults = random.chance(500) ? [...plan.faults, stop].sort((a, b) => a.at - b.at) : plan.faults;
+	return { ...plan, attached, faults: random.chance(500) ? [random.pick(faults)] : faults };
 }
 
 function drawDryRuns({ seed, machines, endMs }: Pick<Plan, 'seed' | 'machines' | 'endMs'>): readonly DryRun[] {

@@ -79,6 +79,8 @@ export class Progress {
 		const { chain } = this.#world;
 		for (const slot of chain.slots) {
 			if (chain.epoch <= slot.challenge + 1 || chain.epoch >= slot.close) continue;
+			// Shadow proofs wait for requests, and are never sent.
+			if (this.#world.modes.get(slot.miner)?.mode === 'shadow') continue;
 			for (const item of this.#world.itemsOf(slot)) {
 				if (!chain.isPosted(slot, item.partition)) this.#look(slot, item);
 			}
@@ -99,7 +101,10 @@ export class Progress {
 			const signers = holds.filter(
 				(node) => node.config.roles.includes('submitter') && node.fullNode?.down === 0 && !hasSkips(node, item),
 			);
-			const isTime = signers.length > 0 && chain.epoch >= slot.open + limits.submitDelayEpochs && this.#isCalm;
+			const mode = this.#world.modes.get(slot.miner);
+			const from =
+				mode?.mode === 'standby' ? slot.close - mode.beforeCloseEpochs : slot.open + limits.submitDelayEpochs;
+			const isTime = signers.length > 0 && chain.epoch >= from && this.#isCalm;
 			const isLate = this.#during(this.#known, item.id, isTime) > this.#submitEpochs * plan.epochMs;
 			if (isLate) this.#violate('L4 a known result is not submitted');
 			return;
@@ -209,7 +214,7 @@ const NOTHING = createHash('sha256').digest('hex');
  */
 function knownTo(state: State, epoch: number): string {
 	const isOver = ({ kind, close }: WorkItem): boolean =>
-		kind === 'dry' || epoch > close + limits.announcementGraceEpochs - DRIFT_EPOCHS;
+		kind !== 'post' || epoch > close + limits.announcementGraceEpochs - DRIFT_EPOCHS;
 	const over = new Set(state.partitions.values().flatMap(({ item }) => (isOver(item) ? [item.key] : [])));
 	const due = buildDigest(state).challenges.filter(({ key }) => !over.has(key));
 	const told = due.map(({ key, announcements, submissions, refusals }) => [key, announcements, submissions, refusals]);

@@ -49,6 +49,7 @@ export class Report {
 	readonly #faults: Record<string, number> = {};
 	readonly #paidTwiceBy: Record<string, number> = {};
 	readonly #recoveries: Record<string, number> = {};
+	readonly #requests: Record<string, number> = {};
 	#seeds = 0;
 	#items = 0;
 	#missed = 0;
@@ -80,6 +81,7 @@ export class Report {
 		for (const name of LATENCIES) this.#histograms[name].add(outcome[name]);
 		addTo(this.#excusedBy, outcome.excusedBy);
 		addTo(this.#recoveries, outcome.recoveries);
+		addTo(this.#requests, outcome.requests);
 		addTo(this.#faults, outcome.faults);
 		addTo(this.#paidTwiceBy, outcome.paidTwiceBy);
 	}
@@ -106,6 +108,7 @@ export class Report {
 			duplicateGpuPermille: round(share(this.#duplicateMs, this.#gpuMs)),
 			duplicateStartsPer1000: round(share(this.#duplicateStarts, this.#starts)),
 			recoveries: this.#recoveries,
+			requests: this.#requests,
 			paidTwice: this.#paidTwice,
 			paidTwiceBy: this.#paidTwiceBy,
 			claimMs: claimMs.half(),

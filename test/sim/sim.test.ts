@@ -35,6 +35,15 @@ test('recoveries are declared once under all faults, and cost no proof', () => {
 	}
 });
 
+test('attached callers are answered under all faults, and the modes hold back messages', () => {
+	for (let seed = 1; seed <= 8; seed++) {
+		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, attached: true });
+		const { missed, violations, requests } = simulate(plan).outcome;
+		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
+		assert.ok(requests.answered > 0, `seed ${seed}`);
+	}
+});
+
 /** Seeds that exposed a miss, a double payment or a clock bug. */
 const FOUND: readonly { readonly seed: number; readonly nodes: number; readonly kind: Kind }[] = [
 	{ seed: 17_000_153, nodes: 3, kind: 'short' },

@@ -23,6 +23,8 @@ export interface Outcome {
 	readonly proofsStarted: number;
 	readonly duplicateStarts: number;
 	readonly recoveries: { readonly declared: number; readonly excused: number };
+	/** Requests that got a proof, sectors reported as unreadable, and requests whose failure the oracle excuses. */
+	readonly requests: { readonly answered: number; readonly reported: number; readonly excused: number };
 	readonly paidTwice: number;
 	readonly paidTwiceBy: Readonly<Partial<Record<Double, number>>>;
 	/** Backups of slow leases that started while a partition was still unclaimed. */
@@ -69,7 +71,7 @@ function judge(world: World, broken: boolean): Outcome {
 	const excusedBy: Partial<Record<Excuse, number>> = {};
 	for (const slot of broken ? [] : chain.slots) {
 		const m = chain.miners.findIndex(({ miner }) => miner === slot.miner);
-		for (const { partition } of slot.due) {
+		for (const { partition } of world.modes.get(slot.miner)?.mode === 'shadow' ? [] : slot.due) {
 			if (chain.isPosted(slot, partition)) continue;
 			const excuse = excuseFor(plan, m, slot.deadline, partition);
 			if (excuse === null) missed.push(`miner ${slot.miner} deadline ${slot.deadline} partition ${partition}`);
@@ -89,6 +91,7 @@ function judge(world: World, broken: boolean): Outcome {
 		],
 		excusedBy,
 		recoveries: recoveries.counts,
+		requests: world.callers.counts,
 		faults: countKinds(plan.faults),
 		gpuMs: metrics.gpuMs(),
 		proofsStarted: metrics.proofsStarted,

@@ -26,6 +26,8 @@ export class SimStorage {
 	refusing = 0;
 	lying = 0;
 	offline = 0;
+	/** It has called a healthy sector missing. */
+	hasRefused = false;
 	/** Queueing delay before a stream's first sector. */
 	lineMs = 0;
 
@@ -43,6 +45,7 @@ export class SimStorage {
 	/** Returns the stream as the receiver's checker would report it. */
 	serve(sectors: Bitfield): Served {
 		if (this.offline > 0) return null;
+		this.hasRefused ||= this.refusing > 0;
 		if (this.refusing > 0) return { ok: Bitfield.empty, failed: faults(sectors, 'missing') };
 		const ok = sectors.intersect(this.held).subtract(this.#node.world.lost);
 		if (this.lying > 0) return { ok: Bitfield.empty, failed: faults(ok, 'merkle') };
@@ -68,6 +71,9 @@ export class SimStorage {
 		const ok = readable.subtract(this.#node.world.lost);
 		const bad = sectors.subtract(ok);
 		if (bad.size > 0) this.#node.later(this.#node.world.plan.epochMs, () => this.#open(work, bad));
+		this.hasRefused ||= this.refusing > 0;
+		// For requests, offline storage stands for an empty mount, which refuses nothing.
+		if (this.offline > 0 && this.#node.state?.partitions.get(work)?.item.kind === 'request') return;
 		this.#node.give({ type: 'opened', work, ok, failed: faults(bad, 'missing') });
 	}
 

@@ -22,13 +22,15 @@ export class Watch {
 		this.#world = world;
 		this.metrics = new Metrics(world);
 		this.doubles = new Doubles(world);
-		const violate = (rule: string): void => {
-			if (this.violations.includes(rule)) return;
-			this.violations.push(rule);
-			world.trace.line(`VIOLATION ${rule}`);
-		};
+		const violate = (rule: string): void => this.violate(rule);
 		this.#invariants = new Invariants(world, violate);
 		this.#progress = new Progress(world, violate);
+	}
+
+	violate(rule: string): void {
+		if (this.violations.includes(rule)) return;
+		this.violations.push(rule);
+		this.#world.trace.line(`VIOLATION ${rule}`);
 	}
 
 	before(node: SimNode, event: Event): void {

@@ -5,9 +5,11 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import { type ActorId, epoch, hex32, type NodeId, nodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
+import type { MinerMode } from '../../src/domain/mode.ts';
 import type { RosterPeer } from '../../src/domain/roster.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Byzantine } from './byzantine.ts';
+import { Callers } from './callers.ts';
 import { SimChain, type SimMiner, type Slot } from './chain.ts';
 import { NodeClock } from './clock.ts';
 import { PoolGossip } from './full-node.ts';
@@ -55,6 +57,9 @@ export class World {
 	readonly holders: readonly SimNode[];
 	/** Sectors whose files are gone everywhere. */
 	lost: Bitfield = Bitfield.empty;
+	/** A miner without an entry is active. */
+	readonly modes = new Map<ActorId, MinerMode>();
+	readonly callers = new Callers(this);
 	readonly liars = new Map<SimNode, Byzantine>();
 	readonly #byId = new Map<NodeId, SimNode>();
 	readonly #bySlot = new Map<Slot, readonly WorkItem[]>();
@@ -72,6 +77,10 @@ export class World {
 		this.trace = new Trace(this, trace);
 		this.watch = new Watch(this);
 		for (const node of this.nodes) this.#byId.set(node.id, node);
+		for (const [i, { mode, lost }] of plan.attached?.entries() ?? []) {
+			this.modes.set((this.chain.miners[i] as SimMiner).miner, mode);
+			this.lose(lost);
+		}
 	}
 
 	#populate(): readonly SimNode[] {
@@ -144,6 +153,7 @@ export class World {
 					this.heap.after(this.random.between(0, HEAD_SPREAD_MS), () => this.follow(fullNode.node));
 			}
 			this.watch.epoch();
+			this.callers.epoch();
 			this.#nextEpoch();
 		});
 	}
@@ -211,9 +221,13 @@ export class World {
 		return node;
 	}
 
+	minerIndex(miner: ActorId): number {
+		return this.chain.miners.findIndex((other) => other.miner === miner);
+	}
+
 	/** Sectors of the miner on the machine's disks. */
 	heldOf(node: SimNode, miner: ActorId): Bitfield {
-		const index = this.chain.miners.findIndex((other) => other.miner === miner);
+		const index = this.minerIndex(miner);
 		const { deadlines, partitions } = this.plan;
 		const all = Array.from({ length: deadlines * partitions }, (_, i) =>
 			sectorsOf(this.plan, index, Math.floor(i / partitions), i % partitions),

@@ -14,6 +14,7 @@
  *     run SECONDS | until EPOCH              advance time
  *     crash | start | pause | resume NAME    control a process
  *     stop NAME                              shut down gracefully
+ *     drain | signal NAME                    begin `stop --drain`, or send SIGTERM
  *     busy NAME SECONDS                      delay its ticks
  *     lazy NAME                              disable prefetching, so that it never objects
  *     line NAME SECONDS                      queue its streams
@@ -29,6 +30,8 @@
  *     fee N | premium N                      set the base fee or the minimum premium
  *     gas short                              the next message runs out of gas
  *     dry-run NAME                           announce a dry run of the first partition
+ *     mode shadow|standby|active             set the mode of every miner
+ *     request NAME SECONDS [supplied]        request the first deadline's partitions through NAME, with this much time
  *
  * Expectations:
  *     await DECISION [KEY=VALUE] …           run until it is made; keys are by, reason, peer, miner (1000, …),
@@ -38,23 +41,25 @@
  *     why NAME REASON N                      NAME shows this wait reason for N partitions
  *     posted N [DEADLINE]                    partitions on chain
  *     wasted N | skipped N                   wasted messages and skipped sectors on chain
+ *     answered N | reported N                requests that got a proof, and sectors reported as unreadable
+ *     up NAME | down NAME                    whether its process runs
  *     breaks RULE                            the story violates this invariant on purpose
  */
 import assert from 'node:assert/strict';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { limits } from '../../src/domain/limits.ts';
+import { MODES } from '../../src/domain/mode.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import { type Fault, LIES } from '../sim/faults.ts';
 import { forge } from '../sim/forger.ts';
 import type { SimNode } from '../sim/node.ts';
 import { allSectors, dealSectors, type Machine, type Plan } from '../sim/plan.ts';
 import { Random } from '../sim/random.ts';
-
+import { ENDING_MS } from '../sim/stopper.ts';
 import type { Happening } from '../sim/trace.ts';
 import { World } from '../sim/world.ts';
 
 const PATIENCE_MS = 240_000;
-/** Duration of a graceful shutdown. */
-const ENDING_MS = 500;
 /** Time after the last line for the nodes to converge. */
 const SETTLING_MS = 2_000;
 /** The gap between a busy machine's ticks. It exceeds `limits.lateTickMs`. */
@@ -194,6 +199,24 @@ export class Story {
 				this.#runUntil(this.world.heap.now + ENDING_MS);
 				assert.ok(this.world.crash(this.world.named(first)), 'it was up');
 				return;
+			case 'drain':
+			case 'signal':
+				this.world.named(first).stopper.begin(command);
+				return;
+			case 'up':
+			case 'down':
+				assert.equal(this.world.named(first).up, command === 'up');
+				return;
+			case 'mode':
+				this.#setMode(first);
+				return;
+			case 'request':
+				this.#request(this.world.named(first), Number(words[1]) * 1_000, words[2] === 'supplied');
+				return;
+			case 'answered':
+			case 'reported':
+				assert.equal(this.world.callers.counts[command], Number(first));
+				return;
 			case 'gas':
 				this.world.chain.outOfGas++;
 				return;
@@ -242,6 +265,22 @@ export class Story {
 			default:
 				throw new Error(`no command is called ${command}`);
 		}
+	}
+
+	#setMode(name: string): void {
+		const mode = MODES.find((known) => known === name);
+		assert.ok(mode !== undefined, `no mode is called ${name}`);
+		const { chain, modes, nodes } = this.world;
+		const setting = mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode };
+		for (const { miner } of chain.miners) modes.set(miner, setting);
+		for (const node of nodes) node.showModes();
+	}
+
+	#request(node: SimNode, ms: number, supplied: boolean): void {
+		const { chain, callers, heap } = this.world;
+		const items = chain.slots.slice(0, 1).flatMap((slot) => this.world.itemsOf(slot));
+		assert.ok(items.length > 0, 'the deadline is challenged');
+		for (const item of items) callers.call(node, item, heap.now + ms, { supplied, regroups: true });
 	}
 
 	#spoilProver({ prover }: SimNode, how: string | undefined): void {

@@ -1,0 +1,15 @@
+# A request that has queued for ten minutes still waits for a holder that restarts.
+mesh alpha=chain store=storage/all p1=prover
+mode shadow
+until 6
+crash p1
+request alpha 2100
+run 610
+crash store
+start p1
+await release reason=holders-exhausted by=p1
+run 30
+start store
+run 40
+reported 0
+answered 1
