@@ -63,9 +63,11 @@ export function onGatherEnded(state: Uses<'jobs'>, { work: id, peer, code }: Eve
 	if (job === undefined || share === undefined) return;
 	job.shares.delete(peer);
 	state.dirty = true;
-	if (share.pending.size === 0) return;
+	// The holder is not asked for sectors that the spool or another stream has supplied.
+	const undelivered = share.pending.subtract(job.gathered);
+	if (undelivered.size === 0) return;
 	if (code !== null && share.started) return;
-	noteFailedAttempt(state, job.attempts, peer, share.pending, code !== null);
+	noteFailedAttempt(state, job.attempts, peer, undelivered, code !== null);
 }
 
 export function onGatherLost(

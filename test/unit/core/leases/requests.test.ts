@@ -257,6 +257,16 @@ test('a request is stalled within seconds of a dead, failing or hung holder, and
 	}
 });
 
+test('sectors resumed from the spool do not delay the retry of an unavailable one', () => {
+	const bench = chainless();
+	const peer = bench.id('disk');
+	list(bench, 'a', [REQUEST]);
+	bench.give({ type: 'gathered', work, peer: bench.id('self'), ok: Bitfield.of([1]), failed: [] });
+	bench.give({ type: 'gathered', work, peer, ok: Bitfield.empty, failed: [{ sector: 2, code: 'unavailable' }] });
+	bench.give({ type: 'gather-ended', work, peer, code: null });
+	assert.equal(of(wait(bench, limits.gatherRetryMs + 1000), 'gather').length, 1);
+});
+
 test('supplied vanilla proofs are fetched at once after storage has hung or failed', () => {
 	for (const fault of [() => {}, (bench) => deliver(bench, 'disk', [{ sector: 2, code: 'missing' }])]) {
 		const bench = chainless();
