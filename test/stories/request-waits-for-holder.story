@@ -2,11 +2,11 @@
 mesh alpha=chain store=storage/all p1=prover
 mode shadow
 until 6
-crash p1
+slots p1 0
 request alpha 2100
 run 610
 crash store
-start p1
+slots p1 1
 await release reason=holders-exhausted by=p1
 run 30
 start store

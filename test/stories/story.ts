@@ -15,6 +15,7 @@
  *     crash | start | pause | resume NAME    control a process
  *     stop NAME                              shut down gracefully
  *     drain | signal NAME                    begin `stop --drain`, or send SIGTERM
+ *     slots NAME N                           keep N of its slots in service
  *     busy NAME SECONDS                      delay its ticks
  *     lazy NAME                              disable prefetching, so that it never objects
  *     line NAME SECONDS                      queue its streams
@@ -203,6 +204,11 @@ export class Story {
 			case 'signal':
 				this.world.named(first).stopper.begin(command);
 				return;
+			case 'slots': {
+				const node = this.world.named(first);
+				node.give({ type: 'slots', slots: node.config.slots.slice(0, Number(words[1])) });
+				return;
+			}
 			case 'up':
 			case 'down':
 				assert.equal(this.world.named(first).up, command === 'up');

@@ -41,8 +41,6 @@ export const requestLimits = {
 	curioMessageBytes: 64 * KIB * KIB,
 	/** A call of this size is followed by a garbage collection. */
 	curioCollectBytes: 16 * KIB * KIB,
-	/** Concurrent calls per connection. It exceeds `openRequests`, so that a WinningPoSt never queues behind them. */
-	curioCalls: 160,
 	/** Pings an idle caller, to cancel the requests of a machine that lost power. */
 	curioKeepaliveMs: 30_000,
 

@@ -162,7 +162,6 @@ test('WindowPoSt calls at every limit leave room for a block', async () => {
 	await open();
 	await assert.rejects(service.proveWindow(REQUEST, never), { code: 'request-too-many' });
 	assert.equal(await service.proveWinning(WINNING, never), 1);
-	assert.ok(limits.curioCalls >= limits.openRequests + limits.winningRequests, "a block's call does not queue");
 });
 
 test('a draining service offers no slot and refuses WindowPoSt, but finishes its calls and proves a block', async () => {
