@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ProvingChecks } from '../../../src/cli/doctor/proving.ts';
+import { parseConfig } from '../../../src/node/base/config/config.ts';
+
+test("doctor shows a WinningPoSt's time and engine, and does not pass one that has an alarm", async () => {
+	const times = (proof, p50Ms) => ({ proof, engine: 'own', whole: { p50Ms } });
+	const status = {
+		slots: [],
+		slotsOut: [],
+		proofTimes: [times('window 32GiB', 300_000), times('winning 32GiB', 4_000), times('winning 64GiB', 38_000)],
+		alarms: [{ code: 'winning-slow', subject: 'winning 64GiB' }],
+	};
+	const node = { config: parseConfig('[prover]', 'config.toml'), roster: { peers: [] }, running: { status } };
+	const [finding, ...rest] = await Array.fromAsync(new ProvingChecks(node, {}, { cores: 8 }).slots());
+	assert.match(finding.message, /^winning 32GiB takes 4.* own engine$/);
+	assert.deepEqual(rest, []);
+});
