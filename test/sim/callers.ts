@@ -105,7 +105,7 @@ export class Callers {
 	#list(node: SimNode): void {
 		const { now } = this.#world.heap;
 		const open = this.openOn(node);
-		const works = `${node.life}/${open.map(({ work }) => work)}`;
+		const works = `${node.life}/${open.map(({ work }) => work).join()}`;
 		const last = this.#listed.get(node);
 		if (last === undefined && open.length === 0) return;
 		if (last?.works === works && (open.length === 0 || now - last.at < limits.requestRenewMs)) return;
@@ -125,7 +125,7 @@ export class Callers {
 			return;
 		}
 		this.counts.reported += outcome.unreadable.size;
-		this.#world.trace.note(call.node, `REPORT ${[...outcome.unreadable]}`);
+		this.#world.trace.note(call.node, `REPORT ${[...outcome.unreadable].join()}`);
 		if ([...outcome.unreadable].some((sector) => !this.#mayReport(call, sector)))
 			this.#world.watch.violate('R1 a healthy sector is reported as faulty');
 		const { manifests } = this.#world.chain;

@@ -37,8 +37,8 @@ function list(bench, from, requests) {
 }
 
 /** A prover in a mesh that knows no epoch. `a` and `b` request proofs, and `disk` stores the sectors. */
-function chainless() {
-	const bench = new CoreBench({ self: ['prover'], a: [], b: [], disk: ['storage'], p: ['prover'], c: ['chain'] });
+function chainless(rolesOfB = []) {
+	const bench = new CoreBench({ self: ['prover'], a: [], b: rolesOfB, disk: ['storage'], p: ['prover'], c: ['chain'] });
 	for (const name of ['a', 'b', 'disk']) bench.give({ type: 'connected', peer: bench.id(name) });
 	bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
 	wait(bench, limits.firstSyncMs);
@@ -205,11 +205,12 @@ test('a sector that nobody lists is reported in seconds, unless a storage node c
 		['missing', [2]],
 		['unavailable', []],
 	]) {
-		const bench = chainless();
+		const bench = chainless(['storage']);
 		bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } }, -1);
 		list(bench, 'a', [REQUEST]);
 		for (let i = 0; i < 8; i++) {
 			deliver(bench, 'disk', [{ sector: 2, code }]);
+			deliver(bench, 'b', [{ sector: 2, code: 'missing' }]);
 			wait(bench, 1000);
 		}
 		assert.deepEqual(reported(bench), expected);
