@@ -135,7 +135,7 @@ test('mentioned npm script options exist', () => {
 				name === 'bench' && words.startsWith('prover') ? 'native/post-prover/examples/*.rs' : `${folder}/*.ts`;
 			const sources = globSync(files, { cwd: repository }).map(read).join('\n');
 			for (const option of options) {
-				if (!new RegExp(`['"]?${option.slice(2)}['"]?: \\{ type:|['"]${option}['"]`).test(sources))
+				if (!new RegExp(`['"]?${option.slice(2)}['"]?: \\{ type:|['"]${option}(['"]| [<[])`).test(sources))
 					wrong.push(`${page}: npm run ${name} ${option}`);
 			}
 		}
