@@ -8,13 +8,12 @@ import type { Mesh } from './mesh.ts';
 import { SHAPE } from './options.ts';
 import {
 	CHAIN_NODE,
-	CHALLENGE,
-	CLOSE,
 	DEADLINE,
 	dueSectorsOn,
 	EPOCH_MS,
+	type Epochs,
+	FIRST_PERIOD,
 	MINER,
-	OPEN,
 	proverNames,
 	STORAGE_NODES,
 	VICTIM,
@@ -24,27 +23,31 @@ import { sum, usageOf } from './usage.ts';
 
 const PRINTED_EVENTS = ['claim', 'takeover', 'hedge', 'release', 'skip', 'prove', 'progress', 'sign', 'alarm'];
 const PROGRESS_MS = 60_000;
+/** Submission phases and waiting reasons that end without a new epoch. */
+const SUBMITTER_BUSY = ['preparing', 'signing', 'no-result', 'ready', 'being-checked', 'old-view'];
 
 /** Resolves when every partition has a verified proof. */
 export async function proveDeadline(mesh: Mesh) {
 	const { cluster, options } = mesh;
+	const { challenge, close } = FIRST_PERIOD;
 	const provers = proverNames(options);
 	// A single partition may be a real SNARK, which should have the machine to itself.
-	const exclusive = options.partitions === 1;
+	const exclusive = options.partitions === 1 && !options.loseDisk;
 	const counts = watchEvents(mesh);
 	if (!exclusive) await mesh.start(provers);
 	await mesh.untilConnected();
 	await mesh.sample();
-	note(`Epoch ${CHALLENGE}: the challenge is known.`);
+	note(`Epoch ${challenge}: the challenge is known.`);
 	const startMs = performance.now();
-	await skipTo(mesh, CHALLENGE);
+	await mesh.skipTo(challenge);
 	await cluster.chain.call('Devnet.Resume');
 	if (exclusive) {
 		// A prover benchmarks itself until its first job is ready, so start it as late as possible.
 		await untilPrefetched(mesh);
 		await mesh.start(provers);
 	}
-	const killedAtSectors = await killMidway(mesh);
+	const killedAtSectors = options.loseDisk ? null : await killMidway(mesh);
+	if (options.loseDisk) await skipToLatestStart(mesh, counts.incomplete);
 	let noteAtMs = 0;
 	const failure = await mesh.until(
 		'the proofs',
@@ -61,7 +64,11 @@ export async function proveDeadline(mesh: Mesh) {
 			return false;
 		},
 		// The exit of another node must not cancel a running proof. The next stage reports it.
-		{ pollMs: 2_000, timeoutMs: (CLOSE - CHALLENGE) * EPOCH_MS, needed: exclusive ? provers : mesh.running },
+		{
+			pollMs: 2_000,
+			timeoutMs: (close - challenge) * EPOCH_MS,
+			needed: exclusive ? provers : mesh.running,
+		},
 	);
 	if (failure !== null) throw new Error(failure);
 	const challengeToProofs = Math.round(performance.now() - startMs);
@@ -77,37 +84,42 @@ export async function proveDeadline(mesh: Mesh) {
 	};
 }
 
-/** Mines until every message is confirmed, then saves the messages with their proofs. */
-export async function submitProofs(mesh: Mesh) {
+/** Mines until every message is confirmed or the deadline ends, then saves the messages with their proofs. */
+export async function submitProofs(mesh: Mesh, { open, close }: Epochs) {
 	const { chain, folder } = mesh.cluster;
-	const confirmed = await mesh.until(
-		'the messages to land',
-		async () => {
-			await chain.call('Devnet.Pause');
-			await skipTo(mesh, OPEN + limits.submitDelayEpochs);
-			const { epoch, claims } = await mesh.cluster.node(CHAIN_NODE).claims();
-			const done = claims.filter(({ phase }) => phase === 'done');
-			if (done.length === mesh.options.partitions || epoch >= CLOSE) return done;
-			// The chain stays at most one epoch ahead of the submitter.
-			await skipTo(mesh, epoch + 1);
-			return false;
-		},
-		{ pollMs: 2_000 },
+	const messageOf = (cid: unknown) => chain.call('Filecoin.ChainGetMessage', [{ '/': cid }]);
+	const isKnown = (cid: string) => messageOf(cid).then(Boolean, () => false);
+	const landed = await mesh.until('the messages to land', async () => {
+		await chain.call('Devnet.Pause');
+		await mesh.skipTo(open + limits.submitDelayEpochs);
+		const { epoch, claims } = await mesh.cluster.node(CHAIN_NODE).claims();
+		const done = claims.filter(({ phase }) => phase === 'done');
+		if (done.length === mesh.options.partitions || epoch >= close - 1) {
+			return claims.filter(({ submission }) => typeof submission?.includedAt === 'number');
+		}
+		const states = claims.flatMap(({ submission }) => [submission?.phase, submission?.reason]);
+		if (SUBMITTER_BUSY.some((state) => states.includes(state))) return false;
+		// The submitter learns that a push succeeded only at the next head, so ask the full node.
+		for (const { submission } of claims) if (submission?.cid && !(await isKnown(submission.cid))) return false;
+		// A proof with many skips is held back until shortly before the close.
+		if (states.includes('doubtful-skips')) await mesh.skipTo(close - limits.doubtfulEpochs);
+		// The chain stays at most one epoch ahead of the submitter.
+		await mesh.skipTo(epoch + 1);
+		return false;
+	});
+	const messages = await mesh.until('the landed messages', () =>
+		Promise.all(landed.map(({ submission }) => messageOf(submission?.cid))),
 	);
-	const messages = await mesh.until('the confirmed messages', () =>
-		Promise.all(confirmed.map(({ submission }) => chain.call('Filecoin.ChainGetMessage', [{ '/': submission?.cid }]))),
-	);
-	await writeFile(join(folder, 'messages.json'), JSON.stringify(messages, null, '\t'));
-	note(`Confirmed SubmitWindowedPoSt messages: ${messages.length}.`);
+	await writeFile(join(folder, `messages-${open}.json`), JSON.stringify(messages, null, '\t'));
+	note(`SubmitWindowedPoSt messages on the chain: ${messages.length}.`);
 }
 
 /** Closes the deadline and disputes every proof. All figures come from the chain. */
 export async function disputeProofs(mesh: Mesh) {
 	const { chain, chainProcess } = mesh.cluster;
 	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
-	await mesh.end(mesh.running, 'stop');
-	// The API reports a tipset's parent state, so a close during null rounds shows one tipset later.
-	for (const epoch of [CLOSE, CLOSE + 1]) await mesh.until('the close', () => skipTo(mesh, epoch));
+	if (!mesh.options.loseDisk) await mesh.end(mesh.running, 'stop');
+	await closeDeadline(mesh, FIRST_PERIOD);
 	const faults = await mesh.until('the faults', () => chain.faults(MINER));
 	const { length: made } = await mesh.until('the mpool', () => chain.pushDisputes(MINER, DEADLINE));
 	const stats = await mesh.until('the disputes', async () => {
@@ -123,21 +135,46 @@ export async function disputeProofs(mesh: Mesh) {
 	return { provenSectors: acceptedPartitions * partitionSectors - skipped, skipped, missed, paidTwice, disputes };
 }
 
-async function skipTo({ cluster: { chain } }: Mesh, epoch: number) {
-	const nullRounds = epoch - (await chain.height()) - 1;
-	if (nullRounds >= 0) await chain.call('Devnet.Mine', [1, nullRounds]);
+export async function closeDeadline(mesh: Mesh, { close }: Epochs) {
+	// The API reports a tipset's parent state, so a close during null rounds shows one tipset later.
+	for (const epoch of [close, close + 1]) await mesh.until('the close', () => mesh.skipTo(epoch));
+}
+
+/**
+ * Provers wait for an unmounted disk until their latest start time (docs/protocol.md). Once each of them has fetched
+ * everything else, this skips the wait. They then have as long as they would have on mainnet.
+ */
+async function skipToLatestStart(mesh: Mesh, incomplete: ReadonlySet<string>) {
+	const { partitions } = mesh.options;
+	const provers = proversOf(mesh);
+	const proofMs = await mesh.until('the provers to lack only the lost sectors', async () => {
+		if (incomplete.size < partitions * provers.length) return false;
+		const reports = await Promise.all(provers.map((node) => node.status()));
+		const estimates = reports.flatMap(({ proofTimes }) => proofTimes[0]?.whole.p99Ms ?? []);
+		return estimates.length === provers.length && Math.min(...estimates);
+	});
+	const provingEpochs = Math.floor((proofMs * Math.ceil(partitions / provers.length)) / EPOCH_MS);
+	const latestStart = FIRST_PERIOD.close - limits.marginEpochs - provingEpochs;
+	note(`Epoch ${latestStart}: the latest start, ${FIRST_PERIOD.close - latestStart} epochs before the close.`);
+	await mesh.until('the latest start', () => mesh.skipTo(latestStart));
 }
 
 function watchEvents({ cluster }: Mesh) {
-	const counts = { started: 0, failed: 0, progress: '' };
+	const counts = { started: 0, failed: 0, progress: '', incomplete: new Set<string>() };
+	const alarms = new Set<string>();
 	for (const node of cluster.nodes.values()) {
 		node.onEvent(({ type, facts: { work, ...facts } }) => {
 			if (type === 'progress') counts.progress = `Phase ${facts['phase']}, ${Number(facts['permille']) / 10} %.`;
 			if (type === 'prove') counts.started++;
+			if (type === 'release' && facts['reason'] === 'incomplete') counts.incomplete.add(`${node.name} ${work}`);
 			// A failed fetch before the first proof is cheap to retry.
 			const failed = type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']));
 			if (failed && counts.started > 0) counts.failed++;
 			if (!PRINTED_EVENTS.includes(type) || (type === 'progress' && facts['state'] !== 'start')) return;
+			// Every node raises the alarms of the mesh.
+			const alarm = `${facts['code']} ${facts['subject']}`;
+			if (type === 'alarm' && alarms.has(alarm)) return;
+			alarms.add(alarm);
 			const details = Object.entries(facts).flatMap(([key, value]) => (value === null ? [] : `${key}=${value}`));
 			note(`  ${node.name}: ${type} ${String(work ?? '').slice(0, 8)} ${details.join(' ')}`);
 		});

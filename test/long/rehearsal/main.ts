@@ -6,9 +6,12 @@ import { raceSignal } from 'race-signal';
 import { onEnd } from '../../../src/cli/end-signals.ts';
 import { openScratch } from '../../../src/cli/scratch.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
+import { checkMessages } from './chain-messages.ts';
 import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
+import { loseDisk, powerOf, proveAgain, restoreDisk } from './disk.ts';
 import { Mesh } from './mesh.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
+import { FIRST_PERIOD } from './plan.ts';
 import { prepare } from './prepare.ts';
 import { makeReport, note, type Results, reportText, SNARK_NOTICE } from './report.ts';
 
@@ -26,12 +29,21 @@ async function rehearse(folder: string, options: Options, results: Results, sign
 		results.peaks = mesh.peaks;
 		results.index = await mesh.index();
 		stageMs['index'] = results.index.ms;
-		stageMs['warmRestart'] = await mesh.warmRestart('storage-1');
+		stageMs['warmRestart'] = options.loseDisk ? null : await mesh.warmRestart('storage-1');
+		const atStart = await powerOf(mesh);
+		if (options.loseDisk) await timed('loseDisk', () => loseDisk(mesh));
 		const { stageMs: steps, ...proving } = await proveDeadline(mesh);
 		results.proving = proving;
 		Object.assign(stageMs, steps);
-		await timed('submit', () => submitProofs(mesh));
+		await timed('submit', () => submitProofs(mesh, FIRST_PERIOD));
 		results.chain = await timed('dispute', () => disputeProofs(mesh));
+		if (options.loseDisk) {
+			const afterLoss = await powerOf(mesh);
+			await timed('recover', () => restoreDisk(mesh));
+			const outcome = await timed('nextDeadline', () => proveAgain(mesh));
+			const powerBytes = { atStart, afterLoss, atEnd: await powerOf(mesh) };
+			results.recovery = { ...outcome, powerBytes, messages: await timed('decode', () => checkMessages(mesh)) };
+		}
 	}
 	if (!options.benchmarks) return;
 	note('Benchmark: the index at a tenth of the size.');

@@ -10,11 +10,13 @@ import { writeZeroSectors } from '../../support/zero-sectors.ts';
 import type { Options } from './options.ts';
 import {
 	CHAIN_NODE,
-	CHALLENGE,
+	DISK_NODE,
 	dueSectors,
 	dueSectorsOn,
 	EPOCH_MS,
+	FIRST_PERIOD,
 	genesis,
+	lostSectors,
 	MINER,
 	meshPlan,
 	NETWORK,
@@ -31,6 +33,9 @@ export interface Tools {
 	readonly native: string;
 	readonly testParameters: string;
 }
+
+/** The storage path that `--lose-disk` removes. */
+export const diskPath = (folder: string) => join(folder, 'due', 'disk');
 
 export class Mesh {
 	readonly cluster: Cluster;
@@ -57,12 +62,16 @@ export class Mesh {
 				return [indexed, due];
 			}),
 		);
+		if (options.loseDisk) {
+			await writeZeroSectors(diskPath(folder), MINER, lostSectors(options).flat(), options.rowsToDiscard);
+			paths[STORAGE_NODES.indexOf(DISK_NODE)]?.push(diskPath(folder));
+		}
 		const cluster = await Cluster.start(folder, {
 			...tools,
 			genesis: genesis(options),
 			network: NETWORK,
 			epochMs: EPOCH_MS,
-			startEpoch: CHALLENGE - 1,
+			startEpoch: FIRST_PERIOD.challenge - 1,
 		});
 		await cluster.found(meshPlan(cluster, paths, options));
 		return new Mesh(cluster, options);
@@ -116,6 +125,14 @@ export class Mesh {
 			await sleep(pollMs);
 		}
 		throw new Error(`Timed out after ${duration(timeoutMs)} waiting for ${what}.`);
+	}
+
+	/** Mines a tipset at `epoch`, after null rounds. Does nothing if the chain is there already. */
+	async skipTo(epoch: number) {
+		const { chain } = this.cluster;
+		for (let height = await chain.height(); height < epoch; height = await chain.height()) {
+			await chain.call('Devnet.Mine', [1, Math.min(epoch - height, limits.devnetEpochsPerCall) - 1]);
+		}
 	}
 
 	async untilConnected() {

@@ -14,6 +14,8 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
 
   --snark stand-in|real  stand-in: a test program makes each SNARK from the test trapdoor (default)
                          real: the built-in prover proves one partition; needs 61 GB of disk and can take hours
+  --lose-disk            lose a disk with the only copy of scattered sectors, skip exactly those, restore the disk
+                         and win the power back in the next proving period; needs cargo
   --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
   --sectors N            sectors that are indexed but not due (default 1300000)
   --partitions N         partitions in the deadline (default 4, or 1 with --snark real)
@@ -21,7 +23,8 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
   --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 1, because one machine runs all
                          storage nodes; rust-fil-proofs seals with 2, which needs more hashing)
   --delay-ms N           minimum time of a stand-in proof (default 0)
-  --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real)
+  --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real
+                         and --lose-disk)
   --dir DIR              parent of the run's temporary folder (default /var/tmp)
   --sector-cache DIR     keep the indexed sectors here and reuse them in later runs
   --keep                 keep logs, homes and proofs; a failed run always keeps them
@@ -36,6 +39,7 @@ export function parseOptions(args: string[]) {
 		args,
 		options: {
 			snark: { type: 'string', default: 'stand-in' },
+			'lose-disk': { type: 'boolean', default: false },
 			params: { type: 'string' },
 			sectors: { type: 'string' },
 			partitions: { type: 'string' },
@@ -60,16 +64,19 @@ export function parseOptions(args: string[]) {
 	const real = snark === 'real';
 	const partitions = integer('partitions', real ? 1 : 4, 1, Math.floor(FIRST_FARM_SECTOR / SHAPE.partitionSectors));
 	if (real && partitions > 1) throw new Error('--snark real proves one partition. Remove --partitions.');
+	const loseDisk = values['lose-disk'];
+	if (real && loseDisk) throw new Error('--lose-disk needs the stand-in SNARK. Remove --snark.');
 	const path = (given?: string) => (given === undefined ? undefined : resolve(given));
 	return {
 		snark,
+		loseDisk,
 		params: path(values.params),
 		sectors: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
 		partitions,
 		partitionSectors: integer('partition-sectors', SHAPE.partitionSectors, 8, SHAPE.partitionSectors),
 		rowsToDiscard: integer('rows-to-discard', 1, 1, 2),
 		delayMs: integer('delay-ms', 0, 0, 3_600_000),
-		benchmarks: !real && !values['skip-benchmarks'],
+		benchmarks: !real && !loseDisk && !values['skip-benchmarks'],
 		dir: resolve(values.dir),
 		sectorCache: path(values['sector-cache']),
 		keep,

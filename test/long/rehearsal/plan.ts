@@ -3,10 +3,11 @@ import { join, resolve } from 'node:path';
 import type { Cluster } from '../../../src/cli/demo/cluster.ts';
 import type { GenesisFile } from '../../../src/cli/demo/genesis-file.ts';
 import type { MemberPlan, MeshPlan } from '../../../src/cli/demo/mesh-homes.ts';
-import { REAL_POLICY } from '../../../src/devnet/policy.ts';
+import { provingPeriod, REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { actorId, deadlineIndex } from '../../../src/domain/ids.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
 import { ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
+import { scatteredRuns } from './lost-sectors.ts';
 import type { Options } from './options.ts';
 
 export const NETWORK = 'poster-rehearsal';
@@ -18,13 +19,28 @@ export const EPOCH_MS = 30_000;
  * would not do: nodes extrapolate the epoch and cancel their proofs at the expected close.
  */
 const WINDOW = 900;
-export const OPEN = DEADLINE * WINDOW;
-export const CLOSE = OPEN + WINDOW;
-export const CHALLENGE = OPEN - REAL_POLICY.challengeLookback;
+
+/** The deadline's epochs in one proving period. */
+function epochsIn(period: number) {
+	const open = period * provingPeriod({ ...REAL_POLICY, challengeWindow: WINDOW }) + DEADLINE * WINDOW;
+	const { challengeLookback, faultDeclarationCutoff } = REAL_POLICY;
+	return {
+		faultCutoff: open - faultDeclarationCutoff,
+		challenge: open - challengeLookback,
+		open,
+		close: open + WINDOW,
+	};
+}
+
+export type Epochs = ReturnType<typeof epochsIn>;
+export const FIRST_PERIOD = epochsIn(0);
+export const NEXT_PERIOD = epochsIn(1);
 
 export const CHAIN_NODE = 'chain-1';
 export const VICTIM = 'storage-4';
 export const STORAGE_NODES = ['storage-1', 'storage-2', 'storage-3', VICTIM];
+/** The storage node whose disk `--lose-disk` removes. */
+export const DISK_NODE = 'storage-2';
 
 /** StackedDrg32GiBV1_1. */
 const SEAL_PROOF = 8;
@@ -35,26 +51,43 @@ export function proverNames({ partitions }: Options) {
 	return partitions === 1 ? ['prover-1'] : ['prover-1', 'prover-2'];
 }
 
-/** The numbers have gaps, so a partition's bitfield has one run per sector. */
-export function dueSectors({ partitions, partitionSectors }: Options) {
+/**
+ * The numbers have gaps, so a partition's bitfield has one run per sector. With `--lose-disk` they come in runs of 32,
+ * so that the lost sectors form runs too.
+ */
+export function dueSectors({ partitions, partitionSectors, loseDisk }: Options) {
 	const length = partitions * partitionSectors;
-	return Array.from({ length }, (_, i) => Math.floor((i * FIRST_FARM_SECTOR) / length));
+	const run = loseDisk ? 32 : 1;
+	return Array.from({ length }, (_, i) => Math.floor(((i - (i % run)) * FIRST_FARM_SECTOR) / length) + (i % run));
+}
+
+/** For each partition, the sectors whose only copy is on the disk that `--lose-disk` removes. */
+export function lostSectors(options: Options): number[][] {
+	const { partitions, partitionSectors: size, loseDisk } = options;
+	const due = dueSectors(options);
+	const all = Array.from({ length: partitions }, (_, i) => due.slice(i * size, (i + 1) * size));
+	return loseDisk ? scatteredRuns(all) : all.map(() => []);
 }
 
 /** Every partition spans all storage nodes. Each due sector of the victim has a copy on one other node. */
 export function dueSectorsOn(node: number, options: Options) {
 	const victim = STORAGE_NODES.length - 1;
-	return dueSectors(options).filter((_, i) => {
+	const lost = new Set(lostSectors(options).flat());
+	return dueSectors(options).filter((sector, i) => {
+		if (lost.has(sector)) return false;
 		const holder = i % STORAGE_NODES.length;
 		return holder === node || (holder === victim && i % victim === node);
 	});
 }
 
-/** Sectors that are not due fill the later deadlines. Deadline 0 is open at the challenge and stays empty. */
+/**
+ * Sectors that are not due fill the later deadlines. Deadline 0 is open at the challenge and stays empty.
+ * `--lose-disk` crosses those deadlines, so it leaves their unprovable sectors off the chain.
+ */
 export function genesis(options: Options): GenesisFile {
 	const sector = { commR: ZERO_COMM_R, sealProof: SEAL_PROOF };
 	const due = dueSectors(options).map((number) => ({ ...sector, number, deadline: DEADLINE }));
-	const length = REAL_POLICY.periodDeadlines - DEADLINE - 1;
+	const length = options.loseDisk ? 0 : REAL_POLICY.periodDeadlines - DEADLINE - 1;
 	const first = (i: number) => FIRST_FARM_SECTOR + Math.floor((i * options.sectors) / length);
 	const later = Array.from({ length }, (_, i) => ({
 		...sector,

@@ -1,4 +1,4 @@
-/** Checks that the machine is large enough, then builds the native worker and the test parameters. */
+/** Checks that the machine is large enough, then builds the programs and the test parameters. */
 import { existsSync } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,6 +8,7 @@ import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
 import { bytesText } from '../../../src/domain/text.ts';
+import { buildUpstream } from '../../conformance/upstream.ts';
 import { ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
 import type { Tools } from './mesh.ts';
 import type { Options } from './options.ts';
@@ -18,7 +19,11 @@ const MEMORY_BYTES = { 'stand-in': 3e9, real: 14e9 };
 const RUN_DISK_BYTES = 1e9;
 const PROGRESS_MS = 15_000;
 
-export async function prepare(folder: string, { snark, params }: Options, signal: AbortSignal): Promise<Tools> {
+export async function prepare(
+	folder: string,
+	{ snark, params, loseDisk }: Options,
+	signal: AbortSignal,
+): Promise<Tools> {
 	if (process.platform !== 'linux') throw new Error('The rehearsal reads /proc and runs only on Linux.');
 	const real = snark === 'real';
 	const testParameters = params ?? join(folder, 'params');
@@ -40,6 +45,10 @@ export async function prepare(folder: string, { snark, params }: Options, signal
 		note(text);
 	};
 	const native = await prepareNative((step) => progress(progressText(step)), signal);
+	if (loseDisk) {
+		note("Building the decoder from Filecoin's libraries. The first build takes minutes.");
+		await buildUpstream();
+	}
 	if (real && existsSync(path)) {
 		await checkParameterLayout(path, path.replace(/\.params$/, '.vk'));
 	} else {

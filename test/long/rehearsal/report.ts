@@ -2,8 +2,9 @@
 import type { Disputes } from '../../../src/cli/demo/devnet-client.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { duration } from '../../../src/domain/text.ts';
+import type { MessageCheck } from './chain-messages.ts';
 import { type Options, SHAPE } from './options.ts';
-import { CHAIN_NODE, EPOCH_MS, STORAGE_NODES } from './plan.ts';
+import { CHAIN_NODE, EPOCH_MS, lostSectors, STORAGE_NODES } from './plan.ts';
 
 export interface IndexCost {
 	readonly sectors: number;
@@ -22,8 +23,19 @@ export interface Results {
 	baseline?: IndexCost;
 	streamPercent?: number;
 	peaks?: { rssMb: Record<string, number>; loopP99Ms: Record<string, number> };
-	proving?: { killedAtSectors: number; proofsStarted: number; proverCpuSeconds: number };
+	proving?: { killedAtSectors: number | null; proofsStarted: number; proverCpuSeconds: number };
 	chain?: { provenSectors: number; skipped: number; missed: number; paidTwice: number; disputes: Disputes };
+	recovery?: Recovery;
+}
+
+/** The outcome of `--lose-disk`. The counts cover both proving periods. */
+export interface Recovery {
+	/** Sectors that were faulty after the first deadline and are active after the second. */
+	readonly recovered: number;
+	readonly missed: number;
+	readonly paidTwice: number;
+	readonly powerBytes: { readonly atStart: number; readonly afterLoss: number; readonly atEnd: number };
+	readonly messages: MessageCheck;
 }
 
 export const SNARK_NOTICE = {
@@ -36,7 +48,7 @@ export function note(text: string) {
 }
 
 export function makeReport(options: Options, results: Results) {
-	const { chain, index, baseline, peaks, proving, stageMs } = results;
+	const { chain, index, baseline, peaks, proving, recovery, stageMs } = results;
 	const failures = failuresOf(options, results);
 	return {
 		ok: failures.length === 0,
@@ -48,33 +60,54 @@ export function makeReport(options: Options, results: Results) {
 		provenSectors: null,
 		skipped: null,
 		missed: null,
+		recovered: null,
 		...chain,
+		...recovery,
 		stageMs,
 		peakRssMb: peaks?.rssMb ?? {},
 		eventLoopP99Ms: highest(peaks?.loopP99Ms),
 		eventLoopP99MsByNode: peaks?.loopP99Ms ?? {},
 		...proving,
 		indexCost: [baseline, index].filter((cost) => cost !== undefined),
-		targets: targetsOf(results),
+		targets: targetsOf(options, results),
 		failures,
 	};
 }
 
-function failuresOf({ partitions, partitionSectors }: Options, { chain, error }: Results) {
+function failuresOf(options: Options, { chain, recovery, error }: Results) {
+	const { partitions, partitionSectors, loseDisk } = options;
 	if (chain === undefined) return [error ?? 'The deadline did not finish.'];
 	const { provenSectors, skipped, missed, paidTwice, disputes } = chain;
-	const due = partitions * partitionSectors;
+	const lost = lostSectors(options).flat().length;
+	const due = partitions * partitionSectors - lost;
 	return [
 		error ?? false,
 		provenSectors !== due && `${provenSectors} of ${due} sectors were proven.`,
-		skipped > 0 && `${skipped} sectors were skipped.`,
+		skipped !== lost && `${skipped} sectors were skipped, and ${lost} were lost.`,
 		missed > 0 && `${missed} partitions were missed.`,
 		paidTwice > 0 && `${paidTwice} duplicate messages landed.`,
 		disputes.survived !== partitions && `${disputes.survived} of ${partitions} proofs survived a dispute.`,
+		...(loseDisk ? recoveryFailures(lost, recovery) : []),
 	].filter((failure) => failure !== false);
 }
 
-function targetsOf({ chain, index, baseline, peaks, stageMs, streamPercent }: Results) {
+function recoveryFailures(lost: number, recovery: Recovery | undefined) {
+	if (recovery === undefined) return ['The recovery did not finish.'];
+	const { recovered, missed, paidTwice, powerBytes, messages } = recovery;
+	const { atStart, afterLoss, atEnd } = powerBytes;
+	return [
+		recovered !== lost && `${recovered} of ${lost} lost sectors were recovered.`,
+		missed > 0 && `${missed} partitions were missed in the two proving periods.`,
+		paidTwice > 0 && `${paidTwice} duplicate messages landed in the two proving periods.`,
+		(afterLoss !== atStart - lost * SHAPE.sectorSize || atEnd !== atStart) &&
+			`The power went from ${atStart} to ${afterLoss} to ${atEnd} bytes.`,
+		...messages.mismatches,
+		(messages.trimmedSkips === 0 || messages.trimmedRecoveries === 0) &&
+			'The skips and the recoveries must each include a set that release 0.2 encoded wrongly.',
+	];
+}
+
+function targetsOf(options: Options, { chain, index, baseline, peaks, stageMs, streamPercent }: Results) {
 	type Value = number | null | undefined;
 	const atMost = (name: string, max: number, value: Value = null) => ({
 		name,
@@ -93,7 +126,7 @@ function targetsOf({ chain, index, baseline, peaks, stageMs, streamPercent }: Re
 	// "Near constant" allows twice the baseline, plus 100 ms because the CPU clock ticks in steps of 10 ms per process.
 	const idleMs = 2 * (baseline?.idleRescanCpuMs ?? 0) + 100;
 	return [
-		atMost('skipped sectors', 0, chain?.skipped),
+		atMost('skipped sectors', lostSectors(options).flat().length, chain?.skipped),
 		atMost('missed partitions', 0, chain?.missed),
 		atMost('challenge to last proof, ms', mainnetMs, stageMs['challengeToProofs']),
 		atMost('non-prover node with workers, peak RSS, MB', 600, highest(peaks?.rssMb, [CHAIN_NODE, ...STORAGE_NODES])),
@@ -124,6 +157,11 @@ export function reportText(report: ReturnType<typeof makeReport>) {
 		ok
 			? `Passed: ${indexedSectors} sectors indexed, ${provenSectors} proven, ${partitions} of ${partitions} disputes survived.`
 			: `FAILED: ${failures.join(' ')}`,
+		...(ok && report.messages !== undefined
+			? [
+					`Lost disk: ${report.skipped} sectors skipped and ${report.recovered} recovered. Filecoin's libraries decoded all ${report.messages.decoded} messages.`,
+				]
+			: []),
 		SNARK_NOTICE[report.snark],
 		`Stages: ${stages.join(', ')}`,
 		`Peak RSS in MB: ${memory.join(', ')}`,

@@ -5,13 +5,17 @@ import { parseGenesis } from '../../../src/cli/demo/genesis-file.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { makeGenesis } from '../../../src/devnet/genesis.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
-import { parseOptions } from '../../long/rehearsal/options.ts';
+import { Bitfield } from '../../../src/domain/bitfield.ts';
+import { differences } from '../../long/rehearsal/chain-messages.ts';
+import { hadTrailingZero } from '../../long/rehearsal/lost-sectors.ts';
+import { parseOptions, SHAPE } from '../../long/rehearsal/options.ts';
 import {
-	CHALLENGE,
 	DEADLINE,
 	dueSectors,
 	dueSectorsOn,
+	FIRST_PERIOD,
 	genesis,
+	lostSectors,
 	MINER,
 	proverNames,
 } from '../../long/rehearsal/plan.ts';
@@ -22,7 +26,10 @@ const chain = { provenSectors: 9396, skipped: 0, missed: 0, paidTwice: 0, disput
 
 test('the default miner has four full partitions due and 1.3 million other sectors', () => {
 	const { miners, policy } = parseGenesis(genesis(defaults), 'rehearsal');
-	const { world } = makeGenesis({ seed: '', policy: { ...REAL_POLICY, ...policy }, startEpoch: CHALLENGE }, miners);
+	const { world } = makeGenesis(
+		{ seed: '', policy: { ...REAL_POLICY, ...policy }, startEpoch: FIRST_PERIOD.challenge },
+		miners,
+	);
 	const miner = world.miners.get(MINER);
 	assert.ok(miner);
 	assert.equal(powerSectors(miner), 1_309_396);
@@ -72,4 +79,61 @@ test('a missed target is reported without failing, and an unmeasured one is not 
 	assert.equal(ok, true);
 	assert.equal(targets.find(({ name }) => name.startsWith('warm restart'))?.met, false);
 	assert.equal(targets.find(({ name }) => name.startsWith('event loop'))?.met, null);
+});
+
+test('the lost disk holds the only copy of scattered runs in every partition', () => {
+	const options = parseOptions(['--lose-disk']);
+	const lost = lostSectors(options);
+	for (const sectors of lost) {
+		const lengths = Bitfield.of(sectors).runs.map(({ start, end }) => end - start);
+		assert.ok(lengths.length > 10 && lengths.some((length) => length >= 16), String(lengths));
+	}
+	const elsewhere = Bitfield.of([0, 1, 2, 3].flatMap((node) => dueSectorsOn(node, options)));
+	assert.deepEqual([...Bitfield.of(dueSectors(options)).subtract(elsewhere)], lost.flat());
+});
+
+test('at every size, release 0.2 would have encoded a lost set with a trailing zero byte', () => {
+	assert.deepEqual([[0, 1], [0]].map(hadTrailingZero), [true, false]);
+	for (const partitions of ['1', '2', '4', '42']) {
+		for (const size of [8, 9, 10, 11, 12, 24, 47, 100, 1000, 2349]) {
+			const lost = lostSectors(
+				parseOptions(['--lose-disk', '--partitions', partitions, '--partition-sectors', `${size}`]),
+			);
+			assert.ok(lost.some(hadTrailingZero), `${partitions} x ${size}`);
+			assert.ok(lost.every(({ length }) => length > 0 && length < size));
+		}
+	}
+});
+
+test('a missing, repeated or altered message differs from the plan', () => {
+	const post = { what: 'submit-post', sectors: [1, 2] };
+	assert.deepEqual(differences([post], [{ ...post }]), []);
+	for (const found of [[], [post, post], [{ ...post, sectors: [1, 3] }]])
+		assert.notDeepEqual(differences([post], found), []);
+});
+
+test('--lose-disk fails unless exactly the lost sectors are skipped and all power returns', () => {
+	const options = parseOptions(['--lose-disk']);
+	const lost = lostSectors(options).flat().length;
+	const atStart = 9396 * SHAPE.sectorSize;
+	const powerBytes = { atStart, afterLoss: atStart - lost * SHAPE.sectorSize, atEnd: atStart };
+	const messages = { decoded: 13, trimmedSkips: 1, trimmedRecoveries: 1, mismatches: [] };
+	const recovery = { recovered: lost, missed: 0, paidTwice: 0, powerBytes, messages };
+	const results = { stageMs: {}, chain: { ...chain, provenSectors: 9396 - lost, skipped: lost }, recovery };
+	assert.partialDeepStrictEqual(makeReport(options, results), { ok: true, skipped: lost, recovered: lost });
+	assert.equal(makeReport(options, { ...results, chain }).ok, false);
+	assert.equal(makeReport(options, { ...results, recovery: undefined }).ok, false);
+	for (const fault of [
+		{ recovered: lost - 1 },
+		{ missed: 1 },
+		{ paidTwice: 1 },
+		{ powerBytes: { ...powerBytes, afterLoss: atStart } },
+		{ powerBytes: { ...powerBytes, atEnd: atStart - SHAPE.sectorSize } },
+		{ messages: { ...messages, mismatches: ['The chain lacks a message.'] } },
+		{ messages: { ...messages, trimmedSkips: 0 } },
+		{ messages: { ...messages, trimmedRecoveries: 0 } },
+	]) {
+		const report = makeReport(options, { ...results, recovery: { ...recovery, ...fault } });
+		assert.equal(report.ok, false, JSON.stringify(fault));
+	}
 });
