@@ -61,7 +61,9 @@ export async function startMesh(root: string, short: boolean, stack: AsyncDispos
 		'--engine',
 		'own',
 	];
-	const homes = await makeHomes(root, { params, worker, ports, manager, winning: short ? null : {} });
+	// Lotus is offered the WinningPoSt prover however busy this machine is.
+	const winning = short ? null : { max_proof_ms: 3_600_000 };
+	const homes = await makeHomes(root, { params, worker, ports, manager, winning });
 	const nodes = new Map(homes.map(([name, home]) => [name, new ClusterNode(name, home)]));
 	stack.defer(() => {
 		for (const node of nodes.values()) node.closing();

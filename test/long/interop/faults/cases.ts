@@ -51,7 +51,7 @@ export const CASES: readonly Case[] = [
 	...cases('lotusWorker', ['freeze'], {
 		kind,
 		unwinnable:
-			'Lotus gives a block to one worker and waits without a timeout, so a node that freezes before its next check keeps the block. With lotus_worker.winning = false, Lotus proves its blocks itself.',
+			'Lotus gives a block to one worker and waits without a timeout. If that machine froze since the last check and stays frozen for an epoch, nothing on it can answer. With lotus_worker.winning = false, Lotus proves its blocks itself.',
 	}),
 	...cases('lotusWorker', ['freeze'], { kind, setUp: 'winning-off', section: { winning: false }, unoffered: true }),
 

@@ -99,10 +99,12 @@ export async function startRig(shared: Shared, root: string, layout: Layout, cal
 async function makeHomes(params: string, root: string, { members, winningMs, damaged = [] }: Layout, caller) {
 	const standIn = (...options: string[]) => [STAND_IN, '--params', params, ...options];
 	const external = { bin: process.execPath, args: standIn('--hold', join(root, 'hold')), ready_timeout_ms: 240_000 };
+	// A prover without a delay must not count as slow on a busy machine.
+	const speed = winningMs === 0 ? { max_proof_ms: 3_600_000 } : {};
 	const plans = [];
 	for (const [name, { adapter, slots = 0, storage }] of Object.entries(members)) {
 		const roles = ['bootstrap', ...(slots > 0 ? ['prover'] : []), ...(storage ? ['storage'] : [])];
-		const winning = slots > 0 ? { worker: [process.execPath, ...standIn('--delay-ms', `${winningMs}`)] } : {};
+		const winning = slots > 0 ? { worker: [process.execPath, ...standIn('--delay-ms', `${winningMs}`)], ...speed } : {};
 		const config = {
 			network: { listen: [`/ip4/127.0.0.1/tcp/${await freePort()}`] },
 			prover: slots > 0 ? { slots: 0, external: Array.from({ length: slots }, () => external) } : null,
