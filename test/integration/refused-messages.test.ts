@@ -60,3 +60,18 @@ test('a refused partition of a recovery is named in an alarm, and the other part
 	assert.deepEqual([code, subject], ['submission-refused', 'f01000 deadline 2']);
 	assert.match(detail, /^partition 1: .* exit code 16: .*not all sectors are assigned to the partition$/);
 });
+
+test("a wallet that keeps failing raises one lasting alarm with the wallet's advice", async (t) => {
+	const world = await SubmitWorld.start(t);
+	const [{ core, submitter }] = world.nodes;
+	const seen = [];
+	const sign = submitter.sign.bind(submitter);
+	submitter.sign = (effect) => {
+		seen.push(core.state.alarms.size);
+		return sign({ ...effect, gas: { ...effect.gas, premium: effect.gas.feeCap + 1n } });
+	};
+	await world.prove();
+	await world.reach(OPEN + 7);
+	assert.deepEqual(seen.slice(0, 3), [0, 1, 1], 'the alarm stays during the next attempt');
+	assert.match(core.state.alarms.values()[0].alarm.facts.advice, /Check chain.url/);
+});

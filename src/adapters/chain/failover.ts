@@ -23,6 +23,8 @@ export class Failover {
 	readonly #log: Log;
 	/** Admission checks that are running or have passed. */
 	readonly #admitted = new Map<RpcEndpoint, Promise<void>>();
+	/** When a call last timed out on each node and then succeeded on another. */
+	readonly #timedOutAt = new Map<RpcEndpoint, number>();
 	#current: RpcEndpoint;
 
 	/** `check` rejects if a full node must not be used. */
@@ -52,6 +54,11 @@ export class Failover {
 
 	get current(): RpcEndpoint {
 		return this.#current;
+	}
+
+	/** A node that hangs on state calls may still deliver heads, so it is passed over for a while. */
+	isSlow(endpoint: RpcEndpoint): boolean {
+		return this.#clock.now() - (this.#timedOutAt.get(endpoint) ?? Number.NEGATIVE_INFINITY) < limits.headCompareMs;
 	}
 
 	/** Admits every reachable endpoint. Rejects like `each`. */
@@ -116,13 +123,17 @@ export class Failover {
 	/** Tries each usable endpoint at most once. Rejects with the most informative error. */
 	async call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
 		const errors: unknown[] = [];
-		for (const endpoint of this.usable) {
+		const { usable } = this;
+		for (const endpoint of usable) {
 			try {
 				// Once one node has returned an RPC error, do not wait long for another that hangs.
 				if (errors.some((error) => isPosterError(error, 'chain-rpc'))) {
 					await Promise.race([this.admit(endpoint), this.#graceTimeout(endpoint, signal)]);
 				}
 				const answer = await this.use(endpoint, run);
+				for (const slow of usable.filter((_, i) => isPosterError(errors[i], 'chain-timeout'))) {
+					this.#timedOutAt.set(slow, this.#clock.now());
+				}
 				if (errors.some(mayFailOver) && this.current !== endpoint) {
 					this.prefer(endpoint);
 					this.#log.warn({ url: endpoint.url, error: errors[0] }, 'failing over to another full node');

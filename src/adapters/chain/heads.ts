@@ -43,7 +43,8 @@ export async function* followHeads(
 	let received = 0;
 	let candidates = failover.fromCurrent;
 	for (let failures = 0; !signal.aborted; ) {
-		const replaced = await forkChoice.choose(candidates, signal);
+		const slowLast = candidates.toSorted((a, b) => Number(failover.isSlow(a)) - Number(failover.isSlow(b)));
+		const replaced = await forkChoice.choose(slowLast, signal);
 		const endpoint = failover.current;
 		const since = clock.now();
 		try {
@@ -88,6 +89,7 @@ async function* subscription(
 	try {
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
 		for await (const changes of subscribeHeads(clock, endpoint, { silenceMs }, signal)) {
+			if (failover.isSlow(endpoint) && failover.current !== endpoint) break;
 			// Read state from the node that sent the tipset. Another node may not have it yet.
 			failover.prefer(endpoint);
 			polled.last = undefined;

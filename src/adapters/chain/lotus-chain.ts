@@ -41,7 +41,15 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
-import { badResponse, isMissingMethod, isRpcError, missingPermission, rpcError, wrongNetwork } from './errors.ts';
+import {
+	badResponse,
+	isMissingMethod,
+	isRpcError,
+	missingPermission,
+	rpcError,
+	timedOut,
+	wrongNetwork,
+} from './errors.ts';
 import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
@@ -68,6 +76,10 @@ const NETWORK_NAME: RpcRequest<string> = {
 	params: [],
 	read: (result) => readString(result, 'network name'),
 };
+
+function walletHas(address: string): RpcRequest<boolean> {
+	return { method: 'WalletHas', params: [address], read: (result) => readBoolean(result, 'WalletHas') };
+}
 
 export interface LotusChainComponents {
 	readonly clock: Clock;
@@ -158,14 +170,25 @@ export class LotusChain implements Chain {
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
 	}
 
-	/** One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`. */
-	tokenChecks(needed: string): ReadonlyMap<string, () => Promise<void>> {
+	/**
+	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`,
+	 * `wallet-no-key` if the node cannot sign for one of the `senders`, or the reason why it does not answer.
+	 */
+	checks(needed: string, senders: readonly string[] = []): ReadonlyMap<string, () => Promise<void>> {
 		const check = async (endpoint: RpcEndpoint): Promise<void> => {
 			// Any call proves read permission, and hosted providers may block AuthVerify.
 			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
 			else if (!(await this.#permissionsOf(endpoint, needed)).includes(needed)) {
 				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
 			}
+			for (const sender of senders) {
+				if (await endpoint.call(walletHas(sender), this.#closing.signal)) continue;
+				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
+					advice:
+						'Import the key into every full node with `lotus wallet import`, or set a key file in submitter.miners.',
+				});
+			}
+			if (this.#failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);
 		};
 		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}
@@ -319,7 +342,7 @@ export class LotusChain implements Chain {
 	}
 
 	walletHas(address: string): Promise<boolean> {
-		return this.#call('WalletHas', [address], (result) => readBoolean(result, 'WalletHas'));
+		return this.#request(walletHas(address));
 	}
 
 	walletSignMessage(message: Message): Promise<SignedMessage> {

@@ -14,7 +14,7 @@ import { duration } from '../../domain/text.ts';
 import { configuredEpochMs } from '../../node/base/config/config.ts';
 import { endpointOptions, type FullNodePorts } from '../../node/proving/chain/open-full-node.ts';
 import { filText, SenderCheck } from '../../node/proving/chain/sender-check.ts';
-import { openWallets, requiredPermission } from '../../node/proving/chain/wallets.ts';
+import { openWallets, requiredPermission, sendersInFullNode } from '../../node/proving/chain/wallets.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, ok, skip } from './finding.ts';
 
 const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
@@ -61,7 +61,9 @@ export class ChainChecks implements AsyncDisposable {
 
 	async *tokens(): Findings {
 		const permission = requiredPermission(this.#node.config);
-		for (const [url, check] of this.#reachable.flatMap(({ chain }) => [...chain.tokenChecks(permission)])) {
+		// The sender check covers the key in a single full node.
+		const senders = this.#reachable.length > 1 ? sendersInFullNode(this.#node.config, this.#node.roster) : [];
+		for (const [url, check] of this.#reachable.flatMap(({ chain }) => [...chain.checks(permission, senders)])) {
 			yield await check().then(() => ok(`${url} grants ${permission}`), failure);
 		}
 	}

@@ -221,7 +221,13 @@ export type Event =
 	  }
 	/** Answer to `sign`. */
 	| { readonly type: 'signed'; readonly submission: Submission }
-	| { readonly type: 'sign-failed'; readonly work: WorkId; readonly nonce: number; readonly code: string }
+	| {
+			readonly type: 'sign-failed';
+			readonly work: WorkId;
+			readonly nonce: number;
+			readonly code: string;
+			readonly cause?: { readonly reason: string; readonly advice: string };
+	  }
 	/**
 	 * Answer to `push`. `code` is null if the mpool has the message. `detail` is the full node's reason for rejecting it.
 	 */

@@ -12,7 +12,7 @@ import type { ChainView, EffectOf, EventOf, PoolMessage } from '../api.ts';
 import { byEarliestClose, markPosted, type Partition } from '../deadlines/index.ts';
 import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { clearAlarm, emit, logDecision } from '../runtime/index.ts';
+import { emit, logDecision } from '../runtime/index.ts';
 import { applyGasReserve, applyUrgencyPremium, isUselessReplacement, priceAtNonce } from './fees.ts';
 import { exceedsBalance, fitToBalance } from './funds.ts';
 import { addMessage, compareMessages, currentMessages, isLive, trackedMessagesOf, viewEpoch } from './messages.ts';
@@ -129,7 +129,6 @@ export function signNew(
 			noteRejection(state, target, 'not-enough-funds', `${sender.address} has not enough funds for the message`);
 		return;
 	}
-	clearAlarm(state, 'submission-refused', work);
 	sender.busy = { work, nonce };
 	logDecision(state, 'sign', isRecovery(target) ? 'recovery' : 'turn-has-come', { work, facts: { nonce } });
 	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas });
@@ -236,7 +235,7 @@ function isRedundant(
 
 export function onSignFailed(
 	state: Uses<'roster' | 'partitions' | 'recoveries' | 'chain' | 'submissions' | 'senders'>,
-	{ work: id, code }: EventOf<'sign-failed'>,
+	{ work: id, code, cause }: EventOf<'sign-failed'>,
 ): void {
 	const sender = senderBusyWith(state, id);
 	const replaced = sender?.busy?.replaces;
@@ -250,6 +249,7 @@ export function onSignFailed(
 	raiseTargetAlarm(state, 'submission-refused', target, {
 		code,
 		detail: `signing failed on ${nameOf(state, state.config.self)}`,
+		...cause,
 	});
 }
 

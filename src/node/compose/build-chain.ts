@@ -9,7 +9,7 @@ import { startFullNodeChecks } from '../proving/chain/full-node-checks.ts';
 import { SenderCheck } from '../proving/chain/sender-check.ts';
 import { Submitter } from '../proving/chain/submitter.ts';
 import { ViewReader } from '../proving/chain/view-reader.ts';
-import { requiredPermission } from '../proving/chain/wallets.ts';
+import { requiredPermission, sendersInFullNode } from '../proving/chain/wallets.ts';
 import type { MinerModes } from '../proving/modes/miner-modes.ts';
 import { withModes } from '../proving/modes/mode-views.ts';
 import { PendingPosts } from '../proving/modes/pending-posts.ts';
@@ -26,7 +26,7 @@ export interface ChainParts {
 export function buildChain(node: Node, modes: MinerModes): ChainParts | undefined {
 	const { config, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
 	if (chain === undefined) return undefined;
-	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(config));
+	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(config), () => sendersInFullNode(config, roster()));
 	const miners = () => servedMiners(roster(), core.self);
 	const partitions = new DuePartitions(chain, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),

@@ -14,6 +14,8 @@ export type NodeAlarmCode =
 	| 'chain-permission'
 	/** A full node answers, but its head is old. */
 	| 'chain-stalled'
+	/** One of several full nodes is down, hangs, or lacks a sender's key. */
+	| 'full-node-unusable'
 	/** Two full nodes of one chain node follow different forks. */
 	| 'full-nodes-disagree'
 	/** The network has upgraded beyond the versions that this release knows. */

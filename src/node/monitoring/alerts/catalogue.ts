@@ -29,6 +29,7 @@ export const ALARMS: Readonly<Record<AnyAlarm['code'] | DerivedAlarmCode, Entry>
 	'entries-set-aside': ['warning', 'node', 'Store entries could not be loaded', 'Look for disk errors in `dmesg`, then restart the node.'],
 	'fee-debt': ['critical', 'mesh', 'Fee debt blocks the recovery of sectors', 'Send funds to the miner.'],
 	'foreign-message': ['warning', 'mesh', "Another program uses the mesh's sender", 'Give the mesh its own control address.'],
+	'full-node-unusable': ['warning', 'node', 'A full node could not take over', 'Repair the full node, or remove it from `[chain]`.'],
 	'full-nodes-disagree': ['warning', 'node', 'Full nodes follow different chains'],
 	'holdings-too-large': ['warning', 'node', 'A sector list is too large to publish', 'Divide the storage paths among several nodes.'],
 	infeasible: ['critical', 'mesh', 'The provers cannot finish before the close', 'Restore or add provers or slots.'],

@@ -1,6 +1,6 @@
-/** Reports a weak or expired token, and a full node on a fork, before the next proof needs them. */
+/** Reports a weak token, a full node that could not take over, and one on a fork, before the next proof needs them. */
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { Tasks } from '../../base/runtime/tasks.ts';
@@ -11,21 +11,31 @@ export interface FullNodeCheckParts {
 	readonly alarms: NodeAlarms;
 }
 
-/** Keeps the `chain-permission` and `full-nodes-disagree` alarms of each full node up to date. */
-export function startFullNodeChecks({ chain, tasks, alarms }: FullNodeCheckParts, permission: string): void {
+/** Keeps the alarms of each full node up to date. With a single one, `chain-lost` and `sender-refused` cover the rest. */
+export function startFullNodeChecks(
+	{ chain, tasks, alarms }: FullNodeCheckParts,
+	permission: string,
+	senders: () => readonly string[] = () => [],
+): void {
+	/** The full nodes that failed their last check. One failure may be a restart. */
+	const failing = new Set<string>();
 	const update = async (url: string, check: () => Promise<void>): Promise<void> => {
-		try {
-			await check();
+		const error = await check().catch(expected);
+		if (!error) {
+			failing.delete(url);
 			alarms.clear('chain-permission', url);
-		} catch (error) {
-			if (!isPosterError(error)) throw error;
-			// An outage says nothing about the token, so the alarm stays as it is.
-			if (error.code !== 'chain-permission') return;
-			alarms.raise('chain-permission', url, { permission, reason: error.message, advice: error.advice ?? '' });
+			alarms.clear('full-node-unusable', url);
+			return;
 		}
+		const facts = { reason: error.message, advice: error.advice ?? '' };
+		// An outage says nothing about the token, so that alarm stays as it is.
+		if (error.code === 'chain-permission') alarms.raise('chain-permission', url, { permission, ...facts });
+		else if (chain.hasFallback && failing.has(url)) alarms.raise('full-node-unusable', url, facts);
+		failing.add(url);
 	};
-	tasks.every('full-node-tokens', limits.tokenCheckMs, async () => {
-		await Promise.all([...chain.tokenChecks(permission)].map(([url, check]) => update(url, check)));
+	tasks.every('full-node-checks', limits.tokenCheckMs, async () => {
+		const checks = chain.checks(permission, chain.hasFallback ? senders() : []);
+		await Promise.all([...checks].map(([url, check]) => update(url, check)));
 	});
 	if (!chain.hasFallback) return;
 	const pauseMs = (): number => Math.max(limits.headCheckMinMs, (chain.blockDelaySeconds * 1000) / 2);

@@ -167,7 +167,8 @@ export class Submitter {
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.error({ error, code: error.code, work }, 'signing failed');
-			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code });
+			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '' };
+			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });
 		}
 	}
 

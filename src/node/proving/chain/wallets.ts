@@ -5,7 +5,7 @@ import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../../domain/message.ts';
-import type { Roster } from '../../../domain/roster.ts';
+import { hasSender, type Roster } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
@@ -55,6 +55,13 @@ export async function openWallets(
 export function requiredPermission({ submitter }: Config): 'read' | 'write' | 'sign' {
 	if (submitter === undefined) return 'read';
 	return submitter.miners.some(({ wallet }) => wallet === IN_FULL_NODE) ? 'sign' : 'write';
+}
+
+/** The senders whose key must be in the wallet of every full node. */
+export function sendersInFullNode({ submitter }: Config, { miners }: Roster): readonly string[] {
+	const isRemote = (id: ActorId): boolean =>
+		submitter?.miners.some(({ miner, wallet }) => miner === id && wallet === IN_FULL_NODE) === true;
+	return [...new Set(miners.filter((entry) => hasSender(entry) && isRemote(entry.miner)).map(({ sender }) => sender))];
 }
 
 /** Looks the sender up on every access. */

@@ -70,7 +70,7 @@ test('a weak Venus token is found before a proof needs it, although Venus has no
 		});
 		assert.deepEqual(await chain.permissions(), granted);
 		for (const needed of ['write', 'sign']) {
-			const [check] = chain.tokenChecks(needed).values();
+			const [check] = chain.checks(needed).values();
 			await (granted.includes(needed) ? check() : assert.rejects(check(), { code: 'chain-permission' }));
 		}
 	}

@@ -454,7 +454,7 @@ test('a submitter with a cloned key signs nothing', () => {
 	}
 });
 
-test('every prepare failure is logged, and the second raises an alarm until one succeeds', () => {
+test('every prepare failure is logged, and the second raises an alarm until a message is pushed', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
 	const fail = (at: number): readonly Effect[] => {
@@ -471,7 +471,8 @@ test('every prepare failure is logged, and the second raises an alarm until one 
 	assert.equal(raised?.alarm.facts['code'], 'chain-timeout');
 	const [prepare] = of([...bench.see(NOW + 2), ...bench.second()], 'prepare');
 	assert.ok(prepare !== undefined);
-	assert.equal(of(bench.give(preparedFor(prepare)), 'alarm-cleared').length, 1);
+	const { cid } = bench.sign(prepare).submission;
+	assert.equal(of(bench.give({ type: 'pushed', cid, code: null }), 'alarm-cleared').length, 1);
 });
 
 test('submission-refused clears once the partition is on chain, whoever sent the message', () => {

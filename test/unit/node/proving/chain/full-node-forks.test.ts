@@ -1,7 +1,9 @@
 /** A chain node with two full nodes, each of which mines its own copy of the chain. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { timedOut } from '../../../../../src/adapters/chain/errors.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { startFullNodeChecks } from '../../../../../src/node/proving/chain/full-node-checks.ts';
@@ -12,14 +14,17 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { until } from '../../../../support/until.ts';
 
-async function follow(t: TestContext) {
+async function follow(t: TestContext, senders = []) {
 	const benches = [await startChain(BENCH_MINER), await startChain(BENCH_MINER)];
 	const [first, fallback] = benches.map(({ devnet }) => devnet);
 	const mine = async ({ node }, tipSets: number, nulls = 0) => {
 		for (let i = 0; i < tipSets; i++) await node.mine(nulls);
 	};
 	await Promise.all([mine(first, 10), mine(fallback, 10)]);
-	const endpoints = [first, fallback].map(({ url, tokens }) => ({ url: `${url}?token=${tokens.write}` }));
+	const endpoints = [first, fallback].map(({ url, tokens }) => ({
+		url: `${url}?token=${tokens.write}`,
+		token: tokens.write,
+	}));
 	const chain = new LotusChain(benches[0].ports, { endpoints });
 	const { alarms, changes } = recordedAlarms();
 	const clock = new ManualClock();
@@ -40,7 +45,7 @@ async function follow(t: TestContext) {
 		assert.equal((await chain.head()).key.join(), seen.head, 'reads go to the same full node');
 	};
 	await follows(first);
-	startFullNodeChecks({ chain, tasks, alarms }, 'read');
+	startFullNodeChecks({ chain, tasks, alarms }, 'read', () => senders);
 	const idle = () => until('the checks have run', () => clock.timers === 2);
 	await idle();
 	const compare = () => {
@@ -104,4 +109,51 @@ test('a full node that falls behind on the same chain is left without an alarm',
 	await compare();
 	await follows(fallback);
 	assert.deepEqual(changes, []);
+});
+
+/** Answers one method of one full node in its place. */
+function intercept(t: TestContext, { url }, method: string, answer: () => unknown) {
+	const { call } = RpcEndpoint.prototype;
+	return t.mock.method(RpcEndpoint.prototype, 'call', async function (request, signal) {
+		return this.url === url && request.method === method ? answer() : call.call(this, request, signal);
+	}).mock;
+}
+
+test('a fallback that stays down raises an alarm, and a single failed check does not', async (t) => {
+	const { fallback, changes, compare } = await follow(t);
+	await fallback.close();
+	await compare();
+	assert.deepEqual(changes, []);
+	await compare();
+	assert.deepEqual(changes, [`+full-node-unusable ${fallback.url}`]);
+});
+
+test("a fallback without the sender's key raises an alarm until it has the key", async (t) => {
+	const senders = [];
+	const { fallback, alarms, compare } = await follow(t, senders);
+	senders.push(fallback.faucet);
+	const missing = intercept(t, fallback, 'WalletHas', () => false);
+	await compare();
+	await compare();
+	assert.partialDeepStrictEqual(alarms.list(), [{ code: 'full-node-unusable', subject: fallback.url }]);
+	assert.match(alarms.list()[0].facts.advice, /lotus wallet import/);
+	missing.restore();
+	await compare();
+	assert.deepEqual(alarms.list(), []);
+});
+
+test('a full node that sends heads but hangs on state calls costs one timeout, and raises an alarm', async (t) => {
+	const { first, fallback, chain, changes, seen, mine, follows, compare } = await follow(t);
+	let timeouts = 0;
+	intercept(t, first, 'StateNetworkVersion', () => {
+		timeouts++;
+		throw timedOut(first.url, 'StateNetworkVersion', 1);
+	});
+	for (let epoch = 0; epoch < 3; epoch++) {
+		await chain.networkVersion(seen.head.split(','));
+		await Promise.all([mine(first, 1), mine(fallback, 1)]);
+		await follows(fallback);
+		await compare();
+	}
+	assert.deepEqual([timeouts, changes], [1, [`+full-node-unusable ${first.url}`]]);
 });
