@@ -1,12 +1,12 @@
-/** The stages of `--lose-disk`: a disk disappears, returns a day later, and its sectors regain their power. */
+/** The stages of `--lose-disk`: a disk disappears, returns in the next proving period, and its sectors regain their power. */
 import { mkdir, rename } from 'node:fs/promises';
 import { minerAddress } from '../../../src/codec/address.ts';
 import { bitfieldFromJson } from '../../../src/codec/rle-plus.ts';
-import { REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { cli } from '../../support/cli.ts';
 import { closeDeadline, submitProofs } from './deadline.ts';
 import { diskPath, type Mesh } from './mesh.ts';
-import { CHAIN_NODE, DISK_NODE, EPOCH_MS, lostSectors, MINER, NEXT_PERIOD } from './plan.ts';
+import { CHAIN_NODE, DEADLINE, DISK_NODE, EPOCH_MS, lostSectors, MINER, NEXT_PERIOD } from './plan.ts';
 import { note } from './report.ts';
 
 const ADDRESS = minerAddress(MINER);
@@ -24,12 +24,17 @@ export async function loseDisk(mesh: Mesh) {
 /** Returns the disk, and mines until the mesh has declared all faulty sectors recovered by itself. */
 export async function restoreDisk(mesh: Mesh) {
 	const { chain, folder } = mesh.cluster;
+	// Automatic recovery begins at `start`. The skip outlasts the published holdings, so first wait for new ones.
+	const { faultCutoff, open, close } = NEXT_PERIOD;
+	const start = faultCutoff - limits.recoveryLeadWindows * (close - open);
+	await mesh.until('the next proving period', () => mesh.skipTo(start - 1));
 	await rename(`${diskPath(folder)}-removed`, diskPath(folder));
 	await untilReported(mesh, 0);
-	// Mainnet's automatic recovery starts at this distance from the cutoff.
-	const start = NEXT_PERIOD.faultCutoff - limits.recoveryLeadWindows * REAL_POLICY.challengeWindow;
-	note(`The disk is back. Skipping to epoch ${start}.`);
-	await mesh.until('the next proving period', () => mesh.skipTo(start));
+	const home = mesh.cluster.node(CHAIN_NODE).home.paths.root;
+	const check = ['check', '--home', home, '--deadline', String(DEADLINE), '--faulty', '--strict'];
+	await mesh.until('the faulty sectors to pass a check', async () => (await cli(...check)).code === 0);
+	note(`Epoch ${start}: the disk is back, and its sectors pass a check.`);
+	await mesh.until('the start of the recovery', () => mesh.skipTo(start));
 	await chain.call('Devnet.Resume');
 	const faults = await chain.faults(MINER);
 	await mesh.until('the recovery to be declared', async () => {
