@@ -5,7 +5,7 @@ import { program } from '../../../src/cli/program.ts';
 test('--help lists every command once, under the task that it serves', () => {
 	const root = program();
 	const [, , , ...blocks] = root.helpInformation().trim().split('\n\n');
-	const groups = new Map(
+	const groups = new Map<string, string[]>(
 		blocks.map((block) => [block.split('\n')[0], [...block.matchAll(/^ {2}([a-z-]+)/gm)].map(([, name]) => name)]),
 	);
 	assert.deepEqual(
