@@ -27,6 +27,7 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 		/^(roster-signature|roster-older|operator-(only|signature)|invite-(used|expired|revoked|altered)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*)$/,
 		EXIT.refused,
 	],
+	[/^(recover|check|compute|commitments|locate|select|dry-run|cancel-dry-run)-refused$/, EXIT.refused],
 	[/^(config|home|key|roster|store|file|invite)-/, EXIT.home],
 	[
 		/^(mesh-cloned|prover-(memory|gpu-memory|cores)|node-open-files|native-(missing|refused|no-cargo|no-nvcc))$/,
@@ -34,11 +35,11 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 	],
 ];
 
-/** Disk errors that can clear without any change to the node. */
-const DISK_TROUBLE = ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS'];
+/** Errors that can clear without any change to the node: those of a disk, and an address that is not up yet. */
+const TRANSIENT = ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS', 'EADDRNOTAVAIL'];
 
 export function exitCodeOf(error: unknown): number {
-	if (!(error instanceof PosterError) || DISK_TROUBLE.includes(String(error.meta['code']))) return EXIT.failed;
+	if (!(error instanceof PosterError) || TRANSIENT.includes(String(error.meta['code']))) return EXIT.failed;
 	return BY_CODE.find(([pattern]) => pattern.test(error.code))?.[1] ?? EXIT.failed;
 }
 

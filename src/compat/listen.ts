@@ -44,5 +44,6 @@ export function listenError(option: string, address: string, cause: unknown): Po
 	const code = reason.includes('EADDRINUSE') ? 'port-in-use' : 'config-invalid';
 	return new PosterError(code, `${option}: cannot listen on ${address}: ${reason}`, {
 		advice: `Set ${option} to a free port on an address of this machine.`,
+		meta: { code: /\bEADDR\w+/.exec(reason)?.[0] ?? null },
 	});
 }

@@ -1,10 +1,11 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
 
+import { isPosterError, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
 import type { ControlClient } from '../control-client.ts';
-import { printResult } from '../output.ts';
+import { printRemark, printResult } from '../output.ts';
 import { renderCoverage, renderLocations, renderSelection } from '../render/sectors.ts';
 import { connectAndRead, type MinerOptions } from './deadlines.ts';
 
@@ -24,10 +25,18 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 	const [node, { miners, errors }] = await connectAndRead(options);
 	const filter = filterOf(options);
 	const outputs: Output[] = [];
+	const refusals: PosterError[] = [];
 	for (const summary of miners) {
-		if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
-		else outputs.push(filter === undefined ? coverage(summary) : await select(node, summary, filter));
+		try {
+			if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
+			else outputs.push(filter === undefined ? coverage(summary) : await select(node, summary, filter));
+		} catch (error) {
+			// A member that is restricted to some miners still shows those.
+			if (!isPosterError(error, 'locate-refused', 'select-refused')) throw error;
+			if (refusals.push(error) === miners.length) throw error;
+		}
 	}
+	for (const { message } of refusals) printRemark(`Left out: ${message}`);
 	printResult(options.json, { miners: outputs.map(({ json }) => json), errors }, () =>
 		outputs.map(({ text }) => text).join('\n\n'),
 	);

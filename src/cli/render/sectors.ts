@@ -24,6 +24,7 @@ export function renderCoverage(summary: MinerSummary): string {
 		numberColumn('Sectors', (row) => row.sectors),
 		textColumn('Status', (row) => statusCell(row.problem)),
 	];
+	const noPaths = noHolder < live ? 'Only the nodes of this miner see its paths.' : 'No storage path is known.';
 	return [
 		minerText(summary),
 		`Usable copies: ${noHolder} with none (--no-holder), ${oneHolder} with one (--one-holder), ${live - noHolder - oneHolder} with several.`,
@@ -31,7 +32,7 @@ export function renderCoverage(summary: MinerSummary): string {
 			([node, count]) => `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`,
 		),
 		'',
-		paths.length === 0 ? 'The miner has no storage node.' : renderTable(columns, paths),
+		paths.length === 0 ? noPaths : renderTable(columns, paths),
 	].join('\n');
 }
 

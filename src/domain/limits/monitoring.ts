@@ -38,6 +38,8 @@ export const monitoringLimits = {
 	alertTestMs: 120_000,
 	/** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
 	alertReceiptMs: 600_000,
+	/** Interval at which the metrics listener and the dashboard try again to bind their addresses. */
+	listenRetryMs: 5_000,
 	/** Open dashboards share a snapshot for at least this long. */
 	dashboardSnapshotMs: 900,
 	/** A large response is reused for longer, by this much per partition or history row. That bounds the CPU share. */

@@ -95,7 +95,7 @@ export async function runNode(
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots);
 	const history = startHistory(node, members);
-	const ownStatus = () => ({ isChainLost: follower?.status === 'lost', storeStalledMs: loop.stalledMs() });
+	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);
 	const monitors = { members, health, history, alerts, modes };
 	startPlanning(node, monitors);

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
+import { listenError } from '../../../src/compat/listen.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { fileError } from '../../../src/node/base/home/files.ts';
 
@@ -25,7 +26,16 @@ const CODES: Readonly<Record<keyof typeof EXIT, readonly string[]>> = {
 		...['prover-memory', 'prover-cores', 'node-open-files'],
 	],
 	notRunning: ['node-not-running'],
-	refused: ['roster-signature', 'roster-older', 'not-in-roster', 'control-token', 'chain-permission', 'key-mode'],
+	refused: [
+		'roster-signature',
+		'roster-older',
+		'not-in-roster',
+		'control-token',
+		'chain-permission',
+		'key-mode',
+		'recover-refused',
+		'locate-refused',
+	],
 };
 
 test('each error code maps to its exit code, and internal errors exit with 1', () => {
@@ -42,4 +52,9 @@ test('a temporary disk error exits with a code that allows a restart', () => {
 	const home = (code: string) => fileError('/home/lock', Object.assign(new Error(code), { code }));
 	for (const code of ['ENOSPC', 'EDQUOT', 'EIO', 'EROFS']) assert.equal(exitCodeOf(home(code)), EXIT.failed, code);
 	assert.equal(exitCodeOf(home('EACCES')), EXIT.home);
+});
+
+test('a supervisor restarts a node whose listen address is not up yet', () => {
+	const error = listenError('curio.listen', '192.0.2.1:9820', new Error('listen EADDRNOTAVAIL: address not available'));
+	assert.deepEqual([error.code, exitCodeOf(error)], ['config-invalid', EXIT.failed]);
 });

@@ -1,5 +1,5 @@
 /** Runs the node's background tasks. A failing task raises `task-failed` and runs again. It never stops the node. */
-import { PosterError } from '../../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -64,7 +64,9 @@ export class Tasks implements Disposable {
 		const cause = (error instanceof Error ? error.message : String(error)).slice(0, limits.errorChars);
 		alarms.raise('task-failed', task, {
 			reason: `The task ${task} failed and is being retried: ${cause}`,
-			advice: "Read the error in the node's log. Report it if the alarm does not clear.",
+			advice:
+				(isPosterError(error) && error.advice) ||
+				"Read the error in the node's log. Report it if the alarm does not clear.",
 		});
 	}
 

@@ -6,6 +6,7 @@ import { minerAddress } from '../../../codec/address.ts';
 import { listen } from '../../../compat/listener.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
+import { keepListening } from '../../base/control/keep-listening.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
@@ -24,10 +25,20 @@ export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes
 	readonly follower: Pick<ChainFollower, 'status' | 'follows'> | undefined;
 }
 
-/** Rejects `port-in-use` and `config-invalid` for `metrics.address`. */
 export async function startStatus(
 	node: Needs<
-		'config' | 'version' | 'clock' | 'log' | 'mesh' | 'roster' | 'core' | 'alarms' | 'times' | 'control' | 'stack'
+		| 'config'
+		| 'version'
+		| 'clock'
+		| 'log'
+		| 'mesh'
+		| 'roster'
+		| 'core'
+		| 'alarms'
+		| 'times'
+		| 'control'
+		| 'tasks'
+		| 'stack'
 	>,
 	{ health, alerts, modes, metrics, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
@@ -69,5 +80,6 @@ export async function startStatus(
 		return context.text(await metrics.text());
 	});
 	const { address } = config.metrics;
-	if (address !== undefined) stack.use(await listen(publicRoutes, 'metrics.address', address));
+	if (address !== undefined)
+		await keepListening(node, 'metrics-listener', () => listen(publicRoutes, 'metrics.address', address));
 }

@@ -1,19 +1,21 @@
 /** Connects the dashboard to the node's reports. */
 import { join } from 'node:path';
+import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { keepListening } from '../../base/control/keep-listening.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type PlannedDeadline, plan } from '../../monitoring/planning/plan.ts';
 import { type Monitors, situationOf } from '../../monitoring/planning/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
-import { serveDashboard } from './server.ts';
+import { type DashboardOptions, serveDashboard } from './server.ts';
 
-/** Returns the page's URL. */
+/** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
 	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control' | 'stack'>,
 	monitors: Monitors,
 	claims: (all: boolean) => ClaimsReport,
-): Promise<string> {
+): Promise<string | undefined> {
 	const { clock, log, core } = node;
 	const { members, health, history, alerts, modes } = monitors;
 	// A lease names the holder that it replaces only while it lasts.
@@ -32,7 +34,7 @@ export async function startDashboard(
 		}
 		return planned.tightest;
 	};
-	const dashboard = await serveDashboard({
+	const options: DashboardOptions = {
 		address: node.config.dashboard.address,
 		file: join(node.home.paths.root, 'dashboard.json'),
 		clock,
@@ -47,8 +49,14 @@ export async function startDashboard(
 			tightest,
 		}),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
+	};
+	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));
+	node.control.routes.get('/dashboard', (context) => {
+		const url = dashboard()?.url;
+		if (url !== undefined) return context.json({ url });
+		throw new PosterError('dashboard-closed', 'the dashboard cannot listen on dashboard.address', {
+			advice: '`poster-node status` shows the cause.',
+		});
 	});
-	const { url } = node.stack.use(dashboard);
-	node.control.routes.get('/dashboard', (context) => context.json({ url }));
-	return url;
+	return dashboard()?.url;
 }

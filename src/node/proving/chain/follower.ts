@@ -54,6 +54,7 @@ export class ChainFollower {
 	 */
 	readonly #lastRead = new Map<ActorId, TipSet | null>();
 	#lost = true;
+	#hasFailed = false;
 	#tasks: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
@@ -64,6 +65,11 @@ export class ChainFollower {
 
 	get status(): 'following' | 'lost' {
 		return this.#lost ? 'lost' : 'following';
+	}
+
+	/** Unlike `status`, this is false while the first read is still running. */
+	get isUnreachable(): boolean {
+		return this.#lost && this.#hasFailed;
 	}
 
 	follows(id: ActorId): boolean {
@@ -223,6 +229,7 @@ export class ChainFollower {
 	#markLost(): void {
 		if (!this.#lost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
 		this.#lost = true;
+		this.#hasFailed = true;
 		this.#invalidateViews();
 	}
 

@@ -1,0 +1,20 @@
+/** A monitoring listener that cannot bind its address must not keep the node from proving. */
+import { limits } from '../../../domain/limits.ts';
+import type { Needs } from '../node-base.ts';
+
+/** Tries now, and then as a task until it succeeds. The returned function gives the listener once it is open. */
+export async function keepListening<T extends AsyncDisposable>(
+	{ tasks, stack }: Needs<'tasks' | 'stack'>,
+	name: string,
+	open: () => Promise<T>,
+): Promise<() => T | undefined> {
+	let listener: T | undefined;
+	const attempt = async (signal: AbortSignal): Promise<void> => {
+		listener ??= await open();
+		if (signal.aborted) await listener[Symbol.asyncDispose]();
+	};
+	stack.defer(() => listener?.[Symbol.asyncDispose]());
+	await tasks.run(name, attempt);
+	if (listener === undefined) tasks.every(name, limits.listenRetryMs, attempt);
+	return () => listener;
+}
