@@ -1,7 +1,7 @@
 /** How one machine of Curio e0294b0f gets its WindowPoSt proofs. It has no fallback to a prover of its own. */
 import { callProve, proveRequest } from '../../../support/curio-client.ts';
-import { freePort } from '../../../support/free-port.ts';
 import { type Caller, type Duty, partitionsOf } from './caller.ts';
+import { quietPort } from './quiet-port.ts';
 
 /** `MaxFailures` in tasks/window/compute_task.go, which sets no `RetryWait`. */
 const ATTEMPTS = 5;
@@ -31,7 +31,7 @@ export function curioCaller({ shared, note }): Caller {
 		// `ProveTimeout` in deps/config/types.go is just as long.
 		epochs: 60,
 		async config() {
-			addresses.push(`127.0.0.1:${await freePort()}`);
+			addresses.push(`127.0.0.1:${await quietPort()}`);
 			return { curio: { listen: addresses.at(-1) } };
 		},
 		async prove(duty) {

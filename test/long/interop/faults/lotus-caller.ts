@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeSector } from '../../../../src/compat/lotus/wire.ts';
 import { fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
-import { freePort } from '../../../support/free-port.ts';
 import { sectorsOf } from '../../../support/lotus-recordings.ts';
 import { eventually } from '../mesh.ts';
 import { type Caller, type Duty, EPOCH_MS, partitionsOf, without } from './caller.ts';
 import { MinerPanic, PostScheduler } from './lotus-scheduler.ts';
+import { quietPort } from './quiet-port.ts';
 
 export async function lotusCaller({ shared, stack, note }, { kind, section = {}, unoffered = false }): Promise<Caller> {
 	const miner = await fakeLotusMiner();
@@ -35,7 +35,7 @@ export async function lotusCaller({ shared, stack, note }, { kind, section = {},
 		// (`PropagationDelaySecs` in build/buildconstants/params_mainnet.go).
 		epochs: kind === 'window' ? 79 : 1,
 		env: { MINER_API_INFO: miner.apiInfo },
-		config: async () => ({ lotus_worker: { listen: `127.0.0.1:${await freePort()}`, ...section } }),
+		config: async () => ({ lotus_worker: { listen: `127.0.0.1:${await quietPort()}`, ...section } }),
 		attach: () =>
 			eventually('a worker is registered', () => (unoffered ? miner.workers.size > 0 : scheduler.hasWorker)),
 		checked: () => once(scheduler, 'checked', { signal: ending.signal }),

@@ -1,5 +1,6 @@
 /** The mesh of one fault case: real nodes and sectors, with the stand-in prover. The gateway runs the adapter. */
 
+import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { cp, mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -12,11 +13,11 @@ import { makeMeshHomes } from '../../../../src/cli/demo/mesh-homes.ts';
 import { ownCommand, Processes } from '../../../../src/cli/demo/processes.ts';
 import { withoutSender } from '../../../../src/domain/roster.ts';
 import { Semaphore } from '../../../../src/ports/semaphore.ts';
-import { freePort } from '../../../support/free-port.ts';
 import { MINER, STORAGE } from '../../../support/lotus-recordings.ts';
 import { ensureNative, nativeChild } from '../../../support/native-fixtures.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 import { eventually } from '../mesh.ts';
+import { quietPort } from './quiet-port.ts';
 
 export type Shared = Awaited<ReturnType<typeof openShared>>;
 export type Rig = Awaited<ReturnType<typeof startRig>>;
@@ -70,7 +71,10 @@ export async function startRig(shared: Shared, root: string, layout: Layout, cal
 		const peers = name === 'gateway' ? [] : gateway.addresses.flatMap((address) => ['--bootstrap', address]);
 		const command = ownCommand('start', '--json', '--home', nodes[name].home.paths.root, ...peers);
 		const env = { ...process.env, POSTER_NATIVE: shared.native, ...caller.env };
-		await nodes[name].runs(await shared.processes.start(`${basename(root)}.${name}`, command, env));
+		const child = await shared.processes.start(`${basename(root)}.${name}`, command, env);
+		const line = await child.firstLine;
+		assert.equal(JSON.parse(line).error, undefined, `${name} did not start: ${line}`);
+		await nodes[name].runs(child);
 	};
 	const [, ...others] = Object.keys(nodes);
 	await start('gateway');
@@ -106,7 +110,7 @@ async function makeHomes(params: string, root: string, { members, winningMs, dam
 		const roles = ['bootstrap', ...(slots > 0 ? ['prover'] : []), ...(storage ? ['storage'] : [])];
 		const winning = slots > 0 ? { worker: [process.execPath, ...standIn('--delay-ms', `${winningMs}`)], ...speed } : {};
 		const config = {
-			network: { listen: [`/ip4/127.0.0.1/tcp/${await freePort()}`] },
+			network: { listen: [`/ip4/127.0.0.1/tcp/${await quietPort()}`] },
 			prover: slots > 0 ? { slots: 0, external: Array.from({ length: slots }, () => external) } : null,
 			storage: storage ? await makeStorage(join(root, name), storage, damaged) : null,
 			winning: winningMs === undefined ? null : winning,
