@@ -66,7 +66,7 @@ export async function startRig(shared: Shared, root: string, layout: Layout, cal
 	const homes = await makeHomes(shared.params, root, layout, caller);
 	const nodes = Object.fromEntries(homes.entries().map(([name, home]) => [name, new ClusterNode(name, home)]));
 	const { gateway } = nodes;
-	stack.defer(() => Promise.all(Object.values(nodes).map((node) => node.running && node.kill())));
+	for (const node of Object.values(nodes)) stack.defer(() => (node.running ? node.kill() : undefined));
 	const start = async (name: string) => {
 		const peers = name === 'gateway' ? [] : gateway.addresses.flatMap((address) => ['--bootstrap', address]);
 		const command = ownCommand('start', '--json', '--home', nodes[name].home.paths.root, ...peers);
