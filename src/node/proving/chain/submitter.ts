@@ -273,14 +273,15 @@ export class Submitter {
 	/**
 	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the miner's last
 	 * estimate plus 25 %, with a fee cap that covers twice the base fee. A proof with recovering sectors is verified on
-	 * chain and needs over seven times the gas, so it neither uses nor replaces that estimate.
+	 * chain and needs over seven times the gas, so it neither uses nor replaces that estimate. Skipping two sectors
+	 * nearly doubles the gas, so a proof with skips gets four times the estimate.
 	 */
 	async #gas(work: WorkItem, params: PostParams, { key, parentBaseFee }: TipSet): Promise<Gas> {
 		const isOptimistic = this.#options.isOptimistic(work);
 		const known = isOptimistic ? this.#estimates.get(work.miner) : undefined;
 		try {
 			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, key);
-			if (isOptimistic) this.#estimates.set(work.miner, gas);
+			if (isOptimistic && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
 			return gas;
 		} catch (error) {
 			if (known === undefined || !isPosterError(error, 'chain-timeout')) throw error;
@@ -290,7 +291,7 @@ export class Submitter {
 			);
 			const least = 2n * parentBaseFee + known.premium;
 			const feeCap = attoFil(known.feeCap > least ? known.feeCap : least);
-			return { limit: Math.ceil((known.limit * 5) / 4), feeCap, premium: known.premium };
+			return { limit: Math.ceil(known.limit * (params.skipped.size === 0 ? 1.25 : 4)), feeCap, premium: known.premium };
 		}
 	}
 

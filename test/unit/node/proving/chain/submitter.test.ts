@@ -138,7 +138,7 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 	assert.equal((await answers(0)).type, 'prepare-failed', 'nobody knows what it needs');
 });
 
-test('a recovering partition neither uses nor replaces the estimate of a plain one', async () => {
+test('a recovering or skipping partition does not reuse or replace the estimate of a plain one', async () => {
 	const recovering = { ...PREPARE, work: { ...work, partition: work.partition + 1 } };
 	const after = (effects, gasLimits: number[]) =>
 		look(
@@ -155,6 +155,9 @@ test('a recovering partition neither uses nor replaces the estimate of a plain o
 		);
 	assert.equal((await after([PREPARE, recovering], [20])).type, 'prepare-failed');
 	assert.equal((await after([PREPARE, recovering, PREPARE], [20, 145])).gas.limit, 25);
+	const skipping = { ...PREPARE, skipped: Bitfield.of([1]) };
+	assert.equal((await after([PREPARE, skipping], [20])).gas.limit, 80);
+	assert.equal((await after([PREPARE, skipping, PREPARE], [20, 38])).gas.limit, 25);
 });
 
 test('the fee of a landed message has the base fee, the overestimation burn and the tip', async () => {
