@@ -28,7 +28,7 @@ test('operator mistakes are reported with advice', async (t) => {
 		{ name: 'chain-1', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
 		{ name: 'broken', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
 	];
-	await bench.found(bench.mesh(members));
+	await bench.createMesh(bench.mesh(members));
 	const wallet = (path: string) => ({ submitter: { miners: [{ miner: `f0${MINER}`, wallet: path }] } });
 
 	type Changes = Readonly<Record<string, object>>;

@@ -12,7 +12,7 @@ test('a chain node starts while its metrics and dashboard ports are taken, and b
 	await Promise.all(blockers.map((server) => once(server, 'listening')));
 	const [metrics, dashboard] = blockers.map((server) => ({ address: `127.0.0.1:${server.address().port}` }));
 	const config = { chain: bench.chainConfig().chain, metrics, dashboard };
-	await bench.found(bench.mesh([{ name: 'one', example: 'bootstrap', roles: ['chain'], config }]));
+	await bench.createMesh(bench.mesh([{ name: 'one', example: 'bootstrap', roles: ['chain'], config }]));
 	await bench.cluster.startNodes(['one'], []);
 	const node = bench.cluster.node('one');
 	const failed = (await node.status()).alarms.filter(({ code }) => code === 'task-failed');

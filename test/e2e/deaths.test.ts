@@ -37,7 +37,7 @@ test('a mesh whose members die one after another misses nothing and pays once', 
 	const { cluster } = bench;
 	const deaths = new Deaths(bench);
 	const members = await plan(t, bench, deaths);
-	await bench.found(bench.mesh(members));
+	await bench.createMesh(bench.mesh(members));
 	const names = members.map(({ name }) => name);
 	await cluster.startNodes(['bootstrap-1'], []);
 	await cluster.startNodes(names.slice(1), cluster.node('bootstrap-1').addresses);

@@ -42,7 +42,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	);
 	const { cluster } = bench;
 	const plan = bench.mesh(await members(bench), { network: { dht: false } });
-	await bench.found(plan);
+	await bench.createMesh(plan);
 	const running = ['bootstrap-1', 'storage-1', 'damaged', 'liar', 'mortal', 'prover-1', 'prover-2', 'chain-1'];
 	await cluster.startNodes(['bootstrap-1'], []);
 	const bootstrap = cluster.node('bootstrap-1').addresses;

@@ -23,7 +23,7 @@ test('a path that is attached to lotus-miner', async (t) => {
 		lotus_worker: { api_info: [await minerWith({ a: first, b: attached })], listen: '127.0.0.1:0' },
 	};
 	const following = { storage: { paths: [first], lotus_miner: { url: await minerWith(followed) } } };
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([
 			{ name: 'fixed', example: 'bootstrap', roles: ['chain', 'storage'], config: fixed },
 			{ name: 'following', example: 'storage', roles: ['storage'], config: following },

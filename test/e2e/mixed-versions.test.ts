@@ -26,7 +26,7 @@ async function run(t, { version, extract }) {
 	);
 	const { cluster } = bench;
 	const oldMain = join(extract(join(bench.folder, 'release')), 'cli/main.ts');
-	await bench.found(bench.mesh(await members(bench)));
+	await bench.createMesh(bench.mesh(await members(bench)));
 	const names: string[] = [];
 	const start = async (name: string) => {
 		const node = cluster.node(name);

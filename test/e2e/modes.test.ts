@@ -22,7 +22,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	const config = { ...bench.chainConfig(), ...bench.standInConfig(), storage };
 	const roles = ['chain', 'storage', 'prover', 'submitter'];
 	const plan = bench.mesh([{ name: 'one', example: 'all-in-one', roles, slots: 1, config }]);
-	await bench.found({ ...plan, miners: [plan.miners[0], withoutSender(1101)] });
+	await bench.createMesh({ ...plan, miners: [plan.miners[0], withoutSender(1101)] });
 	await chain.call('Devnet.SetAddresses', ['f01100', miners[0].sender, [faucet]]);
 	await cluster.startNodes(['one'], []);
 	const node = cluster.node('one');

@@ -32,7 +32,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 		slots: 1,
 		config: { alerts, ...bench.standInConfig() },
 	});
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([
 			{
 				name: 'chain-1',

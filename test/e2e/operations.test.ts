@@ -13,7 +13,7 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
 	const { cluster } = bench;
 	const storage = { paths: [await bench.storage('main', { [MINER]: [0, 1] })] };
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([
 			{
 				name: 'main',

@@ -26,7 +26,7 @@ test('faulty sectors are declared by command and automatically', async (t) => {
 		roles: ['chain', 'submitter'],
 		config: { ...bench.chainConfig(), ...config },
 	});
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([
 			{ name: 'storage', example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } },
 			submitter('manual', { recovery: { enabled: false } }),

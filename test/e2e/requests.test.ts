@@ -15,7 +15,7 @@ test('a node without a full node reports only damaged sectors, and finishes its 
 	const path = await bench.storage('solo', { [MINER]: [0, 1] });
 	const config = { ...bench.standInConfig(), storage: { paths: [path] } };
 	const solo = { name: 'solo', example: 'prover', roles: ['prover', 'storage'], slots: 1, config };
-	await bench.found({ ...bench.mesh([solo]), miners: [withoutSender(MINER)] });
+	await bench.createMesh({ ...bench.mesh([solo]), miners: [withoutSender(MINER)] });
 	const node = cluster.node('solo');
 	const sectors = bench.sealedOf(MINER).sectors.map(({ number, commR }) => ({ number, commR }));
 	let count = 0;

@@ -14,7 +14,7 @@ test('an operator finds lost, damaged and faulty sectors from any node', async (
 	await mkdir(b);
 	// The whole mesh is down across deadline 1.
 	await bench.mineTo(epochsOf(1).close + SETTLE_EPOCHS);
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([
 			{
 				name: 'chain-1',

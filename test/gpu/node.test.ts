@@ -53,7 +53,7 @@ test('a node proves a deadline in its GPU slot, and the proof survives a dispute
 		native: { gpu_worker: gpu.command },
 	};
 	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
-	await bench.found(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
+	await bench.createMesh(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
 	// The start-up benchmark stays in its first kernel until the real partition cancels it.
 	await (await gpu.hold(() => cluster.startNodes(['node'], []))).result;
 	(await gpu.hold(() => bench.mineTo(epochsOf(DEADLINE).challenge))).release();

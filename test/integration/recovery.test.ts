@@ -82,7 +82,7 @@ for (const fate of ['dies', 'restarts']) {
 	});
 }
 
-test('submitters that do not hear each other do not declare twice', async (t) => {
+test('submitters that do not reach each other do not declare twice', async (t) => {
 	const world = await SubmitWorld.start(t, { submitters: 2, faulty: 2 });
 	world.deliversExtensions = false;
 	// The second one's turn comes while the first one's message is in the head tipset, where no read shows it.

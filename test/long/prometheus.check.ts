@@ -63,7 +63,7 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		metrics: { address: node },
 		alerts: { alertmanager: [`http://${alertmanager}`], member_down_ms: '5s' },
 	};
-	await bench.found(bench.mesh([{ name: 'storage-1', example: 'storage', roles: ['storage'], config }]));
+	await bench.createMesh(bench.mesh([{ name: 'storage-1', example: 'storage', roles: ['storage'], config }]));
 	await cluster.startNodes(['storage-1'], []);
 
 	const statuses = (labels) =>

@@ -38,7 +38,7 @@ test('a mesh proves two deadlines at 30 s epochs and loses no connection while i
 		{ name: 'prover', example: 'prover', roles: ['prover'], slots: 1, config: prover },
 	];
 	const names = members.map(({ name }) => name);
-	await bench.found(bench.mesh(members));
+	await bench.createMesh(bench.mesh(members));
 	await cluster.startNodes(['chain'], []);
 	await cluster.startNodes(['storage', 'prover'], cluster.node('chain').addresses);
 	await cluster.untilConnected(names, PATIENCE_MS);

@@ -46,7 +46,7 @@ test('lost power returns with no human action, and no recovery is paid for twice
 		submitter('chain-2'),
 	];
 	const names = members.map(({ name }) => name);
-	await bench.found(bench.mesh(members));
+	await bench.createMesh(bench.mesh(members));
 	const startMesh = async () => {
 		await cluster.startNodes(['storage'], []);
 		await cluster.startNodes(names.slice(1), cluster.node('storage').addresses);

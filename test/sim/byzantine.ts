@@ -153,7 +153,7 @@ export class Byzantine {
 	}
 
 	/** Keeps peers' statements for replay. */
-	hear(statement: Sealed): void {
+	receive(statement: Sealed): void {
 		if (this.lie === 'replayer' && this.#heard.length < HEARD_MOST) this.#heard.push(statement);
 	}
 

@@ -252,7 +252,7 @@ export class World {
 		}
 		const sealed = sealOwn(node, envelope);
 		this.watch.published(node, sealed.envelope);
-		for (const other of this.liars.values()) other.hear(sealed);
+		for (const other of this.liars.values()) other.receive(sealed);
 		this.network.gossip(node, sealed.envelope, sealed.raw);
 	}
 

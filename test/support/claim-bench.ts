@@ -47,7 +47,7 @@ export class ClaimBench extends CoreBench {
 	/** A record of a prover that is in sync. */
 	beacon(name: string, leases: readonly Lease[] = [], change: Partial<NodeRecord> = {}): readonly Effect[] {
 		const { slots } = this.state.roster.byId.get(this.id(name)) ?? { slots: 1 };
-		return this.hear(name, { kind: 'rec', body: idleRecord({ slots, leases, ...change }) }, NOW);
+		return this.receive(name, { kind: 'rec', body: idleRecord({ slots, leases, ...change }) }, NOW);
 	}
 
 	/** Announces the partition from one or both chain nodes, and supplies its manifest. */
@@ -55,7 +55,7 @@ export class ClaimBench extends CoreBench {
 		const { id: _id, key: _key, partition, sectorCount, sectorRoot, ...challenge } = item;
 		const body = { challenge, items: [{ partition, sectorCount, sectorRoot }] };
 		const held = this.give({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of([0, 1, 2, 3]) });
-		const heard = by.map((name) => this.hear(name, { kind: 'ann', body }, NOW));
+		const heard = by.map((name) => this.receive(name, { kind: 'ann', body }, NOW));
 		// The announcement adds the partition that the manifest belongs to.
 		return [...held, ...heard.flat(), ...this.give({ type: 'manifest-held', root: sectorRoot, sectors: four })];
 	}

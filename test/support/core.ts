@@ -126,17 +126,17 @@ export class CoreBench {
 	}
 
 	/** Delivers a member's statement with the next sequence number. */
-	hear(name: string, body: EnvelopeBody, at: number): readonly Effect[] {
+	receive(name: string, body: EnvelopeBody, at: number): readonly Effect[] {
 		return this.#deliver(name, body, at, this.#sequence++);
 	}
 
-	/** Like `hear`, with an explicit sequence number. */
-	hearAs(name: string, body: EnvelopeBody, at: number, sequence: number): readonly Effect[] {
+	/** Like `receive`, with an explicit sequence number. */
+	receiveAs(name: string, body: EnvelopeBody, at: number, sequence: number): readonly Effect[] {
 		return this.#deliver(name, body, at, sequence);
 	}
 
-	/** Like `hear`, through a relay. */
-	hearBy(relay: string, name: string, body: EnvelopeBody, at: number): readonly Effect[] {
+	/** Like `receive`, through a relay. */
+	receiveBy(relay: string, name: string, body: EnvelopeBody, at: number): readonly Effect[] {
 		return this.#deliver(name, body, at, this.#sequence++, this.id(relay));
 	}
 

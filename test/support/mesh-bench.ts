@@ -198,9 +198,9 @@ export class MeshBench {
 	}
 
 	/** Creates the homes and subscribes to every node's events. */
-	async found(plan: MeshPlan): Promise<void> {
+	async createMesh(plan: MeshPlan): Promise<void> {
 		this.plan = plan;
-		await this.cluster.found(plan);
+		await this.cluster.createMesh(plan);
 		for (const node of this.cluster.nodes.values()) this.listen(node);
 	}
 

@@ -123,9 +123,9 @@ export class ProverWorld {
 		this.#refuse();
 		for (const name of isFarHere ? (['near', 'far'] as const) : (['near'] as const)) {
 			const body = idleRecord({ slots: 0, idle: 0, objections: this.#objections(name) });
-			this.answer(bench.hear(name, { kind: 'rec', body }, at));
+			this.answer(bench.receive(name, { kind: 'rec', body }, at));
 		}
-		if (this.#options.beside) this.answer(bench.hear('beside', { kind: 'rec', body: idleRecord() }, at));
+		if (this.#options.beside) this.answer(bench.receive('beside', { kind: 'rec', body: idleRecord() }, at));
 		this.give({ type: 'head', epoch: epoch(at) });
 		for (const { miner, due } of this.#options.miners) {
 			const open = Object.entries(due).filter(([from]) => Number(from) < at && at < Number(from) + DEADLINE_EPOCHS);
@@ -143,7 +143,7 @@ export class ProverWorld {
 	#connect(name: 'near' | 'far'): void {
 		for (const { miner, near } of this.#options.miners) {
 			const sectors = heldBy(name, near);
-			this.answer(this.bench.hear(name, { kind: 'hold', body: { miner, sectors } }, this.#at));
+			this.answer(this.bench.receive(name, { kind: 'hold', body: { miner, sectors } }, this.#at));
 		}
 		this.give({ type: 'connected', peer: this.bench.id(name) });
 	}
@@ -162,7 +162,7 @@ export class ProverWorld {
 		for (const { id, miner, challenge, close } of this.#items) {
 			if (at > (this.#options.refusesUntil ?? 0) || at < challenge + 2 || at >= close) continue;
 			const body = { work: id, sectors: this.#refused(miner), first: epoch(at - 1) };
-			this.answer(this.bench.hear('near', { kind: 'ref', body }, at));
+			this.answer(this.bench.receive('near', { kind: 'ref', body }, at));
 		}
 	}
 

@@ -65,15 +65,15 @@ export class SubmitBench extends CoreBench {
 	}
 
 	/** One of the three other chain nodes reports its epoch. */
-	hearEpoch(chainNode: number, at: number): void {
+	receiveEpoch(chainNode: number, at: number): void {
 		const name = ['other', 'c1', 'c2'][chainNode] ?? '';
-		this.hear(name, { kind: 'rec', body: idleRecord({ chain: true }) }, at);
+		this.receive(name, { kind: 'rec', body: idleRecord({ chain: true }) }, at);
 	}
 
 	prove(partition: number, skipped = Bitfield.empty, fill = partition + 1): readonly Effect[] {
 		const { id } = workOf(partition);
 		const proof = new Uint8Array(192).fill(fill);
-		this.hear('p', { kind: 'res', body: { work: id, proof, skipped, refusals: [], proveMs: 1 } }, NOW);
+		this.receive('p', { kind: 'res', body: { work: id, proof, skipped, refusals: [], proveMs: 1 } }, NOW);
 		return this.give({ type: 'verified', work: id, hash: resultHash(proof, skipped), verdict: 'good' });
 	}
 
@@ -91,7 +91,7 @@ export class SubmitBench extends CoreBench {
 	/** A heartbeat from the prover that lists these submissions as stored. */
 	tell(submissions: readonly Submission[]): readonly Effect[] {
 		const body = idleRecord({ submissions: submissions.map(({ bytes }) => shortHash(bytes)) });
-		return this.hear('p', { kind: 'rec', body }, NOW);
+		return this.receive('p', { kind: 'rec', body }, NOW);
 	}
 }
 

@@ -103,7 +103,7 @@ export class SubmitWorld {
 			node.enqueue({ type: 'head', epoch: head.height });
 			const pool = readsPool ? readPool(chain, [sender]) : Promise.resolve(null);
 			node.enqueue({ type: 'chain-view', view: await node.reader.read({ miner: MINER, sender, head, pool }) });
-			this.#carryOut(node, node.core.hear('p', { kind: 'rec', body: idleRecord() }, head.height));
+			this.#carryOut(node, node.core.receive('p', { kind: 'rec', body: idleRecord() }, head.height));
 		}
 		await this.#settle();
 	}
@@ -130,7 +130,7 @@ export class SubmitWorld {
 				if (partitions.length > 0 && !partitions.includes(item.partition)) continue;
 				const proof = new Uint8Array(PROOF_BYTES).fill(item.partition + 1);
 				const body = { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
-				this.#carryOut(node, node.core.hear('p', { kind: 'res', body }, this.height));
+				this.#carryOut(node, node.core.receive('p', { kind: 'res', body }, this.height));
 			}
 		}
 		await this.#settle();

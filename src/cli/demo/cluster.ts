@@ -67,7 +67,7 @@ export class Cluster {
 	}
 
 	/** Creates the members' homes without starting any node. */
-	async found(plan: MeshPlan): Promise<ReadonlyMap<string, Home>> {
+	async createMesh(plan: MeshPlan): Promise<ReadonlyMap<string, Home>> {
 		const homes = await makeMeshHomes(plan);
 		for (const [name, home] of homes) this.add(name, home);
 		return homes;

@@ -166,7 +166,7 @@ class DemoRun {
 		const { screen } = this.#options;
 		const cluster = this.#cluster;
 		const mesh = demoMesh(join(cluster.folder, 'homes'), cluster.chain.started, this.#prepared.sectors);
-		await cluster.found(mesh);
+		await cluster.createMesh(mesh);
 		for (const node of cluster.nodes.values()) {
 			node.onEvent((event, from) => {
 				this.#observer.take(event, from);

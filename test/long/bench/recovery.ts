@@ -41,7 +41,7 @@ test('100,000 faulty sectors are declared', async (t) => {
 		paths.push(path);
 	}
 	const config = { ...bench.chainConfig(), storage: { paths } };
-	await bench.found(
+	await bench.createMesh(
 		bench.mesh([{ name: 'node', example: 'chain-submitter', roles: ['chain', 'storage', 'submitter'], config }]),
 	);
 	const { cluster } = bench;

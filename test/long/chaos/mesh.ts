@@ -77,7 +77,7 @@ export class ChaosMesh {
 	}
 
 	/** Creates the homes and starts the chain paused. No node is started. */
-	static async found(options: MeshOptions): Promise<ChaosMesh> {
+	static async createMesh(options: MeshOptions): Promise<ChaosMesh> {
 		const { prepared, shape, seed } = options;
 		const { plan, native, testParameters } = prepared;
 		const folder = await mkdtemp(join(tmpdir(), 'poster-chaos-'));
@@ -187,7 +187,7 @@ export class ChaosMesh {
 			// Nodes without the chain role would otherwise start by assuming 30 s epochs.
 			config: { epoch_ms: prepared.plan.epochMs, proofs: { test_parameters: prepared.testParameters } },
 		};
-		await this.cluster.found(plan);
+		await this.cluster.createMesh(plan);
 		await this.#introduce(endpoints);
 	}
 

@@ -76,7 +76,7 @@ export async function runChaos(options: ChaosOptions, log: (line: string) => voi
 	const shape = { miners: MINERS, deadlines: options.minutes, partitions: PARTITIONS, epochMs: EPOCH_MS };
 	const prepared = await prepare(shape, log);
 	const { plan } = prepared;
-	const mesh = await ChaosMesh.found({
+	const mesh = await ChaosMesh.createMesh({
 		...{ prepared, shape: EIGHT, seed: options.seed, proveMs: options.proveMs },
 		...{ stragglerPermille: STRAGGLER_PERMILLE, smallDisks: options.kinds.includes('disk-full') },
 	});

@@ -73,7 +73,7 @@ export class Mesh {
 			epochMs: EPOCH_MS,
 			startEpoch: FIRST_PERIOD.challenge - 1,
 		});
-		await cluster.found(meshPlan(cluster, paths, options));
+		await cluster.createMesh(meshPlan(cluster, paths, options));
 		return new Mesh(cluster, options);
 	}
 

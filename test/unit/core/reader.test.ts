@@ -8,7 +8,7 @@ function setUp() {
 	const bench = new CoreBench({ self: ['chain'], p: ['prover'] });
 	const core = new CoreReader(bench.state, () => bench.now);
 	const peer = bench.id('p');
-	const heartbeat = () => bench.hear('p', { kind: 'rec', body: idleRecord() }, -1);
+	const heartbeat = () => bench.receive('p', { kind: 'rec', body: idleRecord() }, -1);
 	return { bench, core, peer, heartbeat, isUp: () => core.members('prover')[0].isUp };
 }
 

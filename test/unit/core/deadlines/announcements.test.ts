@@ -35,7 +35,7 @@ function flood(bench: CoreBench, liar: string): void {
 	for (let i = 0; i < 2; i++) {
 		const challenge = challengeOf({ deadline: deadlineIndex(10 + i), randomness: hex32(`${i}0`.repeat(32)) });
 		for (let at = 0; at < 16; at++) {
-			bench.hear(liar, { kind: 'ann', body: page(challenge, at * limits.announcementItems) }, 165);
+			bench.receive(liar, { kind: 'ann', body: page(challenge, at * limits.announcementItems) }, 165);
 		}
 	}
 }
@@ -57,7 +57,7 @@ test('in a full table, the local view evicts partitions known only from peers', 
 	for (const [i, name] of ['a', 'b', 'c', 'd'].entries()) {
 		const challenge = challengeOf({ randomness: hex32(`${i}1`.repeat(32)), deadline: deadlineIndex(20 + i) });
 		for (let at = 0; at < 16; at++) {
-			bench.hear(name, { kind: 'ann', body: page(challenge, at * limits.announcementItems) }, 165);
+			bench.receive(name, { kind: 'ann', body: page(challenge, at * limits.announcementItems) }, 165);
 		}
 	}
 	assert.equal(bench.state.partitions.size, limits.works);
@@ -70,7 +70,7 @@ test('in a full table, the local view evicts partitions known only from peers', 
 test('a challenge with an excessive window is ignored', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['chain'] });
 	const endless = challengeOf({ close: epoch(160 + limits.announcementSpanEpochs + 1) });
-	bench.hear('liar', { kind: 'ann', body: page(endless, 0, 1) }, 165);
+	bench.receive('liar', { kind: 'ann', body: page(endless, 0, 1) }, 165);
 	assert.equal(bench.state.partitions.size, 0);
 	assert.equal(bench.state.ignored.get('announcement-not-timely'), 1);
 });
@@ -100,8 +100,8 @@ test('announcements and tombstones are ignored outside their time window', () =>
 				span <= announcementSpanEpochs &&
 				open <= now + announcementAheadEpochs &&
 				now <= open + span + announcementGraceEpochs;
-			if (kind === 'tomb') bench.hear('liar', { kind, body: { challenge, reason: 'reorg', works: [id] } }, now);
-			else bench.hear('liar', { kind: 'ann', body: page(challenge, 0, 1) }, now);
+			if (kind === 'tomb') bench.receive('liar', { kind, body: { challenge, reason: 'reorg', works: [id] } }, now);
+			else bench.receive('liar', { kind: 'ann', body: page(challenge, 0, 1) }, now);
 			const refused = [...bench.state.ignored.keys()].filter((reason) => reason.endsWith('-not-timely'));
 			assert.deepEqual(refused, isTimely ? [] : [`${kind === 'tomb' ? 'tombstone' : 'announcement'}-not-timely`]);
 			assert.equal(bench.state.partitions.has(id), isTimely && kind === 'ann');
@@ -111,9 +111,9 @@ test('announcements and tombstones are ignored outside their time window', () =>
 
 test('partitions announced only by a removed member are deleted from memory and the store', () => {
 	const bench = new CoreBench({ self: ['prover'], honest: ['chain'], liar: ['chain'] });
-	bench.hear('liar', { kind: 'ann', body: page(challengeOf({ deadline: deadlineIndex(9) }), 0, 4) }, 165);
-	bench.hear('honest', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
-	bench.hear('liar', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
+	bench.receive('liar', { kind: 'ann', body: page(challengeOf({ deadline: deadlineIndex(9) }), 0, 4) }, 165);
+	bench.receive('honest', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
+	bench.receive('liar', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
 	assert.equal(bench.state.partitions.size, 6);
 	const roster = bench.rosterOf({ self: ['prover'], honest: ['chain'] }, 2);
 	bench.give({ type: 'roster', roster, hash: hex32('44'.repeat(32)) });
@@ -137,7 +137,7 @@ test("a reverted fork undoes tombstones: each announcer's latest statement wins,
 	for (const order of orders) {
 		const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
 		for (const name of ['a', 'b']) {
-			for (const sequence of order) bench.hearAs(name, sequence === 1 ? tomb : ann, 165, sequence);
+			for (const sequence of order) bench.receiveAs(name, sequence === 1 ? tomb : ann, 165, sequence);
 		}
 		const work = bench.state.partitions.get(item.id);
 		assert.ok(work !== undefined && !isCancelled(bench.state, work), `in the order ${order.join()}`);
@@ -159,14 +159,14 @@ test('two members cannot cancel a partition that two others support, and the oth
 		const work = prover.state.partitions.get(item.id);
 		return work !== undefined && isCancelled(prover.state, work);
 	};
-	for (const name of ['a', 'b', 'c', 'd']) prover.hear(name, ann, 165);
-	for (const name of ['a', 'b']) prover.hear(name, tomb, 165);
+	for (const name of ['a', 'b', 'c', 'd']) prover.receive(name, ann, 165);
+	for (const name of ['a', 'b']) prover.receive(name, tomb, 165);
 	assert.equal(isOff(), false);
-	prover.hear('c', tomb, 165);
+	prover.receive('c', tomb, 165);
 	assert.equal(isOff(), true, 'a reorg took it away, and one has not seen it yet');
 
 	const honest = new CoreBench({ self: chain, a: chain, b: chain });
-	for (const said of [ann, tomb]) for (const name of ['a', 'b']) honest.hear(name, said, 165);
+	for (const said of [ann, tomb]) for (const name of ['a', 'b']) honest.receive(name, said, 165);
 	honest.give({ type: 'head', epoch: epoch(165) });
 	const effects = [...honest.give({ type: 'chain-view', view: viewOf(challengeOf(), [dueOf(0)]) })];
 	for (let i = 0; i < 5; i++) effects.push(...honest.second());
@@ -177,9 +177,9 @@ test('a tombstone that arrives before its announcement applies, even after a res
 	const works = [0, 1].map((partition) => workItem('corenet', challengeOf(), dueOf(partition)).id);
 	const tomb = { kind: 'tomb', body: { challenge: challengeOf(), reason: 'reorg', works: [...works].sort() } } as const;
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
-	bench.hear('a', { kind: 'ann', body: page(challengeOf(), 0, 1) }, 165);
-	bench.hear('a', tomb, 165);
-	bench.hear('b', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
+	bench.receive('a', { kind: 'ann', body: page(challengeOf(), 0, 1) }, 165);
+	bench.receive('a', tomb, 165);
+	bench.receive('b', { kind: 'ann', body: page(challengeOf(), 0, 2) }, 165);
 	const taken = () => works.map((id) => bench.state.partitions.get(id)?.tombstones.keys());
 	assert.deepEqual(taken(), [[bench.id('a')], [bench.id('a')]]);
 	bench.restart();
@@ -210,8 +210,8 @@ test('a single announcer is accepted after a wait, even if the other chain node 
 	const record = { kind: 'rec', body: idleRecord({ chain: true }) } as const;
 	const item = itemOf(1);
 	const { partition, sectorCount, sectorRoot } = item;
-	bench.hear('a', record, 165);
-	bench.hear(
+	bench.receive('a', record, 165);
+	bench.receive(
 		'a',
 		{ kind: 'ann', body: { challenge: DUE_CHALLENGE, items: [{ partition, sectorCount, sectorRoot }] } },
 		165,
@@ -220,8 +220,8 @@ test('a single announcer is accepted after a wait, even if the other chain node 
 	const since = bench.now;
 	while (!bench.state.jobs.has(item.id) && bench.now - since < 300_000) {
 		if (bench.now % 15_000 === 0) {
-			bench.hear('a', record, 165 + Math.floor((bench.now - since) / 30_000));
-			bench.hear('liar', record, 150 - (Math.floor(bench.now / 15_000) % 2));
+			bench.receive('a', record, 165 + Math.floor((bench.now - since) / 30_000));
+			bench.receive('liar', record, 150 - (Math.floor(bench.now / 15_000) % 2));
 		}
 		bench.second();
 	}

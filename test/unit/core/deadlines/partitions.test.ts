@@ -46,7 +46,7 @@ test('a manifest is requested first from the peers most likely to have it', () =
 	const peers = [...'defgh', 'store', 'other', 'chain'].map((name) => bench.id(name));
 	for (const peer of peers) bench.give({ type: 'connected', peer });
 	const body = announcementOf(0);
-	const first = askedFor(bench.hear('chain', { kind: 'ann', body }, 165));
+	const first = askedFor(bench.receive('chain', { kind: 'ann', body }, 165));
 	assert.equal(first[0], bench.id('chain'));
 	assert.deepEqual(new Set(first.slice(1, 3)), new Set([bench.id('store'), bench.id('other')]));
 	assert.equal(first.length, limits.gatherPeers);
@@ -58,7 +58,7 @@ test('manifest retries rotate through all peers', () => {
 	for (const name of [...'defghijk', 'chain']) bench.give({ type: 'connected', peer: bench.id(name) });
 	const body = announcementOf(0);
 	const [{ sectorRoot: root }] = body.items as [(typeof body.items)[0]];
-	const first = askedFor(bench.hear('chain', { kind: 'ann', body }, 165));
+	const first = askedFor(bench.receive('chain', { kind: 'ann', body }, 165));
 	bench.give({ type: 'manifest-failed', root });
 	const second = Array.from({ length: 3 }, () => askedFor(bench.second())).flat();
 	assert.equal(new Set([...first, ...second]).size, 9);
@@ -67,7 +67,7 @@ test('manifest retries rotate through all peers', () => {
 test('partitions that nobody will prove add no load', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'] });
 	for (const name of ['a', 'b']) {
-		for (const partition of [0, 1]) bench.hear(name, { kind: 'ann', body: announcementOf(partition) }, 165);
+		for (const partition of [0, 1]) bench.receive(name, { kind: 'ann', body: announcementOf(partition) }, 165);
 	}
 	const rounds = (): number =>
 		Math.max(...bench.state.partitions.values().map((work) => neededMs(bench.state, work, currentLoad(bench.state)))) /
@@ -76,7 +76,7 @@ test('partitions that nobody will prove add no load', () => {
 	const [id] = bench.state.partitions.keys();
 	for (const name of ['a', 'b']) {
 		const { challenge } = announcementOf(0);
-		bench.hear(
+		bench.receive(
 			name,
 			{ kind: 'tomb', body: { challenge, reason: 'superseded', works: id === undefined ? [] : [id] } },
 			165,
@@ -96,7 +96,7 @@ test('manifest requests are bounded, omit closed deadlines and back off', () => 
 		sectorRoot: hex32(String(i).padStart(64, '0')),
 	}));
 	const { challenge } = announcementOf(0);
-	const open = roots([...bench.hear('chain', { kind: 'ann', body: { challenge, items } }, 165), ...bench.second()]);
+	const open = roots([...bench.receive('chain', { kind: 'ann', body: { challenge, items } }, 165), ...bench.second()]);
 	assert.equal(open.length, limits.manifestFetches);
 	const [first] = open;
 	assert.ok(first !== undefined);
@@ -109,7 +109,7 @@ test('manifest requests are bounded, omit closed deadlines and back off', () => 
 	}
 	assert.equal(asked.size, items.length, 'each has its turn');
 	assert.ok((asked.get(first) ?? 0) <= 8, `${asked.get(first)} times in 100 seconds`);
-	bench.hear('chain', { kind: 'rec', body: idleRecord({ chain: true }) }, challenge.close);
+	bench.receive('chain', { kind: 'rec', body: idleRecord({ chain: true }) }, challenge.close);
 	for (const root of flying) bench.give({ type: 'manifest-failed', root });
 	assert.deepEqual(roots(Array.from({ length: 60 }, () => bench.second()).flat()), []);
 });
@@ -125,12 +125,12 @@ test('manifests of confirmed partitions are fetched before those of unconfirmed 
 	}));
 	const early = { ...challenge, close: epoch(challenge.close - 1) };
 	const asked = [
-		...bench.hear('liar', { kind: 'ann', body: { challenge: early, items: falsely } }, 165),
+		...bench.receive('liar', { kind: 'ann', body: { challenge: early, items: falsely } }, 165),
 		...bench.second(),
 	];
 	for (let i = 0; i < 10; i++) bench.second();
 	bench.give({ type: 'head', epoch: epoch(165 + limits.loneAnnouncerEpochs) });
-	for (const name of ['a', 'b']) bench.hear(name, { kind: 'ann', body: { challenge, items } }, 167);
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'ann', body: { challenge, items } }, 167);
 	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
 		effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? [effect.root] : []));
 	const [first] = roots(asked);
@@ -156,7 +156,7 @@ test("an announcer that floods the table loses its own entries and evicts nobody
 		bench.state.partitions.values().flatMap(({ item: { deadline } }) => (deadline === 9 ? [] : [deadline]));
 	const say = (name: string, deadline: number): void => {
 		const body = { challenge: { ...challenge, deadline: deadlineIndex(deadline) }, items };
-		bench.hear(name, { kind: 'ann', body }, 165);
+		bench.receive(name, { kind: 'ann', body }, 165);
 	};
 	for (const [name, deadline] of [
 		['a', 4],
@@ -171,7 +171,7 @@ test("an announcer that floods the table loses its own entries and evicts nobody
 
 test('housekeeping runs even if ticks are late', () => {
 	const bench = new CoreBench({ self: ['chain'] });
-	bench.hear('self', { kind: 'rec', body: idleRecord() }, 165);
+	bench.receive('self', { kind: 'rec', body: idleRecord() }, 165);
 	const { challenge, items } = announcementOf(0);
 	bench.give({ type: 'head', epoch: challenge.challenge });
 	bench.give({ type: 'dry-run', challenge: { ...challenge, kind: 'dry', nonce: 1 }, due: items });
@@ -194,7 +194,7 @@ test('a proven partition is kept even if chain nodes report a much earlier epoch
 		refusals: [],
 		proveMs: 1,
 	};
-	bench.hear('p', { kind: 'res', body }, 165);
+	bench.receive('p', { kind: 'res', body }, 165);
 	const hash = resultHash(body.proof, body.skipped);
 	bench.give({ type: 'verified', work: proven.id, hash, verdict: 'good' });
 	bench.state.clock.latest = bench.state.clock.others = {
@@ -213,9 +213,9 @@ test('a far-future partition is retired once the epoch is known', () => {
 	] as const) {
 		const bench = new CoreBench({ self: ['prover'], a: ['chain'] });
 		const body = announcementOf(0);
-		bench.hear('a', { kind: 'ann', body }, -1);
+		bench.receive('a', { kind: 'ann', body }, -1);
 		const record = { kind: 'rec', body: idleRecord({ chain: true }) } as const;
-		bench.hear('a', record, body.challenge.challenge - limits.announcementAheadEpochs - early);
+		bench.receive('a', record, body.challenge.challenge - limits.announcementAheadEpochs - early);
 		bench.second();
 		assert.equal(bench.state.partitions.size, kept, `${early} epochs too early`);
 	}
@@ -247,15 +247,15 @@ test('an expired deadline is retired in batches until it is gone', () => {
 test('one false epoch report does not retire a recent partition', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['chain'] });
 	const { challenge, items } = announcementOf(0);
-	bench.hear('liar', { kind: 'ann', body: { challenge, items } }, challenge.open);
+	bench.receive('liar', { kind: 'ann', body: { challenge, items } }, challenge.open);
 	const { size } = bench.state.partitions;
 	assert.ok(size > 0);
 	const record = { kind: 'rec', body: idleRecord({ chain: true }) } as const;
-	bench.hear('liar', record, challenge.close + limits.retentionEpochs + 1);
+	bench.receive('liar', record, challenge.close + limits.retentionEpochs + 1);
 	for (let i = 0; i < 3; i++) bench.second();
 	assert.equal(bench.state.partitions.size, size);
 	bench.now += 80 * 30_000;
-	bench.hear('liar', record, challenge.close + 2 * limits.retentionEpochs);
+	bench.receive('liar', record, challenge.close + 2 * limits.retentionEpochs);
 	for (let i = 0; i < 3; i++) bench.second();
 	assert.equal(bench.state.partitions.size, 0);
 });

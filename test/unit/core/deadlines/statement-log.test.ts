@@ -26,7 +26,7 @@ function heard(words: readonly Word[]): CoreBench {
 	const chains = Object.fromEntries([...'bcdefg'].map((name) => [name, ['chain'] as const]));
 	const bench = new CoreBench({ a: ['prover'], ...chains });
 	for (const { author, about, sequence } of words) {
-		bench.hearAs(
+		bench.receiveAs(
 			author,
 			{ kind: 'ann', body: { challenge, items: [itemOf(about), itemOf(about + 1)] } },
 			165,
@@ -92,8 +92,8 @@ test('a tombstone applies only to partitions of its own challenge', () => {
 	const [id] = bench.state.partitions.keys();
 	assert.ok(id !== undefined);
 	const other = { ...challenge, miner: OTHER_MINER, open: epoch(181) };
-	bench.hear('b', { kind: 'tomb', body: { challenge: other, reason: 'cancelled', works: [id] } }, 165);
-	bench.hear('c', { kind: 'tomb', body: { challenge: other, reason: 'cancelled', works: [id] } }, 165);
+	bench.receive('b', { kind: 'tomb', body: { challenge: other, reason: 'cancelled', works: [id] } }, 165);
+	bench.receive('c', { kind: 'tomb', body: { challenge: other, reason: 'cancelled', works: [id] } }, 165);
 	const [work] = bench.state.partitions.values();
 	assert.ok(work !== undefined && !isCancelled(bench.state, work));
 });

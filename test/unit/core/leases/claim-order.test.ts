@@ -118,7 +118,7 @@ test('a joining node claims nothing until its first sync completes or times out'
 		const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], p: ['prover'] });
 		const effects = [...bench.give({ type: 'connected', peer: bench.id('p') })];
 		const body = { challenge: DUE_CHALLENGE, items: [{ partition, sectorCount, sectorRoot }] };
-		for (const name of ['a', 'b']) effects.push(...bench.hear(name, { kind: 'ann', body }, 165));
+		for (const name of ['a', 'b']) effects.push(...bench.receive(name, { kind: 'ann', body }, 165));
 		const held = bench.give({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of([0, 1, 2, 3]) });
 		effects.push(...held, ...bench.second(), ...bench.second(), ...bench.second());
 		assert.deepEqual(decided(effects, 'claim'), []);
@@ -130,7 +130,7 @@ test('a joining node claims nothing until its first sync completes or times out'
 	// The peer has nothing new, so its digest completes the exchange.
 	assert.equal(decided(bench.give({ type: 'sync-answered', peer: sync.peer, digest: sync.digest }), 'claim').length, 1);
 	const { bench: taken, sync: other } = joined();
-	taken.hear('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf(item)] }) }, 165);
+	taken.receive('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf(item)] }) }, 165);
 	taken.give({ type: 'sync-answered', peer: other.peer, digest: other.digest });
 	assert.deepEqual(decided(taken.second(), 'claim'), [], 'it heeds the lease that it heard of meanwhile');
 	const { bench: alone } = joined();
@@ -172,7 +172,7 @@ test('two tombstones prevent a claim but do not cancel a running proof', () => {
 	const [running, waiting] = [itemOf(0), itemOf(1)];
 	const bury = (id: WorkId) => {
 		const body = { challenge: DUE_CHALLENGE, reason: 'reorg', works: [id] } as const;
-		return ['a', 'b'].flatMap((name) => bench.hear(name, { kind: 'tomb', body }, 165));
+		return ['a', 'b'].flatMap((name) => bench.receive(name, { kind: 'tomb', body }, 165));
 	};
 	assert.equal(decided(bench.announce(running), 'claim').length, 1);
 	const ok = Bitfield.of([0, 1, 2, 3]);
@@ -270,7 +270,7 @@ test('an earlier close displaces a queued job, and past the point of no return a
 		bench.now += provedMs;
 		const body = idleRecord({ chain: true, slots: 0 });
 		const noReturn = urgent.close - limits.marginEpochs;
-		const told = ['a', 'b'].flatMap((name) => bench.hear(name, { kind: 'rec', body }, noReturn));
+		const told = ['a', 'b'].flatMap((name) => bench.receive(name, { kind: 'rec', body }, noReturn));
 		const released = decided([...told, ...bench.second()], 'release').map(({ work }) => work);
 		assert.deepEqual(released, displaced ? [proven.id] : []);
 	}

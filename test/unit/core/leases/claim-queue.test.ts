@@ -49,13 +49,13 @@ test('a peer with estimates only for other proof types is neither waited for nor
 		[[told(13)], false, 50_000],
 		[[told(13), ours], true, 3],
 	] as const) {
-		bench.hear('other', { kind: 'rec', body: idleRecord({ estimates }) }, NOW);
+		bench.receive('other', { kind: 'rec', body: idleRecord({ estimates }) }, NOW);
 		assert.equal(canProve(bench.state, other, work), fitting);
 		assert.equal(neededMs(bench.state, work, currentLoad(bench.state)), ms);
 	}
-	bench.hear('other', { kind: 'rec', body: idleRecord({ synced: false }) }, NOW);
+	bench.receive('other', { kind: 'rec', body: idleRecord({ synced: false }) }, NOW);
 	assert.equal(canProve(bench.state, other, work), false, 'not in sync');
-	bench.hear('other', { kind: 'rec', body: idleRecord({ slots: 0, idle: 0 }) }, NOW);
+	bench.receive('other', { kind: 'rec', body: idleRecord({ slots: 0, idle: 0 }) }, NOW);
 	assert.equal(canProve(bench.state, other, work), false, 'without a slot');
 });
 
@@ -86,6 +86,6 @@ test('a busy node does not queue a new partition, or an abandoned one that a fre
 	assert.equal(claimDelayMs(state, work), null);
 	claimOf(bench.state, work).lastHolder = bench.id('other');
 	assert.equal(typeof claimDelayMs(state, work), 'number');
-	bench.hear('other', { kind: 'rec', body: idleRecord() }, NOW);
+	bench.receive('other', { kind: 'rec', body: idleRecord() }, NOW);
 	assert.equal(claimDelayMs(state, work), null);
 });

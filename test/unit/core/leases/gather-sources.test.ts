@@ -21,7 +21,7 @@ function gather({ connected = true, unlisted = Bitfield.empty, lost = Bitfield.e
 	for (let i = 0; i < 24; i++) bench.second();
 	bench.give({ type: 'head', epoch: epoch(LATE) });
 	for (const name of connected ? NAMES : []) {
-		bench.hear(name, { kind: 'hold', body: { miner: MINER, sectors: storedOn(name).subtract(unlisted) } }, LATE);
+		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors: storedOn(name).subtract(unlisted) } }, LATE);
 		bench.give({ type: 'connected', peer: bench.id(name) });
 	}
 	const due = { partition: partitionIndex(0), sectorCount: SECTORS.length, sectorRoot: hex32('33'.repeat(32)) };

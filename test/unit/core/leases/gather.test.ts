@@ -32,7 +32,7 @@ function halfGathered(quick: readonly number[] = [1, 2]): CoreBench {
 		['quick', quick],
 		['slow', [3, 4]],
 	] as const) {
-		bench.hear(name, { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } }, LATE);
+		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } }, LATE);
 		bench.give({ type: 'connected', peer: bench.id(name) });
 	}
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of([1, 2, 3, 4]) });
@@ -88,7 +88,7 @@ test('a stream that stops midway is abandoned after the stall timeout', () => {
 
 test('the sectors of a slow but steady holder are also requested from an idle one', () => {
 	const bench = halfGathered([1, 2]);
-	bench.hear('quick', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1, 2, 3, 4]) } }, LATE);
+	bench.receive('quick', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1, 2, 3, 4]) } }, LATE);
 	const from = bench.now;
 	const asked = (): readonly Effect[] => {
 		if ((bench.now - from) % (limits.gatherStallMs / 2) === 0) {
@@ -200,7 +200,7 @@ function nineHolders(): CoreBench {
 	bench.give({ type: 'head', epoch: epoch(challenge.challenge + 1) });
 	for (const [i, name] of names.entries()) {
 		const sectors = Bitfield.of(i < limits.gatherPeers ? [i] : [0, i]);
-		bench.hear(name, { kind: 'hold', body: { miner: MINER, sectors } }, challenge.challenge + 1);
+		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors } }, challenge.challenge + 1);
 		bench.give({ type: 'connected', peer: bench.id(name) });
 	}
 	const sender = { address: 'f1sender', nonce: 0, pool: [] };
@@ -251,14 +251,18 @@ class SparseBench extends CoreBench {
 			['near', [1, 2, 3]],
 			['far', [4]],
 		] as const) {
-			this.hear(name, { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } }, challenge.challenge + 1);
+			this.receive(
+				name,
+				{ kind: 'hold', body: { miner: MINER, sectors: Bitfield.of(sectors) } },
+				challenge.challenge + 1,
+			);
 		}
 		this.give({ type: 'connected', peer: this.id('near') });
 	}
 
 	/** Advances to an epoch in which both holders send a record. */
 	see(at: number): readonly Effect[] {
-		for (const name of ['near', 'far']) this.hear(name, { kind: 'rec', body: idleRecord() }, at);
+		for (const name of ['near', 'far']) this.receive(name, { kind: 'rec', body: idleRecord() }, at);
 		const sender = { address: 'f1sender', nonce: 0, pool: [] };
 		const posted = at < challenge.open ? null : Bitfield.empty;
 		const view = { miner: MINER, epoch: epoch(at), sender, baseFee: 100n as never };
@@ -317,7 +321,7 @@ function showPosted(bench: CoreBench, posted: readonly number[]): void {
 
 function receiveProof(bench: CoreBench): void {
 	const body = { work: work.id, proof: new Uint8Array(192), skipped: Bitfield.empty, refusals: [], proveMs: 1 };
-	bench.hear('other', { kind: 'res', body }, LATE);
+	bench.receive('other', { kind: 'res', body }, LATE);
 	bench.give({ type: 'verified', work: work.id, hash: resultHash(body.proof, body.skipped), verdict: 'good' });
 }
 
@@ -373,7 +377,7 @@ for (const [form, statement] of Object.entries(PUBLISHED)) {
 		for (let second = 0; second < 60; second++) {
 			if (second % 10 === 0) {
 				held.push(100 + second);
-				refuseAll(bench, bench.hear('slow', statement(Bitfield.of(held)), LATE));
+				refuseAll(bench, bench.receive('slow', statement(Bitfield.of(held)), LATE));
 			}
 			refuseAll(bench, bench.second());
 		}
@@ -382,9 +386,9 @@ for (const [form, statement] of Object.entries(PUBLISHED)) {
 
 	test(`a holder is asked again at once when it gains a sector that it lacked (${form})`, () => {
 		const bench = halfGathered();
-		bench.hear('slow', statement(Bitfield.of([3])), LATE);
+		bench.receive('slow', statement(Bitfield.of([3])), LATE);
 		refuseAll(bench, bench.give({ type: 'gather-ended', work: work.id, peer: bench.id('slow'), code: null }));
-		const effects = [...bench.hear('slow', statement(Bitfield.of([3, 4])), LATE), ...bench.second()];
+		const effects = [...bench.receive('slow', statement(Bitfield.of([3, 4])), LATE), ...bench.second()];
 		const shares = effects.flatMap((effect) => (effect.type === 'gather' ? effect.shares : []));
 		assert.ok(shares.some(({ peer, sectors }) => peer === bench.id('slow') && sectors.has(4)));
 	});

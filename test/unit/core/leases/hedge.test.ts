@@ -25,7 +25,7 @@ function held(bench: ClaimBench, item: WorkItem, lease: () => Partial<Lease> = (
 
 /** All chain nodes report this epoch. */
 function setEpoch(bench: ClaimBench, at: number): void {
-	for (const name of ['a', 'b']) bench.hear(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, at);
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, at);
 }
 
 /** A partition for which this node has the given rank among the idle provers. */

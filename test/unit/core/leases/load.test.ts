@@ -47,7 +47,7 @@ function rounds({ state }: ClaimBench, { id }: WorkItem): number {
 function setLeft(bench: ClaimBench, item: WorkItem, ms: number): readonly Effect[] {
 	const epochs = Math.ceil(ms / 30_000);
 	const body = idleRecord({ chain: true, slots: 0 });
-	for (const name of ['a', 'b']) bench.hear(name, { kind: 'rec', body }, item.close - limits.marginEpochs - epochs);
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'rec', body }, item.close - limits.marginEpochs - epochs);
 	bench.now += epochs * 30_000 - ms;
 	for (const name of bench.others) bench.beacon(name);
 	return bench.second();

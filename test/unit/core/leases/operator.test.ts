@@ -45,7 +45,7 @@ test('a removed dry run frees its slot at once', () => {
 	bench.announce(dry);
 	startProof(bench, dry);
 	assert.equal(bench.state.jobs.get(dry.id)?.phase, 'prove');
-	bench.hear('a', { kind: 'tomb', body: { challenge: dry, reason: 'cancelled', works: [dry.id] } }, dry.challenge);
+	bench.receive('a', { kind: 'tomb', body: { challenge: dry, reason: 'cancelled', works: [dry.id] } }, dry.challenge);
 	bench.second();
 	assert.deepEqual([bench.state.jobs.size, view(bench.state, bench.state.now).items[0]?.cancelled], [0, true]);
 });

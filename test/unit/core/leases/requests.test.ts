@@ -31,16 +31,16 @@ const SUPPLIED = { ...REQUEST, supplied: true };
 const work = requestItem('corenet', REQUEST).id;
 
 function list(bench, from, requests) {
-	bench.hear(from, { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1);
+	bench.receive(from, { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1);
 	for (const { sectorRoot: root } of requests) bench.give({ type: 'manifest-held', root, sectors });
-	return [...bench.hear(from, { kind: 'ext', body: encodeOpenRequests(requests) }, -1), ...bench.second()];
+	return [...bench.receive(from, { kind: 'ext', body: encodeOpenRequests(requests) }, -1), ...bench.second()];
 }
 
 /** A prover in a mesh that knows no epoch. `a` and `b` request proofs, and `disk` stores the sectors. */
 function chainless(rolesOfB = []) {
 	const bench = new CoreBench({ self: ['prover'], a: [], b: rolesOfB, disk: ['storage'], p: ['prover'], c: ['chain'] });
 	for (const name of ['a', 'b', 'disk']) bench.give({ type: 'connected', peer: bench.id(name) });
-	bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
+	bench.receive('disk', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
 	wait(bench, limits.firstSyncMs);
 	return bench;
 }
@@ -48,7 +48,7 @@ function chainless(rolesOfB = []) {
 /** Keeps `a` alive and answers DHT lookups. */
 function wait(bench, ms) {
 	return Array.from({ length: ms / 1000 }, () => [
-		...bench.hear('a', { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1),
+		...bench.receive('a', { kind: 'rec', body: idleRecord({ slots: 0 }) }, -1),
 		...bench.give({ type: 'holders-found', miner: MINER, peers: [] }),
 		...bench.second(),
 	]).flat();
@@ -64,10 +64,10 @@ function deliver(bench, from, failed = []) {
 }
 
 const timeLeft = (bench, ms, id = work) =>
-	bench.hear('a', { kind: 'ext', body: encodeTimeLeft([{ work: id, ms }]) }, -1);
+	bench.receive('a', { kind: 'ext', body: encodeTimeLeft([{ work: id, ms }]) }, -1);
 const reader = (bench) => new CoreReader(bench.state, () => bench.now);
 const refuse = (bench, numbers) =>
-	bench.hear('disk', { kind: 'ref', body: { work, sectors: Bitfield.of(numbers), first: 0 } }, -1);
+	bench.receive('disk', { kind: 'ref', body: { work, sectors: Bitfield.of(numbers), first: 0 } }, -1);
 
 function reported(bench) {
 	const body = bench.state.extensions.get(bench.id('self'))?.get(UNREADABLE_KEY)?.envelope.body;
@@ -115,7 +115,7 @@ test('a running request survives a roster change and the first known epoch', () 
 	list(bench, 'a', [REQUEST]);
 	deliver(bench, 'disk');
 	bench.grow('p', 2);
-	bench.hear('c', { kind: 'rec', body: idleRecord({ chain: true }) }, 5_000_000);
+	bench.receive('c', { kind: 'rec', body: idleRecord({ chain: true }) }, 5_000_000);
 	wait(bench, 3000);
 	assert.equal(bench.state.jobs.get(work).phase, 'prove');
 	assert.equal(bench.state.partitions.get(work).item.close, 5_000_079);
@@ -124,7 +124,7 @@ test('a running request survives a roster change and the first known epoch', () 
 test('a request is taken over from a dead prover', () => {
 	const bench = chainless();
 	const peer = bench.id('p');
-	bench.hear('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf({ id: work })] }) }, -1);
+	bench.receive('p', { kind: 'rec', body: idleRecord({ leases: [leaseOf({ id: work })] }) }, -1);
 	assert.deepEqual(of(list(bench, 'a', [SUPPLIED]), 'gather'), []);
 	bench.give({ type: 'disconnected', peer, cause: 'reset' });
 	const effects = [...bench.give({ type: 'probed', peer, alive: false }), ...bench.second()];
@@ -206,7 +206,7 @@ test('a sector that nobody lists is reported in seconds, unless a storage node c
 		['unavailable', []],
 	]) {
 		const bench = chainless(['storage']);
-		bench.hear('disk', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } }, -1);
+		bench.receive('disk', { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } }, -1);
 		list(bench, 'a', [REQUEST]);
 		for (let i = 0; i < 8; i++) {
 			deliver(bench, 'disk', [{ sector: 2, code }]);
@@ -221,8 +221,8 @@ test("a requester accepts a prover's early report only with the holder's refusal
 	const bench = chainless();
 	bench.give({ type: 'slots', slots: [] });
 	list(bench, 'a', [REQUEST]);
-	bench.hear('p', { kind: 'rec', body: idleRecord() }, -1);
-	bench.hear('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.of([2]) }]) }, -1);
+	bench.receive('p', { kind: 'rec', body: idleRecord() }, -1);
+	bench.receive('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.of([2]) }]) }, -1);
 	assert.equal(reader(bench).requestOutcome(work), null);
 	refuse(bench, [2]);
 	assert.deepEqual([...reader(bench).requestOutcome(work).unreadable], [2]);

@@ -95,7 +95,7 @@ test('a job stops when a known result skips no more sectors than it would', () =
 	assert.ok(job?.phase === 'prove');
 	const { work, skipped } = job;
 	const result = { work, proof: new Uint8Array(192).fill(251), skipped, refusals: [], proveMs: 600_000 };
-	world.answer(world.bench.hear('beside', { kind: 'res', body: result }, 214));
+	world.answer(world.bench.receive('beside', { kind: 'res', body: result }, 214));
 	assert.equal(world.bench.state.jobs.size, 0);
 });
 

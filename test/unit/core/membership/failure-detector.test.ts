@@ -69,7 +69,7 @@ test('a connection reset triggers a probe and is reported to peers, which probe 
 	assert.ok(bench.state.heartbeat.own?.envelope.body.suspects.includes(bench.id('p')));
 	const other = heldBySilent();
 	silence(other, 2_000);
-	const told = other.hear('a', { kind: 'rec', body: idleRecord({ suspects: [other.id('p')] }) }, 165);
+	const told = other.receive('a', { kind: 'rec', body: idleRecord({ suspects: [other.id('p')] }) }, 165);
 	assert.equal(probes([...told, ...silence(other, limits.tickMs)]).length, 1);
 	assert.deepEqual(decided(told, 'takeover'), []);
 	const closed = heldBySilent();

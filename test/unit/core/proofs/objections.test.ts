@@ -39,7 +39,7 @@ function see(made: CoreBench, at: number, partitions: number): readonly Effect[]
 function prove(made: CoreBench, partition: number, skipped: Bitfield): readonly Effect[] {
 	const { id } = itemOf(partition);
 	const body = { work: id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	made.hear('p', { kind: 'res', body }, NOW);
+	made.receive('p', { kind: 'res', body }, NOW);
 	return made.give({ type: 'verified', work: id, hash: resultHash(body.proof, skipped), verdict: 'good' });
 }
 
@@ -112,8 +112,8 @@ test('a refusal is retracted when the sector becomes readable', () => {
 		const left = [...refusal.body.sectors.subtract(ok).intersect(newer.body.sectors)];
 		assert.deepEqual(refusals(), left);
 		// A peer's retraction has the same effect here.
-		made.hear('other', { kind: 'ref', body: refusal.body }, NOW + 1);
-		made.hear('other', { kind: 'ref', body: newer.body }, NOW + 1);
+		made.receive('other', { kind: 'ref', body: refusal.body }, NOW + 1);
+		made.receive('other', { kind: 'ref', body: newer.body }, NOW + 1);
 		const theirs = made.state.refusals.get(id)?.get(made.id('other'));
 		assert.deepEqual([...(theirs?.envelope.body.sectors ?? [])], left);
 	}

@@ -30,10 +30,10 @@ function prover(skipped = Bitfield.empty): CoreBench {
 		type: 'chain-view',
 		view: { miner: MINER, epoch: epoch(NOW), challenges, sender, baseFee: 1n as never },
 	});
-	for (const name of ['p1', 'p2', 'sub']) bench.hear(name, { kind: 'rec', body: empty }, NOW);
+	for (const name of ['p1', 'p2', 'sub']) bench.receive(name, { kind: 'rec', body: empty }, NOW);
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of([1, 2, 3, 4]) });
 	const body = { work: item.id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	bench.hear('self', { kind: 'res', body }, NOW);
+	bench.receive('self', { kind: 'res', body }, NOW);
 	bench.give({
 		type: 'verified',
 		work: item.id,
@@ -55,18 +55,18 @@ test('a result is offered until three nodes store it, including a submitter', ()
 	const bench = prover();
 	assert.equal(offers(bench, 2), 2);
 	// Neither two replicas nor three without a submitter are enough.
-	bench.hear('p1', { kind: 'rec', body: telling }, NOW);
+	bench.receive('p1', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 2);
-	bench.hear('p2', { kind: 'rec', body: telling }, NOW);
+	bench.receive('p2', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 2, 'the submitter does not have it');
-	bench.hear('sub', { kind: 'rec', body: telling }, NOW);
+	bench.receive('sub', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 0);
 	assert.equal(bench.state.results.get(item.id)?.acknowledged, true);
 });
 
 test('two replicas are not enough, even with a submitter', () => {
 	const bench = prover();
-	bench.hear('sub', { kind: 'rec', body: telling }, NOW);
+	bench.receive('sub', { kind: 'rec', body: telling }, NOW);
 	assert.equal(offers(bench, 2), 2);
 });
 
@@ -75,7 +75,7 @@ test('offers of an unacknowledged result eventually stop', () => {
 	let told = 0;
 	for (let i = 0; i < limits.offers + 5; i++) {
 		told += offers(bench, 1);
-		bench.hear('sub', { kind: 'rec', body: empty }, NOW);
+		bench.receive('sub', { kind: 'rec', body: empty }, NOW);
 	}
 	assert.equal(told, limits.offers);
 });

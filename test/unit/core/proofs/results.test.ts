@@ -46,7 +46,7 @@ test('an unverified result is not stored, counted or served, and an invalid one 
 	bench.announce(item);
 	const before = buildDigest(bench.state);
 	const lie = resultOf(item.id, 1);
-	const asked = bench.hear('p', { kind: 'res', body: lie }, 165);
+	const asked = bench.receive('p', { kind: 'res', body: lie }, 165);
 	assert.equal(asked.filter(({ type }) => type === 'verify').length, 1);
 	assert.deepEqual(buildDigest(bench.state), before);
 	assert.ok(!bench.disk.has(`r/${item.id}`));
@@ -57,11 +57,11 @@ test('an unverified result is not stored, counted or served, and an invalid one 
 	);
 	assert.ok(!bench.disk.has(`r/${item.id}`));
 	assert.deepEqual(
-		bench.hear('p', { kind: 'res', body: resultOf(item.id, 2) }, 165).filter(({ type }) => type === 'verify'),
+		bench.receive('p', { kind: 'res', body: resultOf(item.id, 2) }, 165).filter(({ type }) => type === 'verify'),
 		[],
 	);
 	// Other authors are not affected.
-	bench.hear('q', { kind: 'res', body: resultOf(item.id, 3) }, 165);
+	bench.receive('q', { kind: 'res', body: resultOf(item.id, 3) }, 165);
 	const good = resultHash(new Uint8Array(192).fill(3), Bitfield.empty);
 	const effects = bench.give({ type: 'verified', work: item.id, hash: good, verdict: 'good' });
 	assert.equal(decided(effects, 'result-stored').length, 1);
@@ -73,15 +73,15 @@ test('a better result replaces a worse one, and never the reverse', () => {
 	const item = itemOf(0);
 	bench.give({ type: 'slots', slots: [] });
 	bench.announce(item);
-	const hear = (byte: number, skipped: Bitfield): readonly Effect[] => {
+	const receive = (byte: number, skipped: Bitfield): readonly Effect[] => {
 		const body = resultOf(item.id, byte, skipped);
-		const heard = bench.hear('p', { kind: 'res', body }, 165);
+		const heard = bench.receive('p', { kind: 'res', body }, 165);
 		const hash = resultHash(body.proof, skipped);
 		return [...heard, ...bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' })];
 	};
-	assert.equal(decided(hear(1, Bitfield.of([0, 1])), 'result-stored')[0]?.reason, 'first');
-	assert.equal(decided(hear(2, Bitfield.of([0])), 'result-stored')[0]?.reason, 'better');
-	assert.deepEqual(decided(hear(3, Bitfield.of([0, 1, 2])), 'result-stored'), []);
+	assert.equal(decided(receive(1, Bitfield.of([0, 1])), 'result-stored')[0]?.reason, 'first');
+	assert.equal(decided(receive(2, Bitfield.of([0])), 'result-stored')[0]?.reason, 'better');
+	assert.deepEqual(decided(receive(3, Bitfield.of([0, 1, 2])), 'result-stored'), []);
 	assert.equal(bench.state.results.get(item.id)?.best?.result.skipped.size, 1);
 });
 
@@ -126,9 +126,9 @@ test('results are verified by earliest close, with closed deadlines last', () =>
 	}
 	const busyWith = itemOf(999);
 	for (const item of [busyWith, ...items]) bench.announce(item);
-	const hear = ({ id }: WorkItem) => bench.hear('p', { kind: 'res', body: resultOf(id, 1) }, 165);
+	const receive = ({ id }: WorkItem) => bench.receive('p', { kind: 'res', body: resultOf(id, 1) }, 165);
 	const order: WorkId[] = [];
-	for (let effects = [busyWith, ...items].flatMap(hear); ; ) {
+	for (let effects = [busyWith, ...items].flatMap(receive); ; ) {
 		const [verify] = effects.flatMap((effect) => (effect.type === 'verify' ? [effect] : []));
 		if (verify === undefined) break;
 		order.push(verify.work.id);

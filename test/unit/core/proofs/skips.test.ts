@@ -46,9 +46,9 @@ function see(made: CoreBench): void {
 }
 
 const hold = (made: CoreBench, name: string, sectors: Bitfield): readonly Effect[] =>
-	made.hear(name, { kind: 'hold', body: { miner: MINER, sectors } }, NOW);
+	made.receive(name, { kind: 'hold', body: { miner: MINER, sectors } }, NOW);
 const refuse = (made: CoreBench, name: string, sectors: Bitfield, first = NOW - 1, said = NOW): readonly Effect[] =>
-	made.hear(name, { kind: 'ref', body: { work: item.id, sectors, first: epoch(first) } }, said);
+	made.receive(name, { kind: 'ref', body: { work: item.id, sectors, first: epoch(first) } }, said);
 const backed = (made: CoreBench, sectors: Bitfield = all): readonly number[] => {
 	const work = made.state.partitions.get(item.id);
 	assert.ok(work !== undefined);
@@ -83,7 +83,7 @@ test('an absent holder never backs a skip', () => {
 	const made = bench();
 	hold(made, 'store', all);
 	hold(made, 'other', all);
-	made.hear('other', { kind: 'rec', body: idleRecord() }, NOW);
+	made.receive('other', { kind: 'rec', body: idleRecord() }, NOW);
 	made.give({ type: 'disconnected', peer: made.id('other'), cause: 'reset' });
 	made.give({ type: 'probed', peer: made.id('other'), alive: false });
 	refuse(made, 'store', all);
@@ -107,7 +107,7 @@ test('a refusal needs the storage role and failures in two epochs', () => {
 function reopened(made: CoreBench, by: string, holder: string): readonly Effect[] {
 	const skipped = Bitfield.of([1]);
 	const body = { work: item.id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	made.hear('liar', { kind: 'res', body }, NOW);
+	made.receive('liar', { kind: 'res', body }, NOW);
 	const hash = resultHash(body.proof, skipped);
 	made.give({ type: 'verified', work: item.id, hash, verdict: 'good' });
 	return objectTo(made, by, holder);
@@ -115,7 +115,7 @@ function reopened(made: CoreBench, by: string, holder: string): readonly Effect[
 
 function objectTo(made: CoreBench, by: string, holder: string): readonly Effect[] {
 	const objection = { work: item.id, sector: sectorNumber(1), holder: made.id(holder) };
-	return [...made.hear(by, { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW), ...made.second()];
+	return [...made.receive(by, { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW), ...made.second()];
 }
 
 test('only the holder or a submitter may object', () => {

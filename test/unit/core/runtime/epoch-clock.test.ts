@@ -74,9 +74,9 @@ test('if two chain nodes disagree, the lower epoch decides the close and the hig
 	const body = idleRecord({ chain: true, slots: 0 });
 	const work = bench.state.partitions.get(item.id);
 	assert.ok(work !== undefined);
-	bench.hear('a', { kind: 'rec', body }, item.close + 10);
+	bench.receive('a', { kind: 'rec', body }, item.close + 10);
 	assert.equal(isClosed(bench.state, work), false, 'b still tells of a time before');
 	assert.equal(pastNoReturn(bench.state, work, 0), true);
-	bench.hear('b', { kind: 'rec', body }, item.close + 10);
+	bench.receive('b', { kind: 'rec', body }, item.close + 10);
 	assert.equal(isClosed(bench.state, work), true);
 });

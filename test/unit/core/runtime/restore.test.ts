@@ -20,7 +20,7 @@ function diskWithResult() {
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
 	bench.announce(item);
-	bench.hear(
+	bench.receive(
 		'p',
 		{ kind: 'res', body: { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 } },
 		165,
@@ -141,7 +141,7 @@ test('distrust survives a restart, but not a change of verifying keys', () => {
 	const second = new Uint8Array(192).fill(4);
 	const body = { work: itemOf(1).id, proof: second, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
 	bench.announce(itemOf(1));
-	bench.hear('p', { kind: 'res', body }, 165);
+	bench.receive('p', { kind: 'res', body }, 165);
 	const judged = resultHash(second, Bitfield.empty);
 	bench.give({ type: 'verified', work: itemOf(1).id, hash: judged, verdict: 'bad' });
 	const { config } = bench.state;

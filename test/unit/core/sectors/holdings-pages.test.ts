@@ -142,21 +142,21 @@ const unknownType = (subject: number, bytes = 3) =>
 test('an extension of an unknown type is stored and synced until it expires', () => {
 	const [relay, reader] = [member('relay'), member('reader')];
 	// More than one pull answer holds.
-	for (let i = 0; i < 40; i++) relay.hear('store', unknownType(i, limits.extensionBytes), NOW);
+	for (let i = 0; i < 40; i++) relay.receive('store', unknownType(i, limits.extensionBytes), NOW);
 	relay.restart();
 	assert.equal(sync(relay, reader), 40);
 	advance(reader, NOW + 9);
 	assert.equal(storedKeys(reader).length, 40);
 	advance(reader, NOW + 10);
-	reader.hear('store', unknownType(0), NOW);
+	reader.receive('store', unknownType(0), NOW);
 	assert.deepEqual(storedKeys(reader), []);
 });
 
 test('each author has its own quota, and its extensions are deleted when it leaves the roster', () => {
 	const reader = member('reader');
-	for (let i = 0; i <= limits.authorExtensions; i++) reader.hear('store', unknownType(i), NOW);
+	for (let i = 0; i <= limits.authorExtensions; i++) reader.receive('store', unknownType(i), NOW);
 	const fitting = Math.floor(limits.authorExtensionBytes / limits.extensionBytes);
-	for (let i = 0; i <= fitting; i++) reader.hear('relay', unknownType(i, limits.extensionBytes), NOW);
+	for (let i = 0; i <= fitting; i++) reader.receive('relay', unknownType(i, limits.extensionBytes), NOW);
 	assert.equal(storedKeys(reader).length, limits.authorExtensions + fitting);
 	reader.give({
 		type: 'roster',

@@ -36,8 +36,8 @@ test('holdings published without an epoch are republished once it is known', () 
 
 test('peer holdings last seven days, counted from the first known epoch if they are undated', () => {
 	const bench = new CoreBench({ self: ['chain'], dated: ['storage'], undated: ['storage'] });
-	bench.hear('dated', { kind: 'hold', body: { miner: MINER, sectors } }, 100);
-	bench.hear('undated', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
+	bench.receive('dated', { kind: 'hold', body: { miner: MINER, sectors } }, 100);
+	bench.receive('undated', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
 	bench.give({ type: 'head', epoch: epoch(101) });
 	bench.second();
 	const counting = (at: number): readonly boolean[] => {
@@ -54,7 +54,7 @@ const kept = (bench: CoreBench): readonly string[] => [...bench.disk.keys()].fil
 test('holdings of miners that the roster does not name are not kept', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['storage'] });
 	for (const miner of [MINER, actorId(5000), actorId(5001)]) {
-		bench.hear('liar', { kind: 'hold', body: { miner, sectors } }, 100);
+		bench.receive('liar', { kind: 'hold', body: { miner, sectors } }, 100);
 	}
 	assert.deepEqual(kept(bench), [`h/${bench.id('liar')}/${MINER}`]);
 });
@@ -65,12 +65,12 @@ test("one member's holdings cannot exceed its memory quota", () => {
 	const roster = { ...bench.state.roster.roster, version: 2, miners };
 	bench.give({ type: 'roster', roster, hash: hex32('44'.repeat(32)) });
 	const scattered = Bitfield.of(Array.from({ length: limits.bitfieldRuns }, (_, i) => 2 * i));
-	for (const { miner } of miners) bench.hear('liar', { kind: 'hold', body: { miner, sectors: scattered } }, 100);
+	for (const { miner } of miners) bench.receive('liar', { kind: 'hold', body: { miner, sectors: scattered } }, 100);
 	assert.equal(kept(bench).length, limits.holdingsRuns / limits.bitfieldRuns);
 	// New holdings for a miner replace the old ones, and each member has its own quota.
-	bench.hear('liar', { kind: 'hold', body: { miner: actorId(5000), sectors } }, 100);
+	bench.receive('liar', { kind: 'hold', body: { miner: actorId(5000), sectors } }, 100);
 	for (const name of ['liar', 'store'])
-		bench.hear(name, { kind: 'hold', body: { miner: actorId(5009), sectors } }, 100);
+		bench.receive(name, { kind: 'hold', body: { miner: actorId(5009), sectors } }, 100);
 	assert.equal(kept(bench).length, limits.holdingsRuns / limits.bitfieldRuns + 2);
 });
 
@@ -78,7 +78,7 @@ test('holdings are deleted when their member loses the role or the miner', () =>
 	const members = { self: ['prover'], store: ['storage'], other: ['storage'] } as const;
 	const bench = new CoreBench(members);
 	for (const name of ['store', 'other']) {
-		for (const miner of [MINER, OTHER_MINER]) bench.hear(name, { kind: 'hold', body: { miner, sectors } }, 100);
+		for (const miner of [MINER, OTHER_MINER]) bench.receive(name, { kind: 'hold', body: { miner, sectors } }, 100);
 	}
 	const roster = bench.rosterOf({ ...members, other: ['prover'] }, 2);
 	const miners = roster.miners.filter(({ miner }) => miner === MINER);
@@ -96,7 +96,7 @@ function storageWithItem(more: Readonly<Record<string, readonly Role[]>> = {}): 
 	const bench = new CoreBench({ store: ['storage', 'chain'], other: ['prover'], ...more });
 	bench.give({ type: 'head', epoch: epoch(165) });
 	bench.give({ type: 'holdings', miner: MINER, sectors });
-	bench.hear('other', { kind: 'hold', body: { miner: MINER, sectors } }, 165);
+	bench.receive('other', { kind: 'hold', body: { miner: MINER, sectors } }, 165);
 	bench.give({
 		type: 'chain-view',
 		view: {
@@ -128,7 +128,7 @@ test('nothing is prefetched for a partition that the local full node contradicts
 	const truly = bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors });
 	assert.equal(truly.filter(({ type }) => type === 'open-ahead').length, 1);
 	const items = [{ ...due, partition: partitionIndex(7) }];
-	const falsely = bench.hear('liar', { kind: 'ann', body: { challenge, items } }, 165);
+	const falsely = bench.receive('liar', { kind: 'ann', body: { challenge, items } }, 165);
 	assert.deepEqual(
 		[...falsely, ...bench.second()].filter(({ type }) => type === 'open-ahead'),
 		[],

@@ -209,7 +209,7 @@ test('a node that is too slow claims a partition only if no peer is fast enough'
 		};
 		on.give({ type: 'slot-time', slot: 'slot0', estimate: told(24 * 3_600_000) });
 		const estimates = theirs === null ? [] : [told(theirs)];
-		on.hear('p', { kind: 'rec', body: idleRecord({ estimates }) }, 165);
+		on.receive('p', { kind: 'rec', body: idleRecord({ estimates }) }, 165);
 		on.announce(item);
 		assert.equal(on.state.jobs.has(item.id), theirs !== 10_000, `${theirs}`);
 	}
@@ -345,7 +345,7 @@ test('quarantine ends at the point of no return', () => {
 	on.announce(item);
 	for (let i = 0; i < 2; i++) fail(on, item, 'prover-crashed');
 	assert.equal(whyNot(on, item), 'quarantined');
-	for (const name of ['a', 'b']) on.hear(name, { kind: 'rec', body: idleRecord({ chain: true }) }, 233);
+	for (const name of ['a', 'b']) on.receive(name, { kind: 'rec', body: idleRecord({ chain: true }) }, 233);
 	assert.notEqual(whyNot(on, item), 'quarantined');
 	assert.equal(fail(on, item, 'prover-crashed'), 'slot0');
 });
@@ -454,7 +454,7 @@ test('a proof moves from an untimed slot to an idle timed one while there is sti
 	const estimate = { proofType: 10, device: 'gpu', p50Ms: 20_000, p95Ms: 25_000, p99Ms: 25_000 } as const;
 	on.give({ type: 'slot-time', slot: 'slot0', estimate });
 	on.give({ type: 'measured', proofType: 10, sectors: 4, ms: 25_000 });
-	for (const name of ['a', 'b']) on.hear(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, 165);
+	for (const name of ['a', 'b']) on.receive(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, 165);
 	const close = epoch(165 + limits.marginEpochs + 4);
 	const [first, second] = [itemOf(0, { close }), itemOf(1, { close })];
 	for (const item of [first, second]) {

@@ -34,7 +34,7 @@ function signed(skipped: Bitfield) {
 }
 
 function receive(bench: SubmitBench, submission, statement) {
-	const effects = [...bench.hear('other', statement, NOW)];
+	const effects = [...bench.receive('other', statement, NOW)];
 	return [...effects, ...bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' })];
 }
 

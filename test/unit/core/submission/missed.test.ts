@@ -91,7 +91,7 @@ class MissBench extends CoreBench {
 		} as const;
 		assert.ok(first !== undefined);
 		const submission = submissionOf(first, { message, signatureType: 1, signature: new Uint8Array(65) });
-		this.hear('other', { kind: 'sub', body: submission }, challenge.open + 5);
+		this.receive('other', { kind: 'sub', body: submission }, challenge.open + 5);
 		return submission;
 	}
 }

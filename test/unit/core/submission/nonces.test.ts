@@ -48,7 +48,7 @@ test('the next nonce waits until a peer or the mpool has the last message, or an
 
 test('the next nonce waits until every submitter on turn has stored the last message', () => {
 	const bench = new SubmitBench();
-	bench.hearEpoch(0, NOW);
+	bench.receiveEpoch(0, NOW);
 	bench.prove(0);
 	bench.prove(1);
 	const [prepare] = of(bench.see(NOW), 'prepare');
@@ -58,7 +58,7 @@ test('the next nonce waits until every submitter on turn has stored the last mes
 	assert.deepEqual(of([...bench.tell([submission]), ...bench.give({ type: 'tick' })], 'prepare'), []);
 	const stores = (submissions: readonly string[]): readonly EffectOf<'prepare'>[] => {
 		const body = idleRecord({ chain: true, submissions });
-		return of([...bench.hear('other', { kind: 'rec', body }, NOW), ...bench.second()], 'prepare');
+		return of([...bench.receive('other', { kind: 'rec', body }, NOW), ...bench.second()], 'prepare');
 	};
 	const last = shortHash(submission.bytes);
 	assert.deepEqual(stores([last, 'ab'.repeat(8)]), [], 'its own message is still on the way here');
@@ -93,7 +93,7 @@ test('a gap is left for an upcoming message, or else filled by signing a blocked
 	for (const proven of [true, false]) {
 		const bench = new SubmitBench();
 		const behind = messageOf(bench, paramsOf(1), { nonce: 1 });
-		bench.hear('other', { kind: 'sub', body: behind }, challenge.open);
+		bench.receive('other', { kind: 'sub', body: behind }, challenge.open);
 		const checked = [...bench.give({ type: 'message-checked', cid: behind.cid, verdict: 'good' }), ...bench.second()];
 		for (const { work, hash } of of(checked, 'verify')) {
 			bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
@@ -184,7 +184,7 @@ function signedIn(bench: SubmitBench, seen: readonly Effect[]): readonly Submiss
 /** Delivers a peer's valid message for the second partition. */
 function heardAt(bench: SubmitBench, nonce: number, change: Partial<Message> = {}): Submission {
 	const submission = messageOf(bench, paramsOf(1), { nonce, ...change });
-	bench.hear('other', { kind: 'sub', body: submission }, challenge.open);
+	bench.receive('other', { kind: 'sub', body: submission }, challenge.open);
 	const checked = bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
 	for (const { work, hash } of of([...checked, ...bench.second()], 'verify')) {
 		bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' });
@@ -308,7 +308,7 @@ for (const [what, failed] of [
 		assert.ok(prepare !== undefined);
 		const submission = what === 'pushed' ? bench.sign(prepare).submission : undefined;
 		for (let ms = 0; ms <= limits.rankMs; ms += 1_000) bench.second();
-		bench.hearEpoch(0, challenge.close + 50);
+		bench.receiveEpoch(0, challenge.close + 50);
 		failed(bench, prepare, submission);
 		const next = [...bench.see(NOW + 4), ...bench.second()];
 		assert.ok(next.some(({ type }) => type === (what === 'pushed' ? 'push' : 'prepare')));

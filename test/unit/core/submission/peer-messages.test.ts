@@ -28,7 +28,7 @@ test("another submitter's message is pushed unchanged, and no second one is sign
 	bench.prove(0);
 	const params = paramsOf(0);
 	const theirs = messageOf(bench, params);
-	bench.hear('other', { kind: 'sub', body: theirs }, NOW);
+	bench.receive('other', { kind: 'sub', body: theirs }, NOW);
 	bench.give({ type: 'message-checked', cid: theirs.cid, verdict: 'good' });
 	const effects = [NOW, NOW + 1, NOW + 2, NOW + 3].flatMap((at) => bench.see(at));
 	assert.deepEqual(of(effects, 'prepare'), []);
@@ -74,7 +74,7 @@ test('a message from the wrong sender is ignored without an alarm', () => {
 	const bench = new SubmitBench();
 	const submission = messageOf(bench, paramsOf(0));
 	changeSender(bench);
-	bench.hear('other', { kind: 'sub', body: submission }, NOW);
+	bench.receive('other', { kind: 'sub', body: submission }, NOW);
 	assert.equal(bench.state.messages.size, 0);
 	assert.equal(bench.state.alarms.size, 0);
 });
@@ -93,7 +93,7 @@ test('a message that does not match its partition is rejected before any verific
 	};
 	for (const [what, lie] of Object.entries(lies)) {
 		const bench = new SubmitBench();
-		const effects = bench.hear('other', { kind: 'sub', body: lie(bench) }, NOW);
+		const effects = bench.receive('other', { kind: 'sub', body: lie(bench) }, NOW);
 		const reason = what === 'deadline' ? 'partition' : what;
 		assert.equal(decided(effects, 'submission-refused')[0]?.reason, reason);
 		assert.deepEqual(of(effects, 'check-message'), [], what);
@@ -111,7 +111,7 @@ test('a message is accepted only after its signature and proof are verified', ()
 	] as const) {
 		const bench = new SubmitBench();
 		const lie = messageOf(bench, paramsOf(0, { proof: new Uint8Array(192).fill(9) }));
-		const heard = bench.hear('other', { kind: 'sub', body: lie }, NOW);
+		const heard = bench.receive('other', { kind: 'sub', body: lie }, NOW);
 		assert.equal(of(heard, 'check-message').length, 1);
 		const checked = bench.give({ type: 'message-checked', cid: lie.cid, verdict: signature });
 		for (const { work, hash } of of(checked, 'verify')) {
@@ -126,7 +126,7 @@ test('a message is accepted only after its signature and proof are verified', ()
 test('a message that already failed on chain is still validated, so that digests converge', () => {
 	const bench = new SubmitBench();
 	const message = messageOf(bench, paramsOf(0));
-	bench.hear('other', { kind: 'sub', body: message }, NOW);
+	bench.receive('other', { kind: 'sub', body: message }, NOW);
 	bench.give({ type: 'message-checked', cid: message.cid, verdict: 'unavailable' });
 	bench.see(NOW + 1, { nonce: 1 });
 	const lookup = { message: message.cid, exitCode: 7, height: epoch(NOW), tipSet: [], gasUsed: 0 };
@@ -139,7 +139,7 @@ test('a message that already failed on chain is still validated, so that digests
 test('a message that skips sectors outside the partition does not prevent signing', () => {
 	const bench = new SubmitBench();
 	const lie = messageOf(bench, paramsOf(0, { skipped: Bitfield.of([9]) }));
-	bench.hear('other', { kind: 'sub', body: lie }, NOW);
+	bench.receive('other', { kind: 'sub', body: lie }, NOW);
 	const checked = [...bench.give({ type: 'message-checked', cid: lie.cid, verdict: 'good' }), ...bench.second()];
 	assert.deepEqual(of(checked, 'verify'), []);
 	assert.equal(decided(checked, 'submission-refused')[0]?.reason, 'skips');

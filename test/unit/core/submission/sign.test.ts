@@ -105,7 +105,7 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 	const signs = (epochs: readonly number[], change?: (bench: SubmitBench) => void): boolean => {
 		const bench = new SubmitBench();
 		bench.prove(0);
-		for (const [i, at] of epochs.entries()) bench.hearEpoch(i, at);
+		for (const [i, at] of epochs.entries()) bench.receiveEpoch(i, at);
 		change?.(bench);
 		// The node may consider its full node stalled and give the others a turn.
 		const effects = [
@@ -126,7 +126,7 @@ test('a submitter whose full node catches up signs nothing for a deadline that t
 	assert.equal(signs([NOW, close, close]), true);
 	const fallSilent = (bench: SubmitBench): void => {
 		for (const end = bench.now + limits.rankMs + 1; bench.now < end; ) bench.second();
-		bench.hearEpoch(1, close + 1);
+		bench.receiveEpoch(1, close + 1);
 		assert.equal(bench.state.clock.others?.epoch, close + 1);
 	};
 	assert.equal(signs([NOW, close], fallSilent), true);
@@ -166,14 +166,14 @@ test('an offline site delays signing by at most three steps, and submitters with
 		);
 	assert.equal(isFirstAfter(limits.absentSteps), true);
 	assert.equal(isFirstAfter(limits.absentSteps - 1), false);
-	for (const name of names) bench.hear(name, { kind: 'rec', body: idleRecord({ chain: false }) }, NOW);
+	for (const name of names) bench.receive(name, { kind: 'rec', body: idleRecord({ chain: false }) }, NOW);
 	assert.equal(isFirstAfter(0), true);
 });
 
 test('a nonce taken since the view is passed over, after checking that it is not for this partition', () => {
 	const bench = new SubmitBench();
 	bench.prove(0);
-	bench.hearEpoch(0, NOW);
+	bench.receiveEpoch(0, NOW);
 	const [prepare] = of(bench.see(NOW), 'prepare');
 	assert.equal(prepare?.readsPool, false);
 	const [again] = of(bench.give({ ...preparedFor(prepare), nextNonce: 1 }), 'prepare');
@@ -201,7 +201,7 @@ test('the mpool is reread before each message while a submitter is unavailable',
 /** Another submitter's message for the partition, with the proof that is known here. */
 function adopt(bench: SubmitBench, partition: number, nonce = 0): Submission {
 	const submission = messageOf(bench, paramsOf(partition), { nonce });
-	bench.hear('other', { kind: 'sub', body: submission }, NOW);
+	bench.receive('other', { kind: 'sub', body: submission }, NOW);
 	bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
 	assert.ok(
 		[...bench.state.messages.values()].some((known) => known.submission.cid === submission.cid && isLive(known)),
@@ -272,7 +272,7 @@ test('a retry waits until the failure is confirmed if there is time, and the tur
 test('after a second failure the submitters retry one at a time, starting with the next in rank', () => {
 	for (const first of ['other', 'self']) {
 		const bench = new SubmitBench({ first });
-		bench.hearEpoch(0, NOW);
+		bench.receiveEpoch(0, NOW);
 		bench.prove(0);
 		const again = NOW + 2 * limits.confirmationEpochs;
 		for (const [nonce, at] of [NOW, again].entries()) {
@@ -305,7 +305,7 @@ test('a submitter that works through the queue keeps its turn, unless it omits a
 		const bench = new SubmitBench({ first: 'other' });
 		bench.prove(0);
 		bench.prove(1);
-		bench.hearEpoch(0, NOW);
+		bench.receiveEpoch(0, NOW);
 		for (const at of [NOW, NOW + 1]) assert.deepEqual(of(bench.see(at), 'prepare'), []);
 		adopt(bench, sent);
 		const epochs = Array.from({ length: 4 }, (_, i) => NOW + 2 + i);
@@ -322,9 +322,9 @@ test('other submitters join a slow one after a quarter of the time', () => {
 	bench.prove(1);
 	let at: number = NOW;
 	for (; at < challenge.close && of(bench.see(at), 'prepare').length === 0; at++) {
-		bench.hearEpoch(0, at);
+		bench.receiveEpoch(0, at);
 		const submission = messageOf(bench, paramsOf(0), { nonce: at });
-		bench.hear('other', { kind: 'sub', body: submission }, at);
+		bench.receive('other', { kind: 'sub', body: submission }, at);
 		bench.give({ type: 'message-checked', cid: submission.cid, verdict: 'good' });
 	}
 	const quarter = Math.floor((challenge.close - limits.hurryEpochs - NOW) / 4);
@@ -405,7 +405,7 @@ test('doubtful skips delay signing, and an objection delays it until the safety 
 		const bench = new SubmitBench();
 		bench.prove(0, skipped);
 		const objection = { work: workOf(0).id, sector: sectorNumber(1), holder: bench.id('p') };
-		if (objected) bench.hear('p', { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW);
+		if (objected) bench.receive('p', { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW);
 		let at: number = NOW;
 		while (of([...bench.see(at), ...bench.second()], 'prepare').length === 0) at++;
 		return at;
@@ -501,11 +501,15 @@ test('submission-refused clears once the partition is on chain, whoever sent the
 
 test('a stored result is verified after a restart even if its prover is now distrusted', () => {
 	const bench = new SubmitBench();
-	bench.hear('other', { kind: 'ann', body: { challenge, items: [dueOf(0), dueOf(1)] } }, NOW);
+	bench.receive('other', { kind: 'ann', body: { challenge, items: [dueOf(0), dueOf(1)] } }, NOW);
 	bench.prove(0);
 	const proof = new Uint8Array(192).fill(99);
 	const { id } = workOf(1);
-	bench.hear('p', { kind: 'res', body: { work: id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 } }, NOW);
+	bench.receive(
+		'p',
+		{ kind: 'res', body: { work: id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 } },
+		NOW,
+	);
 	bench.give({ type: 'verified', work: id, hash: resultHash(proof, Bitfield.empty), verdict: 'bad' });
 	bench.restart();
 	const effects = [...bench.see(NOW), ...bench.give({ type: 'manifest-held', root: dueOf(0).sectorRoot, sectors })];
@@ -521,7 +525,7 @@ test("a distrusted prover's queued results are dropped", () => {
 	const tell = (partition: number, byte: number): readonly EffectOf<'verify'>[] => {
 		const proof = new Uint8Array(192).fill(byte);
 		const body = { work: workOf(partition).id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
-		return of(bench.hear('p', { kind: 'res', body }, NOW), 'verify');
+		return of(bench.receive('p', { kind: 'res', body }, NOW), 'verify');
 	};
 	const [first] = tell(0, 100);
 	assert.ok(first !== undefined);

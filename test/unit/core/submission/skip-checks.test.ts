@@ -45,9 +45,10 @@ function submitter({ partitions = 1, connected = ['store', 'other'], self = 'agr
 	for (let i = 0; i < 24; i++) bench.second();
 	bench.give({ type: 'head', epoch: NOW });
 	if (self === 'agrees') see(bench, NOW, partitions);
-	else bench.hear('second', { kind: 'ann', body: { challenge, items: [dueOf(0)] } }, NOW);
+	else bench.receive('second', { kind: 'ann', body: { challenge, items: [dueOf(0)] } }, NOW);
 	bench.give({ type: 'manifest-held', root: item.sectorRoot, sectors: all });
-	for (const name of ['store', 'other']) bench.hear(name, { kind: 'hold', body: { miner: MINER, sectors: all } }, NOW);
+	for (const name of ['store', 'other'])
+		bench.receive(name, { kind: 'hold', body: { miner: MINER, sectors: all } }, NOW);
 	for (const name of connected) bench.give({ type: 'connected', peer: bench.id(name) });
 	return bench;
 }
@@ -64,7 +65,7 @@ function see(bench: CoreBench, at: number, partitions = 1): readonly Effect[] {
 function prove(bench: CoreBench, skipped: Bitfield, partition = 0): readonly Effect[] {
 	const { id } = workOf(partition);
 	const body: Result = { work: id, proof: new Uint8Array(192), skipped, refusals: [], proveMs: 1 };
-	bench.hear('p', { kind: 'res', body }, NOW);
+	bench.receive('p', { kind: 'res', body }, NOW);
 	return bench.give({ type: 'verified', work: id, hash: resultHash(body.proof, skipped), verdict: 'good' });
 }
 
@@ -140,11 +141,19 @@ test('a local failure does not count as an attempt', () => {
 test('only unbacked skips are checked', () => {
 	const bench = submitter();
 	const refuse = (name: string): readonly Effect[] =>
-		bench.hear(name, { kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } }, NOW);
+		bench.receive(
+			name,
+			{ kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } },
+			NOW,
+		);
 	for (const name of ['store', 'other']) refuse(name);
 	assert.deepEqual(questions(prove(bench, Bitfield.of([7]))), []);
 	const silent = submitter();
-	silent.hear('store', { kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } }, NOW);
+	silent.receive(
+		'store',
+		{ kind: 'ref', body: { work: item.id, sectors: Bitfield.of([7]), first: epoch(NOW - 1) } },
+		NOW,
+	);
 	assert.equal(questions(prove(silent, Bitfield.of([7]))).length, 1);
 });
 
@@ -166,7 +175,7 @@ test('concurrent checks are bounded', () => {
 
 test('a submitter waits for better-ranked ones to check first', () => {
 	const bench = submitter({ connected: ['store'] });
-	bench.hear('second', { kind: 'rec', body: idleRecord({ chain: true }) }, NOW);
+	bench.receive('second', { kind: 'rec', body: idleRecord({ chain: true }) }, NOW);
 	const work = bench.state.partitions.get(item.id);
 	assert.ok(work !== undefined);
 	const rank = availableSubmitters(bench.state, work).indexOf(bench.id('self'));
@@ -201,7 +210,7 @@ test("a flood of objections from one member does not block another's", () => {
 			sector: sectorNumber(sector),
 			holder: bench.id(name),
 		}));
-		bench.hear(name, { kind: 'rec', body: idleRecord({ objections }) }, NOW);
+		bench.receive(name, { kind: 'rec', body: idleRecord({ objections }) }, NOW);
 	};
 	for (let i = 0; i < 8; i++) object('store', [...range(100 + 32 * i, 132 + 32 * i)]);
 	const work = bench.state.partitions.get(item.id);
@@ -214,7 +223,7 @@ test("the submitter does not repeat the holder's own objection", () => {
 	const bench = submitter({ connected: ['store'] });
 	assert.equal(questions(prove(bench, Bitfield.of([7]))).length, 1);
 	const objections = [{ work: item.id, sector: sectorNumber(7), holder: bench.id('store') }];
-	bench.hear('store', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
+	bench.receive('store', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
 	const effects = answer(bench, 'store', Bitfield.of([7]));
 	assert.deepEqual(ownObjections(bench.state), []);
 	assert.ok(effects.every((effect) => effect.type !== 'decision' || effect.decision.name !== 'object'));

@@ -37,7 +37,7 @@ function bench() {
 	assert.ok(own !== undefined && work !== undefined);
 	let sequence = 2 ** 40;
 	/** Delivers a message and answers its signature check at once. */
-	const hear = (submission: Submission, verdict: 'good' | 'bad' | null): number => {
+	const receive = (submission: Submission, verdict: 'good' | 'bad' | null): number => {
 		const envelope: Envelope = {
 			network: state.config.network,
 			from: world.named('beta').id,
@@ -59,7 +59,7 @@ function bench() {
 		}
 		return checks;
 	};
-	return { state, world, own, work, hear };
+	return { state, world, own, work, receive };
 }
 
 /** The same message under another signature. */
@@ -72,20 +72,20 @@ function forged({ submission }: { submission: Submission }, i: number, premium =
 }
 
 test('forged messages are dropped, and a repeat is not checked again', () => {
-	const { state, own, hear } = bench();
+	const { state, own, receive } = bench();
 	const before = state.messages.size;
-	for (let i = 0; i < limits.forgedSubmissions * 2; i++) assert.equal(hear(forged(own, i), 'bad'), 1);
+	for (let i = 0; i < limits.forgedSubmissions * 2; i++) assert.equal(receive(forged(own, i), 'bad'), 1);
 	assert.equal(state.messages.size, before);
 	assert.equal(state.senders.get(own.sender)?.forged.length, limits.forgedSubmissions);
-	assert.equal(hear(forged(own, limits.forgedSubmissions * 2 - 1), 'bad'), 0);
+	assert.equal(receive(forged(own, limits.forgedSubmissions * 2 - 1), 'bad'), 0);
 });
 
 test("one author's unvalidated messages cannot fill the table", () => {
-	const { state, own, work, hear } = bench();
+	const { state, own, work, receive } = bench();
 	const before = state.messages.size;
-	fill(state, own, work, limits.challengeSubmissions, hear);
+	fill(state, own, work, limits.challengeSubmissions, receive);
 	assert.equal(state.messages.size, before + limits.challengeSubmissions);
-	hear(forged(own, 2 ** 31), null);
+	receive(forged(own, 2 ** 31), null);
 	assert.equal(state.messages.size, before + limits.challengeSubmissions);
 	const mine = forged(own, 2 ** 31 + 1);
 	assert.equal(addMessage(state, work, mine).submission.cid, mine.cid);
@@ -97,9 +97,9 @@ function fill(
 	own: { submission: Submission },
 	work: Partition,
 	count: number,
-	hear: (submission: Submission, verdict: null) => number,
+	receive: (submission: Submission, verdict: null) => number,
 ): void {
-	hear(forged(own, 0), null);
+	receive(forged(own, 0), null);
 	const [first] = [...state.messages.values()].filter(({ signatureValid }) => !signatureValid);
 	for (let i = 1; i < count; i++) {
 		addMessage(state, work, forged(own, i)).statement = first?.statement ?? null;
@@ -107,11 +107,11 @@ function fill(
 }
 
 test('a forged copy of a BLS message does not replace the real one with the same CID', () => {
-	const { state, own, work, hear } = bench();
+	const { state, own, work, receive } = bench();
 	const copy = forged(own, 1, 7n, 2);
 	const real = forged(own, 2, 7n, 2);
 	assert.equal(copy.cid, real.cid);
-	hear(copy, null);
+	receive(copy, null);
 	const message = addMessage(state, work, real);
 	message.signatureValid = true;
 	assert.deepEqual(state.messages.get(real.cid)?.submission.bytes, real.bytes);
@@ -121,8 +121,8 @@ test('a forged copy of a BLS message does not replace the real one with the same
 });
 
 test('a forged premium does not raise the price', () => {
-	const { state, own, hear } = bench();
-	hear(forged(own, 1, 10n ** 30n), null);
+	const { state, own, receive } = bench();
+	receive(forged(own, 1, 10n ** 30n), null);
 	const wanted = { limit: 1, feeCap: attoFil(1000n), premium: attoFil(100n) };
 	assert.ok(priceAtNonce(state, own.sender, own.nonce, wanted, attoFil(0n)).premium < 1000n);
 });
@@ -197,9 +197,9 @@ test('a retry after a failure is not a double submission', () => {
 });
 
 test('concurrent signature checks are bounded overall and per author', () => {
-	const { state, own, hear } = bench();
+	const { state, own, receive } = bench();
 	let asked = 0;
-	for (let i = 0; i < 20; i++) asked += hear(forged(own, i), null);
+	for (let i = 0; i < 20; i++) asked += receive(forged(own, i), null);
 	assert.equal(asked, limits.messageChecksPerAuthor);
 	for (let judged = 0; judged < 20; judged++) {
 		const [cid] = [...state.messages].find(([, { checkingSignature }]) => checkingSignature) ?? [];

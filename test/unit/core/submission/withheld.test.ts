@@ -10,9 +10,9 @@ import { decided } from '../../../support/claim-bench.ts';
 import { heldOnce, messageOf, NOW, of, paramsOf, type SubmitBench, secondsOf } from '../../../support/submit-bench.ts';
 
 /** Delivers a valid message from the other submitter. */
-function hearRival(bench: SubmitBench, change: Partial<Message>): readonly Effect[] {
+function receiveRival(bench: SubmitBench, change: Partial<Message>): readonly Effect[] {
 	const rival = messageOf(bench, paramsOf(0), { gasPremium: attoFil(1n), ...change });
-	const effects = [...bench.hear('other', { kind: 'sub', body: rival }, NOW)];
+	const effects = [...bench.receive('other', { kind: 'sub', body: rival }, NOW)];
 	effects.push(...bench.give({ type: 'message-checked', cid: rival.cid, verdict: 'good' }));
 	for (const { work, hash } of of(effects, 'verify')) {
 		effects.push(...bench.give({ type: 'verified', work: work.id, hash, verdict: 'good' }));
@@ -39,7 +39,7 @@ test('a withheld message is never sent if a peer signed the partition meanwhile'
 	for (const nonce of [0, 1]) {
 		const { bench, submission } = heldOnce();
 		const effects = [
-			...hearRival(bench, { nonce }),
+			...receiveRival(bench, { nonce }),
 			...secondsOf(bench, 6),
 			...bench.see(NOW + 2),
 			...bench.see(NOW + 8),
@@ -62,7 +62,7 @@ test('a withheld message found in the mpool is released at once', () => {
 	const { bench, submission } = heldOnce();
 	bench.see(NOW + 1, { pool: [submission] });
 	assert.equal(bench.state.messages.get(submission.cid)?.withheld, false);
-	hearRival(bench, { nonce: 1 });
+	receiveRival(bench, { nonce: 1 });
 	assert.equal(bench.state.messages.get(submission.cid)?.dead, null);
 });
 

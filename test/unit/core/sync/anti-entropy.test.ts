@@ -180,7 +180,7 @@ test('unconfirmed challenges do not displace confirmed ones from the digest', ()
 	for (const item of agreed) bench.announce(item);
 	for (let i = 0; i <= limits.openChallenges; i++) {
 		const challenge = { ...DUE_CHALLENGE, randomness: randomness(100 + i) };
-		bench.hear('a', { kind: 'ann', body: { challenge, items: [due] } }, 165);
+		bench.receive('a', { kind: 'ann', body: { challenge, items: [due] } }, 165);
 	}
 	const listed = buildDigest(bench.state).challenges.map(({ key }) => key);
 	assert.equal(listed.length, limits.openChallenges);

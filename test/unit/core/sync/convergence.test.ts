@@ -27,7 +27,7 @@ function saidIn(seed: number) {
 	return { world, listener, said: said.filter(({ envelope }) => envelope.from !== listener.id) };
 }
 
-function hear(
+function receive(
 	listener: ReturnType<typeof saidIn>['listener'],
 	said: ReturnType<typeof saidIn>['said'],
 	world: World,
@@ -68,7 +68,7 @@ function knowledge(state: State) {
 test('the same statements in any order, some twice, give the same leases, results and messages', () => {
 	const { world, listener, said } = saidIn(11);
 	assert.ok(new Set(said.map(({ envelope }) => envelope.kind)).size >= 4, 'enough was said');
-	const first = knowledge(hear(listener, said, world));
+	const first = knowledge(receive(listener, said, world));
 	assert.ok(first.challenges.length > 0);
 	fc.assert(
 		fc.property(fc.integer(), (seed) => {
@@ -77,7 +77,7 @@ test('the same statements in any order, some twice, give the same leases, result
 				.map((entry) => ({ entry, at: random.next() }))
 				.sort((a, b) => a.at - b.at)
 				.map(({ entry }) => entry);
-			assert.deepEqual(knowledge(hear(listener, shuffled, world)), first);
+			assert.deepEqual(knowledge(receive(listener, shuffled, world)), first);
 		}),
 		{ numRuns: 10 },
 	);

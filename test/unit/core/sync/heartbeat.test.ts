@@ -25,13 +25,13 @@ const TOP = 2 ** 32 - 1;
 test('taking over a lease with the maximum term still gives a valid record', () => {
 	const bench = new CoreBench({ self: ['prover', 'storage'], liar: ['prover'], a: ['chain'], b: ['chain'] });
 	for (let i = 0; i < 6; i++) bench.second();
-	for (const name of ['a', 'b']) bench.hear(name, { kind: 'ann', body: { challenge, items: [due] } }, 165);
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'ann', body: { challenge, items: [due] } }, 165);
 	bench.give({ type: 'holdings', miner: MINER, sectors: Bitfield.of([1]) });
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors: Bitfield.of([1]) });
 	const lease = { work: item.id, backup: false, phase: 'prove', permille: 0, workSeconds: 0, replaces: null } as const;
-	bench.hear('liar', { kind: 'rec', body: record({ leases: [{ ...lease, term: TOP }] }) }, 165);
+	bench.receive('liar', { kind: 'rec', body: record({ leases: [{ ...lease, term: TOP }] }) }, 165);
 	bench.second();
-	bench.hear('liar', { kind: 'rec', body: record() }, 165);
+	bench.receive('liar', { kind: 'rec', body: record() }, 165);
 	const records = Array.from({ length: 20 }, () => published(bench.second(), 'rec')).flat();
 	const leases = records.flatMap((envelope) => {
 		const read = decodePayload(encodePayload(envelope));
@@ -48,7 +48,7 @@ test('the newest record wins, and replaying an older one is not a sign of life',
 			let aliveAt = 0;
 			for (const sequence of sequences) {
 				bench.now += 1_000;
-				bench.hearAs('other', { kind: 'rec', body: record({ slots: sequence }) }, 1, sequence);
+				bench.receiveAs('other', { kind: 'rec', body: record({ slots: sequence }) }, 1, sequence);
 				if (sequence > newest) aliveAt = bench.now;
 				newest = Math.max(newest, sequence);
 				const peer = bench.state.peers.get(bench.id('other'));
@@ -62,14 +62,14 @@ test('the newest record wins, and replaying an older one is not a sign of life',
 
 test('two rosters with one version raise an alarm on every node', () => {
 	const bench = new CoreBench({ self: ['prover'], other: ['prover'] });
-	const effects = bench.hear('other', { kind: 'rec', body: record({ rosterHash: hex32('99'.repeat(32)) }) }, 1);
+	const effects = bench.receive('other', { kind: 'rec', body: record({ rosterHash: hex32('99'.repeat(32)) }) }, 1);
 	assert.deepEqual(
 		effects.flatMap((effect) => (effect.type === 'alarm' ? [effect.alarm.code] : [])),
 		['roster-conflict'],
 	);
 	const other = new CoreBench({ self: ['prover'], other: ['prover'] });
 	const newer = record({ rosterVersion: 2, rosterHash: hex32('99'.repeat(32)) });
-	assert.ok(other.hear('other', { kind: 'rec', body: newer }, 1).every(({ type }) => type !== 'alarm'));
+	assert.ok(other.receive('other', { kind: 'rec', body: newer }, 1).every(({ type }) => type !== 'alarm'));
 });
 
 test('the idle count stays non-negative when busy slots go out of service', () => {
@@ -101,7 +101,7 @@ test("a node without a full node learns the epoch duration from eight epochs of 
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 	const lengths = [];
 	for (let at = 100; at <= 109; at++) {
-		bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, at);
+		bench.receive('a', { kind: 'rec', body: record({ chain: true }) }, at);
 		lengths.push(longEpochMs(bench.state.clock));
 		for (let i = 0; i < 4; i++) bench.second();
 	}
@@ -114,10 +114,10 @@ test('dead or relayed chain nodes do not prevent learning the epoch duration', (
 		Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 		const said = { kind: 'rec', body: record({ chain: true }) } as const;
 		for (let at = 100; at < 140; at++) {
-			bench.hear('a', said, at);
+			bench.receive('a', said, at);
 			for (const name of ['b', 'c']) {
-				if (relayed) bench.hearBy('a', name, said, at);
-				else if (at === 100) bench.hear(name, said, at);
+				if (relayed) bench.receiveBy('a', name, said, at);
+				else if (at === 100) bench.receive(name, said, at);
 			}
 			for (let i = 0; i < 4; i++) bench.second();
 		}
@@ -137,14 +137,14 @@ test('a node publishes no estimates until all its proof types are measured', () 
 test('old statements do not affect the epoch duration', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['storage'] });
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
-	for (const at of [0, 8, 40]) bench.hearBy('liar', 'a', { kind: 'rec', body: record({ chain: true }) }, at);
+	for (const at of [0, 8, 40]) bench.receiveBy('liar', 'a', { kind: 'rec', body: record({ chain: true }) }, at);
 	// A pulled announcement may have been stored for a long time.
-	bench.hear('a', { kind: 'ann', body: { challenge, items: [due] } }, 60);
-	bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, 100);
+	bench.receive('a', { kind: 'ann', body: { challenge, items: [due] } }, 60);
+	bench.receive('a', { kind: 'rec', body: record({ chain: true }) }, 100);
 	assert.equal(longEpochMs(bench.state.clock), 30_000);
 	assert.equal(currentEpoch(bench.state.clock, bench.now), 100);
 	for (let i = 0; i < 32; i++) bench.second();
-	bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, 108);
+	bench.receive('a', { kind: 'rec', body: record({ chain: true }) }, 108);
 	assert.equal(longEpochMs(bench.state.clock), 4_000);
 });
 
@@ -152,8 +152,8 @@ test('a relayed statement or one from a previous run does not move the epoch bac
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], c: ['chain', 'storage'], q: ['storage'] });
 	const hold = { kind: 'hold', body: { miner: MINER, sectors: Bitfield.of([1]) } } as const;
 	const NOW = 300;
-	bench.hear('a', { kind: 'rec', body: record({ chain: true }) }, NOW);
-	bench.hearBy('q', 'c', hold, NOW - 120);
+	bench.receive('a', { kind: 'rec', body: record({ chain: true }) }, NOW);
+	bench.receiveBy('q', 'c', hold, NOW - 120);
 	assert.equal(currentEpoch(bench.state.clock, bench.now), NOW);
 	// The node is back, but its full node is not.
 	const from = bench.id('c');
@@ -172,7 +172,7 @@ test('a relayed statement or one from a previous run does not move the epoch bac
 test("a chain node's next record corrects a false epoch, and a node without a head does not count", () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['chain'] });
 	const tell = (name: string, at: number, chain = true): number => {
-		bench.hear(name, { kind: 'rec', body: record({ chain }) }, at);
+		bench.receive(name, { kind: 'rec', body: record({ chain }) }, at);
 		return currentEpoch(bench.state.clock, bench.now);
 	};
 	tell('liar', 600);
@@ -189,7 +189,7 @@ test("a relay cannot move the epoch by overstating a record's age", () => {
 	const relayed = { type: 'statement', envelope, raw: new Uint8Array(1), relay: bench.id('liar') } as const;
 	bench.give({ ...relayed, ageMs: 1e12 });
 	assert.equal(currentEpoch(bench.state.clock, bench.now), -1);
-	bench.hearAs('a', { kind: 'rec', body: record({ chain: true }) }, 165, 2);
+	bench.receiveAs('a', { kind: 'rec', body: record({ chain: true }) }, 165, 2);
 	assert.equal(currentEpoch(bench.state.clock, bench.now), 165);
 });
 
@@ -211,10 +211,10 @@ test('one fast chain node cannot change the epoch duration, even if it reports f
 	Object.assign(bench.state.clock, { fixedMs: null, guessMs: 30_000 });
 	let lie = 1_000;
 	for (let at = 100; at < 300; at++) {
-		for (const name of ['a', 'b']) bench.hear(name, { kind: 'rec', body: record({ chain: true }) }, at);
+		for (const name of ['a', 'b']) bench.receive(name, { kind: 'rec', body: record({ chain: true }) }, at);
 		for (let i = 0; i < 4; i++) {
 			lie += 20;
-			bench.hear('liar', { kind: 'rec', body: record({ chain: true }) }, lie);
+			bench.receive('liar', { kind: 'rec', body: record({ chain: true }) }, lie);
 		}
 		assert.equal(longEpochMs(bench.state.clock), at < 108 ? 30_000 : 4_000);
 		for (let i = 0; i < 4; i++) bench.second();
@@ -255,7 +255,7 @@ test("the view shows a peer's most recent release", () => {
 	const shown = (): unknown =>
 		view(bench.state, bench.now).peers.find(({ node }) => node === bench.id('p'))?.lastRelease;
 	for (const ended of [[first], [first, second], [first, second]]) {
-		bench.hear('p', { kind: 'rec', body: record({ ended }) }, 165);
+		bench.receive('p', { kind: 'rec', body: record({ ended }) }, 165);
 	}
 	assert.equal(shown(), 'lost');
 });

@@ -168,7 +168,7 @@ class Listener {
 		this.#settle(this.bench.give({ type: 'manifest-held', root: ROOT, sectors: SECTORS }));
 	}
 
-	hear(envelope: Envelope): void {
+	receive(envelope: Envelope): void {
 		const raw = sealEnvelope(envelope, () => new Uint8Array(64));
 		this.#settle(this.bench.give({ type: 'statement', envelope, raw, relay: envelope.from, ageMs: 0 }));
 	}
@@ -235,11 +235,11 @@ test('statements of every kind merge to the same state in any order and with dup
 				const all = envelopes(one.bench, speeches);
 				for (const { kind } of all) kinds.add(kind);
 				// Sync redelivers statements that arrived before their dependencies.
-				for (let round = 0; round < 3; round++) for (const envelope of all) one.hear(envelope);
-				for (let round = 0; round < 3; round++) for (const envelope of shuffled(all, order)) other.hear(envelope);
+				for (let round = 0; round < 3; round++) for (const envelope of all) one.receive(envelope);
+				for (let round = 0; round < 3; round++) for (const envelope of shuffled(all, order)) other.receive(envelope);
 				assert.deepEqual(knowledge(other), knowledge(one));
 				const before = knowledge(one);
-				for (const envelope of all) one.hear(envelope);
+				for (const envelope of all) one.receive(envelope);
 				assert.deepEqual(knowledge(one), before, 'nothing is new in what is known');
 			},
 		),
@@ -288,7 +288,7 @@ class Circle {
 				.give({ type: 'pull-asked', request: 1, peer: self, pull: effect.pull })
 				.find((found) => found.type === 'answer-pull');
 			assert.ok(answer !== undefined);
-			for (const { statement } of answer.statements) one.hear(statement.envelope);
+			for (const { statement } of answer.statements) one.receive(statement.envelope);
 			this.#carry(one, one.give({ type: 'pulled', peer, ok: true, more: answer.more }));
 		}
 	}
@@ -305,7 +305,7 @@ test('members with different subsets of the statements converge after a few roun
 					heard.map(([said]) => said),
 				);
 				for (const [i, [, who]] of heard.entries()) {
-					for (const index of who) circle.listeners[index]?.hear(all[i] as Envelope);
+					for (const index of who) circle.listeners[index]?.receive(all[i] as Envelope);
 				}
 				for (let round = 0; round < ROUNDS; round++) circle.round();
 				const selves = new Set(circle.listeners.map(({ bench }) => bench.state.config.self));

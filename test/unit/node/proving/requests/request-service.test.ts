@@ -38,7 +38,7 @@ function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProv
 	});
 	const known = { verifiable: [0, 10], miners: () => [MINER], hasStorage: () => true };
 	const service = new RequestService({ window, ...known, clock, log: silentLog, metrics: memoryMetrics(), ...change });
-	bench.hear('p', { kind: 'rec', body: idleRecord() }, -1);
+	bench.receive('p', { kind: 'rec', body: idleRecord() }, -1);
 	const open = async () => {
 		await settle();
 		window.check();
@@ -57,7 +57,7 @@ test('equivalent calls share one request, and get its proof only after it verifi
 	const skipped = Bitfield.empty;
 	for (const [fill, verdict] of ['bad', 'good'].entries()) {
 		const proof = new Uint8Array(192).fill(fill);
-		bench.hear('p', { kind: 'res', body: { work, proof, skipped, refusals: [], proveMs: 1 } }, -1);
+		bench.receive('p', { kind: 'res', body: { work, proof, skipped, refusals: [], proveMs: 1 } }, -1);
 		assert.deepEqual(await open(), [work]);
 		bench.give({ type: 'verified', work, hash: resultHash(proof, skipped), verdict });
 	}
@@ -90,7 +90,7 @@ test('unreadable sectors are returned as skipped', async () => {
 	const { bench, service, open } = requester();
 	const call = service.proveWindow(REQUEST, never);
 	const [work] = await open();
-	bench.hear('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.of([2]) }]) }, -1);
+	bench.receive('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.of([2]) }]) }, -1);
 	await open();
 	assert.deepEqual(await call, { proof: null, skipped: [2] });
 });
@@ -136,9 +136,9 @@ test("a caller is told each change of its request's progress", async () => {
 	const reports = [];
 	void service.proveWindow(REQUEST, never, (progress) => reports.push(progress));
 	const [work] = await open();
-	bench.hear('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.empty }]) }, -1);
+	bench.receive('p', { kind: 'ext', body: encodeUnreadable([{ work, sectors: Bitfield.empty }]) }, -1);
 	for (const phase of ['gather', 'gather', 'ready', 'prove', 'gather']) {
-		bench.hear('p', { kind: 'rec', body: idleRecord({ leases: [{ ...leaseOf({ id: work }), phase }] }) }, -1);
+		bench.receive('p', { kind: 'rec', body: idleRecord({ leases: [{ ...leaseOf({ id: work }), phase }] }) }, -1);
 		assert.deepEqual(await open(), [work]);
 	}
 	assert.deepEqual(reports, ['stalled', 'gathered', 'stalled']);

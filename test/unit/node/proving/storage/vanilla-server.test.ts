@@ -225,7 +225,7 @@ test('with the real core, prefetched proofs stay cached until the partition has 
 	);
 	source.failures.set(sectorNumber(7), 'missing');
 	const { challenge, due } = announcementOf(manifest);
-	for (const name of ['a', 'b']) bench.hear(name, { kind: 'ann', body: { challenge, items: [due] } }, 165);
+	for (const name of ['a', 'b']) bench.receive(name, { kind: 'ann', body: { challenge, items: [due] } }, 165);
 	take(bench.give({ type: 'holdings', miner: MINER, sectors }));
 	take(bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors }));
 	await until('all were tried and told', () => told === 300);
