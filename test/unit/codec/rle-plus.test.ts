@@ -48,7 +48,7 @@ test('the chain form never ends in a zero byte, and the mesh form keeps the byte
 		[[0, 2], '54'],
 		[[4711, 1, 5, 2], 'e09ca4a5'],
 		[[100000, 1, 50, 16], '00b4d1203240'],
-	]) {
+	] as const) {
 		const field = bitfieldFromJson(runs);
 		const [chain, mesh] = [hexToBytes(hex), hexToBytes(`${hex}00`)];
 		assert.deepEqual([encodeBitfield(field), encodeMeshBitfield(field)], [chain, mesh]);

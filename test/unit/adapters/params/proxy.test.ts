@@ -19,9 +19,9 @@ async function proxied(t) {
 	const files = new FileServer(Buffer.from('parameters'));
 	const local = await files.start();
 	const hosts = [];
-	const proxy = createServer(async (request, response) => {
+	const proxy = createServer((request, response) => {
 		hosts.push(request.headers.host);
-		response.end(Buffer.from(await (await fetch(local)).arrayBuffer()));
+		response.end('parameters');
 	}).listen(0, '127.0.0.1');
 	proxy.on('connect', (request, socket) => {
 		hosts.push(request.url.replace(/:80$/, ''));
