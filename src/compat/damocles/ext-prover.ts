@@ -22,7 +22,11 @@ export interface ExtProverOptions {
 	readonly prove: (task: WindowBatch) => Promise<WindowProof>;
 }
 
-const TRANSIENT = ['node-not-running', 'node-stopped', 'adapter-unreachable', 'request-no-prover', 'request-too-many'];
+const TRANSIENT = [
+	...['node-not-running', 'node-stopped', 'adapter-unreachable', 'request-no-prover', 'request-too-many'],
+	// A restarted node scans its storage first.
+	'winning-no-holder',
+];
 const NEWLINE = 10;
 const LINE = z.object({ id: z.int().min(0), task: z.unknown().optional() });
 const REPLICAS = z.array(

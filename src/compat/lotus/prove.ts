@@ -5,22 +5,25 @@
 import { setMaxListeners } from 'node:events';
 import { z } from 'zod';
 import { PosterError } from '../../domain/errors.ts';
-import { type ActorId, hex32, type SectorNumber } from '../../domain/ids.ts';
+import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { SectorChallenge } from '../../domain/vanilla.ts';
 import type { WindowProgress, WindowProof } from '../../ports/proof-service.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
+import type { VanillaResult } from '../../ports/vanilla.ts';
 import { invalidRequest, minerField, parseRequest } from '../input.ts';
 import type { CompatPorts } from '../ports.ts';
 import type { RemoteReader } from '../storage/remote-reader.ts';
+import type { Registration } from './registration.ts';
 import { challengedSector } from './wire.ts';
 
 export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
 	/** The miner that issued the caller's token. */
 	readonly miner: ActorId | undefined;
 	readonly reader: RemoteReader;
+	readonly registration: Pick<Registration, 'yieldDeadline'>;
 }
 
 const RANDOMNESS = z
@@ -54,7 +57,7 @@ async function proveWindow(
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
 ): Promise<WindowProof> {
-	const { service, reader, log } = context;
+	const { service, reader, registration, log } = context;
 	const request = { source: 'lotus', ...challenge } as const;
 	const result = service.hasStorage(challenge.miner)
 		? await proveOrRead(context, challenge, sectors, signal)
@@ -71,6 +74,8 @@ async function proveWindow(
 	const vanilla: Uint8Array[] = [];
 	for (const group of [lacking, held]) {
 		const { proofs, failures } = await readSectors(reader, challenge, group, signal);
+		const unreached = failures.find(({ failure }) => failure === 'unavailable');
+		if (unreached !== undefined) registration.yieldDeadline(challenge.randomness, cannotReach(unreached.detail));
 		if (failures.length > 0) {
 			const first = failures.slice(0, limits.sectorsNamed);
 			log.warn({ miner: challenge.miner, skipped: failures.length, first }, 'reporting skipped sectors to lotus-miner');
@@ -140,19 +145,31 @@ async function readSectors(
 	challenge: SectorChallenge,
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
-): Promise<{ proofs: Uint8Array[]; failures: { sector: SectorNumber; detail: string }[] }> {
+): Promise<{ proofs: Uint8Array[]; failures: Exclude<VanillaResult, { proof: Uint8Array }>[] }> {
 	const permits = new Semaphore(limits.remoteReads);
 	setMaxListeners(0, signal);
 	const results = await Promise.all(
 		sectors.map(async (sector) => {
 			const release = await permits.acquire(signal);
-			return reader.read(challenge, sector, signal).finally(release);
+			const read = (): Promise<VanillaResult> => reader.read(challenge, sector, signal);
+			// One dropped connection must not cost the partition.
+			return read()
+				.then((result) => ('failure' in result && result.failure === 'unavailable' ? read() : result))
+				.finally(release);
 		}),
 	);
 	return {
 		proofs: results.flatMap((result) => ('proof' in result ? [result.proof] : [])),
 		failures: results.filter((result) => 'failure' in result),
 	};
+}
+
+/** Lotus may well read sectors whose machine this node cannot reach, so they are not reported as skipped. */
+function cannotReach(detail: string): PosterError {
+	return new PosterError('adapter-unreachable', `cannot read sectors through lotus-miner: ${detail}`, {
+		advice:
+			'Lotus proves this deadline itself. Make the URLs of `lotus-miner storage list` reachable from this node, usually by setting RemoteListenAddress. Restart this node to register again at once.',
+	});
 }
 
 /** The service checks this too, but only after the sectors have been read through the miner. */

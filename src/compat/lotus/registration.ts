@@ -36,6 +36,7 @@ export class Registration {
 	#checkedMs = Number.NEGATIVE_INFINITY;
 	#isConnecting = false;
 	#onLeft: (() => void) | undefined;
+	#yielded: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
 		this.#ports = ports;
@@ -69,6 +70,16 @@ export class Registration {
 		await promise.finally(clock.after(waitMs, resolve));
 	}
 
+	/** Leaves a deadline to Lotus's own prover and throws the reason. Returns once Lotus has had its time. */
+	yieldDeadline(randomness: string, reason: PosterError): void {
+		const now = this.#ports.clock.now();
+		if (this.#yielded?.randomness !== randomness)
+			this.#yielded = { randomness, reason, untilMs: now + limits.lotusYieldMs };
+		if (now >= this.#yielded.untilMs) return;
+		this.session = CLOSED_SESSION;
+		throw reason;
+	}
+
 	/** Keeps Lotus from removing the worker during a proof. */
 	async run<T>(prove: () => Promise<T>): Promise<T> {
 		this.#calls++;
@@ -86,6 +97,7 @@ export class Registration {
 		const slots =
 			this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
+		if (this.#yielded !== undefined && now < this.#yielded.untilMs) throw this.#yielded.reason;
 		if (slots > 0) this.#hadProverMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
 		if (slots === 0) {
@@ -107,6 +119,7 @@ export class Registration {
 		this.#proofType = proofTypeOf(this.kind, await this.rpc.call('ActorSectorSize', [address], z.int(), signal));
 		this.miner = actorId(Number(address.slice(2)));
 		this.#minerSession = session;
+		this.#yielded = undefined;
 		this.session = CLOSED_SESSION;
 		return this.miner;
 	}

@@ -96,7 +96,7 @@ function methodsOf(ports: CompatPorts, registration: Registration, reader: Remot
 		async (params, signal) => {
 			const { miner } = registration;
 			try {
-				return await registration.run(() => generate({ ...ports, miner, reader }, params, signal));
+				return await registration.run(() => generate({ ...ports, miner, reader, registration }, params, signal));
 			} catch (error) {
 				if (!signal.aborted) ports.log.warn({ miner, kind, reason: errorText(error) }, 'a lotus-miner request failed');
 				throw error;

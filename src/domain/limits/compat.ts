@@ -20,6 +20,11 @@ export const compatLimits = {
 	compatCloseMs: 3_000,
 	/** The Lotus WindowPoSt worker disconnects after this long without a prover. A prover's worker restarts faster. */
 	lotusNoProverMs: 5_000,
+	/**
+	 * The WindowPoSt worker leaves for this long if it cannot reach the miner's storage, so that Lotus proves the
+	 * deadline itself. A miner without its own prover then has as long again for a proof that skips the sectors.
+	 */
+	lotusYieldMs: 1_200_000,
 	/** lotus-miner checks a worker every 10 s and waits 5 s for the answer. A gap this long means that a check failed. */
 	lotusLateMs: 14_000,
 	/** lotus-miner checks a worker every 10 s. After three missed checks, the worker registers again. */

@@ -106,6 +106,8 @@ export const provingLimits = {
 	winningBytes: 168 * KIB,
 	/** Timeout of the whole request. A block must be ready within its 30 s epoch. */
 	winningMs: 25_000,
+	/** For a caller without a prover of its own, a request asks for offers this many times, a second apart. */
+	winningOfferRounds: 15,
 	/** Timeout for a peer's offer to prove, which needs no I/O. */
 	winningOfferMs: 2_000,
 	/** Peers asked for an offer. That is plenty for choosing two. */

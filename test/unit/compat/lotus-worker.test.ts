@@ -123,6 +123,18 @@ test('a request waits for an absent storage node only if lotus-miner cannot read
 	assert.deepEqual(ports.calls, []);
 });
 
+test('sectors on a machine that the node cannot reach are left to Lotus before they are reported', async (t) => {
+	const { miner, ports, tick, prove } = await setUp(t);
+	ports.service.hasStorage = () => false;
+	miner.vanilla = () => ({ status: 401, text: '' });
+	await assert.rejects(prove(), /cannot read sectors through lotus-miner.*RemoteListenAddress/s);
+	await tick();
+	await miner.heartbeat();
+	assert.equal(miner.worker('window'), undefined, 'Lotus uses its own prover');
+	await tick(limits.lotusYieldMs);
+	assert.equal((await prove()).Skipped.length, 2, 'a miner without its own prover still gets an answer');
+});
+
 test('a proof whose storage came back is restarted only if it stalls again', async (t) => {
 	let checked = 0;
 	const { miner, ports, replay } = await setUp(t, () => ({ check: async () => ({ ok: ++checked > 0 }) }));

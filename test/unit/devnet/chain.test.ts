@@ -80,7 +80,7 @@ test('a replaced message is found under the CID of its replacement, if that is a
 	const replacement = await bench.push({ ...message, gasPremium: attoFil(125_001n) });
 	await bench.mineTo(3);
 	assert.equal(search(bench, original)?.cid, replacement);
-	assert.equal(search(bench, original, -1, false), undefined);
+	assert.throws(() => search(bench, original, -1, false), /message was replaced/);
 	assert.equal(search(bench, replacement)?.cid, replacement);
 });
 

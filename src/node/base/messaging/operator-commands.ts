@@ -37,7 +37,7 @@ interface Parts {
 	readonly operatorId: NodeId;
 	readonly store: Store;
 	readonly file: SettingsFile;
-	readonly core: Pick<CoreReader, 'hasSynced'>;
+	readonly core: Pick<CoreReader, 'hasSynced' | 'extensions'>;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly tasks: Tasks;
@@ -103,7 +103,9 @@ export class OperatorCommands {
 			if (setting !== null) commands.#settings.set(setting.key, setting);
 		}
 		const saved = await parts.file.read();
-		commands.#wasKnown = saved !== undefined;
+		// Release 0.2 kept no file. Its store holds the statements of peers if it has met them.
+		const hasMetPeers = parts.core.extensions('').some(({ from }) => from !== parts.identity.id);
+		commands.#wasKnown = saved !== undefined || hasMetPeers;
 		for (const setting of (saved ?? []).flatMap((bytes) => commands.#verify(bytes) ?? [])) {
 			if (setting.version > commands.#versionOf(setting.key)) commands.#settings.set(setting.key, setting);
 		}

@@ -87,7 +87,10 @@ export class RequestService implements ProofService {
 		return this.#parts.window.remove(work);
 	}
 
-	/** Refuses further WindowPoSt calls. A block takes seconds and cannot wait for a restart, so those calls go on. */
+	/**
+	 * Refuses further WindowPoSt calls. Blocks go on, because they cannot wait for a restart. So do Curio's calls: it
+	 * spends its five attempts at once, and moves to another node only when the connection closes.
+	 */
 	drain(): void {
 		this.#isDraining = true;
 	}
@@ -133,7 +136,7 @@ export class RequestService implements ProofService {
 
 	#admit(kind: Kind, request: ProofRequest): ParsedRequest {
 		const { winning, verifiable, hasStorage } = this.#parts;
-		if (this.#isDraining && kind === 'window') throw nodeStopped();
+		if (this.#isDraining && kind === 'window' && request.source !== 'curio') throw nodeStopped();
 		if (this.#callers[kind] > limits.requestCallers) throw tooMany(limits.requestCallers);
 		const parsed = parseRequest(kind, request, this.miners());
 		const { proofType, miner, vanilla } = parsed;

@@ -90,7 +90,8 @@ export class WinningRequests {
 		try {
 			const checked =
 				supplied === undefined ? this.#vanilla(challenge, signal, read) : this.#check(challenge, supplied);
-			const [vanilla, offers] = await Promise.all([checked, this.#offers(challenge, signal)]);
+			const offered = this.#awaitOffers(challenge, read === undefined ? limits.winningOfferRounds : 1, signal);
+			const [vanilla, offers] = await Promise.all([checked, offered]);
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
@@ -103,6 +104,7 @@ export class WinningRequests {
 		} finally {
 			this.#running--;
 			cancelTimeout();
+			timeout.abort(tooLate());
 			metrics.count('poster_winning_asked_total', { outcome });
 		}
 	}
@@ -158,6 +160,15 @@ export class WinningRequests {
 		const { self, local, clock } = this.#parts;
 		if (peer === self) return generateVanilla(local, challenge, clock, signal);
 		return decodeVanillaAnswer(await this.#ask(peer, { kind: 'open', challenge }, signal), challenge);
+	}
+
+	/** A restarting prover may be warm in time. Only Lotus, which passes `read`, has a prover to fall back on. */
+	async #awaitOffers(challenge: WinningChallenge, rounds: number, signal: AbortSignal): Promise<readonly Offer[]> {
+		for (let round = 1; ; round++) {
+			const offers = await this.#offers(challenge, signal);
+			if (offers.length > 0 || round === rounds) return offers;
+			await this.#parts.clock.sleep(SECOND_MS, signal);
+		}
 	}
 
 	/** The warm provers, fastest first. */

@@ -38,7 +38,10 @@ function mesh() {
 			operatorId: operator.id,
 			store,
 			file: { read: async () => disk.saved, write: async (saved) => void Object.assign(disk, { saved }) },
-			core: { hasSynced: (orTimedOut) => sync.completed || (orTimedOut && sync.timedOut) },
+			core: {
+				extensions: () => disk.statements ?? [],
+				hasSynced: (orTimedOut) => sync.completed || (orTimedOut && sync.timedOut),
+			},
 			clock,
 			log: silentLog,
 			values: { list: () => published as never, publish: (_type, _subject, value) => void published.push({ value }) },
@@ -136,4 +139,13 @@ test('a node that lost its store and reaches no peer keeps its settings', async 
 	await start('a', new MemoryStore(), disk);
 	await poll(clock);
 	assert.deepEqual(known, [['shadow']]);
+});
+
+test('a node that met its peers under release 0.2 does not depend on them after the upgrade', async () => {
+	const { clock, keys, sync, start } = mesh();
+	const known = [];
+	Object.assign(sync, { timedOut: true, onKnown: (applied) => known.push(applied) });
+	await start('b', new MemoryStore(), { statements: [{ from: keys.a.id }] });
+	await poll(clock);
+	assert.deepEqual(known, [[]]);
 });

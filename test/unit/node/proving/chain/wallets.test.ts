@@ -68,7 +68,9 @@ test('a roster change switches the sender', async () => {
 	const refused = { type: 'sign-failed', work: work.id, nonce: 7 };
 	assert.deepEqual(await sign(own), { ...refused, code: 'wallet-sender-changed' });
 	// This node lacks the new sender's key.
-	assert.deepEqual(await sign(foreign), { ...refused, code: 'wallet-no-key' });
+	const { cause, ...failure } = await sign(foreign);
+	assert.deepEqual(failure, { ...refused, code: 'wallet-no-key' });
+	assert.match(cause.advice, /Set the right key file/);
 	wallet.setRoster(rosterOf(own));
 	assert.equal((await sign(own))?.type, 'signed');
 });

@@ -164,12 +164,15 @@ test('WindowPoSt calls at every limit leave room for a block', async () => {
 	assert.equal(await service.proveWinning(WINNING, never), 1);
 });
 
-test('a draining service offers no slot and refuses WindowPoSt, but finishes its calls and proves a block', async () => {
+test('a draining service offers no slot and refuses WindowPoSt except from Curio, but finishes its calls and proves a block', async () => {
 	const { service, open } = requester({ winning, slots: { count: () => 1 } });
 	const call = assert.rejects(service.proveWindow(REQUEST, never), { code: 'request-removed' });
 	service.drain();
 	assert.deepEqual([service.slots('window'), service.slots('winning')], [0, 0]);
-	await assert.rejects(service.proveWindow(REQUEST, never), { code: 'node-stopped' });
+	await assert.rejects(service.proveWindow({ ...REQUEST, source: 'lotus' }, never), { code: 'node-stopped' });
+	await assert.rejects(service.proveWindow({ ...REQUEST, source: 'curio', miner: 7 }, never), {
+		code: 'request-unknown-miner',
+	});
 	assert.equal(await service.proveWinning(WINNING, never), 1);
 	const [work] = await open();
 	assert.equal(service.openCalls(), 1);

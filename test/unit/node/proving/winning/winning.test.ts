@@ -223,8 +223,22 @@ test('a disk that sleeps is asked again until it answers', async () => {
 	assert.deepEqual([...decodeVanillaAnswer(await answer, challenge)], [...vanilla]);
 });
 
+/** Keeps the timeouts, and runs `onSleep` in place of each pause. */
+const withShortSleeps = (onSleep) => ({ ...systemClock, sleep: async () => onSleep() });
+
+test('a caller without a prover of its own waits for one that is warming up', async () => {
+	const { prover } = await proverOf();
+	const mesh = await setUp({ clock: withShortSleeps(() => proveTwice(prover)) });
+	mesh.holder('holds', [sector]);
+	mesh.serve('warming', { prover });
+	mesh.provers.push(nodeId('warming'));
+	const asLotus = mesh.requests.prove(challenge, never, undefined, async () => vanilla);
+	await assert.rejects(asLotus, { code: 'winning-no-prover' });
+	assert.equal((await mesh.requests.prove(challenge, never)).prover, nodeId('warming'));
+});
+
 test('a missing storage node and a missing warm prover have distinct errors', async () => {
-	const mesh = await setUp();
+	const mesh = await setUp({ clock: withShortSleeps(() => undefined) });
 	mesh.holder('lacks', []);
 	await assert.rejects(mesh.requests.prove(challenge, never), { code: 'winning-no-holder' });
 	mesh.holder('holds', [sector]);

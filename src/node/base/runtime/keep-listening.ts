@@ -1,10 +1,10 @@
 /** A monitoring listener that cannot bind its address must not keep the node from proving. */
 import { limits } from '../../../domain/limits.ts';
-import type { Needs } from '../node-base.ts';
+import type { Tasks } from './tasks.ts';
 
 /** Tries now, and then as a task until it succeeds. The returned function gives the listener once it is open. */
 export async function keepListening<T extends AsyncDisposable>(
-	{ tasks, stack }: Needs<'tasks' | 'stack'>,
+	{ tasks, stack }: { readonly tasks: Tasks; readonly stack: AsyncDisposableStack },
 	name: string,
 	open: () => Promise<T>,
 ): Promise<() => T | undefined> {
