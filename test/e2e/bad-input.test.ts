@@ -67,7 +67,7 @@ test('operator mistakes are reported with advice', async (t) => {
 		'a port in use, of the control API',
 		() => start({ control: { address: `127.0.0.1:${port}` } }),
 		EXIT.failed,
-		/port is in use\n {2}Set another/,
+		/control\.address: cannot listen on .*EADDRINUSE.*\n {2}Set control\.address to a free port/,
 	);
 	await refuses(
 		'a native worker of an older version',
