@@ -70,10 +70,9 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		'the proof without the lost sector',
 		({ type, node, facts }) => type === 'result-stored' && node === 'chain-1' && facts['work'] === goneWork,
 	);
-	// A submitter allows one epoch for objections.
-	await cluster.chain.call('Devnet.Mine', [1, 0]);
+	// The submitter allows an epoch for objections, and a turn for each silent submitter that ranks before it.
 	const hasLanded = async () => (await landedAt(bench, MINER.gone)) >= 0;
-	await bench.mineUntil('the last partition is on chain', hasLanded, 0);
+	await bench.mineUntil('the last partition is on chain', hasLanded, close - limits.lastEpochs);
 	await bench.mineTo(close + SETTLE_EPOCHS);
 
 	await bench.rule(t, 'a damaged replica causes no fault', async () => {
