@@ -4,15 +4,7 @@
  */
 import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
-import {
-	readBigInt,
-	readBoolean,
-	readInteger,
-	readList,
-	readObject,
-	readString,
-	writeBytes,
-} from '../../codec/json-read.ts';
+import { readBigInt, readBoolean, readInteger, readObject, readString, writeBytes } from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
@@ -29,9 +21,9 @@ import type {
 	TipSet,
 	TipSetKey,
 } from '../../domain/chain.ts';
-import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
+import { assert, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../../domain/ids.ts';
-import { cidText, hex32 } from '../../domain/ids.ts';
+import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
@@ -41,32 +33,14 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
-import {
-	badResponse,
-	isMissingMethod,
-	isRpcError,
-	missingPermission,
-	rpcError,
-	timedOut,
-	wrongNetwork,
-} from './errors.ts';
+import { badResponse, missingPermission, rpcError, timedOut, wrongNetwork } from './errors.ts';
 import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
+import { searchMessage } from './message-search.ts';
+import { permissionsOf } from './permissions.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 
-/**
- * StateSearchMsg errors that mean a different message used the nonce (lotus `chain/stmgr/searchwait.go`, forest
- * `src/state_manager/message_search.rs`).
- */
-const NONCE_TAKEN = ['found message with equal nonce', 'Failed to get receipt with tipset_executed_message'] as const;
-/** Forest's StateSearchMsg error for a replaced message, if replacements are not allowed. */
-const REPLACED_BY = /but different CID\. wanted \w+, found: (\w+)/;
-/** Harmless Venus calls that need each permission (venus `venus-shared/api/chain/v1/wallet.go`). f00 has no key. */
-const PERMISSION_PROBES = [
-	{ permission: 'write', method: 'WalletHas', params: ['f00'] },
-	{ permission: 'sign', method: 'WalletSign', params: ['f00', '', {}] },
-] as const;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINDOWED_POST_CHALLENGE_SEED = 4;
 const POST_CHAIN_COMMIT = 9;
@@ -165,7 +139,7 @@ export class LotusChain implements Chain {
 	}
 
 	async permissions(): Promise<readonly string[]> {
-		const each = await this.#failover.each((endpoint) => this.#permissionsOf(endpoint, 'sign'));
+		const each = await this.#failover.each((endpoint) => permissionsOf(endpoint, 'sign', this.#closing.signal));
 		const [first = [], ...others] = each;
 		return first.filter((permission) => others.every((other) => other.includes(permission)));
 	}
@@ -178,7 +152,7 @@ export class LotusChain implements Chain {
 		const check = async (endpoint: RpcEndpoint): Promise<void> => {
 			// Any call proves read permission, and hosted providers may block AuthVerify.
 			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
-			else if (!(await this.#permissionsOf(endpoint, needed)).includes(needed)) {
+			else if (!(await permissionsOf(endpoint, needed, this.#closing.signal)).includes(needed)) {
 				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
 			}
 			for (const sender of senders) {
@@ -316,29 +290,8 @@ export class LotusChain implements Chain {
 		return this.#broadcast.push(signed);
 	}
 
-	/** Also finds replacements. The `message` field of the result is the CID that landed. */
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
-		const { signal } = this.#closing;
-		const read = (result: unknown) => (result === null ? undefined : state.lookupFromJson(result));
-		const search = (endpoint: RpcEndpoint, allowReplaced: boolean) =>
-			endpoint.call(
-				{ method: 'StateSearchMsg', params: [key(at), lotus.cidToJson(cid), lookback, allowReplaced], read },
-				signal,
-			);
-		try {
-			return await this.#failover.call(async (endpoint) => {
-				const lookup = await search(endpoint, true);
-				if (lookup?.message !== cid) return lookup;
-				// Forest repeats the requested CID for a replacement. Only its strict search names the CID that landed.
-				return search(endpoint, false).catch((error: unknown) => {
-					if (!isRpcError(error, REPLACED_BY)) throw error;
-					return { ...lookup, message: cidText(REPLACED_BY.exec(error.message)?.[1] ?? '') };
-				});
-			}, signal);
-		} catch (error) {
-			if (isNotOnChain(error, cid)) return undefined;
-			throw error;
-		}
+		return searchMessage(this.#failover, { cid, from: key(at), lookback }, this.#closing.signal);
 	}
 
 	walletHas(address: string): Promise<boolean> {
@@ -348,32 +301,6 @@ export class LotusChain implements Chain {
 	walletSignMessage(message: Message): Promise<SignedMessage> {
 		const params = [message.from, lotus.messageToJson(message)];
 		return this.#call('WalletSignMessage', params, (result) => lotus.signedMessageFromJson(result));
-	}
-
-	async #permissionsOf(endpoint: RpcEndpoint, needed: string): Promise<readonly string[]> {
-		// Never send one full node's token to another.
-		const { token } = endpoint;
-		if (token === undefined) return ['read'];
-		const read = (result: unknown): readonly string[] =>
-			readList(result, 'permissions').map((permission) => readString(permission, 'permission'));
-		try {
-			return await endpoint.call({ method: 'AuthVerify', params: [token], read }, this.#closing.signal);
-		} catch (error) {
-			if (!isMissingMethod(error)) throw error;
-		}
-		// Venus has no AuthVerify. It checks the permission before it runs a call, so a call that fails later has passed.
-		const granted = ['read'];
-		for (const { permission, ...probe } of PERMISSION_PROBES) {
-			try {
-				await endpoint.call({ ...probe, read: () => undefined }, this.#closing.signal);
-			} catch (error) {
-				if (isPosterError(error, 'chain-permission')) break;
-				if (!isPosterError(error, 'chain-rpc')) throw error;
-			}
-			granted.push(permission);
-			if (permission === needed) break;
-		}
-		return granted;
 	}
 
 	async #check(endpoint: RpcEndpoint, network: string | undefined): Promise<void> {
@@ -409,15 +336,6 @@ function key(at: TipSetKey): unknown {
 
 function randomness(result: unknown): Hex32 {
 	return lotus.hex32FromJson(result, 'randomness');
-}
-
-/** All implementations return an error for a message that they have never seen, and older Forest for any absent one. */
-function isNotOnChain(error: unknown, cid: CidText): boolean {
-	if (!isPosterError(error, 'chain-rpc')) return false;
-	const { message } = error;
-	if (message === `message ${cid} not found.` || NONCE_TAKEN.some((text) => message.includes(text))) return true;
-	const isUnseen = message.endsWith(`could not find ${cid}`) || message.endsWith(`Invalid tipset: ${cid}`);
-	return isUnseen && /failed to (load|get secp) message/.test(message);
 }
 
 function* chunks(numbers: Bitfield, size: number): Generator<Bitfield> {

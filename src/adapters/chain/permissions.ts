@@ -1,0 +1,42 @@
+/** Finds out what a full node's token permits. */
+import { readList, readString } from '../../codec/json-read.ts';
+import { isPosterError } from '../../domain/errors.ts';
+import { isMissingMethod } from './errors.ts';
+import type { RpcEndpoint } from './rpc-endpoint.ts';
+
+/** Harmless Venus calls that need each permission (venus `venus-shared/api/chain/v1/wallet.go`). f00 has no key. */
+const PERMISSION_PROBES = [
+	{ permission: 'write', method: 'WalletHas', params: ['f00'] },
+	{ permission: 'sign', method: 'WalletSign', params: ['f00', '', {}] },
+] as const;
+
+/** With Venus, the result leaves out permissions above `needed`. */
+export async function permissionsOf(
+	endpoint: RpcEndpoint,
+	needed: string,
+	signal: AbortSignal,
+): Promise<readonly string[]> {
+	// Never send one full node's token to another.
+	const { token } = endpoint;
+	if (token === undefined) return ['read'];
+	const read = (result: unknown): readonly string[] =>
+		readList(result, 'permissions').map((permission) => readString(permission, 'permission'));
+	try {
+		return await endpoint.call({ method: 'AuthVerify', params: [token], read }, signal);
+	} catch (error) {
+		if (!isMissingMethod(error)) throw error;
+	}
+	// Venus has no AuthVerify. It checks the permission before it runs a call, so a call that fails later has passed.
+	const granted = ['read'];
+	for (const { permission, ...probe } of PERMISSION_PROBES) {
+		try {
+			await endpoint.call({ ...probe, read: () => undefined }, signal);
+		} catch (error) {
+			if (isPosterError(error, 'chain-permission')) break;
+			if (!isPosterError(error, 'chain-rpc')) throw error;
+		}
+		granted.push(permission);
+		if (permission === needed) break;
+	}
+	return granted;
+}
