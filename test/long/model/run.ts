@@ -58,7 +58,7 @@ const HOLDS: readonly Configuration[] = [
 	},
 	{
 		name: 'unacknowledged',
-		about: 'as nonces, the next nonce used before anybody holds the last message: what a restart finds untold it drops',
+		about: 'as nonces, but a submitter uses the next nonce before its last message is acknowledged',
 		defines: { N: 2, P: 2, PROOFS: 0, CRASHES: 2, RESTARTS: 2, DROPS: 2, ACK: 0 },
 	},
 	{
@@ -86,11 +86,19 @@ const HOLDS: readonly Configuration[] = [
 const FAILS: readonly Configuration[] = [
 	{
 		name: 'no-fence',
-		about: 'a fallback signs anew instead of pushing the same bytes',
+		about: 'a fallback submitter signs a new message instead of pushing the stored one',
 		defines: { N: 2, P: 2, PROOFS: 0, FENCE: 0 },
 	},
-	{ name: 'no-verification', about: 'results are signed for unverified', defines: { N: 2, BAD: 1, VERIFY: 0 } },
-	{ name: 'no-second-push', about: 'a lost message is left lost', defines: { N: 2, PROOFS: 0, DROPS: 1, REPUSH: 0 } },
+	{
+		name: 'no-verification',
+		about: 'a submitter signs a proof without verifying it',
+		defines: { N: 2, BAD: 1, VERIFY: 0 },
+	},
+	{
+		name: 'no-second-push',
+		about: 'a message that the mpool lost is not pushed again',
+		defines: { N: 2, PROOFS: 0, DROPS: 1, REPUSH: 0 },
+	},
 	{
 		name: 'failed-is-done',
 		about: 'a message that landed counts whatever its exit code',
@@ -98,12 +106,12 @@ const FAILS: readonly Configuration[] = [
 	},
 	{
 		name: 'untold-pushed',
-		about: 'a message that nobody had heard of is pushed after a restart',
+		about: 'a message that no peer has seen is pushed after a restart',
 		defines: { N: 2, P: 2, PROOFS: 0, CRASHES: 1, RESTARTS: 1, HOLD: 0 },
 	},
 	{
 		name: 'displaced-revived',
-		about: 'a reorg brings a displaced message back beside the one that was signed in its stead',
+		about: 'a reorg restores a displaced message beside its replacement',
 		defines: { N: 2, P: 2, PROOFS: 0, SPLITS: 1, REORGS: 1, REVIVE: 0 },
 	},
 	{
