@@ -15,8 +15,11 @@ import { operationLimits } from './limits/operations.ts';
 import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
 import { recoveryLimits } from './limits/recovery.ts';
+import { rehearsalLimits } from './limits/rehearsal.ts';
+import { repairLimits } from './limits/repair.ts';
 import { requestLimits } from './limits/requests.ts';
 import { setupLimits } from './limits/setup.ts';
+import { storageLimits } from './limits/storage.ts';
 
 export const limits = {
 	...protocolLimits,
@@ -24,10 +27,13 @@ export const limits = {
 	...recoveryLimits,
 	...networkLimits,
 	...provingLimits,
+	...storageLimits,
+	...repairLimits,
 	...requestLimits,
 	...setupLimits,
 	...fullNodeLimits,
 	...healthLimits,
+	...rehearsalLimits,
 	...nodeLimits,
 	...monitoringLimits,
 	...operationLimits,

@@ -14,6 +14,8 @@ export type NodeAlarmCode =
 	| 'chain-permission'
 	/** A full node answers, but its head is old. */
 	| 'chain-stalled'
+	/** A member's wall clock differs from the others'. */
+	| 'clock-skew'
 	/** One of several full nodes is down, hangs, or lacks a sender's key. */
 	| 'full-node-unusable'
 	/** Two full nodes of one chain node follow different forks. */
@@ -28,12 +30,24 @@ export type NodeAlarmCode =
 	| 'fee-debt'
 	/** A sender's balance lasts only a few more days. */
 	| 'low-balance'
+	/** A parameter file or verifying key is missing, unreadable or damaged. */
+	| 'params-unusable'
+	/** The running members cannot prove a coming deadline in time. */
+	| 'plan-does-not-fit'
+	/** Pre-checks do not reach every sector within a proving period. */
+	| 'precheck-behind'
+	/** A rehearsed step failed, and no other alarm names its cause. */
+	| 'rehearsal-failed'
 	/** A miner has no chain, storage, prover or submitter node. */
 	| 'role-missing'
+	/** A prover cannot write or read its spool. */
+	| 'spool-unusable'
 	/** Scans or sector reads of a storage path take too long. */
 	| 'storage-slow'
 	/** A storage path hangs, returns I/O errors or is not mounted. */
 	| 'storage-unavailable'
+	/** A prover cannot fetch vanilla proofs from a running storage node. */
+	| 'storage-unreachable'
 	/** A background task threw an unexpected error. */
 	| 'task-failed'
 	/** This node's WinningPoSt takes too long for a block. */

@@ -1,0 +1,2 @@
+/** Limits of the continuous rehearsal. */
+export const rehearsalLimits = {} as const;

@@ -1,0 +1,2 @@
+/** Limits of sector repair. */
+export const repairLimits = {} as const;

@@ -1,0 +1,2 @@
+/** Limits of reads from storage paths. */
+export const storageLimits = {} as const;
