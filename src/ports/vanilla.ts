@@ -13,13 +13,21 @@ export interface StorageProblem {
 	readonly reason: string;
 }
 
+/** What the worker measured in its recent reads from one storage path. */
+export interface PathSpeed {
+	/** The latency of one read. */
+	readonly readMs: number;
+	/** The WindowPoSt sectors per second that the path sustains. */
+	readonly sectorsPerSecond: number;
+}
+
 export interface Holdings {
 	/** The sectors, split by number range so that callers can work in short steps. A higher key has higher sectors. */
 	readonly pages: ReadonlyMap<number, Bitfield>;
 	/** A storage path with a problem keeps its last known sectors. */
 	readonly problems: readonly StorageProblem[];
-	/** The storage paths with their sectorstore.json ids, if the source reports them. */
-	readonly paths?: readonly { readonly path: string; readonly id: string | null }[];
+	/** The storage paths with their sectorstore.json ids, if the source reports them. `speed` needs an earlier read. */
+	readonly paths?: readonly { readonly path: string; readonly id: string | null; readonly speed?: PathSpeed }[];
 	/** By page, three values per run: first offset, last offset, position in `paths`. The runs of copies overlap. */
 	readonly copies?: ReadonlyMap<number, Uint16Array>;
 }

@@ -14,11 +14,17 @@ const LIST_ENTRY_BYTES = 16;
 /** Set in the storage path of a run that lists further copies. Such runs come last in their page. */
 const FURTHER_COPY = 0x8000;
 
+const PATH = z.object({
+	path: z.string(),
+	id: z.string().nullable(),
+	speed: z.object({ readMs: z.number().nonnegative(), sectorsPerSecond: z.number().nonnegative() }).exactOptional(),
+});
+
 /** A worker that knows only the list format sends `folders` alone. */
 const HEADER = z.object({
 	folders: z.number(),
 	version: z.int().positive().optional(),
-	paths: z.array(z.object({ path: z.string(), id: z.string().nullable() })).optional(),
+	paths: z.array(PATH).optional(),
 	delta: z.boolean().default(false),
 	problems: z.array(z.object({ path: z.string(), kind: z.string(), reason: z.string() })).default([]),
 });
