@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
-import { ALARMS, type Severity } from './catalogue.ts';
+import { ALARMS } from './catalogue.ts';
 
 const clean = (text: string): string => safeText(text).slice(0, limits.incidentTextChars).toWellFormed();
 const text = z.string().overwrite(clean);
@@ -25,14 +25,27 @@ export const incidentSchema = z.object({
 	detail: text,
 	fix: text,
 	sinceWallMs: wallMs,
+	/** The addresses of the affected miners. If absent, every miner that the incident's nodes serve. */
+	miners: z.array(text).optional(),
+	/** The name of the member at fault, if it is known. It may differ from those that report. */
+	node: text.optional(),
+	path: text.optional(),
+	/** The size of the problem, such as a number of sectors. */
+	count: z.number().optional(),
+	/** Raw power. */
+	powerBytes: z.number().optional(),
+	epochsLeft: z.number().optional(),
+	/** The id of the incident that explains this one. Each node works it out for itself. */
+	causedBy: z.hex().length(16).optional(),
 });
 export type Incident = z.infer<typeof incidentSchema>;
 
 export interface ReportedAlarm extends Omit<AnyAlarm, 'code'> {
 	readonly code: keyof typeof ALARMS;
-	/** Replaces the catalogue's severity. */
-	readonly severity?: Severity;
 }
+
+/** Alarms whose subject is a miner's address. */
+const MINER_SUBJECTS: ReadonlySet<string> = new Set(['miner-unread', 'sender-refused', 'fee-debt']);
 
 /** Describes one node's alarms. The partitions of a deadline become one incident. `nameOf` translates peer ids. */
 export function incidentsOf(
@@ -45,21 +58,47 @@ export function incidentsOf(
 		// If the facts name a job, the subject is the member that caused the alarm.
 		facts['work'] === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
-		const first = group[0] as ReportedAlarm;
-		const [severity, scope, summary, fix] = ALARMS[first.code];
+		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as ReportedAlarm);
+		const [, scope, summary, fix] = ALARMS[first.code];
 		return incidentSchema.parse({
 			id: hash('sha256', scope === 'node' ? `${key}/${node}` : key).slice(0, 16),
 			code: first.code,
 			subject: subjectOf(first),
-			severity: first.severity ?? severity,
+			severity: severityOf(first),
 			scope,
 			nodes: [node],
 			summary,
 			detail: detailOf(first, group),
 			fix: String(first.facts['advice'] || (fix ?? `See docs/alarms.md#${first.code}.`)),
 			sinceWallMs,
+			...figuresOf(group, nameOf),
 		});
 	});
+}
+
+/** The `severity` fact replaces the catalogue's severity. */
+function severityOf({ code, facts: { severity } }: ReportedAlarm): Incident['severity'] {
+	return severity === 'critical' || severity === 'warning' ? severity : ALARMS[code][0];
+}
+
+/** The optional fields. CBOR has no `undefined`, so unknown ones are left out. */
+function figuresOf(group: readonly ReportedAlarm[], nameOf: (id: string) => string): Partial<Incident> {
+	const all = (key: string): (string | number)[] => group.flatMap(({ facts }) => facts[key] ?? []);
+	const numbers = (key: string): number[] => all(key).map(Number).filter(Number.isFinite);
+	const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b);
+	const subjects = group.map(({ subject }) => subject).filter((subject) => /^[ft]0\d+$/.test(subject));
+	const named = MINER_SUBJECTS.has(group[0]?.code ?? '') ? subjects : [];
+	const miners = [...new Set([...all('miner').flatMap((list) => String(list).split(/[ ,]+/)), ...named])];
+	const [[node], [path]] = [all('node'), all('path')];
+	const [count, powerBytes, epochsLeft] = [numbers('count'), numbers('powerBytes'), numbers('epochsLeft')];
+	return {
+		...(miners.length > 0 && { miners }),
+		...(node !== undefined && { node: nameOf(String(node)) }),
+		...(path !== undefined && { path: String(path) }),
+		...(count.length > 0 && { count: sum(count) }),
+		...(powerBytes.length > 0 && { powerBytes: sum(powerBytes) }),
+		...(epochsLeft.length > 0 && { epochsLeft: Math.min(...epochsLeft) }),
+	};
 }
 
 /** The deadline of an alarm about a partition or a recovery, such as `f01000 deadline 3`. */
@@ -68,7 +107,7 @@ export function deadlineText({ miner, deadline, partition, method }: ReportedAla
 }
 
 function detailOf({ facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {
-	const { reason, advice: _advice, work, miner, deadline, partition, ...figures } = facts;
+	const { reason, advice: _advice, severity: _severity, work, miner, deadline, partition, ...figures } = facts;
 	const pairs = Object.entries(figures).map(([key, value]) => `${key}=${value}`);
 	const cause = reason === undefined ? pairs.join(' ') : String(reason);
 	if (partition === undefined) return cause;

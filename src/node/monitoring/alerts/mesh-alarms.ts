@@ -116,7 +116,7 @@ export class MeshAlarms {
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
 		const incidents = fitStatement(report.incidents.filter(({ code }) => !UNSHARED.includes(code)));
-		const key = [report.starting, ...incidents.map(({ id }) => id)].join();
+		const key = [report.starting, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < limits.incidentUpdateMs) return;
 		this.#published = { key, atMs: clock.now() };
 		values.publish(REPORT, 'all', { ...report, incidents });
@@ -125,16 +125,23 @@ export class MeshAlarms {
 
 /** Critical if a miner has no other node for one of the member's roles. `sectors-at-risk` covers its sectors. */
 function memberDown(member: RosterPeer, up: readonly RosterPeer[], { miners }: Roster): ReportedAlarm {
-	const alarm = { code: 'member-down', subject: member.id } as const;
-	for (const { miner } of miners) {
+	const losses = miners.flatMap(({ miner }) => {
 		const lost = member.roles.filter(
 			(role) =>
 				role !== 'bootstrap' && isGranted(member, role, miner) && !up.some((peer) => isGranted(peer, role, miner)),
 		);
-		const reason = `${minerAddress(miner)} has no running ${lost.join(' or ')} node`;
-		if (lost.length > 0) return { ...alarm, severity: 'critical', facts: { reason } };
-	}
-	return { ...alarm, facts: { reason: `no heartbeat arrives from this ${member.roles.join(' and ')} node` } };
+		return lost.length === 0 ? [] : [{ miner: minerAddress(miner), roles: lost.join(' or ') }];
+	});
+	const [first] = losses;
+	const facts =
+		first === undefined
+			? { reason: `no heartbeat arrives from this ${member.roles.join(' and ')} node` }
+			: {
+					reason: `${first.miner} has no running ${first.roles} node`,
+					severity: 'critical',
+					miner: losses.map(({ miner }) => miner).join(),
+				};
+	return { code: 'member-down', subject: member.id, facts: { ...facts, node: member.name } };
 }
 
 /** A lost full node is critical once no running submitter has one. */

@@ -262,7 +262,7 @@ test('a warning that turns critical is sent again, and Alertmanager drops the wa
 		const told = [];
 		mesh.answer = (_, all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
 		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
-			mesh.alarms.disks = severities.map((severity) => ({ ...unmounted, severity }));
+			mesh.alarms.disks = severities.map((severity) => ({ ...unmounted, facts: { ...unmounted.facts, severity } }));
 			await mesh.run(60);
 		}
 		if (kind === 'webhook') assert.deepEqual(told, ['firing warning', 'firing critical', 'resolved critical']);
@@ -271,4 +271,15 @@ test('a warning that turns critical is sent again, and Alertmanager drops the wa
 			assert.deepEqual(changes, ['firing warning', 'resolved warning', 'firing critical', 'resolved critical']);
 		}
 	}
+});
+
+test("an incident carries the facts of its alarms, added up over a deadline's partitions", () => {
+	const mesh = new Mesh();
+	mesh.alarms.a = [0, 1].map((partition) => ({
+		...missed(partition),
+		facts: { ...missed(partition).facts, node: 'id-disks', count: 2, powerBytes: 2 ** 60, epochsLeft: 9 - partition },
+	}));
+	assert.partialDeepStrictEqual(mesh.shown('a'), [
+		{ miners: ['f01000'], node: 'disks', count: 4, powerBytes: 2 ** 61, epochsLeft: 8 },
+	]);
 });
