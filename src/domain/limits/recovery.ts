@@ -21,6 +21,10 @@ export const recoveryLimits = {
 	recoverSectors: 1_500,
 	/** Failed sector copies that `recover` lists. */
 	recoverProblems: 100,
+	/** The advice for a low balance funds this many proving periods. */
+	topUpPeriods: 30,
+	/** Lifetime of a submitter's published balance. It is published again after half of that, or when it changes. */
+	fundsEpochs: 120,
 	/** Assumed gas limit and premium (attoFIL) of a proof that has no estimate yet: 19 M measured on Lotus, plus 25%. */
 	postGas: 24_000_000,
 	postPremium: 100_000n,

@@ -1,4 +1,5 @@
-/** Raises `fee-debt` for a miner that cannot recover sectors, and `low-balance` for a sender that will soon run out. */
+/** Publishes how long each sender's balance lasts. Raises `low-balance`, and `fee-debt` for a miner that cannot recover sectors. */
+import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ChainView } from '../../../core/api.ts';
 import type { TipSet } from '../../../domain/chain.ts';
@@ -6,9 +7,23 @@ import { isPosterError } from '../../../domain/errors.ts';
 import { type ActorId, attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
+import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
 import { filText } from '../../proving/chain/sender-check.ts';
 import type { RecoveryPorts } from './check-faults.ts';
+
+const Funds = z.object({
+	sender: z.string(),
+	balanceFil: z.string(),
+	/** The cost of one proving period's proofs at the current base fee. */
+	dailyFil: z.string(),
+	/** Null if the miner has nothing to prove. */
+	daysLeft: z.number().nullable(),
+});
+export type Funds = z.infer<typeof Funds>;
+
+/** Each submitter's figures. The subject is the miner's address. */
+export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: limits.fundsEpochs, renew: false };
 
 /** `available` is the miner's available balance. Returns null unless it is negative. */
 export function feeDebtFacts(miner: ActorId, available: bigint): AlarmFacts | null {
@@ -19,20 +34,27 @@ export function feeDebtFacts(miner: ActorId, available: bigint): AlarmFacts | nu
 		miner: address,
 		debtFil,
 		reason: `${address} has ${debtFil} FIL of fee debt, so the chain refuses its recoveries`,
-		advice: `Send more than ${debtFil} FIL to ${address}, for example with \`lotus send\`. Fault fees add to the debt.`,
+		advice: `Send more than the debt, for example with \`lotus send ${address} ${Math.floor(Number(debtFil)) + 1}\`. Fault fees add to the debt.`,
 	};
 }
 
 export class FundsWatch {
 	readonly #ports: RecoveryPorts;
 	readonly #alarms: NodeAlarms;
+	readonly #values: Pick<SharedValues, 'publish'>;
 	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
 	#debts = new Map<string, AlarmFacts>();
 	#low = new Map<string, AlarmFacts>();
+	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
 
-	constructor(ports: RecoveryPorts, alarms: NodeAlarms, lastEstimate: (miner: ActorId) => Gas | undefined) {
+	constructor(
+		ports: RecoveryPorts,
+		{ alarms, values }: { readonly alarms: NodeAlarms; readonly values: Pick<SharedValues, 'publish'> },
+		lastEstimate: (miner: ActorId) => Gas | undefined,
+	) {
 		this.#ports = ports;
 		this.#alarms = alarms;
+		this.#values = values;
 		this.#lastEstimate = lastEstimate;
 	}
 
@@ -43,7 +65,10 @@ export class FundsWatch {
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
 		const low = new Map<string, AlarmFacts>();
 		for (const view of miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? [])) {
-			const facts = view.mode?.mode === 'shadow' ? null : this.#lowBalance(view);
+			const funds = this.#funds(view);
+			if (funds === null) continue;
+			this.#publish(view, funds);
+			const facts = view.mode?.mode === 'shadow' ? null : this.#lowBalance(minerAddress(view.miner), funds);
 			if (facts) low.set(minerAddress(view.miner), facts);
 		}
 		this.#low = low;
@@ -68,21 +93,35 @@ export class FundsWatch {
 	}
 
 	/** A proving period is one day on public networks. */
-	#lowBalance(view: ChainView): AlarmFacts | null {
-		const sender = view.sender.address;
-		const balance = view.sender.actor?.balance;
+	#funds(view: ChainView): Funds | null {
+		const { address: sender, actor } = view.sender;
+		if (actor === undefined) return null;
 		const daily = this.#periodCost(view);
-		const wanted = this.#low.has(minerAddress(view.miner)) ? limits.fundedPeriods : limits.lowBalancePeriods;
-		if (balance === undefined || balance >= daily * BigInt(wanted)) return null;
-		const daysLeft = Number((10n * balance) / daily) / 10;
-		const [balanceFil, dailyFil] = [filText(balance), filText(attoFil(daily))];
+		const daysLeft = daily === 0n ? null : Number((10n * actor.balance) / daily) / 10;
+		return { sender, balanceFil: filText(actor.balance), dailyFil: filText(attoFil(daily)), daysLeft };
+	}
+
+	/** The base fee changes in every epoch, which alone is not worth a statement. */
+	#publish({ miner, epoch }: ChainView, funds: Funds): void {
+		const last = this.#published.get(miner);
+		if (last?.balanceFil === funds.balanceFil && epoch - last.epoch < limits.fundsEpochs / 2) return;
+		if (this.#ports.health.state(miner) === undefined) return;
+		this.#published.set(miner, { epoch, balanceFil: funds.balanceFil });
+		this.#values.publish(FUNDS, minerAddress(miner), funds);
+	}
+
+	#lowBalance(miner: string, { sender, balanceFil, dailyFil, daysLeft }: Funds): AlarmFacts | null {
+		const wanted = this.#low.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
+		if (daysLeft === null || daysLeft >= wanted) return null;
+		const amount = Math.ceil(Number(dailyFil) * limits.topUpPeriods);
 		return {
+			miner,
 			sender,
 			balanceFil,
 			dailyFil,
 			daysLeft,
 			reason: `${sender} has ${balanceFil} FIL, which pays for about ${daysLeft} days of proofs at the current base fee`,
-			advice: `Fund the address. Its proofs cost about ${dailyFil} FIL a day.`,
+			advice: `Fund it, for example with \`lotus send ${sender} ${amount}\`. Its proofs cost about ${dailyFil} FIL a day.`,
 		};
 	}
 

@@ -21,7 +21,9 @@ const RecoverBody = RecoverRequest.partial({ miner: true }).strict();
 
 /** `chain` is undefined without a full node. */
 export function startRecovery(
-	node: Needs<'config' | 'clock' | 'log' | 'roster' | 'core' | 'enqueue' | 'alarms' | 'tasks' | 'queries' | 'control'>,
+	node: Needs<
+		'config' | 'clock' | 'log' | 'roster' | 'core' | 'enqueue' | 'alarms' | 'tasks' | 'queries' | 'values' | 'control'
+	>,
 	health: Health,
 	chain: { readonly client: Chain; readonly follower: ChainFollower; readonly submitter: Submitter } | undefined,
 ): void {
@@ -47,7 +49,7 @@ export function startRecovery(
 			advice: 'Set the sender in the roster, and add the miner to submitter.miners in config.toml.',
 		});
 	});
-	const funds = new FundsWatch(ports, node.alarms, (miner) => chain.submitter.lastEstimate(miner));
+	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
 	tasks.every('recovery', limits.recoveryPollMs, async (signal) => {

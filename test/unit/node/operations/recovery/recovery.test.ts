@@ -149,7 +149,9 @@ test('recover moves on from a submitter that does not answer', async () => {
 test('fee debt and a balance of under seven days raise alarms until they are fixed', async () => {
 	const { world, ports } = setup({});
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
-	const funds = new FundsWatch(ports, alarms, () => undefined);
+	const published = [];
+	const values = { publish: (_type, miner, { daysLeft }) => published.push(`${miner} ${daysLeft}`) };
+	const funds = new FundsWatch(ports, { alarms, values }, () => undefined);
 	const alarmsAt = async (days, available = 0n) => {
 		world.view.sender.actor.balance = days * 10n * 24_000_000n * 1_000_000n;
 		world.available = available;
@@ -160,6 +162,12 @@ test('fee debt and a balance of under seven days raise alarms until they are fix
 	assert.deepEqual(await alarmsAt(6n, -25n * 10n ** 17n), ['low-balance 6', 'fee-debt 2.5']);
 	assert.deepEqual(await alarmsAt(8n), ['low-balance 8']);
 	assert.deepEqual(await alarmsAt(10n), []);
+	await alarmsAt(10n);
+	assert.deepEqual(
+		published,
+		[7, 6, 8, 10].map((days) => `f0${MINER} ${days}`),
+		'only changes are published',
+	);
 });
 
 test('a batch keeps to the limits on partitions, sectors and bytes', () => {
