@@ -3,6 +3,7 @@ import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../domain/chain.ts';
 import type { ActorId, Hex32 } from '../../../domain/ids.ts';
 import type { SectorFailure } from '../../../domain/vanilla.ts';
+import type { PathSpeed } from '../../../ports/vanilla.ts';
 
 export interface Health {
 	/** Cached, and available on every node. A miner is absent until a chain node has read it. */
@@ -77,6 +78,8 @@ export interface PathSummary {
 	readonly sectors: number;
 	/** Why the path cannot be read. */
 	readonly problem: string | null;
+	/** Absent until the node has read from the path, and for releases before 0.4. */
+	readonly speed?: PathSpeed;
 }
 
 /** Plain JSON. */
@@ -92,6 +95,8 @@ export interface MinerSummary extends SectorCounts, Coverage {
 	readonly periodStart: number;
 	readonly provingPeriod: number;
 	readonly currentDeadline: number;
+	/** The power that the chain credits now, so without faulty sectors. Absent if the chain node does not report it. */
+	readonly qualityAdjustedBytes?: number;
 	/** By index. */
 	readonly deadlines: readonly DeadlineSummary[];
 	readonly paths: readonly PathSummary[];

@@ -12,7 +12,7 @@ export interface Place {
 	readonly path: string | null;
 }
 
-export type Copy = Omit<PathSummary, 'sectors'>;
+export type Copy = Omit<PathSummary, 'sectors' | 'speed'>;
 
 export const NONE = 0;
 export const SEVERAL = 0xffff;
@@ -87,6 +87,14 @@ export class Copies {
 		}
 		const place = this.lastSeen(sector);
 		return found.length > 0 || place === null ? found : [{ ...place, id: null, problem: FILES_GONE }];
+	}
+
+	withSpeeds(paths: readonly PathSummary[]): readonly PathSummary[] {
+		const byNode = new Map(this.inventories.map(({ member, speeds }) => [member.name, speeds]));
+		return paths.map((one) => {
+			const speed = byNode.get(one.node)?.get(one.path);
+			return speed === undefined ? one : { ...one, speed };
+		});
 	}
 
 	#numberOf({ node, path }: Place): number {

@@ -5,6 +5,7 @@ import { setBounded } from '../../../domain/bounded-map.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { PathSpeed } from '../../../ports/vanilla.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import type { StorageMember } from './members.ts';
 import { pageRange, runsOf } from './pages.ts';
@@ -15,6 +16,8 @@ type Report = ResponseOf<typeof INVENTORY>;
 export class Inventory {
 	member: StorageMember;
 	paths: Report['paths'] = [{ path: null, id: null, problem: null }];
+	/** By path. Speeds change with every read, so they do not count as a change. */
+	speeds: ReadonlyMap<string | null, PathSpeed | undefined> = new Map();
 	failed: Report['failed'] = [];
 	/** Why the node serves no sectors at all. */
 	outage: string | null = null;
@@ -58,7 +61,8 @@ export class Inventory {
 				setBounded(this.#pages, page, new Uint16Array(new Uint8Array(bytes).buffer), limits.queryItems);
 			}
 			this.#cursor = { run: report.run, since: report.revision };
-			this.paths = report.paths;
+			this.paths = report.paths.map(({ speed: _, ...path }) => path);
+			this.speeds = new Map(report.paths.map(({ path, speed }) => [path, speed]));
 			this.failed = report.failed;
 			if (!report.more) break;
 		}

@@ -52,7 +52,7 @@ export class MinerWatch {
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
 			if (this.#coverage === undefined || moved || changed) this.#coverage = await measureCoverage(state, this.copies);
-			const summary = summarize(state, this.#coverage);
+			const summary = summarize(state, { ...this.#coverage, paths: this.copies.withSpeeds(this.#coverage.paths) });
 			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
 			return this.report;
 		} finally {

@@ -48,6 +48,7 @@ const sector = z.object({ number: branded(sectorId, sectorNumber), commR: hash }
 const failure = z.object({ path: optional, cause: z.enum(SECTOR_FAILURES), detail: text });
 const place = z.object({ node: text, path: optional });
 const copy = place.extend({ id: optional, problem: optional });
+const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.number().min(0) }).exactOptional();
 
 /** A storage node's index, as the changes after revision `since` of the process `run`. */
 export const INVENTORY = query(
@@ -58,7 +59,7 @@ export const INVENTORY = query(
 		run: text,
 		revision: count,
 		more: z.boolean(),
-		paths: list(z.object({ path: optional, id: optional, problem: optional }), limits.queryItems),
+		paths: list(z.object({ path: optional, id: optional, problem: optional, speed }), limits.queryItems),
 		/** A page number and its runs: little-endian u16 first offset, last offset and position in `paths`. */
 		pages: list(z.tuple([u53, bytes.refine(({ length }) => length % 6 === 0)]), Math.ceil(limits.inventoryBytes / 6)),
 		/** By path. The cause and detail are those of one of the sectors. */
@@ -99,6 +100,7 @@ const summary = counts.extend({
 	periodStart: z.int32(),
 	provingPeriod: count,
 	currentDeadline: count,
+	qualityAdjustedBytes: z.number().min(0).exactOptional(),
 	deadlines: list(
 		counts.extend({
 			index: count,
@@ -112,7 +114,7 @@ const summary = counts.extend({
 		}),
 		limits.queryItems,
 	),
-	paths: list(copy.extend({ sectors: count }), limits.queryItems),
+	paths: list(copy.extend({ sectors: count, speed }), limits.queryItems),
 });
 
 const facts = z
