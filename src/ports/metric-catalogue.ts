@@ -98,6 +98,18 @@ export const METRICS = {
 		labels: { miner: 'the miner address' },
 		help: 'Raw power of the sectors that are faulty on chain.',
 	},
+	poster_miner_verdict: {
+		kind: 'gauge',
+		unit: 'boolean',
+		labels: { miner: 'the miner address', state: 'safe, at-risk or unknown' },
+		help: "1 for the miner's current verdict, and 0 for the other states.",
+	},
+	poster_miner_evidence_age_seconds: {
+		kind: 'gauge',
+		unit: 'seconds',
+		labels: { miner: 'the miner address' },
+		help: 'Age of the oldest rehearsal that a safe verdict rests on. +Inf unless the miner is safe.',
+	},
 	poster_miner_state_epoch: {
 		kind: 'gauge',
 		unit: 'epoch',
