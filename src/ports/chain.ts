@@ -36,6 +36,8 @@ export interface Chain {
 	minerInfo(miner: ActorId, at: TipSetKey): Promise<MinerInfo>;
 	/** In attoFIL. Negative by the fee debt that the miner's unlocked funds do not cover. */
 	availableBalance(miner: ActorId, at: TipSetKey): Promise<bigint>;
+	/** In bytes. */
+	qualityAdjustedPower(miner: ActorId, at: TipSetKey): Promise<bigint>;
 	actor(address: string, at: TipSetKey): Promise<ActorState>;
 	/** Rejects with `chain-rpc` if the actor is not an account. */
 	accountKey(address: string, at: TipSetKey): Promise<string>;

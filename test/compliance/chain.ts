@@ -120,6 +120,7 @@ export function chainCompliance(name: string, open: () => Promise<ChainSubject>)
 		const deadlines = await chain.deadlines(miners[0], key);
 		const { periodDeadlines } = await chain.provingDeadline(miners[0], key);
 		assert.equal(deadlines.length, periodDeadlines);
+		assert.ok((await chain.qualityAdjustedPower(miners[0], key)) >= info.sectorSize);
 		let live = Bitfield.empty;
 		for (const index of deadlines.keys()) {
 			for (const partition of await chain.partitions(miners[0], deadlineIndex(index), key)) {

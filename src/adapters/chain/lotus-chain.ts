@@ -234,6 +234,13 @@ export class LotusChain implements Chain {
 		return this.#call('StateMinerAvailableBalance', params, (result) => readBigInt(result, 'balance'));
 	}
 
+	qualityAdjustedPower(miner: ActorId, at: TipSetKey): Promise<bigint> {
+		return this.#call('StateMinerPower', [minerAddress(miner), key(at)], (result) => {
+			const claim = readObject(readObject(result, 'power')['MinerPower'], 'power.MinerPower');
+			return readBigInt(claim['QualityAdjPower'], 'power.MinerPower.QualityAdjPower');
+		});
+	}
+
 	async actor(address: string, at: TipSetKey): Promise<ActorState> {
 		const method = 'StateGetActor';
 		// For an unknown actor, Forest returns null and Lotus returns an error.
