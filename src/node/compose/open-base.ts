@@ -6,7 +6,6 @@ import { CoreReader } from '../../core/reader.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import { configuredEpochMs, configuredRoles } from '../base/config/config.ts';
-import { missingRoles } from '../base/config/roles.ts';
 import type { StartOptions } from '../base/config/start-options.ts';
 import { ControlServer } from '../base/control/server.ts';
 import { Inbound } from '../base/membership/inbound.ts';
@@ -77,7 +76,6 @@ export async function openBase(
 	keeper.onChange((newest) => {
 		inbound.setRoster(newest);
 		wallet?.setRoster(newest);
-		alarms.replace('role-missing', missingRoles(config, newest, self));
 	});
 	const roster = (): Roster => keeper.current.roster;
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));

@@ -10,6 +10,7 @@ import { startAlerts } from '../monitoring/alerts/start.ts';
 import { startHealth } from '../monitoring/health/start.ts';
 import { startHistory } from '../monitoring/history/start.ts';
 import { MemberDirectory } from '../monitoring/inventory/members.ts';
+import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
@@ -94,6 +95,7 @@ export async function runNode(
 
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots);
+	watchRoles(node, members);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);

@@ -57,3 +57,19 @@ test('a submitter covers only the miners in its config and in its roster entry',
 test('a prover with no slots in the roster does not count', () => {
 	assert.deepEqual(missing(roster([1000], { slots: 0 })), ['f01000/prover']);
 });
+
+test('a miner that no running config serves lacks its submitter, and the fix names the nodes', () => {
+	const of = roster([1000, 1001], { name: 'a' }, { id: other, name: 'b' });
+	const running = (submits) => missingRoles(allInOne, of, self, new Map([[other, { roles: ROLES, submits }]]));
+	assert.deepEqual([...running([1000, 1001]).keys()], []);
+	assert.match(running([1000]).get('f01001/submitter').advice, /miner = "f01001".* on a or b,/);
+});
+
+test('the fix for a role that is configured but not granted is a whole command', () => {
+	const advice = (peer, subject) => missingRoles(allInOne, roster([1000], peer), self).get(subject).advice;
+	assert.match(
+		advice({ roles: ['chain'], slots: 0 }, 'f01000/prover'),
+		/`poster-node roster set n --roles chain,prover --slots 1`/,
+	);
+	assert.match(advice({ miners: [1001] }, 'f01000/chain'), /`poster-node roster set n --miners f01001,f01000`/);
+});
