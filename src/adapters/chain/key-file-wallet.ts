@@ -18,21 +18,18 @@ const keyInfo = z.object({ Type: z.enum(['secp256k1', 'bls']), PrivateKey: z.bas
 
 export class KeyFileWallet implements Wallet {
 	readonly #policy: PostPolicy;
-	readonly #keys: ReadonlyMap<string, SigningKey>;
+	readonly #paths: readonly string[];
+	#keys: ReadonlyMap<string, SigningKey>;
 
-	private constructor(policy: PostPolicy, keys: ReadonlyMap<string, SigningKey>) {
+	private constructor(policy: PostPolicy, paths: readonly string[], keys: ReadonlyMap<string, SigningKey>) {
 		this.#policy = policy;
+		this.#paths = paths;
 		this.#keys = keys;
 	}
 
 	/** Rejects `wallet-key-mode` (others may read the file), `wallet-key-file` (missing or malformed). */
 	static async open(paths: readonly string[], options: WalletOptions): Promise<KeyFileWallet> {
-		const keys = new Map<string, SigningKey>();
-		for (const path of paths) {
-			const key = await readKeyFile(path);
-			keys.set(key.address, key);
-		}
-		return new KeyFileWallet(new PostPolicy(options), keys);
+		return new KeyFileWallet(new PostPolicy(options), paths, await readKeyFiles(paths));
 	}
 
 	sender(miner: ActorId): string {
@@ -40,24 +37,35 @@ export class KeyFileWallet implements Wallet {
 	}
 
 	async checkKey(miner: ActorId): Promise<void> {
-		this.#keyOf(this.sender(miner));
+		await this.#keyOf(this.sender(miner));
 	}
 
 	async sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
 		const message = this.#policy.message(miner, call, nonce, gas);
-		const key = this.#keyOf(message.from);
+		const key = await this.#keyOf(message.from);
 		return { message, signatureType: key.signatureType, signature: key.sign(signingBytes(message)) };
 	}
 
-	#keyOf(sender: string): SigningKey {
+	/** Reads the files again if the key is missing, so that an operator can supply it without a restart. */
+	async #keyOf(sender: string): Promise<SigningKey> {
+		if (!this.#keys.has(sender)) this.#keys = new Map([...this.#keys, ...(await readKeyFiles(this.#paths))]);
 		const key = this.#keys.get(sender);
 		if (key !== undefined) return key;
 		const held = [...this.#keys.keys()].join(', ');
 		throw new PosterError('wallet-no-key', `no key file holds the key of ${sender}`, {
-			advice: `Set the right key file in submitter.miners and restart the node. The configured files hold the keys of: ${held}`,
+			advice: `Back up ${this.#paths[0]}, then run \`lotus wallet export ${sender} > ${this.#paths[0]}\`. The configured files hold the keys of: ${held}`,
 			meta: { sender },
 		});
 	}
+}
+
+async function readKeyFiles(paths: readonly string[]): Promise<Map<string, SigningKey>> {
+	const keys = new Map<string, SigningKey>();
+	for (const path of paths) {
+		const key = await readKeyFile(path);
+		keys.set(key.address, key);
+	}
+	return keys;
 }
 
 async function readKeyFile(path: string): Promise<SigningKey> {

@@ -11,7 +11,7 @@ export const fullNodeLimits = {
 	chainCallQueue: 4096,
 	/** Pushed messages for which the node remembers the full nodes that did not accept them. */
 	pushedMessages: 4096,
-	/** Interval between checks of each full node's API token. */
+	/** Interval between checks of each full node's API token. Two epochs if that is less. */
 	tokenCheckMs: 30_000,
 	/** Maximum size of an ordinary response. Parsing it blocks the event loop for at most 20 ms. */
 	chainAnswerBytes: 4 * KIB * KIB,
@@ -50,4 +50,9 @@ export const fullNodeLimits = {
 	headBehindEpochs: 2,
 	/** Two full nodes are on different forks if their chains differ this far below the lower head. */
 	headForkEpochs: 3,
+	/** A wall clock is wrong if it differs from the others by more than this. Proving does not use it, but invitations, history and stall detection do. */
+	clockToleranceMs: 5_000,
+	/** Each node compares its wall clock with this many random members, at this interval. */
+	clockPeers: 3,
+	clockCheckEpochs: 4,
 } as const;

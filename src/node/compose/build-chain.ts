@@ -20,27 +20,28 @@ export interface ChainParts {
 	readonly follower: ChainFollower;
 	readonly submitter: Submitter;
 	readonly partitions: DuePartitions;
+	readonly senders: SenderCheck;
 }
 
 /** Returns undefined without a [chain] section. The caller starts the follower. */
 export function buildChain(node: Node, modes: MinerModes): ChainParts | undefined {
 	const { config, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
 	if (chain === undefined) return undefined;
-	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(config), () => sendersInFullNode(config, roster()));
+	const tokenFiles = [config.chain, ...(config.chain?.fallback ?? [])].map((one) => one?.tokenFile);
+	startFullNodeChecks({ chain, tasks, alarms, tokenFiles }, requiredPermission(config), () =>
+		sendersInFullNode(config, roster()),
+	);
 	const miners = () => servedMiners(roster(), core.self);
 	const partitions = new DuePartitions(chain, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),
 	);
 	const { submitter: signs } = config;
 	const maxFee = (id: ActorId) => (signs?.miners.some(({ miner }) => miner === id) ? signs.maxFeeFil : undefined);
+	const senders = new SenderCheck(chain, maxFee, wallet);
 	const follower = new ChainFollower(
 		{ chain, clock, log, metrics },
 		{
-			views: withModes(
-				new ViewReader(chain, partitions, new SenderCheck(chain, maxFee, wallet)),
-				modes,
-				wallet && new PendingPosts(chain, log),
-			),
+			views: withModes(new ViewReader(chain, partitions, senders), modes, wallet && new PendingPosts(chain, log)),
 			miners,
 			readsPool: wallet !== undefined,
 			enqueue,
@@ -57,5 +58,5 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			enqueue,
 		},
 	);
-	return { client: chain, follower, submitter, partitions };
+	return { client: chain, follower, submitter, partitions, senders };
 }

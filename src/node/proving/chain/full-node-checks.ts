@@ -9,17 +9,19 @@ export interface FullNodeCheckParts {
 	readonly chain: LotusChain;
 	readonly tasks: Tasks;
 	readonly alarms: NodeAlarms;
+	/** The token file of each full node, in the order of the config. */
+	readonly tokenFiles?: readonly (string | undefined)[];
 }
 
 /** Keeps the alarms of each full node up to date. With a single one, `chain-lost` and `sender-refused` cover the rest. */
 export function startFullNodeChecks(
-	{ chain, tasks, alarms }: FullNodeCheckParts,
+	{ chain, tasks, alarms, tokenFiles = [] }: FullNodeCheckParts,
 	permission: string,
 	senders: () => readonly string[] = () => [],
 ): void {
 	/** The full nodes that failed their last check. One failure may be a restart. */
 	const failing = new Set<string>();
-	const update = async (url: string, check: () => Promise<void>): Promise<void> => {
+	const update = async (url: string, check: () => Promise<void>, tokenFile?: string): Promise<void> => {
 		const error = await check().catch(expected);
 		if (!error) {
 			failing.delete(url);
@@ -27,18 +29,24 @@ export function startFullNodeChecks(
 			alarms.clear('full-node-unusable', url);
 			return;
 		}
-		const facts = { reason: error.message, advice: error.advice ?? '' };
+		const isToken = error.code === 'chain-permission';
+		// The cause is set if the file itself is the problem.
+		const isRenewable = isToken && tokenFile !== undefined && error.cause === undefined;
+		const renewal = `Run \`lotus auth create-token --perm ${permission} > ${tokenFile}\`. The node reads the file again by itself.`;
+		const facts = { reason: error.message, advice: isRenewable ? renewal : (error.advice ?? '') };
 		// An outage says nothing about the token, so that alarm stays as it is.
-		if (error.code === 'chain-permission') alarms.raise('chain-permission', url, { permission, ...facts });
+		if (isToken) alarms.raise('chain-permission', url, { permission, ...facts });
 		else if (chain.hasFallback && failing.has(url)) alarms.raise('full-node-unusable', url, facts);
 		failing.add(url);
 	};
-	tasks.every('full-node-checks', limits.tokenCheckMs, async () => {
+	const epochMs = (): number => chain.blockDelaySeconds * 1000;
+	const checkMs = (): number => Math.min(limits.tokenCheckMs, 2 * epochMs() || limits.tokenCheckMs);
+	tasks.every('full-node-checks', checkMs, async () => {
 		const checks = chain.checks(permission, chain.hasFallback ? senders() : []);
-		await Promise.all([...checks].map(([url, check]) => update(url, check)));
+		await Promise.all([...checks].map(([url, check], index) => update(url, check, tokenFiles[index])));
 	});
 	if (!chain.hasFallback) return;
-	const pauseMs = (): number => Math.max(limits.headCheckMinMs, (chain.blockDelaySeconds * 1000) / 2);
+	const pauseMs = (): number => Math.max(limits.headCheckMinMs, epochMs() / 2);
 	tasks.every('full-node-heads', pauseMs, async () => {
 		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
 		const forks = (await chain.compareHeads()).map(

@@ -7,18 +7,19 @@ import { isUnreachable } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
 import type { ActorState, TipSetKey } from '../../../domain/chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
+import { assert, expected, isPosterError } from '../../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
+import { estimateTrialMessage, signTrialMessage } from './trial-message.ts';
 
 export interface SenderQuery {
 	readonly miner: ActorId;
 	/** The miner's sender in the roster. */
 	readonly sender: string;
-	/** The key and the miner's addresses are checked once per proving period, and at every head while the check fails. */
+	/** The key is looked up once per proving period, and at every head while it is missing. */
 	readonly periodStart: Epoch;
 	readonly at: TipSetKey;
 	readonly baseFee: AttoFil;
@@ -29,17 +30,26 @@ export interface SenderState extends ActorState {
 	readonly fault: SenderFault | null;
 }
 
+type Signer = Pick<Wallet, 'checkKey' | 'sign'>;
+
 const ATTO_DIGITS = 18;
+const ONE_FIL = 10n ** BigInt(ATTO_DIGITS);
+/** A proof that the chain verifies needs over ten times the gas. */
+const FEE_HEADROOM = 20n;
+const WALLET_ADVICE = "Check the full node's wallet with `lotus wallet list`, and its remote wallet if it has one.";
+const NODE_ADVICE = 'Check the full node with `lotus sync status`, and let any proxy pass GasEstimateMessageGas.';
 
 export class SenderCheck {
 	readonly #chain: Chain;
 	readonly #maxFee: (miner: ActorId) => AttoFil | undefined;
-	readonly #wallet: Pick<Wallet, 'checkKey'> | undefined;
-	/** The sender and proving period of each miner's last successful check. */
+	readonly #wallet: Signer | undefined;
+	/** The sender and proving period of each miner's last successful key lookup. */
 	readonly #good = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
+	/** The miners whose last trial message failed. `fault` is set from the second failure in a row. */
+	readonly #failedTrials = new Map<ActorId, { readonly sender: string; readonly fault: SenderFault | null }>();
 
 	/** `maxFee` returns the fee limit per message, or undefined if this node does not sign for the miner. */
-	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Pick<Wallet, 'checkKey'>) {
+	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer) {
 		this.#chain = chain;
 		this.#maxFee = maxFee;
 		this.#wallet = wallet;
@@ -51,14 +61,28 @@ export class SenderCheck {
 		const actor = await this.#actor(query);
 		if (actor === undefined) {
 			// A new account starts at nonce 0.
-			const advice = 'Fund the address, or change the sender with `poster-node roster miner sender`.';
+			const advice = `Fund it, for example with \`lotus send ${query.sender} 1\`, or correct the sender with \`poster-node roster miner sender\`.`;
 			return {
 				nonce: 0,
 				balance: attoFil(0n),
 				fault: { reason: `${query.sender} does not exist on the chain`, advice },
 			};
 		}
-		return { ...actor, fault: (await this.#setupFault(query)) ?? this.#balanceFault(query, actor) };
+		const fault = (await this.#addressFault(query)) ?? (await this.#keyFault(query)) ?? this.#feeFault(query, actor);
+		const trial = this.#failedTrials.get(query.miner);
+		return { ...actor, fault: fault ?? (trial?.sender === query.sender ? trial.fault : null) };
+	}
+
+	/** Signs and estimates a trial message, and returns true if both work. `read` reports a failure that repeats. */
+	async rehearse({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<boolean> {
+		const [maxFee, wallet] = [this.#maxFee(miner), this.#wallet];
+		assert(maxFee !== undefined && wallet !== undefined, 'only a submitter of the miner rehearses its messages');
+		const fault =
+			(await trialFault(signTrialMessage(wallet, miner), `${sender} cannot sign`, WALLET_ADVICE)) ??
+			(await trialFault(estimateTrialMessage(this.#chain, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE));
+		if (fault === null) this.#failedTrials.delete(miner);
+		else this.#failedTrials.set(miner, { sender, fault: this.#failedTrials.has(miner) ? fault : null });
+		return fault === null;
 	}
 
 	async #actor({ sender, at }: SenderQuery): Promise<ActorState | undefined> {
@@ -70,25 +94,18 @@ export class SenderCheck {
 		}
 	}
 
-	async #setupFault(query: SenderQuery): Promise<SenderFault | null> {
-		const { miner, sender, periodStart } = query;
-		const known = this.#good.get(miner);
-		if (known?.sender === sender && known.periodStart === periodStart) return null;
-		const fault = (await this.#keyFault(miner)) ?? (await this.#addressFault(query));
-		if (fault === null) this.#good.set(miner, { sender, periodStart });
-		else this.#good.delete(miner);
-		return fault;
-	}
-
 	/** Returns a wallet error as a fault instead of throwing, so the miner's deadlines are still announced. */
-	async #keyFault(miner: ActorId): Promise<SenderFault | null> {
-		if (this.#maxFee(miner) === undefined) return null;
+	async #keyFault({ miner, sender, periodStart }: SenderQuery): Promise<SenderFault | null> {
+		const known = this.#good.get(miner);
+		if (this.#maxFee(miner) === undefined || (known?.sender === sender && known.periodStart === periodStart))
+			return null;
 		try {
 			await this.#wallet?.checkKey(miner);
+			this.#good.set(miner, { sender, periodStart });
 			return null;
 		} catch (error) {
 			if (!isPosterError(error) || isUnreachable(error)) throw error;
-			return { reason: error.message, advice: error.advice ?? "Check the full node's wallet." };
+			return { reason: error.message, advice: error.advice ?? WALLET_ADVICE };
 		}
 	}
 
@@ -99,21 +116,39 @@ export class SenderCheck {
 	async #addressFault({ miner, sender, at }: SenderQuery): Promise<SenderFault | null> {
 		const [id, info] = await Promise.all([this.#chain.lookupId(sender, at), this.#chain.minerInfo(miner, at)]);
 		if ([info.owner, info.worker, ...info.controlAddresses].includes(id)) return null;
+		// The command replaces the whole list.
+		const control = [...info.controlAddresses, sender].join(' ');
 		return {
 			reason: `${sender} (${id}) is not the owner, the worker or a control address of ${minerAddress(miner)}`,
-			advice:
-				'Add it with `lotus-miner actor control set`, or change the sender with `poster-node roster miner sender`.',
+			advice: `Run \`lotus-miner actor control set --really-do-it ${control}\`, or change the sender with \`poster-node roster miner sender\`.`,
 		};
 	}
 
 	/** Fee caps are fitted to the balance, so it need not cover `max_fee_fil`. */
-	#balanceFault({ miner, sender, baseFee }: SenderQuery, { balance }: ActorState): SenderFault | null {
-		if (this.#maxFee(miner) === undefined || balance > baseFee * BigInt(limits.postGas)) return null;
+	#feeFault({ miner, sender, baseFee }: SenderQuery, { balance }: ActorState): SenderFault | null {
+		const maxFee = this.#maxFee(miner);
+		if (maxFee === undefined) return null;
+		const cost = baseFee * BigInt(limits.postGas);
+		if (balance <= cost) {
+			return {
+				reason: `${sender} has ${filText(balance)} FIL, which does not pay for one proof`,
+				advice: `Fund it, for example with \`lotus send ${sender} ${1n + (cost * BigInt(limits.topUpPeriods)) / ONE_FIL}\`.`,
+			};
+		}
+		if (maxFee > cost) return null;
 		return {
-			reason: `${sender} has ${filText(balance)} FIL, which does not pay for one proof`,
-			advice: 'Fund the address.',
+			reason: `the fee limit of ${filText(maxFee)} FIL does not pay for one proof at the current base fee`,
+			advice: `Set max_fee_fil under [submitter] to at least "${filText(attoFil(cost * FEE_HEADROOM))}", and restart the node.`,
 		};
 	}
+}
+
+/** An unreachable or refusing full node has its own alarms, so those errors are passed on. A timeout may be the wallet's. */
+async function trialFault(trial: Promise<void>, what: string, advice: string): Promise<SenderFault | null> {
+	const error = await trial.catch(expected);
+	if (!error) return null;
+	if (['chain-unreachable', 'chain-permission', 'chain-network'].includes(error.code)) throw error;
+	return { reason: `${what}: ${error.message}`, advice: error.advice ?? advice };
 }
 
 /** Formats attoFIL as FIL, such as `0.5` or `12`. */

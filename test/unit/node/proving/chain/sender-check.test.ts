@@ -4,6 +4,7 @@ import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../../../../src/devnet/devnet.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';
@@ -28,9 +29,12 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 		await devnet.close();
 	});
 	let infos = 0;
+	const world = { info: undefined, estimateError: undefined };
 	const chain = new Proxy<Chain>(real, {
 		get: (target, name) => {
 			if (name === 'minerInfo') infos++;
+			if (name === 'minerInfo' && world.info) return async () => world.info;
+			if (name === 'estimateGas' && world.estimateError) return () => Promise.reject(world.estimateError);
 			const value: unknown = Reflect.get(target, name);
 			return typeof value === 'function' ? value.bind(target) : value;
 		},
@@ -46,6 +50,7 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 		baseFee: 100n,
 	});
 	return {
+		world,
 		worker,
 		faucet: devnet.faucet,
 		check,
@@ -55,13 +60,13 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 	};
 }
 
-test('a valid sender is checked once per proving period', async (t) => {
-	const { worker, check, ask, infos } = await setup(t);
+test('a sender that the miner drops is a fault at the next head, and the fix keeps the other control addresses', async (t) => {
+	const { worker, check, ask, world } = await setup(t);
 	const senders = check();
-	for (const period of [0, 0, 60, 60]) {
-		assert.equal((await senders.read(ask(worker, period))).fault, null);
-	}
-	assert.equal(infos(), 2);
+	assert.equal((await senders.read(ask(worker))).fault, null);
+	world.info = { owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] };
+	const { fault } = await senders.read(ask(worker));
+	assert.match(fault.advice, new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
 });
 
 test('a sender that the miner does not authorize is a fault, rechecked at each head', async (t) => {
@@ -81,7 +86,7 @@ test('a sender that is not on chain is a fault and does not fail the read', asyn
 	const { nonce, fault } = await check().read(ask(ABSENT));
 	assert.equal(nonce, 0);
 	assert.match(fault?.reason ?? '', /does not exist on the chain/);
-	assert.match(fault?.advice ?? '', /Fund the address/);
+	assert.match(fault?.advice ?? '', new RegExp(`lotus send ${ABSENT} 1`));
 });
 
 test('only a signing node requires funds for one message', async (t) => {
@@ -101,7 +106,7 @@ test('a missing key or a wallet error is a fault and does not fail the read', as
 		},
 	};
 	assert.equal((await check(undefined, wallet).read(ask(worker))).fault, null, 'others sign for the miner');
-	const senders = check(attoFil(0n), wallet);
+	const senders = check(attoFil(10n ** 18n), wallet);
 	assert.deepEqual((await senders.read(ask(worker))).fault, { reason: 'no key of it', advice: 'import it' });
 	trouble = new PosterError('chain-rpc', 'the wallet is locked');
 	assert.equal((await senders.read(ask(worker))).fault?.reason, 'the wallet is locked');
@@ -109,4 +114,29 @@ test('a missing key or a wallet error is a fault and does not fail the read', as
 	assert.equal((await senders.read(ask(worker))).fault, null, 'looked at again at each head');
 	trouble = new PosterError('chain-timeout', 'nobody answers');
 	await assert.rejects(senders.read(ask(worker, 60)), trouble);
+});
+
+test('a fee limit below the base fee of one proof is a fault', async (t) => {
+	const { worker, check, ask } = await setup(t);
+	const cost = 100n * BigInt(limits.postGas);
+	assert.equal((await check(cost + 1n).read(ask(worker))).fault, null);
+	assert.match((await check(cost).read(ask(worker))).fault.advice, /max_fee_fil .* at least "0.000000048"/);
+});
+
+test('a trial message that fails twice in a row is a fault until one passes', async (t) => {
+	const { worker, check, ask, world } = await setup(t);
+	let trouble: PosterError | undefined;
+	const wallet = { checkKey: async () => undefined, sign: async () => trouble && Promise.reject(trouble) };
+	const senders = check(10n ** 18n, wallet);
+	const round = async () => [await senders.rehearse(ask(worker)), (await senders.read(ask(worker))).fault?.reason];
+	assert.deepEqual(await round(), [true, undefined]);
+	trouble = new PosterError('chain-timeout', 'the remote wallet hangs');
+	assert.deepEqual(await round(), [false, undefined]);
+	assert.deepEqual(await round(), [false, `${worker} cannot sign: the remote wallet hangs`]);
+	[trouble, world.estimateError] = [undefined, new PosterError('chain-rpc', 'method not allowed')];
+	assert.deepEqual(await round(), [false, 'Gas estimation fails: method not allowed']);
+	world.estimateError = undefined;
+	assert.deepEqual(await round(), [true, undefined]);
+	trouble = new PosterError('chain-unreachable', 'the full node is down');
+	await assert.rejects(senders.rehearse(ask(worker)), trouble);
 });

@@ -70,7 +70,10 @@ test('a roster change switches the sender', async () => {
 	// This node lacks the new sender's key.
 	const { cause, ...failure } = await sign(foreign);
 	assert.deepEqual(failure, { ...refused, code: 'wallet-no-key' });
-	assert.match(cause.advice, /Set the right key file/);
+	assert.ok(cause.advice.includes(`lotus wallet export ${foreign} > ${keyFile}`));
+	await writeFile(keyFile, lotusKeys.secp256k1.keyFile);
+	assert.equal((await sign(foreign))?.type, 'signed', 'the fix needs no restart');
+	await writeFile(keyFile, lotusKeys.bls.keyFile);
 	wallet.setRoster(rosterOf(own));
 	assert.equal((await sign(own))?.type, 'signed');
 });
