@@ -6,6 +6,8 @@ import type { Spool } from '../../ports/vanilla.ts';
 import { Prober } from '../base/membership/prober.ts';
 import { SyncExchange } from '../base/membership/sync-exchange.ts';
 import { LookupTimer } from '../base/runtime/lookup-timer.ts';
+import type { HealthMonitor } from '../monitoring/health/monitor.ts';
+import type { StepSource } from '../monitoring/rehearsal/step.ts';
 import { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
 import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
@@ -31,6 +33,8 @@ export interface ProvingPath {
 	readonly storage: Storage | undefined;
 	/** Registers the protocol handlers and starts background work. The loop must be running. */
 	readonly start: () => RequestService;
+	/** The steps of the continuous rehearsal that test this path. */
+	readonly rehearsalSteps: (health: HealthMonitor) => readonly StepSource[];
 }
 
 /** Rejects `spool-io`. */
@@ -88,7 +92,7 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		startSlots();
 		return service;
 	};
-	return { effects, storage, start };
+	return { effects, storage, start, rehearsalSteps: () => [] };
 }
 
 async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<EffectParts, 'gatherer' | 'questions'>> {

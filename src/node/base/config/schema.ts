@@ -26,6 +26,7 @@ import { precheck } from './health-schema.ts';
 import { alerts, dashboard, metrics } from './monitoring-schema.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
 import { recovery } from './recovery-schema.ts';
+import { rehearsal } from './rehearsal-schema.ts';
 
 const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$/;
 
@@ -206,6 +207,7 @@ export const configSchema = z.strictObject({
 	network: network.prefault({}),
 	chain: chain.optional(),
 	precheck: precheck.prefault({}),
+	rehearsal: rehearsal.prefault({}),
 	storage: storage.optional(),
 	prover: prover.optional(),
 	winning: winning.optional(),

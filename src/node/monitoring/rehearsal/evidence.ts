@@ -6,7 +6,9 @@ import type { ValueType } from '../../base/messaging/shared-values.ts';
 const Outcome = z.object({
 	/**
 	 * `storage`: a prover fetched and checked sectors of the storage node whose ID is `target`.
-	 * `proof`: the slot named `target` made a proof that verified.
+	 * `proof`: the slot named `target` made a proof that verified. WinningPoSt's slot is `winning`.
+	 * `spool`: a prover checked a vanilla proof into its spool, which has room for a partition.
+	 * `params`: the node's verifier works, and its files for the circuit `target` are in place.
 	 * `submission`: a submitter showed that it can sign and pay as the sender `target`.
 	 */
 	step: z.string(),

@@ -1,0 +1,41 @@
+/** A step tests one part of the proving path for one target. */
+import type { ActorId } from '../../../domain/ids.ts';
+import type { AlarmFacts, NodeAlarmCode } from '../../base/runtime/alarms.ts';
+
+/** The alarm that a step raises once its failure is confirmed. Steps that name the same alarm share it. */
+export interface Problem {
+	readonly code: NodeAlarmCode;
+	readonly subject: string;
+	readonly facts: AlarmFacts;
+}
+
+/** An empty list is a pass. `later` decides nothing, for example because real work came first. */
+export type StepResult = readonly Problem[] | 'later';
+
+export interface Attempt {
+	/** Aborts at shutdown, and when the node no longer owes the step. */
+	readonly signal: AbortSignal;
+	/** How long to wait for a peer, a disk or a worker. The step enforces it, because only it can name what hangs. */
+	readonly timeoutMs: number;
+}
+
+export interface Step {
+	/** As in `Outcome`. */
+	readonly step: string;
+	readonly target: string;
+	/** Tells apart steps with the same name and target. */
+	readonly variant?: string;
+	/** The miners whose evidence lists the outcome. */
+	readonly miners: readonly ActorId[];
+	/** The step runs again at once when one of these changes, by `Object.is`. */
+	readonly inputs?: readonly unknown[];
+	/** @default `[rehearsal] interval_epochs` */
+	readonly everyEpochs?: number;
+	/** When real work last showed that the step passes, by `Clock.now`. That counts as a run. */
+	readonly passedMs?: number | undefined;
+	/** Never runs twice at once. A rejection is a bug, and raises `task-failed`. */
+	run(attempt: Attempt): Promise<StepResult>;
+}
+
+/** Lists the steps that the node owes now. It is called several times per epoch, so it must be cheap. */
+export type StepSource = () => readonly Step[];
