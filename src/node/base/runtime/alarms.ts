@@ -1,6 +1,7 @@
 /**
  * Alarms that do not depend on the core's state. They appear in `status`, `claims`, `/events`, the log and the metrics
- * exactly like core alarms. To add one, add its code here and a section to docs/alarms.md.
+ * exactly like core alarms. To add one, add its code here, a row to the catalogue and a section to docs/alarms.md.
+ * A `severity` fact replaces the catalogue's severity.
  */
 
 import type { Alarm, AlarmCode, ItemFilter, View } from '../../../core/api.ts';
@@ -36,10 +37,14 @@ export type NodeAlarmCode =
 	| 'plan-does-not-fit'
 	/** Pre-checks do not reach every sector within a proving period. */
 	| 'precheck-behind'
+	/** A proof that skips sectors waits for them to return. */
+	| 'proof-held'
 	/** A rehearsed step failed, and no other alarm names its cause. */
 	| 'rehearsal-failed'
 	/** A miner has no chain, storage, prover or submitter node. */
 	| 'role-missing'
+	/** Another program's pending message would keep the sender's proofs from landing. */
+	| 'sender-blocked'
 	/** A prover cannot write or read its spool. */
 	| 'spool-unusable'
 	/** Scans or sector reads of a storage path take too long. */
@@ -50,6 +55,8 @@ export type NodeAlarmCode =
 	| 'storage-unreachable'
 	/** A background task threw an unexpected error. */
 	| 'task-failed'
+	/** A miner's verdict has been unknown for a long time. */
+	| 'verdict-unknown'
 	/** This node's WinningPoSt takes too long for a block. */
 	| 'winning-slow';
 
