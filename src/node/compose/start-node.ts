@@ -13,6 +13,7 @@ import { MemberDirectory } from '../monitoring/inventory/members.ts';
 import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
+import { startRehearsal } from '../monitoring/rehearsal/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
 import { startClaims } from '../operations/control/claims.ts';
 import { startStatus } from '../operations/control/status.ts';
@@ -96,6 +97,7 @@ export async function runNode(
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
+	startRehearsal(node, proving.rehearsalSteps(health));
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);
