@@ -31,8 +31,9 @@ export const healthLimits = {
 	checkAnswerMs: 15_000,
 	/** Consecutive answers without a finished read, after which the sectors count as unavailable. */
 	checkAttempts: 8,
-	/** Queued checks on a storage node: 32 requests. */
+	/** Queued checks per storage path (32 requests), and those that run at once while no proof is being read. */
 	checkQueue: 4096,
+	checksPerPath: 16,
 	/** Unlisted sectors per batch that all storage nodes search for. Each search touches every disk. */
 	checkSearches: 16,
 	/** Failed sectors that a storage node remembers per miner, and checks again per poll. */

@@ -59,12 +59,14 @@ export const provingLimits = {
 	/** Concurrent read jobs. The rest of `nativeJobs` is left for WinningPoSt and scans. */
 	vanillaReadJobs: 192,
 	/**
-	 * Base number of concurrent sector reads: per response, for prefetching, and in total. It grows with the thread count
-	 * and doubles for a slow disk. It bounds what a stalled reader holds, and lets new priorities apply quickly.
+	 * Sectors of one storage path that the worker gets at once. It decides how many of their reads to issue. The limit
+	 * bounds what a stalled reader holds, and lets new priorities apply quickly.
 	 */
 	vanillaWindow: 32,
-	/** Requested sectors that may queue for reading. `bulkStreams` responses use a fifth of it. */
+	/** Requested sectors that may queue for one storage path: the windows of 32 responses. */
 	vanillaAsked: 1024,
+	/** A response without a finished read for this long ends if it may block others. The prover then asks again. */
+	vanillaStallMs: 10_000,
 	/** Sectors remembered as being read during a worker crash. They are retried one at a time. */
 	vanillaDeaths: 4096,
 	/** Failed sectors remembered for the rest of the epoch; beyond that they are read again when asked for. */

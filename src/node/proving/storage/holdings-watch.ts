@@ -8,13 +8,11 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Directory } from '../../../ports/directory.ts';
-import type { Holdings, StorageProblem, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { pathAlarms } from './path-alarms.ts';
 
-const UNAVAILABLE_ADVICE =
-	'Restore the mount or disk before the next deadline closes. If its sectors are gone for good, remove it from storage.paths. If the path is new, create sealed/ in it.';
-const SLOW_ADVICE = 'Check the load on the disk, the file server and the network.';
 const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
 
 export interface HoldingsPorts extends Needs<'alarms' | 'clock' | 'log'> {
@@ -25,6 +23,8 @@ export interface HoldingsPorts extends Needs<'alarms' | 'clock' | 'log'> {
 export interface HoldingsOptions {
 	/** The miners that this node serves under the current roster. */
 	readonly miners: () => readonly ActorId[];
+	/** This node's name in the roster. */
+	readonly name: () => string;
 	readonly enqueue: (event: EventOf<'holdings' | 'holdings-changed'>) => void;
 	/** Short epochs shorten the pause between scans. */
 	readonly epochMs?: () => number;
@@ -78,25 +78,24 @@ export class HoldingsWatch {
 
 	async #scan(): Promise<void> {
 		const { source, alarms, log } = this.#ports;
-		const unavailable = new Map<string, AlarmFacts>();
-		const slow = new Map<string, AlarmFacts>();
-		const note = ({ path, kind, reason }: StorageProblem): void => {
-			if (kind === 'slow') slow.set(path, { reason, advice: SLOW_ADVICE });
-			else unavailable.set(path, { reason, advice: UNAVAILABLE_ADVICE });
-		};
+		const node = this.#options.name();
+		const scans = new Map<ActorId, Holdings>();
+		let failure: AlarmFacts | undefined;
 		for (const miner of this.#options.miners()) {
 			try {
 				const holdings = await raceSignal(source.holdings(miner), this.#abort.signal);
-				holdings.problems.forEach(note);
+				scans.set(miner, holdings);
 				this.#options.scanned?.(miner, holdings);
 				await this.#report(miner, holdings.pages);
 			} catch (error) {
 				// The last reported holdings stay valid until a scan succeeds.
 				if (!isPosterError(error)) throw error;
 				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
-				unavailable.set('worker', { reason: error.message, advice: error.advice ?? WORKER_ADVICE });
+				failure = { reason: error.message, advice: error.advice ?? WORKER_ADVICE, node };
 			}
 		}
+		const { unavailable, slow } = pathAlarms(node, scans);
+		if (failure !== undefined) unavailable.set('worker', failure);
 		alarms.replace('storage-unavailable', unavailable);
 		alarms.replace('storage-slow', slow);
 	}

@@ -1,7 +1,11 @@
-/** Orders sector reads: WinningPoSt first, then requested sectors in arrival order, then prefetches, then checks. */
+/**
+ * Orders the sector reads of each storage path: WinningPoSt first, then requested sectors in arrival order, then
+ * prefetches, then checks. The paths are independent, so a slow or hung one delays only its own sectors.
+ */
 
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { CommittedSector } from '../../../domain/manifest.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
@@ -27,15 +31,24 @@ export interface SectorRead {
 	readonly folder: Folder;
 }
 
+export type ProofListener = (miner: ActorId, sector: SectorNumber, proof: Uint8Array) => void;
+
 export interface ReadQueuePorts {
 	readonly source: VanillaSource;
 	readonly log: Log;
 }
 
+/** Most urgent first. A WinningPoSt is due within seconds, so it bypasses the limits. */
+const PRIORITIES = ['block', 'requested', 'prefetch', 'check'] as const;
+type Priority = (typeof PRIORITIES)[number];
+
 interface Task extends SectorRead {
 	readonly outcome: PromiseWithResolvers<ReadOutcome>;
-	isCheck?: boolean;
+	priority: Priority;
 }
+
+/** The prefetcher and WinningPoSt limit themselves. */
+const QUEUE_LIMITS: Partial<Record<Priority, number>> = { requested: limits.vanillaAsked, check: limits.checkQueue };
 
 const STOPPED: ReadOutcome = { failure: 'unavailable', detail: 'the node is shutting down' };
 const QUEUE_FULL: ReadOutcome = { failure: 'unavailable', detail: 'the read queue is full' };
@@ -43,13 +56,13 @@ const QUEUE_FULL: ReadOutcome = { failure: 'unavailable', detail: 'the read queu
 export class ReadQueue {
 	readonly #source: VanillaSource;
 	readonly #log: Log;
-	readonly #limiter: ReadLimiter;
+	readonly #limiter = new ReadLimiter();
+	readonly #runningChecks = new ReadLimiter(limits.checksPerPath);
 	readonly #stopping = new AbortController();
-	readonly #urgent = new Map<string, Task>();
-	readonly #prefetches = new Map<string, Task>();
-	readonly #checks = new Map<string, Task>();
-	readonly #checksAtOnce: number;
-	readonly #running = new Map<string, Task>();
+	/** Waiting and running tasks, by key. */
+	readonly #tasks = new Map<string, Task>();
+	readonly #waiting = new Map(PRIORITIES.map((priority) => [priority, new Map<Folder, Set<Task>>()]));
+	readonly #running = new Set<Task>();
 	readonly #failures = new Map<string, ReadFailure>();
 	/** How often the worker crashed while reading each sector, since the sector's last result. */
 	readonly #crashes = new Map<string, number>();
@@ -57,42 +70,26 @@ export class ReadQueue {
 	#pumpsSoon = false;
 	/** The number of sectors logged in this epoch. */
 	#logged = 0;
+	/** Called for every proof that the source returns. */
+	onProof: ProofListener | undefined;
 
-	/** `sectors` limits concurrent reads. See `ReadLimiter`. */
-	constructor({ source, log }: ReadQueuePorts, sectors: number) {
+	constructor({ source, log }: ReadQueuePorts) {
 		this.#source = source;
 		this.#log = log;
-		this.#limiter = new ReadLimiter(sectors);
-		this.#checksAtOnce = Math.ceil(sectors / 2);
 	}
 
 	/** Never rejects. Duplicate requests share one read at the higher priority. */
 	read(read: SectorRead, urgent: boolean): Promise<ReadOutcome> {
-		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
-		const asked = this.#running.get(read.key) ?? this.#urgent.get(read.key);
-		if (asked !== undefined) return asked.outcome.promise;
 		const isBlock = !isWindowProofType(read.challenge.proofType);
-		if (urgent && !isBlock && this.#urgent.size >= limits.vanillaAsked) return Promise.resolve(QUEUE_FULL);
-		const task = this.#prefetches.get(read.key) ?? this.#checks.get(read.key) ?? taskOf(read);
-		task.isCheck = false;
-		this.#checks.delete(read.key);
-		if (urgent) this.#prefetches.delete(read.key);
-		(urgent ? this.#urgent : this.#prefetches).set(read.key, task);
+		const outcome = this.#add(read, isBlock ? 'block' : urgent ? 'requested' : 'prefetch');
 		this.#pump();
-		return task.outcome.promise;
+		return outcome;
 	}
 
 	/** Like `read`, at the lowest priority. A failure is not cached. */
 	check(read: SectorRead): Promise<ReadOutcome> {
-		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
-		const { key } = read;
-		const asked = this.#running.get(key) ?? this.#urgent.get(key) ?? this.#prefetches.get(key) ?? this.#checks.get(key);
-		if (asked !== undefined) return asked.outcome.promise;
-		if (this.#checks.size >= limits.checkQueue) return Promise.resolve(QUEUE_FULL);
-		const task = { ...taskOf(read), isCheck: true };
-		this.#checks.set(key, task);
 		this.#pumpSoon();
-		return task.outcome.promise;
+		return this.#add(read, 'check');
 	}
 
 	/** The sector's failure in this epoch. It is cached so that each further request does not hit the disk. */
@@ -108,11 +105,32 @@ export class ReadQueue {
 
 	async stop(): Promise<void> {
 		this.#stopping.abort(new Error('the read queue was stopped'));
-		for (const queue of [this.#urgent, this.#prefetches, this.#checks]) {
-			for (const task of queue.values()) task.outcome.resolve(STOPPED);
-			queue.clear();
-		}
+		for (const task of this.#tasks.values()) task.outcome.resolve(STOPPED);
+		for (const queues of this.#waiting.values()) queues.clear();
 		await Promise.all(this.#jobs);
+	}
+
+	#add(read: SectorRead, priority: Priority): Promise<ReadOutcome> {
+		if (this.#stopping.signal.aborted) return Promise.resolve(STOPPED);
+		const known = this.#tasks.get(read.key);
+		if (known && (this.#running.has(known) || PRIORITIES.indexOf(known.priority) <= PRIORITIES.indexOf(priority))) {
+			return known.outcome.promise;
+		}
+		const task = known ?? { ...read, priority, outcome: Promise.withResolvers<ReadOutcome>() };
+		const queue = this.#queueOf(task.folder, priority);
+		if (queue.size >= (QUEUE_LIMITS[priority] ?? Number.POSITIVE_INFINITY)) return Promise.resolve(QUEUE_FULL);
+		this.#queueOf(task.folder, task.priority).delete(task);
+		task.priority = priority;
+		queue.add(task);
+		this.#tasks.set(task.key, task);
+		return task.outcome.promise;
+	}
+
+	#queueOf(folder: Folder, priority: Priority): Set<Task> {
+		const queues = this.#waiting.get(priority) as Map<Folder, Set<Task>>;
+		const queue = queues.get(folder) ?? new Set();
+		queues.set(folder, queue);
+		return queue;
 	}
 
 	/** Deferred, so that a request that was just served can queue more reads before prefetches take the capacity. */
@@ -126,30 +144,33 @@ export class ReadQueue {
 	}
 
 	#pump(): void {
-		// A WinningPoSt is due within seconds, so it bypasses the limits.
-		for (const task of this.#urgent.values()) {
-			if (!isWindowProofType(task.challenge.proofType)) this.#start(task);
-		}
-		while (this.#jobs.size < limits.vanillaReadJobs) {
-			const task = this.#next(this.#urgent) ?? this.#next(this.#prefetches) ?? this.#nextCheck();
-			if (task === undefined) return;
-			this.#start(task);
+		for (const [priority, queues] of this.#waiting) {
+			// Each round starts one read per path, so that the paths share the free jobs.
+			for (let before = -1; before < this.#running.size; ) {
+				before = this.#running.size;
+				for (const [folder, queue] of queues) {
+					const task = this.#next(folder, priority, queue);
+					if (task !== undefined && queue.delete(task)) this.#start(task);
+					if (queue.size === 0) queues.delete(folder);
+				}
+			}
 		}
 	}
 
-	/** While sectors are read for a proof, only one check runs at a time. */
-	#nextCheck(): Task | undefined {
-		if (this.#checks.size === 0) return undefined;
-		const checks = [...this.#running.values()].filter(({ isCheck }) => isCheck).length;
-		const isProving = checks < this.#running.size;
-		return checks < (isProving ? 1 : this.#checksAtOnce) ? this.#next(this.#checks) : undefined;
-	}
-
-	/** The first task within the limits. Suspects come last and run one at a time. */
-	#next(queue: ReadonlyMap<string, Task>): Task | undefined {
+	/** The path's next task, if the limits allow it. Suspects come last and run one at a time. */
+	#next(folder: Folder, priority: Priority, queue: ReadonlySet<Task>): Task | undefined {
+		const [first] = queue;
+		if (priority === 'block') return first;
+		if (!this.#limiter.allows(folder) || (priority === 'check' && !this.#allowsCheck(folder))) return undefined;
 		const isSuspect = (task: Task): boolean => this.#isSuspect(task);
-		const next = queue.values().find((task) => !isSuspect(task) && this.#limiter.allows(task.folder));
-		return next ?? (this.#running.values().some(isSuspect) ? undefined : queue.values().find(isSuspect));
+		const next = queue.values().find((task) => !isSuspect(task));
+		return next ?? (this.#running.values().some(isSuspect) ? undefined : first);
+	}
+
+	/** While sectors are read for a proof, each path runs only one check at a time. */
+	#allowsCheck(folder: Folder): boolean {
+		const checks = this.#runningChecks;
+		return checks.total < this.#limiter.total ? checks.readsOf(folder) === 0 : checks.allows(folder);
 	}
 
 	/** One crash may be unrelated to the sector. After two, the sector is suspected of causing them. */
@@ -159,11 +180,9 @@ export class ReadQueue {
 
 	/** Each sector is a separate job, because the worker serves jobs round robin. */
 	#start(task: Task): void {
-		this.#urgent.delete(task.key);
-		this.#prefetches.delete(task.key);
-		this.#checks.delete(task.key);
-		this.#running.set(task.key, task);
+		this.#running.add(task);
 		this.#limiter.enter(task.folder);
+		if (task.priority === 'check') this.#runningChecks.enter(task.folder);
 		const job = this.#run(task).finally(() => {
 			this.#jobs.delete(job);
 			this.#pumpSoon();
@@ -172,8 +191,9 @@ export class ReadQueue {
 	}
 
 	#leave(task: Task): void {
-		this.#running.delete(task.key);
+		this.#running.delete(task);
 		this.#limiter.leave(task.folder);
+		if (task.priority === 'check') this.#runningChecks.leave(task.folder);
 	}
 
 	async #run(task: Task): Promise<void> {
@@ -182,7 +202,7 @@ export class ReadQueue {
 			for await (const generated of this.#source.generate(request, this.#stopping.signal))
 				this.#answer(task, generated);
 		} catch (cause) {
-			if (this.#running.get(task.key) === task) this.#onCrash(task, cause);
+			if (this.#running.has(task)) this.#onCrash(task, cause);
 		}
 	}
 
@@ -193,6 +213,7 @@ export class ReadQueue {
 		this.#crashes.delete(task.key);
 		this.#settle(task, outcome);
 		this.#pumpSoon();
+		if ('proof' in outcome) this.onProof?.(task.challenge.miner, task.sector.number, outcome.proof);
 	}
 
 	/** Handles a worker crash, which the adapter has already logged. */
@@ -202,7 +223,7 @@ export class ReadQueue {
 		else {
 			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, limits.vanillaDeaths);
 			this.#leave(task);
-			(task.isCheck ? this.#checks : this.#urgent).set(task.key, task);
+			this.#queueOf(task.folder, task.priority).add(task);
 		}
 	}
 
@@ -219,18 +240,15 @@ export class ReadQueue {
 		this.#settle(task, outcome);
 	}
 
-	#remember({ key, isCheck }: Task, outcome: ReadFailure): void {
-		if (!isCheck && this.#failures.size < limits.vanillaFailures) this.#failures.set(key, outcome);
+	#remember({ key, priority }: Task, outcome: ReadFailure): void {
+		if (priority !== 'check' && this.#failures.size < limits.vanillaFailures) this.#failures.set(key, outcome);
 	}
 
 	#settle(task: Task, outcome: ReadOutcome): void {
 		this.#leave(task);
+		this.#tasks.delete(task.key);
 		task.outcome.resolve(outcome);
 	}
-}
-
-function taskOf(read: SectorRead): Task {
-	return { ...read, outcome: Promise.withResolvers<ReadOutcome>() };
 }
 
 function outcomeOf(generated: VanillaResult): ReadOutcome {

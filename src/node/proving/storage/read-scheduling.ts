@@ -5,37 +5,41 @@ import { limits } from '../../../domain/limits.ts';
 export type Folder = number | undefined;
 
 /**
- * Limits concurrent sector reads. Each storage path may always use its equal share of the limit, so a slow or hung disk
- * delays only its own sectors.
+ * Limits concurrent sector reads per storage path. The busy paths share only what is free, so hung paths never use up
+ * the worker's jobs, and a further path can always start.
  */
 export class ReadLimiter {
-	readonly #sectors: number;
+	readonly #perPath: number;
+	/** Only the paths with reads. */
 	readonly #reads = new Map<Folder, number>();
 	#total = 0;
 
-	constructor(sectors: number) {
-		this.#sectors = sectors;
+	constructor(perPath: number = limits.vanillaWindow) {
+		this.#perPath = perPath;
 	}
 
-	get isEmpty(): boolean {
-		return this.#total === 0;
+	get total(): number {
+		return this.#total;
 	}
 
 	allows(folder: Folder): boolean {
-		return this.#total < this.#sectors || this.#readsOf(folder) < Math.ceil(this.#sectors / this.#reads.size);
+		const share = (limits.vanillaReadJobs - this.#total) / Math.max(1, this.#reads.size);
+		return this.readsOf(folder) < Math.min(this.#perPath, share);
 	}
 
 	enter(folder: Folder): void {
 		this.#total++;
-		this.#reads.set(folder, this.#readsOf(folder) + 1);
+		this.#reads.set(folder, this.readsOf(folder) + 1);
 	}
 
 	leave(folder: Folder): void {
 		this.#total--;
-		this.#reads.set(folder, this.#readsOf(folder) - 1);
+		const left = this.readsOf(folder) - 1;
+		if (left > 0) this.#reads.set(folder, left);
+		else this.#reads.delete(folder);
 	}
 
-	#readsOf(folder: Folder): number {
+	readsOf(folder: Folder): number {
 		return this.#reads.get(folder) ?? 0;
 	}
 }

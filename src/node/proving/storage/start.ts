@@ -23,7 +23,7 @@ export function startStorage(
 	const { config, clock, log, metrics, core, enqueue, tasks, stack } = node;
 	const vanilla = new VanillaServer(
 		{ source, clock, log, metrics },
-		{ cacheBytes: config.storage?.cacheBytes ?? 0, threads: config.storage?.threads, emit: enqueue },
+		{ cacheBytes: config.storage?.cacheBytes ?? 0, emit: enqueue },
 	);
 	stack.defer(() => vanilla.stop());
 	const prefetcher = new PrefetchLoader({ manifestStore, log }, (works) => vanilla.prefetch(works));
@@ -48,6 +48,6 @@ export function watchHoldings(
 	const miners = () => servedMinerIds(roster(), core.self);
 	return new HoldingsWatch(
 		{ source, directory, alarms, clock, log },
-		{ miners, enqueue, scanned, epochMs: () => core.shortEpochMs() },
+		{ miners, name: () => core.nameOf(core.self), enqueue, scanned, epochMs: () => core.shortEpochMs() },
 	);
 }

@@ -23,7 +23,7 @@ import { SectorBatch } from '../gather/sector-batch.ts';
 import type { LocalVanilla } from '../gather/work-gather.ts';
 import { PrefetchPlan, type PrefetchWork, readOf } from './prefetch-plan.ts';
 import { ProofCache } from './proof-cache.ts';
-import { type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from './read-queue.ts';
+import { type ProofListener, type ReadFailure, type ReadOutcome, ReadQueue, type SectorRead } from './read-queue.ts';
 import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
 import { RecordWriter } from './record-writer.ts';
 
@@ -33,8 +33,6 @@ export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 
 export interface VanillaServerOptions {
 	readonly cacheBytes: number;
-	/** The worker's concurrent reads, or undefined for its default. */
-	readonly threads: number | undefined;
 	readonly emit: (event: EventOf<'opened'>) => void;
 }
 
@@ -46,15 +44,15 @@ export class VanillaServer {
 	readonly #emit: VanillaServerOptions['emit'];
 	readonly #queue: ReadQueue;
 	readonly #cache: ProofCache;
-	/** Reads in flight per request and for prefetching: at least twice the worker's threads. */
-	readonly #window: number;
 	readonly #plan: PrefetchPlan;
-	readonly #prefetchLimiter: ReadLimiter;
+	readonly #prefetchLimiter = new ReadLimiter();
 	readonly #batches = new Map<WorkId, SectorBatch>();
 	/** Sectors whose failure was logged. */
 	readonly #logged = new Map<WorkId, Set<SectorNumber>>();
 	/** Cache space reserved for prefetches in flight. */
 	#prefetchBytes = 0;
+	/** Responses that are reading from disk. */
+	#responses = 0;
 
 	constructor(ports: VanillaServerPorts, options: VanillaServerOptions) {
 		this.#source = ports.source;
@@ -62,15 +60,18 @@ export class VanillaServer {
 		this.#log = ports.log;
 		this.#metrics = ports.metrics;
 		this.#emit = options.emit;
-		this.#window = Math.max(limits.vanillaWindow, 2 * (options.threads ?? 0));
 		this.#plan = new PrefetchPlan(ports.source);
-		this.#prefetchLimiter = new ReadLimiter(this.#window);
-		this.#queue = new ReadQueue(ports, this.#window);
+		this.#queue = new ReadQueue(ports);
 		this.#cache = new ProofCache(options.cacheBytes);
 	}
 
 	serveOn(streams: Streams): void {
 		serveVanilla(streams, this);
+	}
+
+	/** Sets the one listener that sees every proof from the disks. It must not throw. */
+	onProof(listener: ProofListener): void {
+		this.#queue.onProof = listener;
 	}
 
 	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
@@ -87,21 +88,37 @@ export class VanillaServer {
 		}
 		// Served proofs are now evictable, so more prefetches may fit.
 		this.#pumpPrefetch();
-		let wake = Promise.withResolvers<void>();
-		const limiter = new ReadLimiter(this.#window);
+		this.#responses++;
+		try {
+			yield* this.#readAll(missing, ready, signal);
+		} finally {
+			this.#responses--;
+		}
+	}
+
+	async *#readAll(
+		missing: FolderQueues<SectorRead>,
+		ready: VanillaRecord[],
+		signal: AbortSignal,
+	): AsyncGenerator<readonly VanillaRecord[]> {
+		let wake = Promise.withResolvers<'stalled' | undefined>();
+		const limiter = new ReadLimiter();
+		const running = new Set<SectorRead>();
 		const read = async (next: SectorRead): Promise<void> => {
+			running.add(next);
 			limiter.enter(next.folder);
 			const outcome = await this.#read(next, true);
 			limiter.leave(next.folder);
+			running.delete(next);
 			ready.push(this.#served(recordOf(next.sector, outcome), 'disk'));
-			wake.resolve();
+			wake.resolve(undefined);
 		};
-		const abort = (): void => wake.resolve();
+		const abort = (): void => wake.resolve(undefined);
 		signal.addEventListener('abort', abort, { once: true });
 		try {
 			for (;;) {
 				signal.throwIfAborted();
-				while (ready.length < this.#window) {
+				while (ready.length < limits.vanillaWindow) {
 					const next = missing.take(limiter);
 					if (next === undefined) break;
 					void read(next);
@@ -110,13 +127,37 @@ export class VanillaServer {
 					yield ready.splice(0);
 					continue;
 				}
-				if (limiter.isEmpty) return;
-				await wake.promise;
-				wake = Promise.withResolvers<void>();
+				if (running.size === 0) return;
+				const cancel = this.#clock.after(limits.vanillaStallMs, () => wake.resolve('stalled'));
+				const cause = await wake.promise.finally(cancel);
+				wake = Promise.withResolvers();
+				if (cause === 'stalled' && ready.length === 0 && this.#shouldGiveWay([...running])) break;
 			}
+			const rest = [...running, ...missing.items()];
+			this.#keep(running);
+			yield rest.map(({ sector }) => ({ sector: sector.number, failure: 'unavailable' }));
 		} finally {
 			signal.removeEventListener('abort', abort);
+			this.#keep(running);
 		}
+	}
+
+	/**
+	 * A peer has only a few streams, and those that wait for a bad path block its requests for healthy sectors. A stalled
+	 * response therefore ends, provided that its late proofs can be kept for the next request.
+	 */
+	#shouldGiveWay(running: readonly SectorRead[]): boolean {
+		const bytes = running.reduce((sum, { challenge }) => sum + bytesOf(challenge), this.#prefetchBytes);
+		const canKeep = running.every((read) => this.#plan.wants(read)) && this.#cache.fits(bytes);
+		return canKeep && this.#responses >= limits.bulkStreamsPerPeer;
+	}
+
+	/** Hands the running reads of an ended response to the prefetcher, which caches their proofs. */
+	#keep(running: Set<SectorRead>): void {
+		for (const read of running) {
+			if (this.#plan.wants(read) && this.#fits(read.challenge)) void this.#prefetchSector(read);
+		}
+		running.clear();
 	}
 
 	/** Reads the sector from disk at the lowest priority. */
@@ -160,17 +201,20 @@ export class VanillaServer {
 		for (const batch of this.#batches.values()) batch.drop();
 	}
 
+	#fits(challenge: SectorChallenge): boolean {
+		return this.#cache.fits(this.#prefetchBytes + bytesOf(challenge));
+	}
+
 	#pumpPrefetch(): void {
-		const bytesOf = ({ proofType }: Pick<WorkItem, 'proofType'>): number => proofShape(proofType).vanillaBytes;
-		const fits = (work: WorkItem): boolean => this.#cache.fits(this.#prefetchBytes + bytesOf(work));
 		for (;;) {
-			const next = this.#plan.next(this.#prefetchLimiter, fits);
+			const next = this.#plan.next(this.#prefetchLimiter, (work) => this.#fits(work));
 			if (next === undefined) return;
-			if (!this.#cache.has(next.key)) void this.#prefetchSector(next, bytesOf(next.challenge));
+			if (!this.#cache.has(next.key)) void this.#prefetchSector(next);
 		}
 	}
 
-	async #prefetchSector(next: SectorRead, vanillaBytes: number): Promise<void> {
+	async #prefetchSector(next: SectorRead): Promise<void> {
+		const vanillaBytes = bytesOf(next.challenge);
 		this.#prefetchLimiter.enter(next.folder);
 		this.#prefetchBytes += vanillaBytes;
 		const outcome = await this.#read(next, false);
@@ -237,6 +281,10 @@ async function writeRecords(groups: AsyncIterable<readonly VanillaRecord[]>, bul
 		await writer.flush();
 	}
 	await writer.end();
+}
+
+function bytesOf({ proofType }: SectorChallenge): number {
+	return proofShape(proofType).vanillaBytes;
 }
 
 function recordOf({ number }: CommittedSector, outcome: ReadOutcome): VanillaRecord {

@@ -24,7 +24,7 @@ function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1
 	const directory = { provide: (_miner: number, provided: unknown) => blocks.push(provided) };
 	const watch = new HoldingsWatch(
 		{ source: { holdings }, directory, alarms, clock, log },
-		{ miners: () => miners.map(actorId), enqueue: (event) => events.push(event) },
+		{ miners: () => miners.map(actorId), name: () => 'store-1', enqueue: (event) => events.push(event) },
 	);
 	watch.start(assert.ifError);
 	t.after(() => watch.stop());
@@ -36,7 +36,7 @@ function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1
 			await idle();
 		}
 	};
-	return { watch, log, events, blocks, changes, rescans };
+	return { watch, log, events, blocks, alarms, changes, rescans };
 }
 
 test('the first scan reports all sectors, and later scans report only changes', async (t) => {
@@ -86,4 +86,20 @@ test('a hung scan does not block shutdown', async (t) => {
 	const { watch, events } = watching(t, () => new Promise(() => undefined), [1001, 1002]);
 	await watch.stop();
 	assert.deepEqual(events, []);
+});
+
+test('a path alarm names the node, the path, and the miners and sectors that are stored there', async (t) => {
+	const paths = ['/a', '/nfs'].map((path) => ({ path, id: null }));
+	const problems = [{ path: '/nfs', kind: 'unavailable', reason: 'it hangs' }];
+	const runs = { 1001: [1, 5, 0, 6, 8, 1], 1002: [1, 5, 0], 1003: [1, 1, 1] };
+	const scan = async (miner) => ({
+		...held([1], problems),
+		paths,
+		copies: new Map([[0, Uint16Array.from(runs[miner])]]),
+	});
+	const { alarms, rescans } = watching(t, scan, [1001, 1002, 1003]);
+	await rescans(0);
+	const [{ facts }] = alarms.list();
+	assert.partialDeepStrictEqual(facts, { node: 'store-1', path: '/nfs', miner: 'f01001,f01003', count: 4 });
+	assert.match(facts.advice, /store-1.*\/nfs/);
 });

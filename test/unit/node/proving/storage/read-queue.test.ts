@@ -15,7 +15,7 @@ import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 function setUp(sectors: number) {
 	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
 	const source = new FakeVanillaSource(MINER, manifest);
-	const queue = new ReadQueue({ source, log: memoryLog() }, limits.vanillaWindow);
+	const queue = new ReadQueue({ source, log: memoryLog() });
 	const opened = new Set<SectorNumber>();
 	const { proofType, miner, randomness } = workOf(manifest);
 	const challenge = { proofType, miner, randomness };
@@ -122,5 +122,37 @@ test('checks wait behind requested sectors, and run one at a time while a proof 
 	assert.ok((openedBefore[0] ?? 0) >= 100 - limits.vanillaWindow);
 	source.die();
 	await Promise.all(checks);
+	await queue.stop();
+});
+
+test('a healthy path keeps several reads in flight, however many paths hang', async () => {
+	for (const paths of [1, 6, 40]) {
+		const hung = paths * limits.vanillaWindow;
+		const { source, queue, ask } = setUp(hung + 100);
+		for (let sector = 0; sector < hung + 100; sector++) {
+			source.folders.set(sectorNumber(sector), Math.min(paths, Math.floor(sector / limits.vanillaWindow)));
+			source.hung.add(sectorNumber(sector));
+		}
+		ask(0, hung + 100);
+		await new Promise(setImmediate);
+		const depth = source.attempts.filter((sector) => sector >= hung).length;
+		assert.ok(depth >= { 1: limits.vanillaWindow, 6: 4, 40: 1 }[paths], `${depth} beside ${paths}`);
+		assert.ok(source.attempts.length <= limits.vanillaReadJobs);
+		await queue.stop();
+	}
+});
+
+test('the requests and checks that wait for a hung path leave room for those of other paths', async () => {
+	const hung = limits.vanillaAsked + 2 * limits.vanillaWindow;
+	const { source, queue, opened, ask, check } = setUp(hung + 2);
+	for (let sector = 0; sector < hung; sector++) {
+		source.folders.set(sectorNumber(sector), 1);
+		source.hung.add(sectorNumber(sector));
+	}
+	void check(0);
+	await until('the check hangs', () => source.attempts.length === 1);
+	ask(1, hung + 1);
+	await until('the healthy sector is read', () => opened.size === 1);
+	assert.ok('proof' in (await check(hung + 1)));
 	await queue.stop();
 });

@@ -13,6 +13,7 @@ import { CoreBench, MINER } from '../../../../support/core.ts';
 import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -22,13 +23,13 @@ import { fakeManifest, type WorkOptions, workOf } from '../../../../support/work
 const V = proofShape(10).vanillaBytes;
 const never = new AbortController().signal;
 
-function setUp(manifest: Manifest, cacheSectors = 1000) {
+function setUp(manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
 	const source = new FakeVanillaSource(MINER, manifest);
 	const log = memoryLog();
 	const events: EventOf<'opened'>[] = [];
 	const server = new VanillaServer(
-		{ source, clock: systemClock, log, metrics: memoryMetrics() },
-		{ cacheBytes: cacheSectors * V, threads: undefined, emit: (event) => events.push(event) },
+		{ source, clock, log, metrics: memoryMetrics() },
+		{ cacheBytes: cacheSectors * V, emit: (event) => events.push(event) },
 	);
 	return { source, server, events, log };
 }
@@ -216,7 +217,6 @@ test('with the real core, prefetched proofs stay cached until the partition has 
 		{ source, clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
 		{
 			cacheBytes: 1000 * V,
-			threads: undefined,
 			emit: (event) => {
 				told += event.ok.size + event.failed.length;
 				take(bench.give(event));
@@ -357,5 +357,50 @@ test('a stream resets on a malformed request, completes a valid one and stops on
 	cut.abort(new Error('enough'));
 	await until('the stream is gone', () => client.open.size === 0);
 	source.release();
+	await server.stop();
+});
+
+test('a proof that arrives after its requester has left serves the next request', async () => {
+	const manifest = fakeManifest(...range(0, 100));
+	const { source, server } = setUp(manifest);
+	source.hold();
+	server.prefetch([ahead(manifest)]);
+	const left = new AbortController();
+	const asked = collect(server, requestFor(manifest), left.signal);
+	const one = collect(server, requestFor(manifest.slice(99)), left.signal);
+	await new Promise(setImmediate);
+	left.abort(new Error('too late'));
+	for (const request of [asked, one]) await assert.rejects(request, /too late/);
+	source.release();
+	await until('all were read', () => source.attempts.length >= 100);
+	assert.ok((await collect(server, requestFor(manifest))).every((record) => 'proof' in record));
+	assert.equal(source.attempts.length, 100);
+	await server.stop();
+});
+
+test('responses that wait for a slow path free their streams, and the late proofs still count', async () => {
+	const manifest = fakeManifest(1, 2, 3);
+	const clock = new ManualClock();
+	const { source, server } = setUp(manifest, 1000, clock);
+	const stall = async () => {
+		await new Promise(setImmediate);
+		clock.advance(limits.vanillaStallMs);
+		await new Promise(setImmediate);
+	};
+	source.hold();
+	server.prefetch([ahead(manifest.slice(0, 2))]);
+	const answers = [];
+	const ask = (index: number) => collect(server, requestFor([manifest[index]])).then((all) => answers.push(...all));
+	const first = ask(0);
+	await stall();
+	assert.deepEqual(answers, [], 'one response blocks nobody');
+	const unlisted = ask(2);
+	await stall();
+	await first;
+	assert.deepEqual(answers, [{ sector: 1, failure: 'unavailable' }]);
+	source.release();
+	await unlisted;
+	await ask(0);
+	assert.deepEqual([sectorsOf(answers.filter((one) => 'proof' in one)), source.attempts.length], [[3, 1], 3]);
 	await server.stop();
 });

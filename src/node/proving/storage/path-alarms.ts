@@ -1,0 +1,45 @@
+/** Describes the storage paths that are unavailable or slow. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Holdings } from '../../../ports/vanilla.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+
+/** The facts by path. `count` is the number of sectors that were last seen there. */
+export function pathAlarms(
+	node: string,
+	scans: ReadonlyMap<ActorId, Holdings>,
+): Record<'unavailable' | 'slow', Map<string, AlarmFacts>> {
+	const alarms = { unavailable: new Map<string, AlarmFacts>(), slow: new Map<string, AlarmFacts>() };
+	for (const { path, kind, reason } of scans.values().flatMap(({ problems }) => problems)) {
+		const stored = [...scans]
+			.map(([miner, holdings]) => ({ miner, sectors: sectorsOn(holdings, path) }))
+			.filter(({ sectors }) => sectors > 0);
+		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
+		// A path that was never indexed may belong to any miner of the node.
+		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
+		const advice = adviceFor(node, path, kind, count);
+		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, advice, node, path, ...size });
+	}
+	return alarms;
+}
+
+function adviceFor(node: string, path: string, kind: string, count: number): string {
+	if (kind === 'slow') {
+		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
+	}
+	// Proxy storage names the URL of a Lotus or Curio machine.
+	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}, then run \`poster-node doctor\` there.`;
+	const ifNew = count === 0 ? ` If the path is new, create ${path}/sealed.` : '';
+	return `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good, remove it from storage.paths.${ifNew}`;
+}
+
+function sectorsOn({ paths = [], copies }: Holdings, path: string): number {
+	const position = paths.findIndex((one) => one.path === path);
+	let sectors = 0;
+	for (const runs of copies?.values() ?? []) {
+		for (let i = 0; i < runs.length; i += 3) {
+			if (runs[i + 2] === position) sectors += (runs[i + 1] as number) - (runs[i] as number) + 1;
+		}
+	}
+	return sectors;
+}
