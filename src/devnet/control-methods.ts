@@ -48,6 +48,7 @@ export function controlMethods({ node, ticker, gate, servers }: ChainParts): Met
 		SetAddresses: method('admin', [address, address, addresses], ([miner, worker, control]) =>
 			node.chain.amend(setAddresses(miner, worker, control)),
 		),
+		SetKeyHeld: method('admin', [address, boolean], ([key, isHeld]) => node.setKeyHeld(key, isHeld)),
 		Freeze: method('admin', [boolean], ([frozen]) => (frozen ? gate.freeze() : gate.thaw())),
 		KillFullNode: method('admin', [uint64], ([index]) => killable(servers, index).close()),
 		DropMessage: method('admin', [cid], ([message]) => node.pool.drop(message)),

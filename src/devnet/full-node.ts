@@ -38,6 +38,7 @@ export class FullNode {
 	readonly #verifier: Verifier;
 	readonly #log: Log;
 	readonly #keys: ReadonlyMap<string, Key>;
+	readonly #deletedKeys = new Set<string>();
 	readonly #listeners = new Set<HeadListener>();
 	/** Tail of the queue of head changes. */
 	#queue: Promise<unknown> = Promise.resolve();
@@ -104,6 +105,13 @@ export class FullNode {
 		return this.#keyOf(address) !== undefined;
 	}
 
+	/** Deletes a key of the genesis from the wallet, or imports it again. */
+	setKeyHeld(address: string, isHeld: boolean): void {
+		if (!this.#keys.has(address)) throw new RpcError(`${address} is not a key address of the genesis`);
+		if (isHeld) this.#deletedKeys.delete(address);
+		else this.#deletedKeys.add(address);
+	}
+
 	sign(signer: string, message: SignedMessage['message']): SignedMessage {
 		const key = this.#keyOf(signer);
 		if (key === undefined)
@@ -114,7 +122,7 @@ export class FullNode {
 	#keyOf(address: string): Key | undefined {
 		const world: StateTree = this.chain.head.after;
 		const key = world.accounts.get(resolveId(world, address) ?? (-1 as never))?.key ?? address;
-		return this.#keys.get(key);
+		return this.#deletedKeys.has(key) ? undefined : this.#keys.get(key);
 	}
 
 	async #checkSignature(signed: SignedMessage, account: Account): Promise<void> {
