@@ -47,6 +47,9 @@ const ASK_MS = 100;
 const IDLE_MINING_MS = 1_000;
 const STAND_IN = join(import.meta.dirname, 'fakes/trapdoor-prover.ts');
 
+/** A test, or a program that cleans up as a test does. */
+type Owner = Pick<TestContext, 'after' | 'diagnostic'>;
+
 export interface MinerLayout {
 	readonly id: number;
 	/** Sector numbers of each deadline, two to a partition. */
@@ -101,7 +104,7 @@ export class MeshBench {
 
 	/** Starts the chain, paused before the first challenge of deadline 1. Everything is cleaned up after the test. */
 	static async start(
-		t: TestContext,
+		t: Owner,
 		miners: readonly MinerLayout[],
 		epochMs = EPOCH_MS,
 		{
@@ -167,7 +170,7 @@ export class MeshBench {
 	}
 
 	/** Saves the recorded events next to the logs. */
-	async #keep(t: TestContext): Promise<void> {
+	async #keep(t: Owner): Promise<void> {
 		await writeFile(
 			join(this.folder, 'events.jsonl'),
 			this.events.map((event) => `${JSON.stringify(event)}\n`).join(''),
@@ -394,7 +397,7 @@ async function sectorsOf({ id, deadlines }: MinerLayout): Promise<SealedSectors>
 }
 
 /** Returns the folder with a verifying key whose trapdoor the stand-in prover knows. */
-async function prepareStandInKey(native: string): Promise<string> {
+export async function prepareStandInKey(native: string): Promise<string> {
 	const dir = join(defaultCacheDir(process.env), 'test-params-stand-in');
 	await runNative(native, ['params', 'generate-test', '--dir', dir, '--fast', '--vk-only'], () => undefined);
 	return dir;

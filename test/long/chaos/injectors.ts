@@ -110,7 +110,7 @@ async function fillDisk(injection: Injection): Promise<void> {
 
 const FILL_BYTES = 64 * 1024;
 
-async function fill(path: string): Promise<void> {
+export async function fill(path: string): Promise<void> {
 	const file = await open(path, 'w');
 	try {
 		for (;;) await file.write(Buffer.alloc(FILL_BYTES));

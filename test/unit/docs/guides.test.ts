@@ -5,31 +5,18 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { test } from 'node:test';
-import type { Command } from 'commander';
 import { parse } from 'smol-toml';
-import { program } from '../../../src/cli/program.ts';
 import { loadConfig } from '../../../src/node/base/config/config.ts';
 import { cli } from '../../support/cli.ts';
 import { applySnippet, blocksOf, GUIDES, guideCommands, needOf } from '../../support/guides.ts';
 import { page } from '../../support/pages.ts';
+import { parseOnly } from '../../support/parse-only.ts';
 
 const SENDER = 'f1abjxfbp274xpdqcpuaykwkfb43omjotacm2p3za';
 const pages = globSync('../../../docs/*.md', { cwd: import.meta.dirname }).map((file) => basename(file, '.md'));
 const snippets = pages.flatMap((name) => blocksOf(page(name), 'toml').map((text) => ({ name, text })));
 /** Curio and Damocles capitalize their sections. */
 const isForeign = (text: string) => /^\[+[A-Z]/.test(text);
-
-/** Checks options, arguments and values, and runs nothing. */
-function parseOnly(words: readonly string[]): void {
-	const disarm = (command: Command) => {
-		command.configureOutput({ writeErr: () => undefined });
-		if (command.commands.length === 0 || command.options.length > 0) command.action(() => undefined);
-		command.commands.forEach(disarm);
-	};
-	const root = program();
-	root.commands.forEach(disarm);
-	assert.doesNotThrow(() => root.parse(words, { from: 'user' }), words.join(' '));
-}
 
 test('the CLI accepts every poster-node command in the guides, and each other command has a stated need', () => {
 	const commands = guideCommands();

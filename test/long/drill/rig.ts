@@ -1,0 +1,215 @@
+/** A running mesh whose links, disks and machines the drill can break, and the webhook that hears of it. */
+import assert from 'node:assert/strict';
+import { cp, readFile, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { parse, stringify } from 'smol-toml';
+import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
+import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
+import { alertReceiver } from '../../support/fakes/alert-receiver.ts';
+import { freePort } from '../../support/free-port.ts';
+import { epochsOf, MeshBench, PATIENCE_MS, prepareStandInKey } from '../../support/mesh-bench.ts';
+import { FAST, type SlowMount, slowMount, WITHOUT_FUSE } from '../../support/slow-mount.ts';
+import { LinkProxy } from '../chaos/link-proxy.ts';
+import { type Layout, MINER, SECOND_MINER } from './layouts.ts';
+import { Machine, mountSmallDisk, WITHOUT_MODES } from './machine.ts';
+
+export const FULL_NODE = 'full-node';
+/** LevelDB needs tens of MiB to recover from a full disk. */
+const HOME_MIB = 96;
+const SPOOL_MIB = 8;
+
+/** The body of a webhook request. */
+export interface Notification {
+	readonly status: 'firing' | 'resolved';
+	readonly id: string;
+	readonly code: string;
+	readonly severity: string;
+	readonly fix: string;
+	readonly text: string;
+}
+
+export type Need = 'tmpfs' | 'fuse' | 'modes';
+
+export class Rig {
+	readonly layout: Layout;
+	readonly bench: MeshBench;
+	readonly links: LinkProxy;
+	/** For each need, why this machine cannot meet it. */
+	readonly lacks: Record<Need, string | false> = { tmpfs: false, fuse: WITHOUT_FUSE, modes: WITHOUT_MODES };
+	/** Storage paths. The first holds sectors 0 to 3. The second holds the others, and is `mount` where FUSE works. */
+	disk = '';
+	nas = '';
+	mount: SlowMount | undefined;
+	/** As the chain nodes know it. */
+	fullNodeHost = '';
+	readonly #machines = new Map<string, Machine>();
+	readonly #hook: Awaited<ReturnType<typeof alertReceiver>>;
+
+	private constructor(layout: Layout, bench: MeshBench, hook: Awaited<ReturnType<typeof alertReceiver>>) {
+		this.layout = layout;
+		this.bench = bench;
+		this.#hook = hook;
+		const nodes = () => new Map(this.running.map(({ name, process }) => [process.pid as number, name]));
+		this.links = new LinkProxy({ nodes, random: () => 0 });
+	}
+
+	/** Starts the nodes and the chain. Disposing of `stack` removes everything, but keeps the logs until `bench.finish`. */
+	static async start(layout: Layout, stack: AsyncDisposableStack): Promise<Rig> {
+		const owner = { after: (close) => stack.defer(close), diagnostic: () => undefined };
+		const miners = [
+			{ id: MINER, deadlines: layout.deadlines },
+			{ id: SECOND_MINER, deadlines: { [Object.keys(layout.deadlines)[0]]: [0, 1] } },
+		];
+		const bench = await MeshBench.start(owner, miners, layout.epochMs, {
+			policy: layout.policy,
+			startEpoch: epochsOf(0).open + (layout.startOffset ?? 0),
+			...(!layout.builtIn && { prepareKeys: prepareStandInKey }),
+		});
+		const rig = new Rig(layout, bench, await alertReceiver(owner));
+		stack.defer(() => rig.links.close());
+		await rig.#mountDisks(stack);
+		// The nodes must stop before their disks go, and a process cannot exit while it waits for a mount.
+		stack.defer(async () => {
+			rig.mount?.resume();
+			await bench.cluster.close();
+		});
+		await rig.#createMesh();
+		await rig.chain.call('Devnet.Resume');
+		await Promise.all(rig.names.map((name) => rig.start(name)));
+		await bench.cluster.untilConnected(rig.names, PATIENCE_MS);
+		return rig;
+	}
+
+	get names(): string[] {
+		return Object.keys(this.layout.members);
+	}
+
+	get running(): ClusterNode[] {
+		return [...this.bench.cluster.nodes.values()].filter(({ running }) => running);
+	}
+
+	get chain() {
+		return this.bench.cluster.chain;
+	}
+
+	get sender(): string {
+		return this.chain.started.miners[0].sender;
+	}
+
+	get notifications(): Notification[] {
+		return this.#hook.requests.map(({ body }) => body);
+	}
+
+	takeNotifications(): Notification[] {
+		return this.#hook.requests.splice(0).map(({ body }) => body);
+	}
+
+	node(name: string): ClusterNode {
+		return this.bench.cluster.node(name);
+	}
+
+	machine(name: string): Machine {
+		const machine = this.#machines.get(name);
+		assert.ok(machine, `no machine ${name}`);
+		return machine;
+	}
+
+	home(name: string): string {
+		return join(this.bench.folder, 'homes', name);
+	}
+
+	async start(name: string): Promise<void> {
+		const machine = this.machine(name);
+		const command = machine.command('start', '--json', '--home', this.home(name));
+		const env = { ...process.env, POSTER_NATIVE: machine.worker };
+		await this.node(name).runs(await this.bench.cluster.processes.start(name, command, env));
+	}
+
+	async restart(name: string): Promise<void> {
+		await this.node(name).stop();
+		await this.start(name);
+	}
+
+	async editConfig(name: string, edit: (config) => void): Promise<void> {
+		const file = this.node(name).home.paths.config;
+		const config = parse(await readFile(file, 'utf8'));
+		edit(config);
+		await writeFile(file, stringify(config));
+	}
+
+	/** Gives a chain node the full node's token with this permission. */
+	async installToken(name: string, permission: 'read' | 'sign'): Promise<void> {
+		await cp(join(this.chain.started.dir, `token-${permission}`), this.machine(name).tokenFile);
+	}
+
+	/** Drops all packets between the two until the returned function is called. */
+	firewall(a: string, b: string): () => void {
+		const rules = [this.links.impair(a, b, { blocked: true }), this.links.impair(b, a, { blocked: true })];
+		return () => {
+			for (const remove of rules) remove();
+		};
+	}
+
+	async #mountDisks(stack: AsyncDisposableStack): Promise<void> {
+		const { bench } = this;
+		for (const name of this.names) {
+			const machine = new Machine(join(bench.folder, 'machines', name));
+			this.#machines.set(name, machine);
+			await machine.install(bench.native, bench.testParameters);
+		}
+		this.lacks.tmpfs =
+			(await mountSmallDisk(this.machine('prover-1').spool, SPOOL_MIB, stack)) ||
+			(await mountSmallDisk(this.home('chain-1'), HOME_MIB, stack));
+		this.disk = await bench.storage('disk', { [MINER]: [0, 1, 2, 3], [SECOND_MINER]: [0, 1] });
+		this.nas = await bench.storage('export', { [MINER]: [4, 5, 6, 7] });
+		if (WITHOUT_FUSE) return;
+		// Real sectors are too large for the page cache.
+		this.mount = stack.use(await slowMount(this.nas, FAST, { at: join(this.nas, '../nas'), pageCache: false }));
+		this.nas = this.mount.path;
+	}
+
+	async #createMesh(): Promise<void> {
+		const { bench, links } = this;
+		const fullNode = new URL(this.chain.started.url);
+		fullNode.port = String(await links.open(FULL_NODE, Number(fullNode.port)));
+		this.fullNodeHost = fullNode.host;
+		const members: MemberPlan[] = [];
+		const addresses = new Map<string, string>();
+		for (const name of this.names) {
+			const port = await freePort();
+			addresses.set(name, `/ip4/127.0.0.1/tcp/${await links.open(name, port)}`);
+			const { config, ...member } = await this.#role(name, fullNode.href);
+			const network = { listen: [`/ip4/127.0.0.1/tcp/${port}`], announce: [addresses.get(name)] };
+			const webhook = this.layout.notifiers.includes(name) ? [this.#hook.url] : [];
+			const proofs = { test_parameters: this.machine(name).params };
+			members.push({ name, ...member, config: { ...config, network, proofs, alerts: { webhook } } });
+		}
+		const plan = bench.mesh(members);
+		await bench.createMesh({ ...plan, miners: plan.miners.slice(0, 1) });
+		for (const name of this.names) {
+			const others = this.names.filter((other) => other !== name);
+			const lines = others.map((other) => `${addresses.get(other)}/p2p/${this.node(other).home.identity.id}\n`);
+			await writeFile(this.node(name).home.paths.addresses, lines.join(''));
+		}
+	}
+
+	async #role(name: string, fullNodeUrl: string): Promise<Omit<MemberPlan, 'name'>> {
+		const { members, builtIn } = this.layout;
+		const machine = this.machine(name);
+		if (members[name] === 'storage') {
+			return { example: 'storage', roles: ['storage'], config: { storage: { paths: [this.disk, this.nas] } } };
+		}
+		if (members[name] === 'prover') {
+			const config = { ...(!builtIn && this.bench.standInConfig()), spool: { path: machine.spool } };
+			return { example: 'prover', roles: ['prover'], slots: 1, config };
+		}
+		const [{ miner, keyFile }] = this.chain.started.miners;
+		await this.installToken(name, 'sign');
+		await cp(keyFile, machine.keyFile);
+		const config = {
+			chain: { url: fullNodeUrl.replace(/^http/, 'ws'), token_file: machine.tokenFile },
+			submitter: { miners: [{ miner, wallet: builtIn ? machine.keyFile : 'node' }] },
+		};
+		return { example: 'chain-submitter', roles: ['chain', 'submitter'], config };
+	}
+}

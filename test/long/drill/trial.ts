@@ -1,0 +1,173 @@
+/** Runs one case on a healthy mesh, and judges what the operator heard. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Layout } from './layouts.ts';
+import { checkCommands, Operator } from './operator.ts';
+import type { Need, Notification, Rig } from './rig.ts';
+
+/** A notification must name the cause this soon. */
+export const NAMING_EPOCHS = 20;
+const POLL_MS = 250;
+const ASK_MS = 1_000;
+
+export interface Fault {
+	readonly layout: Layout;
+	readonly needs?: Need;
+	/** The alarms that describe this cause. */
+	readonly codes: readonly string[];
+	/** What the notification must mention: the node, path or address at fault. */
+	names(rig: Rig): readonly (string | RegExp)[];
+	/** The mesh would still prove every deadline, so the verdict may stay safe. */
+	readonly isHarmless?: boolean;
+	/** Causes the fault and returns its repair. */
+	inject(rig: Rig): Promise<(operator: Operator) => Promise<void>>;
+}
+
+/** Ordinary operation, which must send nothing. */
+export interface Routine {
+	readonly layout: Layout;
+	perform(rig: Rig): Promise<void>;
+}
+
+export interface Patience {
+	/** A later notification fails the case. */
+	readonly namingMs: number;
+	/** The fault lasts at least this long, so that its consequences have time to be sent. */
+	readonly holdMs: number;
+	/** Each wait gives up after this long. */
+	readonly waitMs: number;
+}
+
+export interface Outcome {
+	/** From the fault to the notification that names it. */
+	namedEpochs: number | null;
+	namedInTime: boolean;
+	cleared: boolean;
+	/** From the repair to the `resolved` event. */
+	clearedEpochs: number | null;
+	/** The text of each `firing` event. */
+	notifications: string[];
+	falseAlarms: number;
+	problems: string[];
+}
+
+export function drillPatience({ epochMs }: Layout): Patience {
+	const namingMs = NAMING_EPOCHS * epochMs;
+	return { namingMs, holdMs: namingMs, waitMs: 1.5 * namingMs };
+}
+
+export function namesCause({ codes }: Pick<Fault, 'codes'>, names: readonly (string | RegExp)[], sent: Notification) {
+	const mentions = (name) => (typeof name === 'string' ? sent.text.includes(name) : name.test(sent.text));
+	return sent.status === 'firing' && codes.includes(sent.code) && names.every(mentions);
+}
+
+export class Trial {
+	readonly #rig: Rig;
+	readonly #patience: Patience;
+	readonly #outcome: Outcome = {
+		...{ namedEpochs: null, namedInTime: false, cleared: false, clearedEpochs: null },
+		...{ notifications: [], falseAlarms: 0, problems: [] },
+	};
+	#cause: Notification | undefined;
+
+	constructor(rig: Rig, patience: Patience) {
+		this.#rig = rig;
+		this.#patience = patience;
+	}
+
+	/** Takes every notification since the previous trial, so that none goes unjudged. */
+	async run(each: Fault | Routine): Promise<Outcome> {
+		const outcome = this.#outcome;
+		try {
+			await this.#untilHealthy('before the case');
+			if ('inject' in each) await this.#breakAndRepair(each);
+			else await each.perform(this.#rig);
+			await this.#untilHealthy('after the case');
+			outcome.cleared = outcome.clearedEpochs !== null;
+		} catch (error) {
+			outcome.problems.push((error as Error).message);
+		}
+		const firing = this.#rig.takeNotifications().filter(({ status }) => status === 'firing');
+		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
+		outcome.falseAlarms = firing.filter((sent) => sent !== this.#cause).length;
+		if (outcome.falseAlarms > 0) outcome.problems.push(`notifications that name no new cause: ${outcome.falseAlarms}`);
+		return outcome;
+	}
+
+	async #breakAndRepair(fault: Fault): Promise<void> {
+		const rig = this.#rig;
+		const outcome = this.#outcome;
+		const { namingMs, holdMs } = this.#patience;
+		const earlier = rig.notifications.length;
+		const names = fault.names(rig);
+		const repair = await fault.inject(rig);
+		const brokenMs = performance.now();
+		const cause = await this.#notification(`no ${fault.codes.join(' or ')} names ${names.join(' and ')}`, () =>
+			rig.notifications.slice(earlier).find((sent) => namesCause(fault, names, sent)),
+		);
+		this.#cause = cause;
+		outcome.namedEpochs = this.#epochsSince(brokenMs);
+		outcome.namedInTime = performance.now() - brokenMs <= namingMs;
+		if (!outcome.namedInTime) outcome.problems.push(`the cause was named only after ${outcome.namedEpochs} epochs`);
+
+		const resolved = () => rig.notifications.find(({ id, status }) => id === cause.id && status === 'resolved');
+		if (!fault.isHarmless) await this.#checkVerdicts('at the notification');
+		await sleep(Math.max(0, brokenMs + holdMs - performance.now()));
+		if (!fault.isHarmless) await this.#checkVerdicts('before the repair');
+		if (resolved()) outcome.problems.push('the alarm was resolved before the repair');
+		try {
+			checkCommands(cause.fix);
+		} catch (error) {
+			outcome.problems.push((error as Error).message);
+		}
+
+		await repair(new Operator(rig, cause.fix));
+		const repairedMs = performance.now();
+		await this.#notification('the alarm did not clear after the printed fix', resolved);
+		outcome.clearedEpochs = this.#epochsSince(repairedMs);
+	}
+
+	async #checkVerdicts(when: string): Promise<void> {
+		const safe = (await this.#views()).filter(({ verdict }) => verdict === 'safe').map(({ name }) => name);
+		if (safe.length > 0) this.#outcome.problems.push(`the verdict was safe ${when} on ${safe.join(', ')}`);
+	}
+
+	async #notification(failure: string, find: () => Notification | undefined): Promise<Notification> {
+		const endMs = performance.now() + this.#patience.waitMs;
+		for (; performance.now() < endMs; await sleep(POLL_MS)) {
+			const found = find();
+			if (found) return found;
+		}
+		throw new Error(`${failure}; ${JSON.stringify(await this.#views())}`);
+	}
+
+	async #untilHealthy(when: string): Promise<void> {
+		const endMs = performance.now() + this.#patience.waitMs;
+		for (; ; await sleep(ASK_MS)) {
+			const unwell = (await this.#views()).filter(({ verdict, alarms }) => verdict !== 'safe' || alarms.length > 0);
+			if (unwell.length === 0) return;
+			if (performance.now() > endMs) throw new Error(`the mesh is not healthy ${when}: ${JSON.stringify(unwell)}`);
+		}
+	}
+
+	/** What each running node tells an operator who asks it. */
+	#views(): Promise<{ name: string; verdict: string; alarms: string[] }[]> {
+		return Promise.all(
+			this.#rig.running.map(async (node) => {
+				const { name } = node;
+				try {
+					const [{ incidents }, { verdicts }] = await Promise.all([node.get('/alerts'), node.get('/verdicts')]);
+					const alarms = incidents.map(({ code, subject, detail }) => `${code} ${subject}: ${detail}`);
+					const doubts = verdicts.filter(({ state }) => state !== 'safe');
+					const verdict = doubts.map(({ miner, state, cause }) => `${miner} ${state} (${cause})`).join(', ');
+					return { name, verdict: verdicts.length > 0 && doubts.length === 0 ? 'safe' : verdict, alarms };
+				} catch (error) {
+					return { name, verdict: `no answer: ${(error as Error).message}`, alarms: [] };
+				}
+			}),
+		);
+	}
+
+	#epochsSince(startMs: number): number {
+		return Math.round((10 * (performance.now() - startMs)) / this.#rig.layout.epochMs) / 10;
+	}
+}
