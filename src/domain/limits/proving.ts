@@ -58,6 +58,8 @@ export const provingLimits = {
 	vanillaRequestBytes: 112 * KIB,
 	/** Concurrent read jobs. The rest of `nativeJobs` is left for WinningPoSt and scans. */
 	vanillaReadJobs: 192,
+	/** Those of them that only a path without reads may take, so that dozens of hung paths block no other. */
+	vanillaFirstReads: 64,
 	/**
 	 * Sectors of one storage path that the worker gets at once. It decides how many of their reads to issue. The limit
 	 * bounds what a stalled reader holds, and lets new priorities apply quickly.

@@ -23,8 +23,9 @@ export class ReadLimiter {
 	}
 
 	allows(folder: Folder): boolean {
-		const share = (limits.vanillaReadJobs - this.#total) / Math.max(1, this.#reads.size);
-		return this.readsOf(folder) < Math.min(this.#perPath, share);
+		const [reads, free] = [this.readsOf(folder), limits.vanillaReadJobs - this.#total];
+		if (reads === 0) return free > 0;
+		return reads < Math.min(this.#perPath, (free - limits.vanillaFirstReads) / this.#reads.size);
 	}
 
 	enter(folder: Folder): void {
