@@ -4,14 +4,23 @@ import type { Role } from '../../src/domain/roster.ts';
 import type { MinerSummary } from '../../src/node/monitoring/health/api.ts';
 import type { HistoryRow } from '../../src/node/monitoring/history/row.ts';
 import type { Member } from '../../src/node/monitoring/inventory/members.ts';
-import type { Situation } from '../../src/node/monitoring/planning/forecast.ts';
+import type { Situation } from '../../src/node/monitoring/planning/situation.ts';
 
 export const MINUTE = 60_000;
 const WINDOW_32GIB = 13;
 
 export function member(name: string, roles: readonly Role[], change: Partial<Member> = {}): Member {
 	const entry = { id: nodeId(`12D3KooW${name}`), name, site: 'main', weight: 1, slots: 0, roles, miners: [] };
-	return { ...entry, self: false, state: 'up', silentMs: 0, profile: null, record: null, ...change };
+	return {
+		...entry,
+		self: false,
+		state: 'up',
+		silentMs: 0,
+		clockOffsetMs: null,
+		profile: null,
+		record: null,
+		...change,
+	};
 }
 
 export function prover(name: string, minutes: number, change: Partial<Member> = {}): Member {
@@ -69,6 +78,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		summaries,
 		gatherMs: 0,
 		proofsMade: () => 0,
+		outcomes: () => [],
 	};
 }
 

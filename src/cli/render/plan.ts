@@ -3,19 +3,17 @@
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration } from '../../domain/text.ts';
-import type { Problem } from '../../node/monitoring/planning/forecast.ts';
 import type { Interval, MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
 import type { PlannedDeadline, PlanReport } from '../../node/monitoring/planning/plan.ts';
+import { fixesOf, PROBLEMS, whyNot } from '../../node/monitoring/planning/problems.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { dateText } from './date.ts';
 import { type Column, renderTable } from './table.ts';
+import { renderVerdicts } from './verdict.ts';
 
-const PROBLEMS: Readonly<Record<Problem, { readonly text: string; readonly fix: string }>> = {
-	'too-slow': { text: 'too slow', fix: 'Add proving slots or faster provers.' },
-	'no-prover': { text: 'no prover', fix: 'Add a prover. A new one counts once it has timed a proof.' },
-	'no-chain': { text: 'no chain node', fix: 'Give another member the chain role.' },
-	'no-submitter': { text: 'no submitter', fix: 'Give another member the submitter role.' },
-	'sectors-lost': { text: 'sectors unavailable', fix: 'Let another storage node serve the same sectors.' },
-};
+/** Nodes before release 0.4 omit the verdicts and the keys in `Later`. */
+type Served<Report, Later extends keyof Report> = Omit<Report, Later> &
+	Partial<Pick<Report, Later>> & { readonly verdicts?: readonly Verdict[] };
 
 const columns: readonly Column<PlannedDeadline>[] = [
 	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
@@ -32,8 +30,28 @@ const columns: readonly Column<PlannedDeadline>[] = [
 	},
 ];
 
-export function renderPlan({ lose, add, down, alarms, tightest, deadlines }: PlanReport): string {
-	if (tightest === null) return 'No deadline has a partition to prove.';
+export function renderPlan(report: Served<PlanReport, 'attached'>): string {
+	const { attached = [], tightest, verdicts } = report;
+	const onRequest = attached.map(({ miner, problems }) => {
+		const outlook =
+			problems.length === 0 ? 'The mesh can serve it' : `The mesh cannot serve it: ${problemList(problems)}`;
+		return `${miner} is proven on request, so only your other system knows its deadlines. ${outlook}.`;
+	});
+	const planned = tightest === null ? [] : [deadlinesText(report, tightest)];
+	const parts = [...planned, ...onRequest];
+	if (parts.length === 0) parts.push('No deadline has a partition to prove.');
+	return [...parts, ...verdictLines(verdicts)].join('\n');
+}
+
+/** The verdict describes the mesh as it runs now, whatever the report assumes. */
+function verdictLines(verdicts: readonly Verdict[] | undefined): readonly string[] {
+	return renderVerdicts(verdicts).map((line) => `Verdict now for ${line}`);
+}
+
+function deadlinesText(
+	{ lose, add, down, alarms, deadlines }: Omit<PlanReport, 'attached'>,
+	tightest: PlannedDeadline,
+): string {
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
 	const failing = due.filter(({ fits }) => !fits);
 	const lines: string[] = [];
@@ -46,7 +64,7 @@ export function renderPlan({ lose, add, down, alarms, tightest, deadlines }: Pla
 	lines.push(
 		`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
 	);
-	lines.push(...new Set(failing.flatMap(({ problems }) => problems.map((problem) => PROBLEMS[problem].fix))));
+	lines.push(...fixesOf(failing));
 	lines.push(...alarmLines(alarms));
 	return [renderTable(columns, due), '', ...lines.map(safeText)].join('\n');
 }
@@ -56,13 +74,8 @@ function alarmLines(alarms: readonly string[]): readonly string[] {
 	return ['Fix these alarms first (see `poster-node alerts`):', ...alarms.map((alarm) => `- ${alarm}`)];
 }
 
-function whyNot({ problems, lostSectors }: PlannedDeadline): string {
-	const lost = `${countOf(lostSectors, 'sector')} unavailable`;
-	return problems.map((problem) => (problem === 'sectors-lost' ? lost : PROBLEMS[problem].text)).join(', ');
-}
-
-export function renderMaintenance(report: MaintenanceReport): string {
-	const { node, minutes, interval, longest, problems, soleSectors, down } = report;
+export function renderMaintenance(report: Served<MaintenanceReport, 'attached' | 'awaitingRecovery'>): string {
+	const { node, minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
 	const lines: string[] = [];
 	if (interval === null) {
 		lines.push(`${node} cannot be down for ${countOf(minutes, 'minute')} without risking a deadline.`);
@@ -77,15 +90,22 @@ export function renderMaintenance(report: MaintenanceReport): string {
 		);
 	}
 	if (down.length > 0) lines.push(`Already down or draining: ${down.join(', ')}.`);
-	if (problems.length > 0) lines.push(`Without it: ${problemList(report)}.`);
+	if (problems.length > 0) lines.push(`Without it: ${problemList(problems)}.`);
+	if (attached.length > 0) {
+		lines.push(
+			`Your other system can request a proof for ${attached.join(', ')} at any time. Choose a gap between its deadlines.`,
+		);
+	}
+	if (awaitingRecovery > 0)
+		lines.push(`This allows for the recovery of ${countOf(awaitingRecovery, 'faulty sector')}.`);
 	if (soleSectors > 0)
 		lines.push(`Only it serves ${countOf(soleSectors, 'sector')}, so a block won during the downtime may be lost.`);
 	lines.push(...alarmLines(report.alarms));
-	if (interval === null) lines.push(...problems.map((problem) => PROBLEMS[problem].fix));
+	if (interval === null) lines.push(...fixesOf([report]));
 	else if (interval.startInMs > 0)
 		lines.push('The start is an estimate. Run this command again before you stop the node.');
 	else lines.push(`To stop it, run \`poster-node stop --drain\` on ${node}.`);
-	return lines.map(safeText).join('\n');
+	return [...lines.map(safeText), ...verdictLines(report.verdicts)].join('\n');
 }
 
 /** Null if the mesh does not need the node. */
@@ -94,10 +114,10 @@ export function stopWarning(report: MaintenanceReport): string | null {
 	if (problems.length === 0) return null;
 	const backBy = interval?.startInMs === 0 ? interval.endWallMs : null;
 	const when = backBy === null ? 'at once' : `before ${dateText(backBy)} UTC`;
-	return `Start this node again ${when}. Without it: ${problemList(report)}.`;
+	return `Start this node again ${when}. Without it: ${problemList(problems)}.`;
 }
 
-function problemList({ problems }: MaintenanceReport): string {
+function problemList(problems: MaintenanceReport['problems']): string {
 	return problems.map((problem) => PROBLEMS[problem].text).join(', ');
 }
 

@@ -1,10 +1,12 @@
 /** The text of `poster-node status`. */
 
+import { safeText } from '../../domain/safe-text.ts';
 import { duration, epochText } from '../../domain/text.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { minerText } from './deadlines.ts';
 import { notReadyReason } from './readiness.ts';
+import { renderVerdicts } from './verdict.ts';
 
 const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 	none: 'learned from other nodes',
@@ -14,6 +16,7 @@ const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 
 export function renderStatus(report: StatusReport, wallMs: number): string {
 	const lines: readonly (readonly [string, string])[] = [
+		...verdictLines(report),
 		['Node', `${report.name} (${report.id})`],
 		['Program', `${report.version}, process ${report.pid}, up ${duration(wallMs - report.startedWallMs)}`],
 		[
@@ -40,6 +43,14 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 	];
 	const alarms = report.meshAlarms ? renderIncidents(report.meshAlarms, wallMs) : renderAlarms(report.alarms);
 	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...alarms].join('\n');
+}
+
+/** The fix for a miner at risk is printed with its alarm. */
+function verdictLines({ verdicts = [] }: StatusReport): (readonly [string, string])[] {
+	return verdicts.flatMap((verdict) => [
+		...renderVerdicts([verdict]).map((line) => ['Verdict', line] as const),
+		...(verdict.state === 'unknown' && verdict.advice !== null ? [['', safeText(verdict.advice)] as const] : []),
+	]);
 }
 
 function modeLines({ modes = [], chainNodes }: StatusReport): (readonly [string, string])[] {

@@ -33,6 +33,20 @@ export const operationLimits = {
 	historyShown: 100,
 	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 	attemptsShownMs: DAY_MS / 8,
+	/** How often a node decides the miners' verdicts. */
+	verdictMs: 1_000,
+	/** A miner is not called safe if its state on chain was last read this long ago. */
+	verdictStaleEpochs: 20,
+	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */
+	unknownAlarmEpochs: 40,
+	unknownAlarmMs: 120_000,
+	/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
+	planAlarmEpochs: 6,
+	planAlarmMs: 6_000,
+	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. */
+	planReuseMs: 10_000,
+	/** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
+	planGatherMs: 60_000,
 	/** The largest `plan --add`: 64 EiB. */
 	planAddBytes: 2 ** 66,
 } as const;

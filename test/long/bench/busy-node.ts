@@ -7,6 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openStore } from '../../../src/adapters/level/store.ts';
+import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { createState, step } from '../../../src/core/poster.ts';
 import { CoreReader } from '../../../src/core/reader.ts';
 import { ControlServer } from '../../../src/node/base/control/server.ts';
@@ -17,6 +18,7 @@ import { startHistory } from '../../../src/node/monitoring/history/start.ts';
 import { MemberDirectory } from '../../../src/node/monitoring/inventory/members.ts';
 import { startInventory } from '../../../src/node/monitoring/inventory/start.ts';
 import { startPlanning } from '../../../src/node/monitoring/planning/start.ts';
+import { startVerdicts } from '../../../src/node/monitoring/verdict/start.ts';
 import { ATTEMPTS } from '../../../src/node/operations/claims/attempts.ts';
 import { startClaims } from '../../../src/node/operations/control/claims.ts';
 import { startStatus } from '../../../src/node/operations/control/status.ts';
@@ -70,7 +72,8 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	const ignore = () => undefined;
 	const node = {
 		home: { paths: homePaths(home) },
-		config: { metrics: {}, dashboard: {} },
+		config: { metrics: {}, dashboard: {}, alerts: { memberDownMs: 0 }, rehearsal: { enabled: true } },
+		metrics: createMetrics(),
 		clock,
 		log,
 		store,
@@ -79,9 +82,9 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		roster: () => roster,
 		mesh: { addresses: () => [] },
 		queries,
-		values: { list: () => profiles, publish: ignore },
+		values: { list: ({ name }) => (name === 'node' ? profiles : []), publish: ignore },
 		hub: { subscribe: () => ignore },
-		alarms: { list: () => [] },
+		alarms: { list: () => [], replace: ignore },
 		tasks: stack.use(strictTasks(clock)),
 		operator: { handle: ignore },
 		control: new ControlServer(log),
@@ -91,13 +94,14 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	const history = startHistory(node, members);
 	await until('the history is loaded', () => history.report({ limit: 1 }).rows.length > 0);
 	console.log(`history loaded in ${Math.round(performance.now() - loadStart)} ms`);
-	const monitors = {
+	const sources = {
 		members,
 		history,
 		health: { summaries: () => summaries },
-		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }) },
+		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }), follow: ignore },
 		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
 	};
+	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };
 	await startInventory(node, members, []);
 	startPlanning(node, monitors);
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });

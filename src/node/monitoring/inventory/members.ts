@@ -1,5 +1,6 @@
 /** Combines the roster, the heartbeats and the profiles into one description of each member. */
 import { rendezvousOrder } from '../../../core/reader.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,7 +13,7 @@ import { PROFILE, type Profile } from './profile.ts';
 import type { NodeRow, NodesReport } from './report.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
 
-export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs'> {
+export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs' | 'clockOffsetMs'> {
 	readonly profile: Profile | null;
 	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
 }
@@ -24,6 +25,8 @@ const ORDERS_BY_ID = /^0\.[12]\./;
 
 export class MemberDirectory {
 	readonly #ports: Needs<'clock' | 'core' | 'values' | 'queries'>;
+	/** The last measured offset of each member's clock. */
+	readonly #offsetsMs = new Map<NodeId, number>();
 
 	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
 		this.#ports = ports;
@@ -34,7 +37,8 @@ export class MemberDirectory {
 		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
 		return core.members().map((member) => {
 			const profile = profiles.get(member.id) ?? null;
-			return { ...member, profile, state: member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down' };
+			const state = member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down';
+			return { ...member, profile, state, clockOffsetMs: this.#offsetsMs.get(member.id) ?? null };
 		});
 	}
 
@@ -55,16 +59,19 @@ export class MemberDirectory {
 
 	async reportWithClocks(): Promise<NodesReport> {
 		const measure = async (row: NodeRow): Promise<NodeRow> =>
-			row.state === 'down' ? row : { ...row, clockOffsetMs: row.self ? 0 : await this.#clockOffsetMs(row.id) };
+			row.state === 'down' ? row : { ...row, clockOffsetMs: row.self ? 0 : await this.clockOffsetMs(row.id) };
 		return { nodes: await Promise.all(this.report().nodes.map(measure)) };
 	}
 
 	/** Assumes that the request and the response take equally long, as NTP does. */
-	async #clockOffsetMs(id: NodeId): Promise<number | null> {
+	async clockOffsetMs(id: NodeId): Promise<number | null> {
 		const { clock, queries } = this.#ports;
 		const sent = clock.wallMs();
 		const theirs = await queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
-		return theirs instanceof Error ? null : Math.round(theirs - (sent + clock.wallMs()) / 2);
+		if (theirs instanceof Error) return null;
+		const offsetMs = Math.round(theirs - (sent + clock.wallMs()) / 2);
+		setBounded(this.#offsetsMs, id, offsetMs, limits.rosterPeers);
+		return offsetMs;
 	}
 }
 

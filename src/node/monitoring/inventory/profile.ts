@@ -8,6 +8,8 @@ const numbers = z.array(z.int()).readonly();
 
 /** A proving slot in service. A GPU's spare slot is not listed, because it adds no device. */
 const Slot = z.object({
+	/** Absent before release 0.4. */
+	name: text.optional(),
 	/** As in the heartbeat's estimates. Null until the slot is timed. */
 	device: text.nullable(),
 	/** Null means every miner. */
@@ -27,6 +29,8 @@ const Profile = z.object({
 	gpus: z.array(text),
 	slots: z.array(Slot),
 	draining: z.boolean(),
+	/** What `[rehearsal]` turns on. Absent before release 0.4. */
+	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),
 });
 export type Profile = z.infer<typeof Profile>;
 

@@ -51,7 +51,10 @@ async function ownProfile(
 		gpus: [...gpuSlots].map(([index, slot]) => core.deviceOf(slot) ?? `GPU ${index}`),
 		slots: core
 			.slots()
-			.flatMap(({ name, ...accepts }) => (spares.includes(name) ? [] : { ...accepts, device: core.deviceOf(name) })),
+			.flatMap(({ name, ...accepts }) =>
+				spares.includes(name) ? [] : { name, ...accepts, device: core.deviceOf(name) },
+			),
 		draining: core.load().isDraining,
+		rehearsal: { enabled: config.rehearsal.enabled, proves: config.rehearsal.proofIntervalEpochs > 0 },
 	});
 }

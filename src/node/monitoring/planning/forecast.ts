@@ -3,29 +3,14 @@ import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Incident } from '../alerts/incident.ts';
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
-import { isImpaired } from './impairments.ts';
+import { ableMembers, presentMembers } from './able.ts';
+import { holdersOf, sectorsLostWith, sharedSectors } from './holders.ts';
+import type { Misfit, Problem } from './problems.ts';
+import { type Reading, ReadSchedule } from './reading.ts';
 import { type Demand, type Finish, schedule, slotsOf } from './schedule.ts';
-
-/** A snapshot of the mesh. */
-export interface Situation {
-	readonly epoch: number;
-	readonly epochMs: number;
-	readonly wallMs: number;
-	readonly members: readonly Member[];
-	readonly incidents: readonly Incident[];
-	/** The roster's miners. */
-	readonly miners: readonly ActorId[];
-	/** The miners for which the mesh sends no messages. */
-	readonly shadowed: readonly ActorId[];
-	readonly summaries: readonly MinerSummary[];
-	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
-	readonly gatherMs: number;
-	/** The number of proofs that the mesh already has for the deadline with this close. */
-	proofsMade(miner: ActorId, close: number): number;
-}
+import type { Situation } from './situation.ts';
 
 /** One occurrence of a deadline. */
 export interface Window extends Demand {
@@ -33,20 +18,17 @@ export interface Window extends Demand {
 	readonly challenge: number;
 	readonly open: number;
 	readonly close: number;
+	/** The first epoch in which the deadline needs its members. */
+	readonly neededFrom: number;
 	/** Partitions whose proofs are not on chain yet. */
 	readonly partitions: number;
 }
 
-/** `no-prover`: no slot accepts the partitions, or none has been timed. */
-export type Problem = 'too-slow' | 'no-prover' | 'no-chain' | 'no-submitter' | 'sectors-lost';
-
-export interface Forecast extends Window, Finish {
+export interface Forecast extends Window, Finish, Misfit {
 	/** The time between the last proof and the safety margin before the close. */
 	readonly spareMs: number | null;
-	readonly lostSectors: number;
 	/** Those of `lostSectors` that have several holders, of which one may remain. */
 	readonly doubtfulSectors: number;
-	readonly problems: readonly Problem[];
 }
 
 export interface NextDeadline {
@@ -75,7 +57,8 @@ export function windowsOf(calendar: Calendar): readonly Window[] {
 				const proofs = Math.max(0, Math.min(partitions, unproven));
 				const startMs = Math.max(0, (challenge - epoch) * epochMs + gatherMs);
 				const closeMs = (close - epoch) * epochMs;
-				return { miner, proofType, summary, challenge, open, close, partitions, proofs, startMs, closeMs };
+				const times = { challenge, open, close, neededFrom: challenge, startMs, closeMs };
+				return { miner, proofType, summary, partitions, proofs, ...times };
 			});
 		}),
 	);
@@ -99,53 +82,77 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 
 /** Ordered by close. Members that are down or draining count as lost too. */
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
-	const members = situation.members.filter((member) => member.state === 'up' && member !== lost);
-	const absent = situation.members.filter((member) => !members.includes(member));
-	const { incidents, summaries } = situation;
-	const provers = members.filter(({ name }) => !isImpaired(incidents, name, 'prover'));
-	// A summary tells what the loss of one holder costs. It still counts holders that drain or have only just stopped.
-	const doubtful = summaries
-		.filter((summary) => absent.filter((member) => countsOn(summary, member)).length > 1)
-		.map(({ minerId }) => minerId);
-	return schedule(windows, slotsOf(provers)).map((window) => {
-		const { miner, partitions, proofs, summary, closeMs, endMs } = window;
-		const spareMs = endMs === null || proofs === 0 ? null : closeMs - limits.marginEpochs * situation.epochMs - endMs;
-		const doubtfulSectors = doubtful.includes(miner) ? sharedSectors(summary) : 0;
-		const lostSectors =
-			partitions === 0
-				? 0
-				: absent.reduce((sum, member) => sum + soleSectors(summary, member), summary.atRisk + doubtfulSectors);
+	const { epoch, epochMs, summaries } = situation;
+	const present = presentMembers(situation, lost);
+	const names = present.map(({ name }) => name);
+	const miners = new Map(summaries.map((summary) => [summary.minerId, minerWith(situation, present, summary)]));
+	const reads = new ReadSchedule(names);
+	return schedule(windows, slotsOf(situation, present)).map((window) => {
+		const { partitions, proofs, summary, challenge, closeMs, proofMs } = window;
+		const { whole, absent, unserved } = miners.get(window.miner) as ReturnType<typeof minerWith>;
+		const limitMs = closeMs - limits.marginEpochs * epochMs;
+		const scale = proofs / Math.max(1, summary.duePartitions);
+		const reading = reads.place(whole, {
+			summary,
+			scale,
+			closeMs,
+			startMs: Math.max(0, (challenge - epoch) * epochMs),
+		});
+		// The last proof starts when the last sector has been read.
+		const readEndMs = reading === undefined ? 0 : reading.endMs + proofMs;
+		const endMs = window.endMs === null ? null : Math.max(window.endMs, readEndMs);
+		const spareMs = endMs === null || proofs === 0 ? null : limitMs - endMs;
+		const doubtfulSectors = absent.length > 1 ? sharedSectors(summary) : 0;
+		const lostSectors = partitions === 0 ? 0 : summary.atRisk + sectorsLostWith(summary, absent);
+		const isProvingLate = proofs > 0 && (window.endMs ?? 0) > limitMs;
+		const isReadingLate = reading !== undefined && readEndMs > Math.max(limitMs, window.endMs ?? 0);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
-		if ((spareMs ?? 0) < 0) problems.push('too-slow');
+		if (isProvingLate) problems.push('too-slow');
+		if (isReadingLate) problems.push('slow-storage');
 		if (lostSectors > 0) problems.push('sectors-lost');
-		for (const role of ['chain', 'submitter'] as const) {
-			if (role === 'submitter' && situation.shadowed.includes(miner)) continue;
-			const isAble = (member: Member): boolean =>
-				serves(member, role, miner) && !isImpaired(incidents, member.name, role, miner);
-			if (partitions > 0 && !members.some(isAble)) problems.push(`no-${role}`);
-		}
-		return { ...window, spareMs, lostSectors, doubtfulSectors, problems };
+		if (partitions > 0) problems.push(...unserved);
+		const slowStorage = isReadingLate ? withoutEnd(reading) : null;
+		return { ...window, endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems };
 	});
 }
 
-function countsOn({ paths }: MinerSummary, { name }: Member): boolean {
-	return paths.some(({ node, sectors, problem }) => node === name && sectors > 0 && problem === null);
+function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] {
+	return path;
 }
 
-/** The number of sectors that several members serve. */
-function sharedSectors({ live, noHolder, lostWith }: DeadlineSummary): number {
-	return Object.values(lostWith).reduce((rest, sole) => rest - sole, live - noHolder);
+/** What a miner lacks with these members: holders of its sectors, and roles. */
+function minerWith(
+	situation: Situation,
+	present: readonly Member[],
+	whole: MinerSummary,
+): { whole: MinerSummary; absent: readonly string[]; unserved: readonly Problem[] } {
+	const miner = actorId(whole.minerId);
+	const roles = situation.shadowed.includes(miner) ? (['chain'] as const) : (['chain', 'submitter'] as const);
+	return {
+		whole,
+		absent: holdersOf(whole).filter((holder) => !present.some(({ name }) => name === holder)),
+		unserved: roles
+			.filter((role) => ableMembers(situation, present, role, miner).length === 0)
+			.map((role) => `no-${role}` as const),
+	};
 }
 
-/** The number of sectors that no other member can serve. */
-export function soleSectors({ lostWith }: Pick<DeadlineSummary, 'lostWith'>, member: Member): number {
-	return Object.hasOwn(lostWith, member.name) ? (lostWith[member.name] ?? 0) : 0;
+/** What goes wrong for a miner that is proven on request. Any of its storage nodes may hold a sector's only copy. */
+export function attachedProblems(situation: Situation, miner: ActorId, lost?: Member): readonly Problem[] {
+	const present = presentMembers(situation, lost);
+	const problems: Problem[] = [];
+	if (ableMembers(situation, present, 'prover', miner).length === 0) problems.push('no-prover');
+	if (situation.members.some((member) => serves(member, 'storage', miner) && !present.includes(member)))
+		problems.push('sectors-lost');
+	return problems;
 }
 
-/** A forecast that omits a miner would promise too much. */
-export function requireDeadlines({ epoch, miners, summaries }: Situation): void {
-	const unread = miners.filter((miner) => epoch < 0 || !summaries.some(({ minerId }) => minerId === miner));
+/** A forecast that omits a miner would promise too much. `except` lists the miners that the caller covers otherwise. */
+export function requireDeadlines({ epoch, miners, summaries }: Situation, except: readonly ActorId[]): void {
+	const unread = miners.filter(
+		(miner) => !except.includes(miner) && (epoch < 0 || !summaries.some(({ minerId }) => minerId === miner)),
+	);
 	if (unread.length === 0) return;
 	throw new PosterError('plan-no-deadlines', `the deadlines of ${unread.map(minerAddress).join(', ')} are not known`, {
 		advice: 'A chain node of this release must read them first. Check `poster-node nodes` and `poster-node status`.',

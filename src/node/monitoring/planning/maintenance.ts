@@ -1,19 +1,21 @@
 /** `maintenance`: the next interval in which no deadline depends on a member. */
 import { minerAddress } from '../../../codec/address.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Role } from '../../../domain/roster.ts';
+import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
 import {
+	attachedProblems,
 	type Forecast,
 	findMember,
 	forecast,
-	type Problem,
 	requireDeadlines,
-	type Situation,
-	soleSectors,
+	type Window,
 	windowsOf,
 } from './forecast.ts';
+import { soleSectors } from './holders.ts';
 import { seriousAlarms } from './impairments.ts';
+import { PROBLEMS, type Problem } from './problems.ts';
+import { isAttached, type Situation } from './situation.ts';
 
 export interface Interval {
 	/** Zero means now. */
@@ -35,6 +37,10 @@ export interface MaintenanceReport {
 	readonly problems: readonly Problem[];
 	/** Sectors that only this member serves. WinningPoSt can challenge them in any epoch. */
 	readonly soleSectors: number;
+	/** Faulty sectors that are declared recovered or have a usable copy. Their deadlines count as due. */
+	readonly awaitingRecovery: number;
+	/** The miners that need the member and are proven on request, which can come at any time. */
+	readonly attached: readonly string[];
 	/** Other members that are down or draining. */
 	readonly down: readonly string[];
 	/** Alarms that are critical or that keep a member from being counted. */
@@ -42,31 +48,31 @@ export interface MaintenanceReport {
 }
 
 const MINUTE_MS = 60_000;
-const ROLE_FOR: Readonly<Record<Problem, Role>> = {
-	'too-slow': 'prover',
-	'no-prover': 'prover',
-	'no-chain': 'chain',
-	'no-submitter': 'submitter',
-	'sectors-lost': 'storage',
-};
 
 export function maintenance(situation: Situation, node: string, minutes: number): MaintenanceReport {
 	const { epoch, epochMs, wallMs, summaries } = situation;
 	const member = findMember(situation, node);
-	requireDeadlines(situation);
-	const windows = windowsOf(situation);
+	const onRequest = situation.miners.filter((miner) => isAttached(situation, miner));
+	requireDeadlines(situation, onRequest);
+	const attached = onRequest
+		.map((miner) => ({
+			miner: minerAddress(miner),
+			problems: attachedProblems(situation, miner, member).filter((one) => serves(member, PROBLEMS[one].role, miner)),
+		}))
+		.filter(({ problems }) => problems.length > 0);
+	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
 	const without = forecast(situation, windows, member);
 	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
 	const backlog = backlogOf(without);
 	const needs = forecast(situation, windows)
 		.map((usual, i) => ({ ...usual, problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)) }))
 		.filter(({ problems }) => problems.length > 0)
-		.sort((a, b) => a.challenge - b.challenge);
+		.sort((a, b) => a.neededFrom - b.neededFrom);
 	const gaps: Interval[] = [];
 	let startInMs = 0;
 	for (const need of needs) {
 		// The current epoch may be almost over.
-		const endInMs = (need.challenge - epoch - 1) * epochMs;
+		const endInMs = (need.neededFrom - epoch - 1) * epochMs;
 		const endedBy = { miner: minerAddress(need.miner), deadline: need.summary.index };
 		if (endInMs > startInMs)
 			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
@@ -75,6 +81,7 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 	if (needs.every(({ challenge }) => challenge <= epoch)) {
 		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
 	}
+	if (attached.length > 0) gaps.length = 0;
 	const interval = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS) ?? null;
 	const [longest = null] = interval === null ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a)) : [];
 	return {
@@ -84,9 +91,26 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 		longest,
 		down: situation.members.flatMap((other) => (other === member || other.state === 'up' ? [] : other.name)),
 		alarms: seriousAlarms(situation.incidents),
-		problems: [...new Set(needs.flatMap(({ problems }) => problems))],
-		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member), 0),
+		problems: [...new Set([...needs, ...attached].flatMap(({ problems }) => problems))],
+		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member.name), 0),
+		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + undeclared(summary), 0),
+		attached: attached.map(({ miner }) => miner),
 	};
+}
+
+/** Faulty sectors that have a usable copy and are not declared recovered yet. */
+function undeclared({ faulty, recovering, noHolder, atRisk }: DeadlineSummary | MinerSummary): number {
+	return Math.max(0, faulty - recovering - (noHolder - atRisk));
+}
+
+/** Such sectors are checked and declared before the fault cutoff, and proven in the deadline that follows. */
+function withRecovery(window: Window, epoch: number): Window {
+	const { summary, open, close } = window;
+	const faultCutoff = summary.faultCutoff + close - summary.close;
+	if (undeclared(summary) === 0 || faultCutoff <= epoch) return window;
+	const partitions = Math.min(summary.partitions, window.partitions + undeclared(summary));
+	// The last checks and the declaration fall into the challenge window before the cutoff.
+	return { ...window, partitions, proofs: partitions, neededFrom: faultCutoff - (close - open) };
 }
 
 function lengthMs({ startWallMs, endWallMs }: Interval): number {
@@ -112,9 +136,9 @@ function problemsWithout(
 	isBacklog: boolean,
 ): readonly Problem[] {
 	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
-	const hasSectors = member.state === 'down' || soleSectors(summary, member) + doubtfulSectors > 0;
+	const hasSectors = member.state === 'down' || soleSectors(summary, member.name) + doubtfulSectors > 0;
 	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
-		(problem) => serves(member, ROLE_FOR[problem], miner) && (problem !== 'sectors-lost' || hasSectors),
+		(problem) => serves(member, PROBLEMS[problem].role, miner) && (problem !== 'sectors-lost' || hasSectors),
 	);
 }
 

@@ -2,16 +2,10 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { MinerSummary } from '../health/api.ts';
-import {
-	findMember,
-	forecast,
-	type Problem,
-	requireDeadlines,
-	type Situation,
-	type Window,
-	windowsOf,
-} from './forecast.ts';
+import { attachedProblems, findMember, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
 import { seriousAlarms } from './impairments.ts';
+import type { Misfit, Problem } from './problems.ts';
+import { isAttached, type Situation } from './situation.ts';
 
 export interface PlanRequest {
 	/** A member's name or peer id. */
@@ -21,7 +15,7 @@ export interface PlanRequest {
 	readonly miner?: string | undefined;
 }
 
-export interface PlannedDeadline {
+export interface PlannedDeadline extends Misfit {
 	readonly miner: string;
 	readonly deadline: number;
 	readonly open: number;
@@ -29,13 +23,13 @@ export interface PlannedDeadline {
 	readonly openInMs: number;
 	readonly partitions: number;
 	readonly slots: number;
+	/** Slots that are not counted, because they have not timed a proof yet. */
+	readonly untimedSlots: number;
 	/** From the challenge to the last proof, including the wait for other deadlines. Null if nothing can be proven. */
 	readonly neededMs: number | null;
 	/** What remains before the safety margin. */
 	readonly spareMs: number | null;
-	readonly lostSectors: number;
 	readonly fits: boolean;
-	readonly problems: readonly Problem[];
 }
 
 export interface PlanReport {
@@ -50,18 +44,21 @@ export interface PlanReport {
 	readonly tightest: PlannedDeadline | null;
 	/** The next challenge of every deadline, by close. */
 	readonly deadlines: readonly PlannedDeadline[];
+	/** The miners that are proven on request, whose deadlines the mesh does not know. */
+	readonly attached: readonly { readonly miner: string; readonly problems: readonly Problem[] }[];
 }
 
 export function plan(situation: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
 	const { epoch, epochMs, members } = situation;
 	const lost = lose === undefined ? undefined : findMember(situation, lose);
-	requireDeadlines(situation);
+	const onRequest = situation.miners.filter((id) => addBytes === undefined && isAttached(situation, id));
+	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
 	const coming = forecast(situation, windows, lost).filter(({ challenge }) => challenge > epoch);
 	const next = [...Map.groupBy(coming, ({ summary }) => summary).values()].flatMap((all) => all.slice(0, 1));
 	const deadlines = next.map((window): PlannedDeadline => {
-		const { open, close, partitions, slots, endMs, spareMs, lostSectors, problems } = window;
+		const { open, close, partitions, slots, untimedSlots, endMs, spareMs, lostSectors, slowStorage, problems } = window;
 		return {
 			miner: minerAddress(window.miner),
 			deadline: window.summary.index,
@@ -70,9 +67,11 @@ export function plan(situation: Situation, { lose, addBytes, miner }: PlanReques
 			openInMs: (open - epoch) * epochMs,
 			partitions,
 			slots,
+			untimedSlots,
 			neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
 			spareMs,
 			lostSectors,
+			slowStorage,
 			fits: problems.length === 0,
 			problems,
 		};
@@ -83,7 +82,12 @@ export function plan(situation: Situation, { lose, addBytes, miner }: PlanReques
 		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
-	return { epoch, fits: tightest?.fits ?? true, lose: lost?.name ?? null, add, down, alarms, tightest, deadlines };
+	const attached = onRequest.map((id) => ({
+		miner: minerAddress(id),
+		problems: attachedProblems(situation, id, lost),
+	}));
+	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
+	return { epoch, fits, lose: lost?.name ?? null, add, down, alarms, tightest, deadlines, attached };
 }
 
 function grow(

@@ -1,5 +1,7 @@
 /** Serves `plan` and `maintenance`. */
 import { z } from 'zod';
+import { minerAddress } from '../../../codec/address.ts';
+import type { StoredResult } from '../../../core/api.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
@@ -11,9 +13,10 @@ import type { Health } from '../health/api.ts';
 import type { History } from '../history/history.ts';
 import { gatherMs } from '../history/row.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
-import type { Situation } from './forecast.ts';
+import { EVIDENCE } from '../rehearsal/evidence.ts';
 import { maintenance } from './maintenance.ts';
 import { plan } from './plan.ts';
+import type { Situation } from './situation.ts';
 
 /** What the reports know about the mesh and its miners. All of it is in memory. */
 export interface Monitors {
@@ -28,31 +31,51 @@ const addBytes = queryAmount.max(limits.planAddBytes);
 const PlanQuery = z.strictObject({ lose: z.string(), addBytes, miner: queryMiner }).partial();
 const MaintenanceQuery = z.strictObject({ node: z.string(), minutes: queryAmount.positive() });
 
-export function startPlanning(base: Needs<'clock' | 'roster' | 'core' | 'control'>, monitors: Monitors): void {
+export function startPlanning(
+	base: Needs<'clock' | 'roster' | 'core' | 'values' | 'control'>,
+	monitors: Monitors & { readonly verdicts?: { decide(): readonly object[] } },
+): void {
 	const { routes } = base.control;
-	routes.get('/plan', (context) => context.json(plan(situationOf(base, monitors), readQuery(context, PlanQuery))));
+	const situation = situations(base, monitors);
+	routes.get('/plan', (context) =>
+		context.json({ ...plan(situation(), readQuery(context, PlanQuery)), verdicts: monitors.verdicts?.decide() ?? [] }),
+	);
 	routes.get('/maintenance', (context) => {
 		const { node, minutes } = readQuery(context, MaintenanceQuery);
-		return context.json(maintenance(situationOf(base, monitors), node, minutes));
+		return context.json({ ...maintenance(situation(), node, minutes), verdicts: monitors.verdicts?.decide() ?? [] });
 	});
 }
 
-export function situationOf(
-	{ clock, roster, core }: Needs<'clock' | 'roster' | 'core'>,
+/** Returns a function that takes a snapshot. It reads the history rarely, and the stored proofs only for a plan. */
+export function situations(
+	{ clock, roster, core, values }: Needs<'clock' | 'roster' | 'core' | 'values'>,
 	{ members, health, history, alerts, modes }: Monitors,
-): Situation {
-	const made = Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
-	const gathers = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
-	return {
-		epoch: core.epoch(),
-		epochMs: core.longEpochMs(),
-		wallMs: clock.wallMs(),
-		members: members.list(),
-		incidents: alerts.report().incidents,
-		miners: minerIds(roster()),
-		shadowed: roster().miners.flatMap((entry) => (modes.of(entry).mode === 'shadow' ? entry.miner : [])),
-		summaries: health.summaries(),
-		gatherMs: percentile(gathers, 50),
-		proofsMade: (miner, close) => new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size,
+): () => Situation {
+	let gather = { ms: 0, untilMs: -Infinity };
+	return () => {
+		if (clock.now() >= gather.untilMs) {
+			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
+			gather = { ms: percentile(times, 50), untilMs: clock.now() + limits.planGatherMs };
+		}
+		let made: Map<string, StoredResult[]> | undefined;
+		const evidence = new Map(
+			values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]),
+		);
+		return {
+			epoch: core.epoch(),
+			epochMs: core.longEpochMs(),
+			wallMs: clock.wallMs(),
+			members: members.list(),
+			incidents: alerts.report().incidents,
+			miners: minerIds(roster()),
+			shadowed: roster().miners.flatMap((entry) => (modes.of(entry).mode === 'shadow' ? entry.miner : [])),
+			summaries: health.summaries(),
+			gatherMs: gather.ms,
+			proofsMade: (miner, close) => {
+				made ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
+				return new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size;
+			},
+			outcomes: (member, miner) => evidence.get(`${member}/${minerAddress(miner)}`)?.outcomes ?? [],
+		};
 	};
 }

@@ -8,6 +8,7 @@ import type { Incident } from '../../monitoring/alerts/incident.ts';
 import type { MinerSummary } from '../../monitoring/health/api.ts';
 import type { CheckedSector, CheckProgress } from '../../monitoring/health/reports.ts';
 import type { NextDeadline } from '../../monitoring/planning/forecast.ts';
+import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { SlotTimes } from '../../proving/prover/proof-times.ts';
 import type { ClaimDetail } from '../claims/attempts.ts';
@@ -55,6 +56,8 @@ export interface StatusReport extends NodeFacts {
 	readonly alarms: readonly AnyAlarm[];
 	/** The alarms of all members, including this one. Release 0.1 does not report them. */
 	readonly meshAlarms?: readonly Incident[];
+	/** One for each miner in the roster. Releases before 0.4 do not report them. */
+	readonly verdicts?: readonly Verdict[];
 	readonly ignored: View['ignored'];
 	readonly counters: View['counters'];
 }

@@ -11,6 +11,7 @@ import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
 import type { Monitors } from '../../monitoring/planning/start.ts';
+import type { Verdicts } from '../../monitoring/verdict/api.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts } from './api.ts';
@@ -18,6 +19,7 @@ import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
 export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes'> {
+	readonly verdicts?: Verdicts;
 	readonly metrics: NodeMetrics;
 	readonly loop: Pick<Loop, 'stalledMs'>;
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
@@ -40,7 +42,7 @@ export async function startStatus(
 		| 'tasks'
 		| 'stack'
 	>,
-	{ health, alerts, modes, metrics, loop, proofTimes, follower }: StatusParts,
+	{ health, alerts, modes, verdicts, metrics, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
@@ -67,6 +69,7 @@ export async function startStatus(
 		context.json({
 			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 			modes: modes.rows(roster()),
+			verdicts: verdicts?.decide() ?? [],
 			meshAlarms: alerts.report().incidents,
 		}),
 	);

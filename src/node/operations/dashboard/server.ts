@@ -15,9 +15,8 @@ import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
 import { loadAssets } from './assets.ts';
-import { snapshotOf } from './snapshot.ts';
+import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
-import type { Reports } from './verdict.ts';
 
 export interface DashboardOptions extends Needs<'clock' | 'log'> {
 	/** Undefined for the loopback port of the previous run, or else a free one. */

@@ -1,8 +1,21 @@
 /** The data behind the dashboard. */
 import { limits } from '../../../domain/limits.ts';
 import type { AlertsReport } from '../../monitoring/alerts/alerts.ts';
+import type { MinerSummary } from '../../monitoring/health/api.ts';
+import type { NodeRow } from '../../monitoring/inventory/report.ts';
+import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
-import { type Reports, type Verdict, verdictOf } from './verdict.ts';
+import { type Banner, bannerOf } from './banner.ts';
+
+export interface Reports {
+	readonly claims: ClaimsReport;
+	readonly alerts: AlertsReport;
+	readonly verdicts: readonly Verdict[];
+	readonly miners: readonly MinerSummary[];
+	/** The name of the replaced holder, by work id. */
+	readonly takeovers: ReadonlyMap<string, string>;
+	readonly nodes: readonly NodeRow[];
+}
 
 export interface PartitionBar
 	extends Pick<ClaimRow, 'work' | 'kind' | 'miner' | 'deadline' | 'partition' | 'phase' | 'leftMs'> {
@@ -18,19 +31,19 @@ export interface PartitionBar
 export interface Snapshot
 	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
 		Pick<AlertsReport, 'incidents' | 'notifiers'>,
-		Pick<Reports, 'miners' | 'nodes'> {
+		Pick<Reports, 'verdicts' | 'miners' | 'nodes'> {
 	readonly wallMs: number;
-	readonly verdict: Verdict;
+	readonly verdict: Banner;
 	readonly partitions: readonly PartitionBar[];
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
-	const { claims, alerts, miners, nodes, takeovers } = reports;
+	const { claims, alerts, verdicts, miners, nodes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
 	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
-	const verdict = verdictOf(reports);
-	return { node, network, epoch, epochMs, wallMs, verdict, incidents, notifiers, miners, nodes, partitions };
+	const verdict = bannerOf(verdicts, incidents);
+	return { node, network, epoch, epochMs, wallMs, verdict, verdicts, incidents, notifiers, miners, nodes, partitions };
 }
 
 function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {

@@ -5,19 +5,19 @@ import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
-import { type PlannedDeadline, plan } from '../../monitoring/planning/plan.ts';
-import { type Monitors, situationOf } from '../../monitoring/planning/start.ts';
+import type { Monitors } from '../../monitoring/planning/start.ts';
+import type { Verdicts } from '../../monitoring/verdict/api.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import { type DashboardOptions, serveDashboard } from './server.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
-	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control' | 'stack'>,
-	monitors: Monitors,
+	node: Needs<'home' | 'config' | 'clock' | 'log' | 'core' | 'tasks' | 'control' | 'stack'>,
+	monitors: Monitors & { readonly verdicts?: Verdicts },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
-	const { members, health, history, alerts, modes } = monitors;
+	const { members, health, history, alerts, verdicts } = monitors;
 	// A lease names the holder that it replaces only while it lasts.
 	const takeovers = new Map<WorkId, string>();
 	node.tasks.every('dashboard', limits.dashboardSnapshotMs, () => {
@@ -26,14 +26,6 @@ export async function startDashboard(
 		}
 		for (const work of takeovers.keys()) if (core.partition(work) === undefined) takeovers.delete(work);
 	});
-	// A plan reads the history, which costs too much for every snapshot.
-	let planned: { readonly tightest: PlannedDeadline | null; readonly untilMs: number } | undefined;
-	const tightest = (): PlannedDeadline | null => {
-		if (planned === undefined || clock.now() >= planned.untilMs) {
-			planned = { ...plan(situationOf(node, monitors), {}), untilMs: clock.now() + limits.dashboardPlanMs };
-		}
-		return planned.tightest;
-	};
 	const options: DashboardOptions = {
 		address: node.config.dashboard.address,
 		file: join(node.home.paths.root, 'dashboard.json'),
@@ -44,9 +36,8 @@ export async function startDashboard(
 			nodes: members.report().nodes,
 			alerts: alerts.report(),
 			miners: health.summaries(),
-			modes: modes.rows(node.roster()),
+			verdicts: verdicts?.list() ?? [],
 			takeovers,
-			tightest,
 		}),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
 	};

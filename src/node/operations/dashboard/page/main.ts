@@ -2,8 +2,8 @@
 import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
+import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
-import type { Verdict } from '../verdict.ts';
 import { Deadlines } from './deadlines.ts';
 import { number } from './format.ts';
 import { Nodes, Storage } from './machines.ts';
@@ -37,7 +37,7 @@ function Page(): VNode {
 		</main>`;
 }
 
-function currentVerdict({ state, data }: Polled<Snapshot>): Verdict {
+function currentVerdict({ state, data }: Polled<Snapshot>): Banner {
 	if (state === 'live' && data !== undefined) return data.verdict;
 	if (state === 'loading') return { level: 'unknown', title: 'Connecting', reason: '' };
 	if (state === 'refused') {
@@ -50,7 +50,7 @@ function currentVerdict({ state, data }: Polled<Snapshot>): Verdict {
 }
 
 /** A background tab shows the verdict in its title and icon. */
-function showInTab({ level, title }: Verdict): void {
+function showInTab({ level, title }: Banner): void {
 	document.title = `${title} · poster-node`;
 	const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 8 8"><circle cx="4" cy="4" r="3" fill="${ICON_COLORS[level]}"/></svg>`;
 	document.querySelector('link[rel=icon]')?.setAttribute('href', `data:image/svg+xml,${encodeURIComponent(icon)}`);

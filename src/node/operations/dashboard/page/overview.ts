@@ -1,14 +1,14 @@
 /** The verdict, the key figures and the alarms. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
-import type { Verdict } from '../verdict.ts';
 import { count, duration, size, sum } from './format.ts';
 import { card, tag, useFirst, withCode } from './parts.ts';
 
 const SYMBOLS = { ok: '✓', warning: '!', critical: '✕', unknown: '?' };
 
-export function Overview({ verdict, snapshot }: { verdict: Verdict; snapshot: Snapshot | undefined }): VNode {
+export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Snapshot | undefined }): VNode {
 	return html`<section class="overview ${verdict.level}">
 		<div class="verdict" role="status">
 			<span class="symbol" aria-hidden="true">${SYMBOLS[verdict.level]}</span>

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { bannerOf } from '../../../../../src/node/operations/dashboard/banner.ts';
 import { serveDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
 import { trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
-import { verdictOf } from '../../../../../src/node/operations/dashboard/verdict.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 
@@ -23,25 +23,15 @@ async function optionsFor(t) {
 	};
 }
 
-test('power is called safe only with current data, readable sectors and no critical alarm', () => {
-	const level = (node, miner, ...severities) =>
-		verdictOf({
-			claims: { synced: true, inRoster: true, epoch: 100, ...node },
-			alerts: { incidents: severities.map((severity) => ({ severity })) },
-			miners: [{ miner: 'f01000', epoch: 100, live: 5, faulty: 0, atRisk: 0, ...miner }],
-			modes: [{ miner: 'f01000', mode: 'active' }],
-			nodes: [{ roles: ['chain'], state: 'up', ...node }],
-			tightest: () => ({ fits: true, ...miner }),
-		}).level;
-	assert.equal(level({}, { fits: false }), 'warning');
-	assert.equal(level({ state: 'down' }), 'warning');
-	assert.equal(level(), 'ok');
-	assert.equal(level({}, {}, 'warning'), 'warning');
-	assert.equal(level({}, {}, 'warning', 'critical'), 'critical');
-	for (const miner of [{ atRisk: 1 }, { faulty: 1 }]) assert.equal(level({}, miner), 'critical');
-	for (const node of [{ synced: false }, { inRoster: false }, { epoch: 1000 }, { epoch: -1 }])
-		assert.equal(level(node), 'unknown');
-	assert.equal(level({}, { miner: 'f02000' }), 'unknown');
+test('the banner shows the worst verdict, and a miner without sectors casts no doubt', () => {
+	const [safe, atRisk] = [{ state: 'safe' }, { state: 'at-risk' }];
+	const unknown = (cause) => ({ state: 'unknown', cause });
+	const level = (verdicts, incidents = []) => bannerOf(verdicts, incidents).level;
+	assert.equal(level([safe, unknown('no-sectors')]), 'ok');
+	assert.equal(level([safe], [{ severity: 'warning' }]), 'warning');
+	assert.equal(level([safe, unknown('rehearsal-off')]), 'unknown');
+	assert.equal(level([safe, unknown('rehearsal-off'), atRisk]), 'critical');
+	for (const verdicts of [[], [unknown('no-sectors')]]) assert.equal(level(verdicts), 'unknown');
 });
 
 test('a plot has a bounded number of points, and keeps the closest call and every miss', () => {

@@ -1,0 +1,51 @@
+/** The members and slots that a plan can count on. */
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Role } from '../../../domain/roster.ts';
+import { type Member, serves } from '../inventory/members.ts';
+import { holdersOf, sectorsLostWith } from './holders.ts';
+import { impairmentsOf, slotFaults } from './impairments.ts';
+import type { Situation } from './situation.ts';
+
+/** The members that are up, less `lost`. */
+export function presentMembers({ members }: Situation, lost?: Member): readonly Member[] {
+	return members.filter((member) => member.state === 'up' && member !== lost);
+}
+
+/** Those of `present` that no alarm and no failed rehearsal keeps from the role. */
+export function ableMembers(
+	situation: Situation,
+	present: readonly Member[],
+	role: Role,
+	miner: ActorId,
+): readonly Member[] {
+	return present.filter((member) => {
+		if (!serves(member, role, miner)) return false;
+		if (impairmentsOf(situation.incidents, member.name, role, miner).length > 0) return false;
+		if (role === 'submitter') return failedTargets(situation, member, miner, 'submission').length === 0;
+		return role !== 'prover' || (member.slots > 0 && reachesSectors(situation, present, member, miner));
+	});
+}
+
+/** The names of the member's slots that fail. */
+export function failingSlots(situation: Situation, member: Member, miner: ActorId): readonly string[] {
+	const alarmed = slotFaults(situation.incidents, member.name).map(({ subject }) => subject);
+	return [...alarmed, ...failedTargets(situation, member, miner, 'proof')];
+}
+
+/** False if the prover lacks sectors that the present members serve. */
+function reachesSectors(situation: Situation, present: readonly Member[], prover: Member, miner: ActorId): boolean {
+	const failed = failedTargets(situation, prover, miner, 'storage');
+	const unreached = present.filter(({ id }) => failed.includes(id)).map(({ name }) => name);
+	if (unreached.length === 0) return true;
+	const summary = situation.summaries.find(({ minerId }) => minerId === miner);
+	if (summary === undefined) return false;
+	const holders = holdersOf(summary);
+	const absent = holders.filter((holder) => !present.some(({ name }) => name === holder));
+	const lacking = holders.filter((holder) => absent.includes(holder) || unreached.includes(holder));
+	return sectorsLostWith(summary, lacking) === sectorsLostWith(summary, absent);
+}
+
+function failedTargets(situation: Situation, { id }: Member, miner: ActorId, step: string): readonly string[] {
+	const outcomes = situation.outcomes(id, miner);
+	return outcomes.filter((outcome) => outcome.step === step && outcome.passed === false).map(({ target }) => target);
+}

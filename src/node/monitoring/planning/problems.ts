@@ -1,0 +1,39 @@
+/** Why a deadline does not fit, and what helps. */
+import type { Role } from '../../../domain/roster.ts';
+import { countOf } from '../../../domain/text.ts';
+import type { Reading } from './reading.ts';
+
+/** `no-prover`: no working slot accepts the partitions and reaches their sectors, or none has been timed. */
+export type Problem = 'too-slow' | 'slow-storage' | 'no-prover' | 'no-chain' | 'no-submitter' | 'sectors-lost';
+
+export interface Misfit {
+	readonly problems: readonly Problem[];
+	readonly lostSectors: number;
+	/** The path behind `slow-storage`. */
+	readonly slowStorage: Omit<Reading, 'endMs'> | null;
+}
+
+/** `role` is the one whose members can solve the problem. */
+// biome-ignore format: one row per problem
+export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role; readonly text: string; readonly fix: string }>> = {
+	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
+	'slow-storage': { role: 'storage', text: 'slow storage', fix: 'Reduce the load on that path, run a storage node on its file server, or spread its sectors over more disks.' },
+	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
+	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Give another member the chain role.' },
+	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Give another member the submitter role.' },
+	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Let another storage node serve the same sectors.' },
+};
+
+export function whyNot({ problems, lostSectors, slowStorage }: Misfit): string {
+	const textOf = (problem: Problem): string => {
+		if (problem === 'sectors-lost') return `${countOf(lostSectors, 'sector')} unavailable`;
+		if (problem !== 'slow-storage' || !slowStorage) return PROBLEMS[problem].text;
+		const { node, path, sectorsPerSecond } = slowStorage;
+		return `${node} reads only ${Number(sectorsPerSecond.toPrecision(2))} sectors per second from ${path}`;
+	};
+	return problems.map(textOf).join(', ');
+}
+
+export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly string[] {
+	return [...new Set(misfits.flatMap(({ problems }) => problems.map((problem) => PROBLEMS[problem].fix)))];
+}

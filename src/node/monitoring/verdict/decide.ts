@@ -1,0 +1,124 @@
+/** Decides a miner's verdict. It is never safe on missing or old evidence. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Severity } from '../alerts/catalogue.ts';
+import { headline, type Incident } from '../alerts/incident.ts';
+import type { MinerSummary } from '../health/api.ts';
+import { isMemberFault } from '../planning/impairments.ts';
+import { isAttached, type Situation } from '../planning/situation.ts';
+import type { Verdict } from './api.ts';
+import { allOf, type Check, type Unknown, unknown } from './checks.ts';
+import { MinerPath } from './path.ts';
+
+export interface Standing {
+	readonly inRoster: boolean;
+	readonly synced: boolean;
+	/** Why the miner's plan gives no assurance. Undefined if it fits. */
+	readonly planDoubt: Unknown | undefined;
+}
+
+export interface Decision {
+	readonly verdict: Verdict;
+	/** The faults of single members, by incident id. Null while the path cannot tell whether they are covered. */
+	readonly severities: ReadonlyMap<string, Severity | null>;
+	/** The verdict is unknown, and the operator has not chosen that. */
+	readonly isBlind: boolean;
+}
+
+const CHOSEN_DOUBTS: readonly string[] = ['rehearsal-off', 'earlier-release', 'no-sectors'];
+
+export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
+	const path = new MinerPath(situation, miner);
+	const { incidents, summary } = path;
+	const checks = [...ownChecks(standing), ...path.checks()];
+	const whole = allOf(checks);
+	const broken = whole.state === 'failed' ? whole.incidents : [];
+	const critical = incidents.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident));
+	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
+	const causes = standing.inRoster ? withRoots([...broken, ...critical], situation.incidents) : [];
+	const isTested = checks.every(({ state }) => state !== 'unknown');
+	const severities = new Map(
+		incidents
+			.filter(isMemberFault)
+			.map((fault) => [fault.id, causes.includes(fault) ? 'critical' : isTested ? 'warning' : null] as const),
+	);
+	const safe: Verdict = {
+		miner: minerAddress(miner),
+		state: 'safe',
+		cause: null,
+		reason: safeReason(situation, miner),
+		advice: null,
+		powerBytes: null,
+		epochsLeft: null,
+		leftMs: null,
+		evidenceAgeMs: whole.state === 'passed' ? Math.round(whole.ageMs) : null,
+		causes: causes.map(({ id }) => id),
+		warnings: incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
+	};
+	const [root] = causes;
+	if (root !== undefined) {
+		const stakes = stakesOf(situation, summary, causes, whole.state === 'failed' ? whole.sectors : 0);
+		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
+		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
+	}
+	const doubts = checks.filter((check) => check.state === 'unknown');
+	const first = doubts.length > 0 ? (allOf(doubts) as Unknown) : standing.planDoubt;
+	if (first === undefined) return { verdict: safe, severities, isBlind: false };
+	const { doubt: cause, reason, advice } = first;
+	const isBlind = !doubts.some(({ doubt }) => CHOSEN_DOUBTS.includes(doubt));
+	return { verdict: { ...safe, state: 'unknown', cause, reason, advice }, severities, isBlind };
+}
+
+function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
+	if (!inRoster) {
+		const reason = 'This node is not in the roster, so the other members ignore it.';
+		return [unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node invite`.')];
+	}
+	const advice = 'If this lasts, run `poster-node doctor`.';
+	return synced ? [] : [unknown('not-synced', 'This node is still syncing with the other members.', advice)];
+}
+
+/** Puts the incidents that explain the others first. */
+function withRoots(incidents: readonly Incident[], all: readonly Incident[]): readonly Incident[] {
+	const roots = incidents.map((incident) => all.find(({ id }) => id === incident.causedBy) ?? incident);
+	return [...new Set([...roots, ...incidents])];
+}
+
+function safeReason(situation: Situation, miner: ActorId): string {
+	if (isAttached(situation, miner))
+		return 'The mesh can prove on request. Your other system follows the chain and submits.';
+	if (situation.shadowed.includes(miner)) return 'The mesh can prove every sector. Your other system submits.';
+	return 'Every sector has a tested path from its storage to the chain.';
+}
+
+/** The most power and the least time that any cause reports. A broken path loses the next deadline that is due. */
+function stakesOf(
+	{ epoch, epochMs }: Situation,
+	summary: MinerSummary | undefined,
+	causes: readonly Incident[],
+	lostSectors: number,
+): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
+	const powers = causes.flatMap(({ powerBytes }) => powerBytes ?? []);
+	const times = causes.flatMap(({ epochsLeft }) => epochsLeft ?? []);
+	if (summary !== undefined && epoch >= 0) {
+		const { miner, deadlines, sectorSize, provingPeriod } = summary;
+		const named = deadlines.filter(({ index }) =>
+			causes.some(({ subject }) => subject === `${miner} deadline ${index}`),
+		);
+		const isWhole = lostSectors === Infinity || (powers.length === 0 && named.length === 0 && lostSectors === 0);
+		const affected = isWhole ? deadlines : named;
+		const due = affected.reduce((sum, { live, faulty, recovering }) => sum + live - faulty + recovering, 0);
+		powers.push(Math.max(due, isWhole ? 0 : lostSectors) * sectorSize);
+		const open = times.length === 0 && affected.length === 0 ? deadlines : affected;
+		for (const { close, duePartitions, provenPartitions } of open.filter((one) => one.duePartitions > 0)) {
+			const isPast = close <= epoch || provenPartitions >= duePartitions;
+			times.push(close + (isPast ? provingPeriod : 0) - epoch);
+		}
+	}
+	const epochsLeft = times.length === 0 ? null : Math.max(0, Math.min(...times));
+	return {
+		powerBytes: powers.length === 0 ? null : Math.max(...powers),
+		epochsLeft,
+		leftMs: epochsLeft === null ? null : epochsLeft * epochMs,
+	};
+}

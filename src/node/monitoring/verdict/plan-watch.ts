@@ -1,0 +1,107 @@
+/** Keeps a plan of the coming deadlines at hand, and raises `plan-does-not-fit` for a misfit that lasts. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { countOf } from '../../../domain/text.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { isReportedDown } from '../planning/impairments.ts';
+import { type PlannedDeadline, plan } from '../planning/plan.ts';
+import { fixesOf, whyNot } from '../planning/problems.ts';
+import type { Situation } from '../planning/situation.ts';
+import { type Unknown, unknown } from './checks.ts';
+
+export class PlanWatch {
+	readonly #ports: Needs<'clock' | 'alarms'>;
+	readonly #startMs: number;
+	#planned = { key: '', untilMs: 0, misfits: new Map<string, PlannedDeadline[]>() };
+	/** When each miner's plan stopped fitting, by address. */
+	#sinceMs = new Map<string, number>();
+	#raised = new Map<string, AlarmFacts>();
+
+	/** A member counts as starting for `startMs`. */
+	constructor(ports: Needs<'clock' | 'alarms'>, startMs: number) {
+		this.#ports = ports;
+		this.#startMs = startMs;
+	}
+
+	update(situation: Situation, synced: boolean): void {
+		const now = this.#ports.clock.now();
+		const misfits = this.#misfits(situation, now);
+		const isSettled = synced && this.#isSettled(situation);
+		const delayMs = Math.max(limits.planAlarmMs, limits.planAlarmEpochs * situation.epochMs);
+		const sinceMs = new Map<string, number>();
+		const raised = new Map<string, AlarmFacts>();
+		for (const [miner, deadlines] of misfits) {
+			const certain = deadlines.filter((deadline) => !isUntimed(deadline));
+			if (certain.length === 0) continue;
+			const since = isSettled ? (this.#sinceMs.get(miner) ?? now) : now;
+			sinceMs.set(miner, since);
+			if (this.#raised.has(miner) || now - since >= delayMs) raised.set(miner, factsOf(situation, miner, certain));
+		}
+		this.#sinceMs = sinceMs;
+		this.#raised = raised;
+		this.#ports.alarms.replace('plan-does-not-fit', raised);
+	}
+
+	doubtOf(miner: ActorId): Unknown | undefined {
+		const [first] = this.#planned.misfits.get(minerAddress(miner)) ?? [];
+		if (first === undefined) return undefined;
+		const advice = 'If this lasts, run `poster-node plan`.';
+		if (isUntimed(first)) return unknown('rehearsal-pending', 'The plan needs a prover that is not timed yet.', advice);
+		const reason = `Deadline ${first.deadline} does not fit now (${whyNot(first)}). An alarm follows unless that ends shortly.`;
+		return unknown('unconfirmed', reason, advice);
+	}
+
+	/** A plan is reused for a while, unless a member, an incident or a rehearsal changes. */
+	#misfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
+		const { epoch, members, incidents, summaries, shadowed } = situation;
+		const miners = situation.miners.filter((miner) => epoch >= 0 && summaries.some(({ minerId }) => minerId === miner));
+		const key = JSON.stringify([
+			miners,
+			shadowed,
+			summaries.map(({ atRisk }) => atRisk),
+			incidents.map(({ id }) => id),
+			members.map(({ id, state, roles, slots, profile, record }) => [
+				[state, roles, slots, profile?.startedWallMs, profile?.slots.length, record?.estimates.length],
+				miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
+			]),
+		]);
+		if (key !== this.#planned.key || now >= this.#planned.untilMs) {
+			const failing = plan({ ...situation, miners }, {}).deadlines.filter(({ fits }) => !fits);
+			this.#planned = { key, untilMs: now + limits.planReuseMs, misfits: Map.groupBy(failing, ({ miner }) => miner) };
+		}
+		return this.#planned.misfits;
+	}
+
+	/** False while a member drains, restarts or has only just started. */
+	#isSettled({ members, incidents, wallMs }: Situation): boolean {
+		return members.every((member) => {
+			if (member.state !== 'up') return isReportedDown(incidents, member);
+			const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
+			return Math.abs(uptimeMs) >= this.#startMs;
+		});
+	}
+}
+
+/** A prover that has not timed its first proof may still make the deadline fit. */
+function isUntimed({ untimedSlots, problems }: PlannedDeadline): boolean {
+	return untimedSlots > 0 && problems.every((problem) => problem === 'no-prover' || problem === 'too-slow');
+}
+
+function factsOf({ epoch, summaries }: Situation, miner: string, misfits: readonly PlannedDeadline[]): AlarmFacts {
+	const first = misfits[0] as PlannedDeadline;
+	const { deadlines = [], sectorSize = 0 } = summaries.find((summary) => summary.miner === miner) ?? {};
+	const sectors = misfits.map(({ deadline, problems, lostSectors }) =>
+		problems.every((problem) => problem === 'sectors-lost') ? lostSectors : (deadlines[deadline]?.live ?? 0),
+	);
+	return {
+		reason: `${countOf(misfits.length, 'deadline')} of ${miner} will not fit. Deadline ${first.deadline}: ${whyNot(first)}`,
+		advice: ['Run `poster-node plan` for the figures.', ...fixesOf(misfits)].join(' '),
+		miner,
+		...(first.slowStorage && { node: first.slowStorage.node, path: first.slowStorage.path }),
+		count: misfits.length,
+		powerBytes: sectors.reduce((a, b) => a + b) * sectorSize,
+		epochsLeft: first.close - epoch,
+	};
+}

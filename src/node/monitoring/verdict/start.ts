@@ -1,0 +1,28 @@
+/** Decides the verdicts on every node, and serves them. */
+import { limits } from '../../../domain/limits.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type Monitors, situations } from '../planning/start.ts';
+import type { Verdicts } from './api.ts';
+import { Judge } from './judge.ts';
+
+export function startVerdicts(
+	node: Needs<'config' | 'clock' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
+	monitors: Monitors,
+): Verdicts {
+	const { config, clock, metrics, alarms, core } = node;
+	const situation = situations(node, monitors);
+	const judge = new Judge({
+		clock,
+		metrics,
+		alarms,
+		startMs: Math.min(config.alerts.memberDownMs, limits.alertStartMs),
+		observe: () => ({
+			...situation(),
+			inRoster: node.roster().peers.some(({ id }) => id === core.self),
+			synced: core.hasSynced(true),
+		}),
+	});
+	node.tasks.every('verdict', limits.verdictMs, () => void judge.decide());
+	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
+	return judge;
+}
