@@ -14,6 +14,7 @@ import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
+import { startVerdicts } from '../monitoring/verdict/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
 import { startClaims } from '../operations/control/claims.ts';
 import { startStatus } from '../operations/control/status.ts';
@@ -101,7 +102,8 @@ export async function runNode(
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);
-	const monitors = { members, health, history, alerts, modes };
+	const sources = { members, health, history, alerts, modes };
+	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };
 	startPlanning(node, monitors);
 
 	// Operations.

@@ -33,16 +33,16 @@ const MaintenanceQuery = z.strictObject({ node: z.string(), minutes: queryAmount
 
 export function startPlanning(
 	base: Needs<'clock' | 'roster' | 'core' | 'values' | 'control'>,
-	monitors: Monitors & { readonly verdicts?: { decide(): readonly object[] } },
+	monitors: Monitors & { readonly verdicts: { decide(): readonly object[] } },
 ): void {
 	const { routes } = base.control;
 	const situation = situations(base, monitors);
 	routes.get('/plan', (context) =>
-		context.json({ ...plan(situation(), readQuery(context, PlanQuery)), verdicts: monitors.verdicts?.decide() ?? [] }),
+		context.json({ ...plan(situation(), readQuery(context, PlanQuery)), verdicts: monitors.verdicts.decide() }),
 	);
 	routes.get('/maintenance', (context) => {
 		const { node, minutes } = readQuery(context, MaintenanceQuery);
-		return context.json({ ...maintenance(situation(), node, minutes), verdicts: monitors.verdicts?.decide() ?? [] });
+		return context.json({ ...maintenance(situation(), node, minutes), verdicts: monitors.verdicts.decide() });
 	});
 }
 

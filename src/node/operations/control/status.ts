@@ -19,7 +19,7 @@ import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
 export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes'> {
-	readonly verdicts?: Verdicts;
+	readonly verdicts: Verdicts;
 	readonly metrics: NodeMetrics;
 	readonly loop: Pick<Loop, 'stalledMs'>;
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
@@ -69,7 +69,7 @@ export async function startStatus(
 		context.json({
 			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 			modes: modes.rows(roster()),
-			verdicts: verdicts?.decide() ?? [],
+			verdicts: verdicts.decide(),
 			meshAlarms: alerts.report().incidents,
 		}),
 	);

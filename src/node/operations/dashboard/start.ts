@@ -13,7 +13,7 @@ import { type DashboardOptions, serveDashboard } from './server.ts';
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
 	node: Needs<'home' | 'config' | 'clock' | 'log' | 'core' | 'tasks' | 'control' | 'stack'>,
-	monitors: Monitors & { readonly verdicts?: Verdicts },
+	monitors: Monitors & { readonly verdicts: Verdicts },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
@@ -36,7 +36,7 @@ export async function startDashboard(
 			nodes: members.report().nodes,
 			alerts: alerts.report(),
 			miners: health.summaries(),
-			verdicts: verdicts?.list() ?? [],
+			verdicts: verdicts.list(),
 			takeovers,
 		}),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
