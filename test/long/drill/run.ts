@@ -1,4 +1,4 @@
-/** Spreads the cases over several meshes. Each mesh has one fault at a time, and is replaced after a failed case. */
+/** Spreads the cases over several meshes. Each mesh has one fault at a time, and is replaced if it stays broken. */
 import type { Case } from './cases.ts';
 import type { Layout } from './layouts.ts';
 import { Rig } from './rig.ts';
@@ -43,6 +43,7 @@ export async function runDrill(cases: readonly Case[], options: DrillOptions, re
 		} catch (error) {
 			return record(first, { ok: false, problems: [`the mesh did not start: ${(error as Error).message}`] });
 		}
+		let keepsLogs = false;
 		for (let each = first; each !== undefined; each = take(first.layout)) {
 			const skipped = 'needs' in each && rig.lacks[each.needs];
 			if (skipped) {
@@ -50,10 +51,12 @@ export async function runDrill(cases: readonly Case[], options: DrillOptions, re
 				continue;
 			}
 			const outcome = await Promise.race([new Trial(rig, patience(each.layout)).run(each), aborted]);
-			if (outcome.problems.length > 0) return record(each, { ok: false, ...outcome, logs: rig.bench.folder });
-			record(each, { ok: true, ...outcome });
+			const ok = outcome.problems.length === 0;
+			record(each, { ok, ...outcome, ...(!ok && { logs: rig.bench.folder }) });
+			if (!ok && !outcome.cleared) return;
+			keepsLogs ||= !ok;
 		}
-		rig.bench.finish();
+		if (!keepsLogs) rig.bench.finish();
 	};
 	const work = async (): Promise<void> => {
 		while (queue.length > 0 && !signal.aborted) await useMesh(queue.shift());
