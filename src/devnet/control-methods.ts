@@ -4,8 +4,9 @@ import { limits } from '../domain/limits.ts';
 import { faultSectors, setAddresses, setBalance, setFeeDebt, terminateSectors } from './actor/amend.ts';
 import type { FullNode } from './full-node.ts';
 import type { Gate } from './gate.ts';
+import type { Tokens } from './rpc/auth.ts';
 import { type MethodTable, method } from './rpc/method.ts';
-import { address, addresses, bitfield, boolean, cid, optionalTokens, uint64 } from './rpc/params.ts';
+import { address, addresses, bitfield, boolean, cid, optionalTokens, string, uint64 } from './rpc/params.ts';
 import type { RpcServer } from './rpc/server.ts';
 import { tipSetToJson } from './rpc/to-json.ts';
 import { RpcError } from './rpc-error.ts';
@@ -15,11 +16,12 @@ export interface ChainParts {
 	readonly node: FullNode;
 	readonly ticker: Ticker;
 	readonly gate: Gate;
+	readonly tokens: Tokens;
 	/** One for each full node. */
 	readonly servers: readonly RpcServer[];
 }
 
-export function controlMethods({ node, ticker, gate, servers }: ChainParts): MethodTable {
+export function controlMethods({ node, ticker, gate, tokens, servers }: ChainParts): MethodTable {
 	return {
 		Pause: method('admin', [], () => ticker.pause()),
 		Resume: method('admin', [], () => ticker.resume()),
@@ -49,6 +51,7 @@ export function controlMethods({ node, ticker, gate, servers }: ChainParts): Met
 			node.chain.amend(setAddresses(miner, worker, control)),
 		),
 		SetKeyHeld: method('admin', [address, boolean], ([key, isHeld]) => node.setKeyHeld(key, isHeld)),
+		RevokeToken: method('admin', [string], ([token]) => tokens.revoke(token)),
 		Freeze: method('admin', [boolean], ([frozen]) => (frozen ? gate.freeze() : gate.thaw())),
 		KillFullNode: method('admin', [uint64], ([index]) => killable(servers, index).close()),
 		DropMessage: method('admin', [cid], ([message]) => node.pool.drop(message)),

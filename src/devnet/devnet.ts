@@ -139,7 +139,7 @@ async function listen(servers: readonly RpcServer[], host: string, port: number)
 	return urls;
 }
 
-function methodPaths(parts: ChainParts & { readonly tokens: Tokens }): Readonly<Record<string, MethodTable>> {
+function methodPaths(parts: ChainParts): Readonly<Record<string, MethodTable>> {
 	const { node, tokens } = parts;
 	const v1 = {
 		...nodeMethods(node, API_VERSION.v1),

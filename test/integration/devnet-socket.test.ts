@@ -152,6 +152,22 @@ describe('the embedded chain over sockets', () => {
 		assert.match(unknown.error?.message ?? '', /unknown permission "root"/);
 	});
 
+	test('a revoked token is refused, and its successor is accepted', async () => {
+		const create = async () =>
+			Buffer.from((await call(devnet, 'Filecoin.AuthNew', [['write']])).result as string, 'base64').toString();
+		const token = await create();
+		await call(devnet, 'Devnet.RevokeToken', [token]);
+		assert.match((await call(devnet, 'Filecoin.AuthVerify', [token])).error?.message ?? '', /verification failed/);
+		assert.deepEqual((await call(devnet, 'Filecoin.AuthVerify', [await create()])).result, ['write']);
+	});
+
+	test('a key can leave the wallet and return', async () => {
+		for (const isHeld of [false, true]) {
+			await call(devnet, 'Devnet.SetKeyHeld', [devnet.faucet, isHeld]);
+			assert.equal((await call(devnet, 'Filecoin.WalletHas', [devnet.faucet])).result, isHeld);
+		}
+	});
+
 	test('channels per connection are limited', async () => {
 		const client = await Client.connect(devnet);
 		for (let id = 1; id <= limits.devnetChannels; id++) {

@@ -9,6 +9,7 @@ import { string, strings } from './params.ts';
 export class Tokens {
 	/** Not derived from the chain's seed, which is public. */
 	readonly #secret = randomBytes(32).toString('hex');
+	readonly #revoked = new Set<string>();
 
 	/** Creates a token with this permission and all lower ones. */
 	upTo(permission: Permission): Promise<string> {
@@ -16,11 +17,20 @@ export class Tokens {
 	}
 
 	make(permissions: readonly string[]): Promise<string> {
-		return sign({ Allow: permissions }, this.#secret, 'HS256');
+		// Equal claims give equal tokens, so the successor of a revoked token needs a claim of its own.
+		const serial = this.#revoked.size === 0 ? {} : { jti: String(this.#revoked.size) };
+		return sign({ Allow: permissions, ...serial }, this.#secret, 'HS256');
+	}
+
+	/** Stands in for an expiry or a new secret. Throws `RpcError` if the token is not valid. */
+	async revoke(token: string): Promise<void> {
+		if ((await this.verify(token)) === undefined) throw new RpcError('the token is not valid');
+		this.#revoked.add(token);
 	}
 
 	/** Returns the token's permissions, or undefined if the token is invalid. */
 	async verify(token: string): Promise<readonly string[] | undefined> {
+		if (this.#revoked.has(token)) return undefined;
 		const payload = await verify(token, this.#secret, 'HS256').catch(() => undefined);
 		return payload?.['Allow'] as readonly string[] | undefined;
 	}
