@@ -37,9 +37,10 @@ export class Operator {
 	}
 
 	/** Performs a step outside poster-node, provided that the fix asks for it. */
-	async told(advice: RegExp, step: () => unknown): Promise<void> {
-		assert.ok(advice.test(this.#fix), `the fix does not say ${advice}`);
-		await step();
+	async told(advice: RegExp, step: (said: RegExpExecArray) => unknown): Promise<void> {
+		const said = advice.exec(this.#fix);
+		assert.ok(said, `the fix does not say ${advice}`);
+		await step(said);
 	}
 
 	/** Runs the printed command that starts with these words, exactly as printed. */

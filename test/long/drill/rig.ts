@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
+import { PERMISSIONS } from '../../../src/devnet/rpc/method.ts';
 import { alertReceiver } from '../../support/fakes/alert-receiver.ts';
 import { freePort } from '../../support/free-port.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, prepareStandInKey } from '../../support/mesh-bench.ts';
@@ -137,9 +138,11 @@ export class Rig {
 		await writeFile(file, stringify(config));
 	}
 
-	/** Gives a chain node the full node's token with this permission. */
+	/** Does what `lotus auth create-token --perm PERMISSION > TOKEN_FILE` does. */
 	async installToken(name: string, permission: 'read' | 'sign'): Promise<void> {
-		await cp(join(this.chain.started.dir, `token-${permission}`), this.machine(name).tokenFile);
+		const allowed = PERMISSIONS.slice(0, PERMISSIONS.indexOf(permission) + 1);
+		const token = Buffer.from(await this.chain.call('Filecoin.AuthNew', [allowed]), 'base64');
+		await writeFile(this.machine(name).tokenFile, token, { mode: 0o600 });
 	}
 
 	/** Drops all packets between the two until the returned function is called. */

@@ -1,10 +1,10 @@
 /** Full nodes, tokens and wallets that fail. */
+import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
 import { LEAN, MINER } from '../layouts.ts';
-import type { Rig } from '../rig.ts';
+import { FULL_NODE, type Rig } from '../rig.ts';
 import type { Fault } from '../trial.ts';
 
-const FIL = 10n ** 18n;
 const tokenOf = (rig: Rig): string => rig.machine('chain-1').tokenFile;
 
 function badToken(spoil: (rig: Rig) => Promise<void>): Fault {
@@ -21,14 +21,6 @@ function badToken(spoil: (rig: Rig) => Promise<void>): Fault {
 
 const SENDER = { layout: LEAN, codes: ['sender-refused'], names: ({ sender }) => [sender] };
 
-function balance(attoFil: bigint): Fault['inject'] {
-	return async ({ chain, sender }) => {
-		const set = (amount: bigint) => chain.call('Devnet.SetBalance', [sender, String(amount)]);
-		await set(attoFil);
-		return (operator) => operator.told(new RegExp(`lotus send .*${sender}`), () => set(10_000n * FIL));
-	};
-}
-
 export const CHAIN_FAULTS: Record<string, Fault> = {
 	'full-node-stalled': {
 		layout: LEAN,
@@ -39,21 +31,36 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 			return (operator) => operator.told(/sync|restart/i, () => chain.call('Devnet.Resume'));
 		},
 	},
-	'token-read-only': badToken((rig) => rig.installToken('chain-1', 'read')),
-	'token-invalid': badToken(async (rig) => {
-		const [header, claims, signature] = (await readFile(tokenOf(rig), 'utf8')).trim().split('.');
-		await writeFile(tokenOf(rig), [header, claims, [...signature].reverse().join('')].join('.'));
+	'token-revoked': badToken(async (rig) => {
+		await rig.chain.call('Devnet.RevokeToken', [await readFile(tokenOf(rig), 'utf8')]);
+		rig.links.cut('chain-1', FULL_NODE);
 	}),
-	'token-emptied': badToken((rig) => writeFile(tokenOf(rig), '')),
+	// The node keeps its old token until it restarts.
+	'token-read-only': { ...badToken((rig) => rig.installToken('chain-1', 'read')), isHarmless: true },
+	'token-emptied': { ...badToken((rig) => writeFile(tokenOf(rig), '')), isHarmless: true },
 	'sender-dismissed': {
 		...SENDER,
-		async inject({ chain, sender }) {
+		async inject({ chain }) {
 			const control = (addresses) => chain.call('Devnet.SetAddresses', [`f0${MINER}`, chain.started.faucet, addresses]);
-			await control([]);
-			return (operator) => operator.told(new RegExp(`actor control set .*${sender}`), () => control([sender]));
+			const other = chain.started.miners[1].sender;
+			const kept = new RegExp(`${other}|${await chain.call('Filecoin.StateLookupID', [other, null])}`);
+			await control([other]);
+			// The command replaces the whole list.
+			return (operator) =>
+				operator.told(/actor control set --really-do-it ([^`]+)`/, ([, list]) => {
+					assert.match(list, kept, 'the printed command removes another control address');
+					return control(list.split(' '));
+				});
 		},
 	},
-	'sender-empty': { ...SENDER, inject: balance(0n) },
+	'sender-empty': {
+		...SENDER,
+		async inject({ chain, sender }) {
+			const hold = (fil: number) => chain.call('Devnet.SetBalance', [sender, String(BigInt(Math.round(fil * 1e18)))]);
+			await hold(0);
+			return (operator) => operator.told(new RegExp(`lotus send ${sender} ([\\d.]+)`), ([, fil]) => hold(Number(fil)));
+		},
+	},
 	'wallet-key-deleted': {
 		...SENDER,
 		async inject({ chain, sender }) {
