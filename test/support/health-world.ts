@@ -9,10 +9,11 @@ import { LocalMiners } from '../../src/node/monitoring/health/local-miners.ts';
 import { SectorHealth } from '../../src/node/monitoring/health/local-sectors.ts';
 import { HealthMonitor } from '../../src/node/monitoring/health/monitor.ts';
 import { pageOf, runsOf } from '../../src/node/monitoring/health/pages.ts';
+import { PrecheckCursors } from '../../src/node/monitoring/health/precheck-cursors.ts';
 import type { ReadOutcome } from '../../src/node/proving/storage/read-queue.ts';
 import type { Chain } from '../../src/ports/chain.ts';
 import type { Streams } from '../../src/ports/streams.ts';
-import type { Holdings } from '../../src/ports/vanilla.ts';
+import type { Holdings, PathSpeed } from '../../src/ports/vanilla.ts';
 import { recordedAlarms } from './alarms.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryMetrics } from './memory-metrics.ts';
@@ -25,6 +26,7 @@ export interface Disk {
 	readonly sectors: readonly number[];
 	readonly id?: string;
 	readonly problem?: string;
+	readonly speed?: PathSpeed;
 }
 
 export function partition(sectors: readonly number[], faults: readonly number[] = []): PartitionState {
@@ -39,7 +41,7 @@ function holdingsOf(disks: readonly Disk[]): Holdings {
 	return {
 		pages: new Map(pages.map((page) => [page, Bitfield.of(byPage.flatMap((disk) => disk.get(page) ?? []))])),
 		copies: new Map(pages.map((page) => [page, Uint16Array.from(runs(page))])),
-		paths: disks.map(({ path, id = null }) => ({ path, id })),
+		paths: disks.map(({ path, id = null, speed }) => ({ path, id, ...(speed && { speed }) })),
 		problems: disks.flatMap(({ path, problem }) => (problem ? [{ path, kind: 'unavailable', reason: problem }] : [])),
 	};
 }
@@ -47,7 +49,7 @@ function holdingsOf(disks: readonly Disk[]): Holdings {
 export function healthWorld(deadlines: Record<number, readonly PartitionState[]>, isPublic = false) {
 	const clock = new ManualClock();
 	const { signal } = new AbortController();
-	const script = { height: 0, version: 28, meshEpoch: -1, partitionCalls: 0, lotusPaths: [] };
+	const script = { height: 0, version: 28, meshEpoch: -1, partitionCalls: 0, lotusPaths: [], power: 0n };
 	const head = () =>
 		({ key: [String(script.height)], height: script.height, timestamp: script.height * 30 }) as unknown as TipSet;
 	const period = {
@@ -68,6 +70,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		}),
 		minerInfo: async () => ({ sectorSize: 2 ** 35, windowPoStProofType: 13, partitionSectors: 2349 }),
 		deadlines: async () => [],
+		qualityAdjustedPower: async () => script.power,
 		partitions: async (_: number, index: number) => {
 			script.partitionCalls++;
 			await new Promise(setImmediate);
@@ -79,6 +82,13 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 	let turn: Promise<unknown> = Promise.resolve();
 	const stores = new Map<string, { reachable: boolean; listed: Bitfield }>();
 	const peers = [];
+	const shared = new Map();
+	/** Another call for the same name is a restart. */
+	const cursorsOf = (name: string) =>
+		new PrecheckCursors({
+			list: () => [...shared.values()],
+			publish: ({ schema }, subject, value) => void shared.set(name + subject, { subject, value: schema.parse(value) }),
+		});
 	const member = (name: string) => {
 		const self = nodeId(name);
 		peers.push({ id: self, roles: [name === 'prover' ? 'prover' : 'chain'], miners: [] });
@@ -103,6 +113,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			streams,
 			queries: new Queries(streams, self, () => ({ peers })),
 			members,
+			cursors: cursorsOf(name),
 			alarms: recordedAlarms().alarms,
 			metrics: memoryMetrics(),
 			clock,
@@ -126,6 +137,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		script,
 		ports,
 		member,
+		cursorsOf,
 		stores,
 		onChain,
 		onProver,

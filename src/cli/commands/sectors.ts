@@ -22,14 +22,14 @@ interface Output {
 }
 
 export async function sectors(options: SectorsOptions, numbers: readonly number[]): Promise<void> {
-	const [node, { miners, errors }] = await connectAndRead(options);
+	const [node, { miners, errors, epochMs }] = await connectAndRead(options);
 	const filter = filterOf(options);
 	const outputs: Output[] = [];
 	const refusals: PosterError[] = [];
 	for (const summary of miners) {
 		try {
 			if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
-			else outputs.push(filter === undefined ? coverage(summary) : await select(node, summary, filter));
+			else outputs.push(filter === undefined ? coverage(summary, epochMs) : await select(node, summary, filter));
 		} catch (error) {
 			// A member that is restricted to some miners still shows those.
 			if (!isPosterError(error, 'locate-refused', 'select-refused')) throw error;
@@ -48,9 +48,12 @@ function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | u
 	return holder ? undefined : 'no-holder';
 }
 
-function coverage(summary: MinerSummary): Output {
-	const { miner, live, noHolder, oneHolder, atRisk, lostWith, paths } = summary;
-	return { json: { miner, live, noHolder, oneHolder, atRisk, lostWith, paths }, text: renderCoverage(summary) };
+function coverage(summary: MinerSummary, epochMs: number): Output {
+	const { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck = null } = summary;
+	return {
+		json: { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck },
+		text: renderCoverage(summary, epochMs),
+	};
 }
 
 async function locate(

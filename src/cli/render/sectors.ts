@@ -1,5 +1,5 @@
 /** The tables of `sectors` and `check`. */
-import { countOf, powerText } from '../../domain/text.ts';
+import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
 import type { MinerSummary, PathSummary } from '../../node/monitoring/health/api.ts';
 import type {
 	CheckedSector,
@@ -15,13 +15,15 @@ import { type Cell, type Column, renderTable } from './table.ts';
 const statusCell = (problem: string | null): Cell | string =>
 	problem === null ? 'ok' : { text: problem, style: 'red' };
 
-export function renderCoverage(summary: MinerSummary): string {
+export function renderCoverage(summary: MinerSummary, epochMs: number): string {
 	const { live, noHolder, oneHolder, lostWith, sectorSize, paths } = summary;
 	const columns: readonly Column<PathSummary>[] = [
 		textColumn('Node', (row) => row.node),
 		textColumn('Path', (row) => row.path ?? '-'),
 		textColumn('Storage id', (row) => row.id ?? '-'),
 		numberColumn('Sectors', (row) => row.sectors),
+		numberColumn('Read ms', ({ speed }) => rounded(speed?.readMs)),
+		numberColumn('Sectors/s', ({ speed }) => rounded(speed?.sectorsPerSecond)),
 		textColumn('Status', (row) => statusCell(row.problem)),
 	];
 	const noPaths = noHolder < live ? 'Only the nodes of this miner see its paths.' : 'No storage path is known.';
@@ -31,9 +33,21 @@ export function renderCoverage(summary: MinerSummary): string {
 		...Object.entries(lostWith).map(
 			([node, count]) => `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`,
 		),
+		precheckText(summary, epochMs),
 		'',
 		paths.length === 0 ? noPaths : renderTable(columns, paths),
 	].join('\n');
+}
+
+function rounded(value: number | undefined): number | null {
+	return value === undefined ? null : Number(value.toFixed(value < 10 ? 2 : 0));
+}
+
+function precheckText({ live, precheck }: MinerSummary, epochMs: number): string {
+	if (precheck === undefined) return 'Pre-checked: no recent pre-check is known.';
+	const { checked, behind, epochs } = precheck;
+	const text = `Pre-checked in the last ${coarseDuration(epochs * epochMs)}: ${checked} of ${countOf(live, 'live sector')}.`;
+	return behind === 0 ? text : `${text} The pre-check is behind by ${countOf(behind, 'sector')}.`;
 }
 
 export function renderLocations(miner: string, sectors: readonly SectorLocation[]): string {

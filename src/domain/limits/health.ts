@@ -43,6 +43,10 @@ export const healthLimits = {
 	precheckLeadEpochs: 720,
 	/** With spare rate, a deadline is pre-checked again after this many epochs per sector. */
 	precheckEpochsPerSector: 5,
+	/** The cursors are shared at most this often, which is the progress that a restart can lose. */
+	precheckPublishEpochs: 2,
+	/** Lifetime of the shared cursors: two days, so that they outlast a day without a chain node. */
+	precheckCursorEpochs: 5760,
 	/** Sector numbers in one `sectors` list, and sectors looked up at once. Counts are always complete. */
 	sectorsListed: 10_000,
 	sectorsLocated: 256,

@@ -82,6 +82,14 @@ export interface PathSummary {
 	readonly speed?: PathSpeed;
 }
 
+export interface PrecheckCoverage {
+	/** Live sectors that were pre-checked within the last `epochs`. */
+	readonly checked: number;
+	/** Sectors that a pass omits, in deadlines whose last two passes were cut short by the challenge. */
+	readonly behind: number;
+	readonly epochs: number;
+}
+
 /** Plain JSON. */
 export interface MinerSummary extends SectorCounts, Coverage {
 	/** Such as `f01000`. */
@@ -100,6 +108,8 @@ export interface MinerSummary extends SectorCounts, Coverage {
 	/** By index. */
 	readonly deadlines: readonly DeadlineSummary[];
 	readonly paths: readonly PathSummary[];
+	/** Absent if no chain node has pre-checked the miner lately. */
+	readonly precheck?: PrecheckCoverage;
 }
 
 export interface CheckOptions {

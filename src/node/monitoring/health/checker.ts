@@ -86,7 +86,9 @@ async function* answersOf(
 ): AsyncGenerator<Answer> {
 	let left = interleave(request.sectors);
 	let detail = member.reachable ? 'the disks did not finish the reads' : 'the node is not connected';
-	for (let attempts = 0; member.reachable && left.length > 0 && attempts < limits.checkAttempts; ) {
+	// Every sector gets its turn before the attempts run out.
+	const allowed = (): number => limits.checkAttempts + Math.floor((left.length - 1) / limits.checkSectors);
+	for (let attempts = 0; member.reachable && left.length > 0 && attempts < allowed(); ) {
 		const sectors = left.slice(0, limits.checkSectors);
 		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);
 		signal.throwIfAborted();
@@ -99,7 +101,8 @@ async function* answersOf(
 		const good = answer.good.filter((sector) => open.delete(sector));
 		const failed = answer.failed.filter(({ sector }) => open.delete(sector));
 		attempts = open.size < sectors.length ? 0 : attempts + 1;
-		left = left.filter(({ number }, i) => i >= sectors.length || open.has(number));
+		// Unfinished sectors go to the back, so that a hung path does not keep those of other paths from being asked for.
+		left = [...left.slice(sectors.length), ...sectors.filter(({ number }) => open.has(number))];
 		yield { good, failed };
 	}
 	yield { good: [], failed: left.map(({ number }) => ({ sector: number, path: null, cause: 'unavailable', detail })) };

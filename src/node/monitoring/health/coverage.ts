@@ -83,7 +83,7 @@ async function countPaths({ inventories }: Copies, pages: readonly number[]): Pr
 export async function selectSectors(
 	state: MinerState,
 	copies: Copies,
-	filter: RequestOf<typeof SELECT>['filter'],
+	{ filter, deadline: only }: Omit<RequestOf<typeof SELECT>, 'miner'>,
 ): Promise<ResponseOf<typeof SELECT>> {
 	const rows = state.deadlines.map(({ index }) => ({ deadline: index, count: 0, sectors: [] as number[] }));
 	const matches = (node: number, storage: number): boolean => {
@@ -91,7 +91,8 @@ export async function selectSectors(
 		return filter === 'one-holder' ? storage !== SEVERAL : copies.inventories[node - 1]?.member.name === filter.lose;
 	};
 	let listed = 0;
-	await forEachLive(state, copies, (sector, deadline, node, storage) => {
+	const deadlines = state.deadlines.filter(({ index }) => (only ?? index) === index);
+	await forEachLive({ ...state, deadlines }, copies, (sector, deadline, node, storage) => {
 		if (!matches(node, storage)) return;
 		const row = rows[deadline] as (typeof rows)[number];
 		row.count++;

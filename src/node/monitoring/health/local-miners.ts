@@ -29,8 +29,8 @@ export class LocalMiners {
 			const { state } = await this.#latest(miner);
 			return sectors.map((sector) => locateSector(state, this.#watch(miner).copies, sector));
 		});
-		queries.handle(SELECT, async ({ miner, filter }) =>
-			selectSectors((await this.#latest(miner)).state, this.#watch(miner).copies, filter),
+		queries.handle(SELECT, async ({ miner, ...request }) =>
+			selectSectors((await this.#latest(miner)).state, this.#watch(miner).copies, request),
 		);
 	}
 

@@ -12,6 +12,7 @@ import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
+import { challengeGroup, sectorKey } from '../../proving/storage/prefetch-plan.ts';
 import type { VanillaServer } from '../../proving/storage/vanilla-server.ts';
 import type { SectorProblem } from './api.ts';
 import { forEachRun, pageOf, runsOf } from './pages.ts';
@@ -42,6 +43,8 @@ export class SectorHealth {
 	readonly #ports: LocalPorts;
 	readonly #run = randomUUID();
 	readonly #miners = new Map<ActorId, Stored>();
+	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
+	readonly #unanswered = new Map<string, Promise<Failure | null>>();
 	#revision = 0;
 
 	constructor(ports: LocalPorts, queries: Queries) {
@@ -119,8 +122,14 @@ export class SectorHealth {
 	async #check({ sectors, ...challenge }: RequestOf<typeof CHECK>): Promise<ResponseOf<typeof CHECK>> {
 		const good: number[] = [];
 		const failed: (Failure & { sector: number })[] = [];
+		let isOpen = true;
 		const reads = sectors.map(async (sector) => {
-			const failure = await this.#read(challenge, sector);
+			const key = sectorKey(challengeGroup(challenge), sector);
+			const read = this.#unanswered.get(key) ?? this.#read(challenge, sector);
+			setBounded(this.#unanswered, key, read, limits.checkQueue);
+			const failure = await read;
+			if (!isOpen) return;
+			this.#unanswered.delete(key);
 			if (failure === null) good.push(sector.number);
 			else failed.push({ ...failure, sector: sector.number });
 		});
@@ -128,6 +137,7 @@ export class SectorHealth {
 		await Promise.race([Promise.all(reads), overdue.promise]).finally(
 			this.#ports.clock.after(limits.checkAnswerMs, overdue.resolve),
 		);
+		isOpen = false;
 		return { good, failed };
 	}
 

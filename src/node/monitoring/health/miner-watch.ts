@@ -1,6 +1,7 @@
 /** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
 
 import type { TipSet } from '../../../domain/chain.ts';
+import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -11,12 +12,14 @@ import { Copies } from './copies.ts';
 import { type CoverageReport, measureCoverage } from './coverage.ts';
 import type { MinerMembers } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
-import { faultAlarm, type HealthAlarm, riskAlarm } from './sector-alarms.ts';
+import type { PrecheckCursors } from './precheck-cursors.ts';
+import { faultAlarm, type HealthAlarm, precheckAlarms, riskAlarm } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
 
 export interface WatchPorts extends Needs<'queries' | 'clock'> {
 	readonly chain: Chain;
 	readonly members: MinerMembers;
+	readonly cursors: PrecheckCursors;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal;
 }
@@ -43,7 +46,7 @@ export class MinerWatch {
 	}
 
 	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
-		const { queries, members, signal } = this.#ports;
+		const { queries, members, cursors, signal } = this.#ports;
 		const release = await this.#lock.acquire(signal);
 		try {
 			const state = await this.#reader.read(head, fresh);
@@ -52,12 +55,25 @@ export class MinerWatch {
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
 			if (this.#coverage === undefined || moved || changed) this.#coverage = await measureCoverage(state, this.copies);
-			const summary = summarize(state, { ...this.#coverage, paths: this.copies.withSpeeds(this.#coverage.paths) });
+			const paths = this.copies.withSpeeds(this.#coverage.paths);
+			const precheck = cursors.coverage(state);
+			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
+			const summary = summarize(state, { ...this.#coverage, paths }, extras);
 			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
 			return this.report;
 		} finally {
 			release();
 		}
+	}
+
+	/** The power is read again when the sectors change, and once per deadline. A failed read keeps the last value. */
+	async #power(state: MinerState, changed: boolean): Promise<Pick<MinerSummary, 'qualityAdjustedBytes'>> {
+		let bytes = this.report?.summary.qualityAdjustedBytes;
+		if (changed || state.current.open !== this.report?.state.current.open) {
+			const read = await this.#ports.chain.qualityAdjustedPower(state.miner, state.head.key).catch(expected);
+			if (typeof read === 'bigint') bytes = Number(read);
+		}
+		return bytes === undefined ? {} : { qualityAdjustedBytes: bytes };
 	}
 
 	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly HealthAlarm[] {
@@ -79,6 +95,6 @@ export class MinerWatch {
 			]),
 		);
 		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
-		return summary.faulty > 0 ? [...raised, faultAlarm(situation, state)] : raised;
+		return [...raised, ...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []), ...precheckAlarms(situation)];
 	}
 }

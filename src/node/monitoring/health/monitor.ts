@@ -136,6 +136,7 @@ export class HealthMonitor implements Health {
 		const { metrics } = this.ports;
 		for (const [state, key] of SECTOR_STATES)
 			metrics.gauge('poster_miner_sectors', summary?.[key] ?? 0, { miner, state });
+		metrics.gauge('poster_miner_sectors', summary?.precheck?.checked ?? 0, { miner, state: 'prechecked' });
 		const { sectorSize = 0, atRisk = 0, faulty = 0, epoch = 0 } = summary ?? {};
 		metrics.gauge('poster_miner_power_at_risk_bytes', atRisk * sectorSize, { miner });
 		metrics.gauge('poster_miner_power_faulty_bytes', faulty * sectorSize, { miner });

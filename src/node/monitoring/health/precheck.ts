@@ -1,6 +1,7 @@
 /**
  * Challenges the sectors of upcoming deadlines at a limited rate. The storage nodes remember the failures, which
  * thereby reach every chain node's coverage. Per miner, the first chain node in turn that can check does the work.
+ * A pass stops at the challenge, because the real proof then reads the same sectors. The next pass continues there.
  */
 
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -10,6 +11,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { InTurn } from '../inventory/members.ts';
 import type { DeadlineSectors, Health, MinerState } from './api.ts';
 import type { WatchPorts } from './miner-watch.ts';
+import { isCut, liveSectors } from './precheck-cursors.ts';
 import { PRECHECKS } from './wire.ts';
 
 const MINUTE_MS = 60_000;
@@ -17,9 +19,8 @@ const MINUTE_MS = 60_000;
 const BATCHES_PER_MINUTE = 10;
 
 interface Due {
-	readonly miner: ActorId;
+	readonly state: MinerState;
 	readonly deadline: DeadlineSectors;
-	readonly epoch: number;
 	/** Lowest first. */
 	readonly rank: number;
 }
@@ -34,8 +35,9 @@ export interface PrecheckOptions {
 export class Precheck {
 	readonly #ports: Omit<WatchPorts, 'chain'>;
 	readonly #options: PrecheckOptions;
-	/** The epoch of each deadline's last pass, by `miner/deadline`. */
-	readonly #checkedAt = new Map<string, number>();
+	/** The number of each miner's last batch. */
+	readonly #lastBatch = new Map<ActorId, number>();
+	#batches = 0;
 
 	constructor(ports: Omit<WatchPorts, 'chain'>, options: PrecheckOptions) {
 		this.#ports = ports;
@@ -43,18 +45,26 @@ export class Precheck {
 		ports.queries.handle(PRECHECKS, (miner) => this.#state(miner) !== undefined);
 	}
 
-	/** Checks deadlines until none is due. */
+	/** Checks batches until no deadline is due. */
 	async run(): Promise<void> {
-		const yielded = new Set<ActorId>();
+		const { members, cursors } = this.#ports;
+		const skipped = new Set<ActorId>();
 		for (;;) {
-			const states = this.#ports.members
-				.miners()
-				.flatMap((miner) => (yielded.has(miner) ? [] : (this.#state(miner) ?? [])));
-			const [next] = states.flatMap((state) => this.#due(state)).sort((a, b) => a.rank - b.rank);
+			const states = members.miners().flatMap((miner) => (skipped.has(miner) ? [] : (this.#state(miner) ?? [])));
+			for (const state of states) cursors.publish(state);
+			const next = this.#choose(states);
 			if (next === undefined) return;
-			if (await this.#leads(next.miner)) await this.#pass(next);
-			else yielded.add(next.miner);
+			const { miner } = next.state;
+			if (!(await this.#leads(miner)) || !(await this.#checkBatch(next))) skipped.add(miner);
 		}
+	}
+
+	/** Miners take turns, because the one whose deadlines come slightly later would otherwise get no share of the rate. */
+	#choose(states: readonly MinerState[]): Due | undefined {
+		const firsts = states.flatMap((state) => this.#due(state).toSorted((a, b) => a.rank - b.rank)[0] ?? []);
+		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
+		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
+		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
 	}
 
 	#state(miner: ActorId): MinerState | undefined {
@@ -62,18 +72,21 @@ export class Precheck {
 		return sectorsPerMinute > 0 && isFollowing() ? health.state(miner) : undefined;
 	}
 
-	/** First the deadlines that lack their pass within the lead time, nearest first. Then the least recently checked. */
-	#due({ miner, head: { height: epoch }, deadlines }: MinerState): readonly Due[] {
-		return deadlines.flatMap((deadline) => {
-			const sectors = deadline.partitions.reduce((sum, { live }) => sum + live.size, 0);
-			const left = deadline.challenge - epoch;
+	/**
+	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then unfinished passes, and then the
+	 * least recently checked deadlines.
+	 */
+	#due(state: MinerState): readonly Due[] {
+		const cursors = this.#ports.cursors.of(state.miner);
+		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
+		return state.deadlines.flatMap((deadline) => {
+			const [sectors, left] = [liveSectors(deadline), deadline.challenge - epoch];
 			if (sectors === 0 || left <= 0) return [];
-			const age = epoch - (this.#checkedAt.get(`${miner}/${deadline.index}`) ?? Number.NEGATIVE_INFINITY);
-			const lead = limits.precheckLeadEpochs;
-			if (left <= lead && age + left > lead) return [{ miner, deadline, epoch, rank: left }];
-			return age < sectors * limits.precheckEpochsPerSector
-				? []
-				: [{ miner, deadline, epoch, rank: lead + 1 + 1 / age }];
+			const pass = cursors.get(deadline.index)?.pass;
+			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
+			if (left <= lead && age + left > lead) return [{ state, deadline, rank: left }];
+			if (age < sectors * limits.precheckEpochsPerSector) return [];
+			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});
 	}
 
@@ -86,21 +99,46 @@ export class Precheck {
 		return !answers.includes(true);
 	}
 
-	/** Stops at the challenge, because the real proof then reads the same sectors. */
-	async #pass({ miner, deadline, epoch }: Due): Promise<void> {
-		const { clock, signal } = this.#ports;
+	/** Returns false if the batch failed. The cursor then stays, and the follower reports the full node's errors. */
+	async #checkBatch({ state, deadline }: Due): Promise<boolean> {
+		const { clock, signal, cursors } = this.#ports;
 		const { health, sectorsPerMinute } = this.#options;
-		this.#checkedAt.set(`${miner}/${deadline.index}`, epoch);
-		const sectors = deadline.partitions.flatMap(({ live }) => [...live]);
-		const step = Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE);
-		for (let from = 0; from < sectors.length; from += step) {
-			if ((health.state(miner)?.head.height ?? deadline.challenge) >= deadline.challenge) return;
-			const batch = Bitfield.of(sectors.slice(from, from + step));
-			// A failed batch does not end the pass. The follower reports the full node's errors.
-			await Promise.all([
-				health.check(miner, batch, { signal }).catch(expected),
-				clock.sleep((batch.size * MINUTE_MS) / sectorsPerMinute, signal),
-			]);
-		}
+		const { miner, head } = state;
+		this.#lastBatch.set(miner, ++this.#batches);
+		const last = cursors.of(miner).get(deadline.index);
+		const live = liveSectors(deadline);
+		const wasCut = last !== undefined && isCut(last.pass, deadline, state);
+		const open = last?.pass.whole === false && !wasCut ? last : undefined;
+		const [from, done] = [(last?.next ?? 0) % live, open?.pass.checked ?? 0];
+		const size = Math.max(0, Math.min(Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE), live - from, live - done));
+		const [result] = await Promise.all([
+			health.check(miner, sectorsAt(deadline, from, size), { signal }).catch(expected),
+			clock.sleep((size * MINUTE_MS) / sectorsPerMinute, signal),
+		]);
+		if (result instanceof Error) return false;
+		cursors.set(miner, {
+			deadline: deadline.index,
+			next: (from + size) % live,
+			pass: { at: head.height, checked: done + size, whole: done + size >= live },
+			before: (open ? open.before : last?.pass) ?? null,
+			cuts: open?.cuts ?? (wasCut ? last.cuts + 1 : 0),
+		});
+		return true;
 	}
+}
+
+/** The live sectors at these positions, counted through the partitions. */
+function sectorsAt({ partitions }: DeadlineSectors, from: number, size: number): Bitfield {
+	const sectors: number[] = [];
+	let skip = from;
+	for (const { live } of partitions) {
+		if (skip < live.size)
+			sectors.push(
+				...Iterator.from(live)
+					.drop(skip)
+					.take(size - sectors.length),
+			);
+		skip = Math.max(0, skip - live.size);
+	}
+	return Bitfield.of(sectors);
 }

@@ -5,9 +5,10 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
-import { type LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, type SELECT } from './wire.ts';
+import { LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, SELECT } from './wire.ts';
 
 export interface MinersReport {
 	/** As the chain node measures it. */
@@ -22,6 +23,18 @@ export interface MinersReport {
 export interface PartitionRow extends Readonly<Record<keyof PartitionState, readonly number[]>> {
 	readonly partition: number;
 	readonly proven: boolean;
+}
+
+type PartitionCounts = Readonly<Record<'partition' | 'live' | 'active' | 'faulty' | 'recovering' | 'bad', number>>;
+
+/** A live sector is bad if it is faulty or has no usable copy. */
+export interface DeadlineReport {
+	readonly miner: string;
+	readonly deadline: number;
+	readonly partitions: readonly (PartitionCounts & { readonly proven: boolean })[];
+	/** The first of them. */
+	readonly bad: readonly SectorLocation[];
+	readonly badCount: number;
 }
 
 export interface CheckedSector {
@@ -111,6 +124,38 @@ export async function readPartitions(
 			recovering: [...recovering],
 		}),
 	);
+}
+
+/** A deadline's partitions and its bad sectors, from the chain node's last report. It reads no disk. */
+export async function readDeadline(
+	health: HealthMonitor,
+	miner: ActorId,
+	deadline: DeadlineIndex,
+): Promise<DeadlineReport> {
+	const [partitions, selected] = await Promise.all([
+		health.ask(PARTITIONS, { miner, deadline }),
+		health.ask(SELECT, { miner, filter: 'no-holder', deadline }),
+	]);
+	// Without storage nodes, another system reads the sectors.
+	const isStored = health.ports.members.storage(miner).length > 0;
+	const uncopied = Bitfield.of((isStored && selected.find((row) => row.deadline === deadline)?.sectors) || []);
+	const bad = partitions.map(({ live, faulty }) => uncopied.intersect(live).union(faulty));
+	const sectors = bad.flatMap((some) => [...some]).slice(0, limits.sectorsLocated);
+	return {
+		miner: minerAddress(miner),
+		deadline,
+		partitions: partitions.map(({ proven, live, active, faulty, recovering }, partition) => ({
+			partition,
+			proven,
+			live: live.size,
+			active: active.size,
+			faulty: faulty.size,
+			recovering: recovering.size,
+			bad: bad[partition]?.size ?? 0,
+		})),
+		bad: sectors.length === 0 ? [] : await health.ask(LOCATE, { miner, sectors }),
+		badCount: bad.reduce((sum, { size }) => sum + size, 0),
+	};
 }
 
 export async function checkDeadline(

@@ -8,7 +8,15 @@ import { type Copies, FILES_GONE, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import { placeText, rangesText } from './text.ts';
 
-export const HEALTH_ALARMS = ['chain-stalled', 'network-version-unknown', 'sectors-at-risk', 'sectors-faulty'] as const;
+const MINUTE_MS = 60_000;
+
+export const HEALTH_ALARMS = [
+	'chain-stalled',
+	'network-version-unknown',
+	'precheck-behind',
+	'sectors-at-risk',
+	'sectors-faulty',
+] as const;
 
 export interface HealthAlarm {
 	readonly code: (typeof HEALTH_ALARMS)[number];
@@ -45,7 +53,7 @@ export function riskAlarm(
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
-			advice: `Restore the node, mount or files, then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
+			advice: `${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
 			miner,
 			sectors,
 			count,
@@ -83,6 +91,8 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 	const { node, path } = explain(situation, Math.min(...first));
 	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
 	const lost = summary.noHolder - summary.atRisk;
+	const unusable = first.filter((sector) => situation.copies.of(sector).every(({ problem }) => problem !== null));
+	const fix = unusable.length > 0 ? `${fixFor(situation, unusable, lost)} ` : '';
 	return {
 		code: 'sectors-faulty',
 		subject: miner,
@@ -90,7 +100,7 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power.'
-				: `Run \`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` and repair the bad sectors. The mesh declares the good ones recovered, unless [recovery] is off.`,
+				: `${fix}\`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` names the bad sectors. The mesh declares the good ones recovered, unless [recovery] is off.`,
 			miner,
 			sectors,
 			count: faulty,
@@ -102,6 +112,48 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 			epochsLeft,
 		},
 	};
+}
+
+export function precheckAlarms({
+	summary: { miner, live, precheck, provingPeriod },
+	epochMs,
+}: Situation): HealthAlarm[] {
+	if (!precheck?.behind) return [];
+	const { checked, behind, epochs } = precheck;
+	const rate = Math.ceil((live * MINUTE_MS) / (provingPeriod * epochMs));
+	const facts = {
+		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,
+		advice: `Raise precheck.sectors_per_minute on the chain nodes and restart them: ${miner} alone needs more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
+		miner,
+		count: behind,
+	};
+	return [{ code: 'precheck-behind', subject: miner, facts }];
+}
+
+/** The fix for the first of `count` sectors without a usable copy. */
+function fixFor(situation: Situation, sectors: readonly number[], count: number): string {
+	const { summary, copies } = situation;
+	const sector = Math.min(...sectors);
+	const copy = copies.of(sector).at(-1);
+	if (copy === undefined) {
+		const { node, path } = explainUnseen(summary, situation.lotusPaths);
+		const suspect = node === null ? '' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or `;
+		return `${suspect}${suspect ? 'add' : 'Add'} the sectors' directory to storage.paths of a storage node.`;
+	}
+	const { node, path } = copy;
+	const inventory = copies.inventories.find(({ member }) => member.name === node);
+	if (inventory === undefined) return `Add the disks of ${node} to storage.paths of a storage node.`;
+	if (inventory.outage !== null)
+		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
+	const where = `${path ?? 'the storage'} on ${node}`;
+	const cause = inventory.failed.find((group) => group.sectors.has(sector))?.cause;
+	const isPathDown = inventory.paths.some((one) => one.path === path && one.problem !== null);
+	if (isPathDown || cause === 'unavailable') return `Restore the mount or disk of ${where}.`;
+	if (cause === 'unreadable') return `Check the permissions and the disk of ${where}.`;
+	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
+	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
+	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
+	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. A lost or damaged replica must be restored to ${path ?? 'its path'}.`;
 }
 
 function explain(

@@ -19,6 +19,7 @@ import type { MinerMembers } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { HealthMonitor } from './monitor.ts';
 import { Precheck } from './precheck.ts';
+import { PrecheckCursors } from './precheck-cursors.ts';
 import { healthRoutes } from './routes.ts';
 
 /** The growth of the pause between the first polls. */
@@ -51,7 +52,7 @@ export function startHealth(
 ): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
 	const { config, clock, log, core, tasks, queries } = node;
 	const members = { ...minerMembers(node), lotusPaths: shareLotusPaths(node) };
-	const ports = { queries, members, clock, signal: tasks.signal };
+	const ports = { queries, members, clock, cursors: new PrecheckCursors(node.values), signal: tasks.signal };
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
 	const sectors = storage && new SectorHealth({ reader: storage.vanilla, source: storage.source, clock }, queries);

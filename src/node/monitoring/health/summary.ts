@@ -7,6 +7,7 @@ import { SECTOR_SETS } from './miner-reader.ts';
 export function summarize(
 	{ miner, head, info, current, deadlines: all }: MinerState,
 	coverage: CoverageReport,
+	extras: Pick<MinerSummary, 'precheck' | 'qualityAdjustedBytes'>,
 ): MinerSummary {
 	const deadlines = all.map(
 		({ partitions, proven, ...times }): DeadlineSummary => ({
@@ -34,6 +35,7 @@ export function summarize(
 		lostWith: totals([...nodes], deadlines, ({ lostWith }, node) => lostWith[node] ?? 0),
 		deadlines,
 		paths: coverage.paths,
+		...extras,
 	};
 }
 

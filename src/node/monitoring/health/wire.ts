@@ -115,6 +115,7 @@ const summary = counts.extend({
 		limits.queryItems,
 	),
 	paths: list(copy.extend({ sectors: count, speed }), limits.queryItems),
+	precheck: z.object({ checked: count, behind: count, epochs: count }).exactOptional(),
 });
 
 const facts = z
@@ -186,11 +187,15 @@ export const LOCATE = query(
 	),
 );
 
-/** Live sectors with no or one usable copy, or those that only the node `lose` can serve. */
+/** Live sectors with no or one usable copy, or those that only the node `lose` can serve. Releases before 0.4 ignore `deadline`. */
 export const SELECT = query(
 	'select',
 	MINER_NODES,
-	z.object({ miner, filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]) }),
+	z.object({
+		miner,
+		filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]),
+		deadline: count.exactOptional(),
+	}),
 	list(z.object({ deadline: count, count, sectors: list(sectorId, limits.sectorsListed) }), limits.queryItems),
 );
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import type { CheckResult } from '../../../../../src/node/monitoring/health/api.ts';
 import { Precheck } from '../../../../../src/node/monitoring/health/precheck.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 import { until } from '../../../../support/until.ts';
@@ -24,14 +25,16 @@ test('a sector is good if any copy is, and every failed copy is named, across ba
 	);
 });
 
-test('a slow read is asked for again instead of being called bad', async () => {
+test('a read that finishes between two requests counts, and is not repeated', async () => {
 	const world = healthWorld({});
 	let reads = 0;
-	world.storage('s1', { path: '/a', sectors: [1] }).disk.read = async () =>
-		reads++ === 0 ? new Promise(() => undefined) : GOOD;
+	const late = Promise.withResolvers();
+	world.storage('s1', { path: '/a', sectors: [1] }).disk.read = async () => (reads++ === 0 ? late.promise : CORRUPT);
 	const checked = world.onChain.check(MINER, Bitfield.of([1]), world);
 	await until('the read has begun', () => reads === 1);
 	world.clock.advance(limits.checkAnswerMs);
+	await new Promise(setImmediate);
+	late.resolve(GOOD);
 	assert.deepEqual([...(await checked).good], [1]);
 });
 
@@ -80,4 +83,19 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 	await leader.run();
 	await leader.run();
 	assert.deepEqual([read, sleptMs], [range(0, 21), 21_000]);
+});
+
+test('the sectors of a hung path do not keep healthy ones from passing their check', async () => {
+	const world = healthWorld({});
+	world.storage('s1', { path: '/a', sectors: range(0, 2000) }).disk.read = async (sector) =>
+		sector < 1900 ? new Promise(() => undefined) : GOOD;
+	let result: CheckResult | undefined;
+	void world.onChain.check(MINER, Bitfield.ofBounds([0, 2000]), world).then((checked) => {
+		result = checked;
+	});
+	await until('the check has ended', () => {
+		world.clock.advance(limits.checkAnswerMs);
+		return result !== undefined;
+	});
+	assert.deepEqual([...result.good], range(1900, 2000));
 });

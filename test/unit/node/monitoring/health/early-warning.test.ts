@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { readDeadline } from '../../../../../src/node/monitoring/health/reports.ts';
 import { LOCATE, SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 
@@ -136,4 +137,56 @@ test('an unknown network version raises a warning', async () => {
 
 test('a miner whose sectors another system reads is not at risk', async () => {
 	assert.deepEqual(await healthWorld(layout()).pass(5), []);
+});
+
+test('every member learns the latest speed of each path, and the quality-adjusted power', async () => {
+	const world = healthWorld(layout());
+	world.script.power = 2n ** 62n;
+	const store = world.storage('s1', a, b);
+	for (const readMs of [0.4, 20]) {
+		const speed = { readMs, sectorsPerSecond: 30.5 };
+		store.scan(a, { ...b, speed });
+		await world.pass(1);
+		const [{ paths, qualityAdjustedBytes }] = world.onProver.summaries();
+		assert.deepEqual([paths.map((path) => path.speed), qualityAdjustedBytes], [[undefined, speed], 2 ** 62]);
+	}
+});
+
+test('the advice fits the cause, and names the node, the path and the sectors to repair', async () => {
+	const failing = (failure: string) => async (world, store) => {
+		store.disk.read = async () => ({ failure, detail: 'test' });
+		await world.onChain.check(MINER, Bitfield.of([1, 2]), world);
+	};
+	const repair = /^On s1, `poster-node sectors repair 1 2 --miner f01000` .* to \/a\./;
+	const causes = [
+		[failing('short'), repair],
+		[failing('unreadable'), /^Check the permissions and the disk of \/a on s1/],
+		[(_, store) => store.scan({ ...a, sectors: [] }, b), repair],
+		[(_, store) => store.scan({ ...a, problem: 'hung' }, b), /^Restore the mount or disk of \/a on s1/],
+		[(world) => world.stores.set('s1', { reachable: false, listed: null }), /^Run `poster-node start` on s1/],
+	] as const;
+	for (const [cause, advice] of causes) {
+		const world = healthWorld(layout());
+		const store = world.storage('s1', a, b);
+		await world.pass(1);
+		await cause(world, store);
+		assert.match((await world.pass(4))[0].facts.advice, advice);
+	}
+});
+
+test('the report of a deadline counts and locates its faulty sectors and those without a copy', async () => {
+	const world = healthWorld({ 1: [partition([9])], 2: [partition([1, 2], [2]), partition([3, 4])] });
+	world.storage('s1', a, { ...b, problem: 'hung' }, { path: '/c', sectors: [4] });
+	await world.pass(1);
+	assert.partialDeepStrictEqual(await readDeadline(world.onProver, MINER, 2), {
+		partitions: [
+			{ live: 2, faulty: 1, bad: 1 },
+			{ live: 2, faulty: 0, bad: 1 },
+		],
+		bad: [
+			{ sector: 2, state: 'faulty' },
+			{ sector: 3, partition: 1, holders: [{ path: '/b', problem: 'hung' }] },
+		],
+		badCount: 2,
+	});
 });
