@@ -83,7 +83,11 @@ export const METRICS = {
 	poster_miner_sectors: {
 		kind: 'gauge',
 		unit: 'sectors',
-		labels: { miner: 'the miner address', state: 'live, active, faulty, recovering, no_holder, one_holder or at_risk' },
+		labels: {
+			miner: 'the miner address',
+			state:
+				'live, active, faulty, recovering, no_holder, one_holder, at_risk or prechecked (within the last 30 hours)',
+		},
 		help: 'Sectors of a miner. The states overlap.',
 	},
 	poster_miner_power_at_risk_bytes: {
