@@ -41,8 +41,6 @@ export class Rig {
 	disk = '';
 	nas = '';
 	mount: SlowMount | undefined;
-	/** As the chain nodes know it. */
-	fullNodeHost = '';
 	readonly #machines = new Map<string, Machine>();
 	readonly #hook: Awaited<ReturnType<typeof alertReceiver>>;
 
@@ -175,7 +173,6 @@ export class Rig {
 		const { bench, links } = this;
 		const fullNode = new URL(this.chain.started.url);
 		fullNode.port = String(await links.open(FULL_NODE, Number(fullNode.port)));
-		this.fullNodeHost = fullNode.host;
 		const members: MemberPlan[] = [];
 		const addresses = new Map<string, string>();
 		for (const name of this.names) {

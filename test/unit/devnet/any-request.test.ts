@@ -21,7 +21,8 @@ await bench.push(bench.submission(0, [0]));
 const head = { '/': bench.node.chain.head.cid };
 
 const ticker = new Ticker({ clock: systemClock, log: bench.log, node: bench.node }, 1000);
-const parts = { node: bench.node, ticker, gate: new Gate(), servers: [] };
+const tokens = new Tokens();
+const parts = { node: bench.node, ticker, gate: new Gate(), tokens, servers: [] };
 const { Resume: _resume, Mine: _mine, Reorg: _reorg, ...control } = controlMethods(parts);
 // StateWaitMsg would block on a message that never lands.
 const { StateWaitMsg: _wait, ...messages } = messageMethods(bench.node);
@@ -30,7 +31,7 @@ const methods: MethodTable = {
 	...chainMethods(bench.node),
 	...stateMethods(bench.node),
 	...messages,
-	...authMethods(new Tokens()),
+	...authMethods(tokens),
 	...control,
 };
 const dispatcher = new Dispatcher(methods, bench.log);

@@ -25,7 +25,7 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 	'full-node-stalled': {
 		layout: LEAN,
 		codes: ['chain-stalled'],
-		names: ({ fullNodeHost }) => [fullNodeHost],
+		names: () => ['chain-1'],
 		async inject({ chain }) {
 			await chain.call('Devnet.Pause');
 			return (operator) => operator.told(/sync|restart/i, () => chain.call('Devnet.Resume'));
