@@ -3,31 +3,28 @@
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Roster } from '../../../domain/roster.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { InTurn } from '../inventory/members.ts';
+import type { Verdict, Verdicts } from '../verdict/api.ts';
 import { headline, type Incident, type ReportedAlarm } from './incident.ts';
-import { type Liveness, MeshAlarms, type MeshStatus } from './mesh-alarms.ts';
+import { MeshAlarms, type MeshStatus, type Observation } from './mesh-alarms.ts';
+import { type Notification, withVerdicts } from './notification.ts';
 import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
-import type { Notification, Receiver } from './receivers.ts';
+import type { Receiver } from './receivers.ts';
+import { type Silence, Silences } from './silences.ts';
 
 export interface AlertsOptions extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly self: NodeId;
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
-	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'memberDownMs' | 'minSeverity'>;
+	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
 	readonly receivers: readonly Receiver[];
 	readonly observe: () => Observation;
 	readonly inTurn: InTurn;
-}
-
-export interface Observation {
-	readonly alarms: readonly ReportedAlarm[];
-	readonly peers: readonly Liveness[];
-	readonly roster: Roster;
-	readonly synced: boolean;
+	/** True if other members notify the receiver for this node, which cannot record its own deliveries. */
+	readonly isRelieved?: (receiver: string) => boolean;
 }
 
 export interface ReceiverRow {
@@ -38,6 +35,9 @@ export interface ReceiverRow {
 }
 
 export interface AlertsReport extends Pick<MeshStatus, 'incidents' | 'notifiers'> {
+	readonly verdicts: readonly Verdict[];
+	/** The acks and mutes that are in force. */
+	readonly silences: readonly Silence[];
 	/** This node's receivers. */
 	readonly receivers: readonly ReceiverRow[];
 }
@@ -51,17 +51,20 @@ interface Channel {
 }
 
 export class Alerts {
+	readonly silences: Silences;
 	readonly #options: AlertsOptions;
 	readonly #mesh: MeshAlarms;
 	readonly #channels: readonly Channel[];
+	#verdicts: Pick<Verdicts, 'list' | 'severityOf'> = { list: () => [], severityOf: () => undefined };
 	#logged: readonly Incident[] = [];
 	#heartbeatMs = 0;
 
 	constructor(options: AlertsOptions) {
-		const { self, clock, values, config, receivers } = options;
+		const { self, clock, values, receivers } = options;
 		this.#options = options;
 		const notifies = receivers.some(({ kind }) => kind !== 'heartbeat');
-		this.#mesh = new MeshAlarms({ self, clock, values, downAfterMs: config.memberDownMs, notifies });
+		this.#mesh = new MeshAlarms({ self, clock, values, notifies });
+		this.silences = new Silences(values, clock);
 		const byId = new Map(receivers.map((receiver) => [receiver.id, receiver]));
 		this.#channels = [...byId.values()].map((receiver) => this.#open(receiver));
 		for (const { author, subject } of values.list(RECEIPTS)) {
@@ -69,9 +72,15 @@ export class Alerts {
 		}
 	}
 
+	/** Verdicts depend on incidents, so they start later. They adjust severities and go into notifications. */
+	follow(verdicts: Pick<Verdicts, 'list' | 'severityOf'>): void {
+		this.#verdicts = verdicts;
+	}
+
 	report(): AlertsReport {
 		const { incidents, notifiers } = this.#update(this.#options.observe());
-		return { incidents, notifiers, receivers: this.#channels.map(({ row }) => row) };
+		const receivers = this.#channels.map(({ row }) => row);
+		return { incidents, notifiers, receivers, verdicts: this.#verdicts.list(), silences: this.silences.list() };
 	}
 
 	/** Sends a test notification to each of this node's receivers. Rejects `alerts-off`. */
@@ -96,7 +105,7 @@ export class Alerts {
 	}
 
 	#open(receiver: Receiver): Channel {
-		const { self, clock, values, inTurn } = this.#options;
+		const { self, clock, values, inTurn, config } = this.#options;
 		const channel: Channel = {
 			receiver,
 			failures: 0,
@@ -104,31 +113,41 @@ export class Alerts {
 		};
 		if (receiver.kind === 'heartbeat') return channel;
 		const counted: Receiver = { ...receiver, send: (notifications) => this.#send(channel, notifications) };
-		channel.notifier = new Notifier(counted, new Receipts(values, self, receiver.id, inTurn), self, clock);
+		channel.notifier = new Notifier(
+			counted,
+			new Receipts(values, self, receiver.id, inTurn),
+			self,
+			clock,
+			config.minSeverity,
+		);
 		return channel;
 	}
 
 	/** Call this every `limits.alertTickMs`. Calls may overlap, so that a slow receiver delays no other. */
 	async notify(): Promise<void> {
-		const { clock, config, observe } = this.#options;
+		const { clock, config, observe, isRelieved } = this.#options;
 		const observation = observe();
 		const mesh = this.#update(observation);
 		this.#log(mesh.incidents);
+		if (observation.synced) this.silences.endAcks(mesh);
+		// The other members ignore a node that was removed, so all that it sees is wrong.
+		const isMember = observation.roster.peers.some(({ id }) => id === this.#options.self);
 		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
 		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + config.heartbeatMs;
-		const severe = mesh.incidents.filter(({ severity }) => severity === 'critical' || config.minSeverity === 'warning');
 		await Promise.all(
 			this.#channels.map(async (channel) => {
 				const { notifier, receiver } = channel;
 				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
-				const incidents = severe.filter(({ code, subject }) => code !== 'alert-delivery' || subject !== receiver.label);
+				const incidents = mesh.incidents.filter(
+					({ code, subject }) => code !== 'alert-delivery' || subject !== receiver.label,
+				);
 				// Before the first sync, this node lacks the receipts of the other senders.
-				if (observation.synced) await notifier?.tick({ ...mesh, incidents });
+				if (observation.synced && isMember && !isRelieved?.(receiver.id)) await notifier?.tick({ ...mesh, incidents });
 			}),
 		);
 	}
 
-	#update({ alarms, peers, roster }: Observation): MeshStatus {
+	#update(observation: Observation): MeshStatus {
 		const undelivered = this.#channels
 			.filter(({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true))
 			.map(
@@ -138,7 +157,9 @@ export class Alerts {
 					facts: { reason: row.error ?? '' },
 				}),
 			);
-		return this.#mesh.update([...alarms, ...undelivered], peers, roster);
+		const alarms = [...observation.alarms, ...undelivered];
+		const mesh = this.#mesh.update({ ...observation, alarms }, (id) => this.#verdicts.severityOf(id));
+		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
 	}
 
 	#log(incidents: readonly Incident[]): void {
@@ -156,7 +177,7 @@ export class Alerts {
 	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
 		const { clock, log, metrics } = this.#options;
 		const { kind, label } = channel.receiver;
-		const error = await channel.receiver.send(notifications);
+		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, this.#verdicts.list())));
 		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
 		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
 		channel.failures = error === null ? 0 : channel.failures + 1;

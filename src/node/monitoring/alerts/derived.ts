@@ -10,16 +10,16 @@ export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 export interface OwnStatus {
 	readonly self: string;
 	readonly isChainLost: boolean;
-	readonly storeStalledMs: number;
+	readonly isStoreStalled: boolean;
 	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly ReportedAlarm[];
 }
 
 /** Returns the node's alarms together with the derived ones. */
-export function withDerivedAlarms({ self, isChainLost, storeStalledMs, items, alarms }: OwnStatus): ReportedAlarm[] {
+export function withDerivedAlarms({ self, isChainLost, isStoreStalled, items, alarms }: OwnStatus): ReportedAlarm[] {
 	const all = [...alarms];
-	if (storeStalledMs >= limits.storeAlarmMs) all.push({ code: 'store-stalled', subject: self, facts: {} });
+	if (isStoreStalled) all.push({ code: 'store-stalled', subject: self, facts: {} });
 	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: {} }];
 	// The alarm lasts until `deadline-missed` replaces it, so that a miss never looks like a recovery.
 	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));

@@ -4,10 +4,10 @@ import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
-import { ALARMS } from './catalogue.ts';
+import { ALARMS, type Code } from './catalogue.ts';
 
 const clean = (text: string): string => safeText(text).slice(0, limits.incidentTextChars).toWellFormed();
-const text = z.string().overwrite(clean);
+export const text = z.string().overwrite(clean);
 /** The range of `Date`. */
 export const wallMs = z.int().min(0).max(8.64e15);
 
@@ -30,6 +30,8 @@ export const incidentSchema = z.object({
 	/** The name of the member at fault, if it is known. It may differ from those that report. */
 	node: text.optional(),
 	path: text.optional(),
+	/** The index of the first deadline that it affects. */
+	deadline: z.number().optional(),
 	/** The size of the problem, such as a number of sectors. */
 	count: z.number().optional(),
 	/** Raw power. */
@@ -37,15 +39,29 @@ export const incidentSchema = z.object({
 	epochsLeft: z.number().optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
 	causedBy: z.hex().length(16).optional(),
+	/** Set while an ack or a mute keeps the incident from being notified. */
+	silenced: z.object({ kind: z.enum(['ack', 'mute']), untilWallMs: wallMs }).optional(),
 });
 export type Incident = z.infer<typeof incidentSchema>;
 
 export interface ReportedAlarm extends Omit<AnyAlarm, 'code'> {
-	readonly code: keyof typeof ALARMS;
+	readonly code: Code;
 }
 
+const WORK_ID_CHARS = 8;
+
 /** Alarms whose subject is a miner's address. */
-const MINER_SUBJECTS: ReadonlySet<string> = new Set(['miner-unread', 'sender-refused', 'fee-debt']);
+const MINER_SUBJECTS: ReadonlySet<string> = new Set(['miner-unread', 'sender-refused', 'fee-debt', 'low-balance']);
+
+/** Mesh-wide alarms whose subject is the member at fault. */
+const MEMBER_SUBJECTS: ReadonlySet<string> = new Set<Code>([
+	'announcement-differs',
+	'bad-result',
+	'bad-submission',
+	'chain-stalled',
+	'keys-differ',
+	'member-down',
+]);
 
 /** Describes one node's alarms. The partitions of a deadline become one incident. `nameOf` translates peer ids. */
 export function incidentsOf(
@@ -59,7 +75,7 @@ export function incidentsOf(
 		facts['work'] === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
 		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as ReportedAlarm);
-		const [, scope, summary, fix] = ALARMS[first.code];
+		const [, scope, summary] = ALARMS[first.code];
 		return incidentSchema.parse({
 			id: hash('sha256', scope === 'node' ? `${key}/${node}` : key).slice(0, 16),
 			code: first.code,
@@ -69,11 +85,21 @@ export function incidentsOf(
 			nodes: [node],
 			summary,
 			detail: detailOf(first, group),
-			fix: String(first.facts['advice'] || (fix ?? `See docs/alarms.md#${first.code}.`)),
+			fix: fixOf(first, node, subjectOf(first)),
 			sinceWallMs,
 			...figuresOf(group, nameOf),
 		});
 	});
+}
+
+function fixOf({ code, subject: rawSubject, facts }: ReportedAlarm, node: string, subject: string): string {
+	const advice = String(facts['advice'] ?? '');
+	if (advice.includes('`')) return advice;
+	// The subject of a partition's alarm is its work id, and that of a stuck message is `SENDER/NONCE`.
+	const implied = { work: rawSubject.slice(0, WORK_ID_CHARS), sender: rawSubject.split('/')[0], miner: rawSubject };
+	const names: Record<string, string | number | undefined> = { ...implied, ...facts, node, subject };
+	const fix = ALARMS[code][3].replace(/\{(\w+)\}/g, (field, name: string) => String(names[name] ?? field));
+	return `${advice} ${fix}`.trim();
 }
 
 /** The `severity` fact replaces the catalogue's severity. */
@@ -89,12 +115,17 @@ function figuresOf(group: readonly ReportedAlarm[], nameOf: (id: string) => stri
 	const subjects = group.map(({ subject }) => subject).filter((subject) => /^[ft]0\d+$/.test(subject));
 	const named = MINER_SUBJECTS.has(group[0]?.code ?? '') ? subjects : [];
 	const miners = [...new Set([...all('miner').flatMap((list) => String(list).split(/[ ,]+/)), ...named])];
-	const [[node], [path]] = [all('node'), all('path')];
+	const known = (key: string): string | undefined =>
+		all(key)
+			.map(String)
+			.find((name) => name !== 'unknown');
+	const [node, path, [deadline]] = [known('node'), known('path'), numbers('deadline')];
 	const [count, powerBytes, epochsLeft] = [numbers('count'), numbers('powerBytes'), numbers('epochsLeft')];
 	return {
 		...(miners.length > 0 && { miners }),
-		...(node !== undefined && { node: nameOf(String(node)) }),
-		...(path !== undefined && { path: String(path) }),
+		...(node !== undefined && { node: nameOf(node) }),
+		...(path !== undefined && { path }),
+		...(deadline !== undefined && { deadline }),
 		...(count.length > 0 && { count: sum(count) }),
 		...(powerBytes.length > 0 && { powerBytes: sum(powerBytes) }),
 		...(epochsLeft.length > 0 && { epochsLeft: Math.min(...epochsLeft) }),
@@ -122,6 +153,13 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 	return [...Map.groupBy(sorted, ({ id }) => id).values()]
 		.slice(0, limits.incidents)
 		.map((group) => ({ ...(group[0] as Incident), nodes: group.flatMap(({ nodes }) => nodes).sort() }));
+}
+
+/** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */
+export function membersAtFault({ code, subject, scope, nodes, node }: Incident): readonly string[] {
+	if (node !== undefined) return node.split(',');
+	if (MEMBER_SUBJECTS.has(code)) return [subject];
+	return scope === 'node' ? nodes : [];
 }
 
 /** One line that says what is wrong and where. */

@@ -7,6 +7,9 @@ import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { Verdicts } from '../verdict/api.ts';
+import { explain } from './causes.ts';
+import type { Delays } from './delays.ts';
 import {
 	fitStatement,
 	type Incident,
@@ -22,6 +25,8 @@ const reportSchema = z.object({
 	/** The node has a receiver in `[alerts]`. */
 	notifies: z.boolean(),
 	incidents: z.array(incidentSchema),
+	/** The members that the node misses. Shared only if `downMs` is shorter than the gap between relayed heartbeats. */
+	absent: z.array(z.string()).optional(),
 });
 
 const REPORT: ValueType<z.infer<typeof reportSchema>> = {
@@ -32,19 +37,32 @@ const REPORT: ValueType<z.infer<typeof reportSchema>> = {
 };
 
 /** Every node learns these by itself. A node that was cut off would share outdated ones. */
-const UNSHARED = ['member-down', 'sectors-at-risk', 'sectors-faulty'];
+const UNSHARED = [
+	'member-down',
+	'node-isolated',
+	'plan-does-not-fit',
+	'sectors-at-risk',
+	'sectors-faulty',
+	'verdict-unknown',
+];
 
 export interface MeshAlarmsOptions {
 	readonly self: NodeId;
 	readonly clock: Clock;
 	readonly values: Pick<SharedValues, 'publish' | 'list'>;
-	readonly downAfterMs: number;
 	readonly notifies: boolean;
 }
 
 export interface MeshStatus {
+	/** Each consequence names its cause. */
 	readonly incidents: readonly Incident[];
-	readonly down: ReadonlySet<NodeId>;
+	/** The `member-down` incidents that follow unless the absent members return. */
+	readonly impending: readonly Incident[];
+	readonly delays: Delays;
+	/** The members that send no notifications, because they are down or cannot write their store. */
+	readonly idle: ReadonlySet<NodeId>;
+	/** The names of the storage nodes. */
+	readonly holders: ReadonlySet<string>;
 	/** The names of the members that started recently. */
 	readonly starting: ReadonlySet<string>;
 	/** The names of the members that have shown no sign of life since this node started. */
@@ -55,10 +73,32 @@ export interface MeshStatus {
 
 export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 
+export interface Observation {
+	readonly alarms: readonly ReportedAlarm[];
+	readonly peers: readonly Liveness[];
+	readonly roster: Roster;
+	readonly synced: boolean;
+	readonly delays: Delays;
+	/** The incidents that members told this node directly, because they cannot publish. */
+	readonly relayed?: readonly Incident[];
+	/** True for another member's incident that this node knows to be a past event. */
+	readonly isPast?: (incident: Incident) => boolean;
+}
+
+/** False while the incident's absence may only mean that a node has not found it again since its start. */
+export function hasEnded(
+	{ code, subject, nodes }: Pick<Incident, 'code' | 'subject' | 'nodes'>,
+	mesh: MeshStatus,
+): boolean {
+	return code === 'member-down' ? !mesh.unseen.has(subject) : !nodes.some((name) => mesh.starting.has(name));
+}
+
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
 	readonly #startedMs: number;
 	#seenMs = new Map<NodeId, number>();
+	#down = new Set<NodeId>();
+	#incidents: readonly Incident[] = [];
 	#sinceWallMs = new Map<string, number>();
 	#published = { key: '', atMs: 0 };
 
@@ -67,36 +107,68 @@ export class MeshAlarms {
 		this.#startedMs = options.clock.now();
 	}
 
-	update(alarms: readonly ReportedAlarm[], peers: readonly Liveness[], roster: Roster): MeshStatus {
-		const { self, clock, values, downAfterMs, notifies } = this.#options;
+	update(observation: Observation, severityOf: Verdicts['severityOf']): MeshStatus {
+		const { alarms, peers, roster, delays, relayed = [], isPast } = observation;
+		const { self, clock, values, notifies } = this.#options;
 		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));
 		const nameOf = (id: string): string => members.get(id)?.name ?? id;
-		const down = this.#findDown(peers);
+		const shared = values.list(REPORT).filter(({ author }) => author !== self);
+		// A node that cannot write its store takes in no heartbeats.
+		const isStalled = alarms.some(({ code }) => code === 'store-stalled');
+		const absentMs = this.#findAbsent(isStalled ? [] : peers);
+		const witnesses = shared.flatMap(({ author, value }) => (absentMs.has(author) ? [] : [value.absent]));
+		const isMissed = (id: NodeId): boolean => witnesses.every((absent) => absent?.includes(id) ?? true);
+		const absentFor = (ms: number): NodeId[] => [...absentMs].filter(([, age]) => age >= ms).map(([id]) => id);
+		const isDown = (id: NodeId): boolean =>
+			this.#down.has(id) || isMissed(id) || (absentMs.get(id) ?? 0) >= limits.memberDownMs;
+		const down = new Set(absentFor(delays.downMs).filter(isDown));
+		this.#down = down;
 		const up = roster.peers.filter(({ id }) => !down.has(id));
-		const outages = roster.peers.filter(({ id }) => down.has(id)).map((peer) => memberDown(peer, up, roster));
+		const describe = (list: readonly ReportedAlarm[], ageMs = 0): Incident[] =>
+			incidentsOf(list, nameOf(self), nameOf, Math.max(0, Math.round(clock.wallMs() - ageMs)));
+		const outages = (ids: readonly NodeId[]): Incident[] =>
+			roster.peers.flatMap((peer) =>
+				ids.includes(peer.id) ? describe([memberDown(peer, up, roster)], absentMs.get(peer.id)) : [],
+			);
+		const isolation = describe(
+			isolated(self, [...absentMs.values()], roster, delays),
+			Math.max(0, ...absentMs.values()),
+		);
 		const own = mergeIncidents(
-			incidentsOf([...alarms, ...outages], nameOf(self), nameOf, clock.wallMs()).map((incident) => ({
+			[...describe(alarms), ...isolation, ...outages([...down])].map((incident) => ({
 				...incident,
 				sinceWallMs: this.#sinceWallMs.get(incident.id) ?? incident.sinceWallMs,
 			})),
 		);
 		this.#sinceWallMs = new Map(own.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
 		const uptimeMs = clock.now() - this.#startedMs;
-		const report = { starting: uptimeMs <= Math.min(downAfterMs, limits.alertStartMs), notifies, incidents: own };
+		const absent = delays.downMs < limits.memberDownMs && { absent: absentFor(delays.downMs / 2) };
+		const report = { starting: uptimeMs <= delays.startMs, notifies, incidents: own, ...absent };
 		this.#publish(report);
 
-		const reports = [{ author: self, value: report }, ...values.list(REPORT).filter(({ author }) => author !== self)];
+		const reports = [{ author: self, value: report }, ...shared];
 		// A node's death does not fix its alarms. They stay, unless a member with the same roles can judge them.
 		const isReplaced = (author: NodeId): boolean =>
 			down.has(author) && up.some(({ roles }) => members.get(author)?.roles.every((role) => roles.includes(role)));
-		const incidents = reports.flatMap(({ author, value }) =>
-			isReplaced(author) ? value.incidents.filter(({ scope }) => scope === 'node') : value.incidents,
-		);
+		const reported = shared
+			.flatMap(({ author, value }) => value.incidents.filter(({ scope }) => scope === 'node' || !isReplaced(author)))
+			.filter((incident) => !isPast?.(incident));
+		const judged = escalateChainLoss([...own, ...reported, ...relayed], up).map((incident) => ({
+			...incident,
+			severity: severityOf(incident.id) ?? incident.severity,
+		}));
+		this.#incidents = explain(mergeIncidents(judged), this.#incidents, delays);
 		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
 			reports.filter(({ author, value }) => value[flag] && !down.has(author)).map(({ author }) => nameOf(author));
+		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
+		const isImpending = (id: NodeId): boolean =>
+			!down.has(id) && ((absentMs.get(id) ?? 0) < delays.downMs || isMissed(id));
 		return {
-			incidents: mergeIncidents(escalateChainLoss(incidents, up)),
-			down,
+			incidents: this.#incidents,
+			impending: outages([...absentMs.keys()].filter(isImpending)),
+			delays,
+			idle: down.union(new Set(stalled.map(({ id }) => id))),
+			holders: new Set(roster.peers.filter(({ roles }) => roles.includes('storage')).map(({ name }) => name)),
 			starting: new Set(namesWith('starting')),
 			unseen: new Set(
 				peers.filter(({ isUp, silentMs }) => !isUp && (silentMs ?? uptimeMs) >= uptimeMs).map(({ id }) => nameOf(id)),
@@ -105,22 +177,29 @@ export class MeshAlarms {
 		};
 	}
 
-	/** The members that have not been up for `downAfterMs`. */
-	#findDown(peers: readonly Liveness[]): Set<NodeId> {
-		const { clock, downAfterMs } = this.#options;
-		const now = clock.now();
+	/** The members that are not up, and for how long. */
+	#findAbsent(peers: readonly Liveness[]): Map<NodeId, number> {
+		const now = this.#options.clock.now();
 		this.#seenMs = new Map(peers.map(({ id, isUp }) => [id, isUp ? now : (this.#seenMs.get(id) ?? now)]));
-		return new Set([...this.#seenMs].filter(([, at]) => now - at >= downAfterMs).map(([node]) => node));
+		return new Map(peers.flatMap(({ id, isUp }) => (isUp ? [] : [[id, now - (this.#seenMs.get(id) ?? now)]])));
 	}
 
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
 		const incidents = fitStatement(report.incidents.filter(({ code }) => !UNSHARED.includes(code)));
-		const key = [report.starting, ...incidents.map(({ id, severity }) => id + severity)].join();
+		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < limits.incidentUpdateMs) return;
 		this.#published = { key, atMs: clock.now() };
 		values.publish(REPORT, 'all', { ...report, incidents });
 	}
+}
+
+/** If all other members vanish at once, the fault is more likely this node's network than each of them. */
+function isolated(self: NodeId, absentMs: readonly number[], { peers }: Roster, { downMs }: Delays): ReportedAlarm[] {
+	const [first, last] = [Math.max(...absentMs), Math.min(...absentMs)];
+	if (absentMs.length < Math.max(2, peers.length - 1) || first < downMs || first - last >= downMs) return [];
+	const reason = `it has lost all ${absentMs.length} other members, so it is cut off or they are all down`;
+	return [{ code: 'node-isolated', subject: self, facts: { reason } }];
 }
 
 /** Critical if a miner has no other node for one of the member's roles. `sectors-at-risk` covers its sectors. */

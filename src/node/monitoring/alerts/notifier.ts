@@ -1,17 +1,22 @@
 /**
- * Notifies one receiver once per incident. The nodes that have the receiver take turns: a node sends only
+ * Notifies one receiver once per fault. The nodes that have the receiver take turns: a node sends only
  * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
  */
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Severity } from './catalogue.ts';
+import { type Change, Changes } from './changes.ts';
 import type { MeshStatus } from './mesh-alarms.ts';
-import type { Receipt, Receipts } from './receipts.ts';
-import type { Notification, Receiver } from './receivers.ts';
+import type { Notification } from './notification.ts';
+import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
+import type { Receiver } from './receivers.ts';
 
-interface Pending extends Notification {
+interface Pending extends Change {
+	readonly sinceMs: number;
+	readonly heldUntilMs: number;
 	readonly dueMs: number;
-	/** The time of the receipt that this notification follows. Any other receipt makes it obsolete. */
+	/** The time of the receipt that this change follows. Any other receipt makes it obsolete. */
 	readonly follows: number | undefined;
 }
 
@@ -20,6 +25,7 @@ export class Notifier {
 	readonly #receipts: Receipts;
 	readonly #self: NodeId;
 	readonly #clock: Clock;
+	readonly #minSeverity: Severity;
 	readonly #pending = new Map<string, Pending>();
 	#isSending = false;
 	#failures = 0;
@@ -28,11 +34,12 @@ export class Notifier {
 	/** When another sender last delivered something. A sender that works through a backlog keeps its turn. */
 	#progressMs = 0;
 
-	constructor(receiver: Receiver, receipts: Receipts, self: NodeId, clock: Clock) {
+	constructor(receiver: Receiver, receipts: Receipts, self: NodeId, clock: Clock, minSeverity: Severity) {
 		this.#receiver = receiver;
 		this.#receipts = receipts;
 		this.#self = self;
 		this.#clock = clock;
+		this.#minSeverity = minSeverity;
 	}
 
 	/** True while this node has a notification that it failed to deliver. */
@@ -44,82 +51,86 @@ export class Notifier {
 	async tick(mesh: MeshStatus): Promise<void> {
 		const now = this.#clock.now();
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
-		const running = senders.filter((id) => !mesh.down.has(id));
+		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
-		this.#enqueue(this.#changes(mesh, newest, running), newest, rank);
-		const firing = this.#toRefresh(mesh, newest);
-		if (this.#pending.size === 0 && firing.length === 0) this.#failures = 0;
-		if (this.#isSending || (this.isFailing && now < this.#retryMs)) return;
+		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity);
+		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
+		const isOurs = (change: Change): boolean =>
+			!change.isForAuthor || !running.some((id) => id !== this.#self && id === authorOf(change));
+		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
+		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
+		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
 
-		const due = [...this.#pending.values()].filter(({ status, incident, dueMs }) => {
-			if (status === 'resolved' && newest.get(incident.id)?.author === this.#self) return now >= dueMs;
-			return rank < limits.alertSenders && now >= Math.max(dueMs, this.#progressMs) + rank * limits.alertTurnMs;
+		const due = [...this.#pending.values()].filter((change) => {
+			if (change.isForAuthor && authorOf(change) === this.#self) return now >= change.dueMs;
+			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * limits.alertTurnMs;
 		});
+		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
+		const toSend = due.filter((change) => requestOf(change).length > 0);
+		if (this.#isSending) return;
+		for (const note of due) if (!toSend.includes(note)) this.#record(note);
+		if (firing.length === 0 && !this.#pending.values().some(({ dueMs }) => dueMs <= now)) this.#failures = 0;
+		if (this.isFailing && now < this.#retryMs) return;
 		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
-		const next = due[this.#failures % due.length];
+		const next = toSend[this.#failures % toSend.length];
 		if (next !== undefined) {
-			if (!(await this.#send([...this.#superseded(next, newest), next], rank))) return;
-			this.#pending.delete(next.incident.id);
-			this.#receipts.add(next, this.#clock.wallMs());
+			if (await this.#send(requestOf(next), rank)) this.#record(next);
 		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
 			if (await this.#send(firing, rank)) this.#refreshMs = now + limits.alertRefreshMs;
 		}
 	}
 
-	/** The notifications that would bring the receiver up to date, by incident. */
-	#changes(
-		mesh: MeshStatus,
-		newest: ReadonlyMap<string, Receipt>,
-		running: readonly NodeId[],
-	): Map<string, Notification> {
-		const changes = new Map<string, Notification>();
-		for (const [id, { status, incident, author }] of newest) {
-			// The sender of a notification resolves it while it runs. Otherwise nodes that disagree would alternate forever.
-			const isOurs = author === this.#self || !running.includes(author);
-			const isKnown =
-				incident.code === 'member-down'
-					? !mesh.unseen.has(incident.subject)
-					: !incident.nodes.some((name) => mesh.starting.has(name));
-			if (status === 'firing' && isOurs && isKnown) changes.set(id, { status: 'resolved', incident });
-		}
-		for (const incident of mesh.incidents) {
-			const delivered = newest.get(incident.id);
-			const isWorse = delivered?.incident.severity === 'warning' && incident.severity === 'critical';
-			if (delivered?.status === 'firing' && !isWorse) changes.delete(incident.id);
-			else changes.set(incident.id, { status: 'firing', incident });
-		}
-		return changes;
-	}
-
-	#enqueue(changes: ReadonlyMap<string, Notification>, newest: ReadonlyMap<string, Receipt>, rank: number): void {
+	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {
 		const now = this.#clock.now();
-		for (const [id, { status, dueMs, follows }] of this.#pending) {
-			const isDelivered = newest.has(id) && newest.get(id)?.wallMs !== follows;
-			if (isDelivered) this.#progressMs = now;
+		const { causeMs, downMs } = mesh.delays;
+		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
+		for (const [id, { kind, dueMs, follows }] of this.#pending) {
+			const isDone = newest.has(id) && newest.get(id)?.wallMs !== follows;
+			if (isDone && dueMs <= now && kind !== 'note') this.#progressMs = now;
 			// An incident that ends while the receiver is down is still reported.
-			const isOwed = status === 'firing' && rank < limits.alertSenders && now > dueMs + limits.alertFireMs;
-			if (isDelivered || !(changes.has(id) || isOwed)) this.#pending.delete(id);
+			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + limits.alertFireMs;
+			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id);
+			if (isDone || !(changes.has(id) || isOwed)) this.#pending.delete(id);
 		}
 		for (const [id, change] of changes) {
-			const known = this.#pending.get(id);
-			if (known === undefined && this.#pending.size >= limits.incidents) continue;
-			const delayMs = change.status === 'firing' ? limits.alertFireMs : limits.alertResolveMs;
-			const dueMs = known?.status === change.status ? known.dueMs : now + delayMs;
-			this.#pending.set(id, { ...change, dueMs, follows: newest.get(id)?.wallMs });
+			const old = this.#pending.get(id);
+			if (old === undefined && this.#pending.size >= 2 * limits.incidents) continue;
+			const known = old?.kind === change.kind && old.receipt.status === change.receipt.status ? old : undefined;
+			const sinceMs = known?.sinceMs ?? now;
+			// Consequences need a moment to end after the member returns. A member that keeps restarting must not hide them.
+			const heldUntilMs = change.isHeld
+				? Math.min(now + causeMs, sinceMs + downMs + 3 * causeMs)
+				: (known?.heldUntilMs ?? 0);
+			// A shortened delay must not end in the past, or every sender's turn would come at once.
+			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, Math.min(known?.dueMs ?? now, now));
+			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, follows: newest.get(id)?.wallMs });
 		}
 	}
 
-	/** The severity is a label, so Alertmanager would keep a warning firing beside the critical alert that replaces it. */
-	#superseded({ status, incident }: Notification, newest: ReadonlyMap<string, Receipt>): Notification[] {
-		const delivered = newest.get(incident.id);
-		if (this.#receiver.kind !== 'alertmanager' || status !== 'firing' || delivered?.status !== 'firing') return [];
-		return [{ status: 'resolved', incident: delivered.incident }];
+	/** Returns nothing for a change that the receiver need not hear of. */
+	#request({ kind, receipt, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
+		if (kind === 'note') return [];
+		const { incident, grownTo } = receipt;
+		const notification: Notification = {
+			status: kind === 'fire' ? 'firing' : 'resolved',
+			incident,
+			consequences,
+			grownTo,
+		};
+		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
+		const old = newest.get(incident.id);
+		const isFiring = old?.status === 'firing' && old.quiet === undefined;
+		if (kind !== 'fire') return isFiring ? [notification] : [];
+		// Alertmanager would keep the alert with the old labels firing beside the new one.
+		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.grownTo !== grownTo);
+		return isReplaced
+			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo }, notification]
+			: [notification];
 	}
 
-	/** Alertmanager expects firing alerts to be repeated, and merges those with equal labels. */
-	#toRefresh({ incidents }: MeshStatus, newest: ReadonlyMap<string, Receipt>): Notification[] {
-		if (this.#receiver.kind !== 'alertmanager') return [];
-		return incidents.flatMap(({ id }) => newest.get(id) ?? []).filter(({ status }) => status === 'firing');
+	#record({ receipt }: Change): void {
+		this.#pending.delete(receipt.incident.id);
+		this.#receipts.add(receipt, this.#clock.wallMs());
 	}
 
 	async #send(notifications: readonly Notification[], rank: number): Promise<boolean> {
@@ -138,4 +149,8 @@ export class Notifier {
 		this.#failures++;
 		return false;
 	}
+}
+
+function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {
+	return body;
 }

@@ -9,10 +9,25 @@ import { limits } from '../../../domain/limits.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { InTurn } from '../inventory/members.ts';
 import { fitStatement, incidentSchema, wallMs } from './incident.ts';
-import type { Notification } from './receivers.ts';
 
-const receiptSchema = z.object({ status: z.enum(['firing', 'resolved']), incident: incidentSchema, wallMs });
+const receiptSchema = z.object({
+	status: z.enum(['firing', 'resolved']),
+	incident: incidentSchema,
+	wallMs,
+	/**
+	 * Why the receiver does not hold the incident as firing. `covered`: it got the cause. `unsent`: an ack or a mute came
+	 * first. `silenced`: one came after the delivery. Earlier releases see a delivery, so they send nothing either.
+	 */
+	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
+	/** The number of affected sectors, against which growth is measured. */
+	sectors: z.number().optional(),
+	/** The same number, if the last delivery reported growth. */
+	grownTo: z.number().optional(),
+	/** The incident has ended by leaving faulty sectors. It is resolved when they recover. */
+	leftFaults: z.boolean().optional(),
+});
 type OwnReceipt = z.infer<typeof receiptSchema>;
+export type ReceiptBody = Omit<OwnReceipt, 'wallMs'>;
 export type Receipt = OwnReceipt & { readonly author: NodeId };
 
 /** The subject is `RECEIVER/SHARD`. The shard is the first digit of the incident's id, which keeps statements small. */
@@ -30,6 +45,7 @@ export class Receipts {
 	readonly #inTurn: InTurn;
 	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
 	#own: OwnReceipt[] = [];
+	#newest: ReadonlyMap<string, Receipt> = new Map();
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, self: NodeId, receiver: string, inTurn: InTurn) {
 		this.#inTurn = inTurn;
@@ -43,10 +59,12 @@ export class Receipts {
 	read(nowWallMs: number): { readonly senders: readonly NodeId[]; readonly newest: ReadonlyMap<string, Receipt> } {
 		const self = this.#self;
 		const others = this.#list().filter(({ author }) => author !== self);
+		this.#inherit(new Set([self, ...others.map(({ author }) => author)]));
 		const all = [...others, { author: self, value: this.#own }]
 			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
 			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
 		const newest = new Map(all.map((receipt) => [receipt.incident.id, receipt]));
+		this.#newest = newest;
 		// A resolve must stay for as long as a dead sender's receipt says that the incident is firing.
 		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
 		const kept = this.#own.filter(
@@ -57,10 +75,17 @@ export class Receipts {
 		return { senders: this.#inTurn(this.#receiver, [self, ...new Set(others.map(({ author }) => author))]), newest };
 	}
 
-	add({ status, incident }: Notification, nowWallMs: number): void {
+	add(receipt: ReceiptBody, nowWallMs: number): void {
+		const { incident } = receipt;
 		// The previous sender's clock may be ahead.
 		const wallMs = Math.max(nowWallMs, (this.read(nowWallMs).newest.get(incident.id)?.wallMs ?? 0) + 1);
-		this.#save([{ status, incident, wallMs }, ...this.#own.filter((old) => old.incident.id !== incident.id)]);
+		this.#save([{ ...receipt, wallMs }, ...this.#own.filter((old) => old.incident.id !== incident.id)]);
+	}
+
+	/** A sender's receipts vanish when it leaves the roster. Every other sender copies them, and one copy prevails. */
+	#inherit(senders: ReadonlySet<NodeId>): void {
+		const orphans = [...this.#newest.values()].filter(({ author }) => !senders.has(author));
+		if (orphans.length > 0) this.#save([...orphans.map(({ author: _author, ...receipt }) => receipt), ...this.#own]);
 	}
 
 	#list(): SharedValue<OwnReceipt[]>[] {

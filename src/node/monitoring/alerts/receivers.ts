@@ -3,14 +3,10 @@ import { hash } from 'node:crypto';
 import { unescape as unescapeUrl } from 'node:querystring';
 import { limits } from '../../../domain/limits.ts';
 import { registerSecret } from '../../../domain/safe-text.ts';
-import { headline, type Incident } from './incident.ts';
+import { headline } from './incident.ts';
+import { bodyLines, type Notification, notificationText } from './notification.ts';
 
 export type ReceiverKind = 'webhook' | 'alertmanager' | 'heartbeat';
-
-export interface Notification {
-	readonly status: 'firing' | 'resolved';
-	readonly incident: Incident;
-}
 
 export interface Receiver {
 	readonly kind: ReceiverKind;
@@ -80,25 +76,25 @@ async function request(url: URL, init: RequestInit, stopping: AbortSignal): Prom
 
 const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
 
-function webhookEvent({ status, incident }: Notification, { network, wallMs }: ReceiverOptions): object {
+function webhookEvent(notification: Notification, { network, wallMs }: ReceiverOptions): object {
+	const { status, incident, consequences = [], verdicts = [] } = notification;
 	const { sinceWallMs, scope: _scope, ...fields } = incident;
-	const lines =
-		status === 'firing'
-			? [`[${incident.severity}] ${headline(incident)}`, incident.detail, `Fix: ${incident.fix}`]
-			: [`[resolved] ${headline(incident)}`];
 	return {
 		status,
 		...fields,
+		consequences: consequences.map(({ sinceWallMs: _since, scope: _scope, ...rest }) => rest),
+		verdicts,
 		network,
 		startsAt: timestamp(sinceWallMs),
 		endsAt: status === 'firing' ? null : timestamp(wallMs()),
-		text: lines.filter((line) => line !== '').join('\n'),
+		text: notificationText(notification),
 	};
 }
 
 /** https://prometheus.io/docs/alerting/latest/alerts_api. The labels identify the alert, so none names the sender. */
-function alertmanagerAlert({ status, incident }: Notification, { network, wallMs }: ReceiverOptions): object {
-	const { code, subject, severity, scope, nodes, detail, fix, sinceWallMs } = incident;
+function alertmanagerAlert(notification: Notification, { network, wallMs }: ReceiverOptions): object {
+	const { status, incident, grownTo } = notification;
+	const { code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
 	const now = wallMs();
 	return {
 		labels: {
@@ -108,8 +104,10 @@ function alertmanagerAlert({ status, incident }: Notification, { network, wallMs
 			severity,
 			subject,
 			...(scope === 'node' && { instance: nodes[0] }),
+			// Alertmanager notifies again only if a label changes.
+			...(grownTo !== undefined && { sectors: String(grownTo) }),
 		},
-		annotations: { summary: headline(incident), description: detail, action: fix },
+		annotations: { summary: headline(incident), description: bodyLines(notification).join('\n'), action: fix },
 		// The reporter's clock may be ahead, and Alertmanager refuses an alert that ends before it starts.
 		startsAt: timestamp(Math.min(sinceWallMs, now)),
 		// Nothing resolves a test alert. It must outlive Alertmanager's `group_wait`, 30 s by default.

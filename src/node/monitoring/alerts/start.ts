@@ -3,14 +3,21 @@ import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
-import { Alerts, type Observation } from './alerts.ts';
-import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
+import { Alerts } from './alerts.ts';
+import { type Delays, delaysFor } from './delays.ts';
+import { closingSoon, withDerivedAlarms } from './derived.ts';
+import type { Observation } from './mesh-alarms.ts';
+import { isPastAlarm, isPastIncident } from './past.ts';
 import { httpReceivers } from './receivers.ts';
+import { StallRelay } from './relay.ts';
+import { silenceRoutes } from './silence-routes.ts';
 
 export function startAlerts(
-	node: Needs<'config' | 'clock' | 'log' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
+	node: Needs<
+		'config' | 'clock' | 'log' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'queries' | 'control'
+	>,
 	members: MemberDirectory,
-	status: () => Pick<OwnStatus, 'isChainLost' | 'storeStalledMs'>,
+	status: () => { readonly isChainLost: boolean; readonly storeStalledMs: number },
 ): Alerts {
 	const { clock, core, tasks, control } = node;
 	const { self, network } = core.config;
@@ -19,19 +26,38 @@ export function startAlerts(
 	const receivers = (['webhook', 'alertmanager', 'heartbeat'] as const).flatMap((kind) =>
 		httpReceivers(kind, [config[kind] ?? []].flat(), http),
 	);
+	const notified = receivers.filter(({ kind }) => kind !== 'heartbeat').map(({ id }) => id);
+	const relay = new StallRelay(node, notified);
+	const delays = (): Delays => delaysFor(core.shortEpochMs(), config.memberDownMs);
+	const isStoreStalled = (): boolean => status().storeStalledMs >= delays().storeMs;
 	const observe = (): Observation => {
 		const view = nodeView(core, node.alarms, (item, left) => closingSoon(item, left) && core.isWatched(item.id));
-		const alarms = withDerivedAlarms({ ...view, ...status() });
-		return { alarms, peers: core.members(), synced: view.synced, roster: node.roster() };
+		const all = withDerivedAlarms({ ...view, ...status(), isStoreStalled: isStoreStalled() });
+		return {
+			alarms: all.filter((alarm) => !isPastAlarm(core, alarm)),
+			peers: core.members(),
+			synced: view.synced,
+			roster: node.roster(),
+			delays: delays(),
+			relayed: relay.list(),
+			isPast: (incident) => isPastIncident(core, incident),
+		};
 	};
 	const inTurn = members.inTurn.bind(members);
-	const alerts = new Alerts({ ...node, self, config, receivers, observe, inTurn });
+	const isRelieved = (receiver: string): boolean => relay.isRelieved(receiver);
+	const alerts = new Alerts({ ...node, self, config, receivers, observe, inTurn, isRelieved });
 	// A bug in alerting may keep its own alarm from being sent. It also stops the heartbeat, which the operator notices.
 	const notify = tasks.guard('alerts', () => alerts.notify());
 	tasks.every('alerts/timer', limits.alertTickMs, () => notify());
+	const pauseMs = (): number => (isStoreStalled() ? limits.storeRelayMs : limits.alertTickMs);
+	tasks.every('alerts/relay', pauseMs, () => {
+		const incidents = isStoreStalled() ? alerts.report().incidents : [];
+		return relay.tell(incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self)));
+	});
 	control.routes.get('/alerts', (context) => context.json(alerts.report()));
 	control.routes.post('/alerts/test', async (context) =>
 		context.json({ receivers: await alerts.test(core.nameOf(self)) }),
 	);
+	silenceRoutes(node, alerts);
 	return alerts;
 }

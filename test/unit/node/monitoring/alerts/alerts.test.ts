@@ -5,8 +5,9 @@ import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Alerts } from '../../../../../src/node/monitoring/alerts/alerts.ts';
+import { delaysFor } from '../../../../../src/node/monitoring/alerts/delays.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alerts/derived.ts';
-import type { Notification } from '../../../../../src/node/monitoring/alerts/receivers.ts';
+import type { Notification } from '../../../../../src/node/monitoring/alerts/notification.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { item } from '../../../../support/views.ts';
@@ -19,7 +20,7 @@ const roster = {
 const unmounted = {
 	code: 'storage-unavailable',
 	subject: '/mnt/1',
-	facts: { reason: 'not mounted', advice: 'Mount it.' },
+	facts: { reason: 'not mounted', advice: 'Run `mount /mnt/1`.' },
 };
 const missed = (partition) => ({
 	code: 'deadline-missed',
@@ -33,6 +34,7 @@ class Mesh {
 	nodes = new Map();
 	statements = new Map();
 	alarms = {};
+	epochMs = 30_000;
 	received: (Notification & { name: string })[] = [];
 	/** Returns the failure of a request, or null. */
 	answer = (_sender, _notifications): string | null | Promise<null> => null;
@@ -63,6 +65,7 @@ class Mesh {
 			peers: roster.peers.map((peer) => ({ id: peer.id, isUp: this.nodes.has(peer.name), silentMs: null })),
 			roster,
 			synced: true,
+			delays: delaysFor(this.epochMs, config.memberDownMs),
 		});
 		const inTurn = (_key, ids) => ids.toSorted();
 		const receivers = name === 'disks' ? [] : [{ kind, id: 'r', label: 'receiver', send }];
@@ -95,16 +98,17 @@ test("a storage node's alarm shows on every node with its fix, fires once and re
 		mesh.alarms.disks = [unmounted];
 		assert.deepEqual(await mesh.run(), ['a: firing /mnt/1']);
 		for (const name of mesh.nodes.keys())
-			assert.partialDeepStrictEqual(mesh.shown(name), [{ nodes: ['disks'], fix: 'Mount it.' }]);
+			assert.partialDeepStrictEqual(mesh.shown(name), [{ nodes: ['disks'], fix: 'Run `mount /mnt/1`.' }]);
 		mesh.alarms.disks = [];
 		assert.deepEqual(await mesh.run(), ['a: resolved /mnt/1']);
 	}
 });
 
-test("a deadline's partitions on several nodes are one incident, but equal paths on two nodes are two", async () => {
+test("a deadline's partitions on several nodes are one incident, but equal paths on two nodes are two, with one notification", async () => {
 	const mesh = new Mesh();
 	mesh.alarms = { a: [missed(0), missed(1)], b: [missed(1)], c: [unmounted], disks: [unmounted] };
-	assert.deepEqual((await mesh.run()).sort(), ['a: firing /mnt/1', 'a: firing /mnt/1', 'a: firing f01000 deadline 7']);
+	assert.deepEqual((await mesh.run()).sort(), ['a: firing /mnt/1', 'a: firing f01000 deadline 7']);
+	assert.equal(mesh.shown('a').length, 3);
 });
 
 test("a recovery's alarm names its miner and deadline, and not its job id", () => {
@@ -183,10 +187,10 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 	const mesh = new Mesh();
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
-		Array.from({ length: 70 }, (_, path) => ({ ...unmounted, subject: `/${name}/${path}`, facts }));
+		Array.from({ length: 70 }, (_, path) => ({ code: 'holdings-too-large', subject: `/${name}/${path}`, facts }));
 	mesh.alarms = { a: storm('a').slice(0, 15), disks: storm('disks') };
-	const sent = (await mesh.run(110)).map((line) => line.slice(3));
-	assert.ok(sent.length > 70);
+	const sent = (await mesh.run(120)).map((line) => line.slice(3));
+	assert.ok(sent.length > 50 && sent.length < 85, `${sent.length} were sent`);
 	assert.equal(new Set(sent).size, sent.length);
 });
 
@@ -227,13 +231,11 @@ test('control characters in an alarm do not reach a terminal', () => {
 
 test('a partition is at risk until it is posted or reported as missed, if the node can see the chain', () => {
 	const codes = (status) =>
-		withDerivedAlarms({ self: 'a', storeStalledMs: 0, items: [item({ work: 'work-0' })], alarms: [], ...status }).map(
-			({ code }) => code,
-		);
+		withDerivedAlarms({ self: 'a', items: [item({ work: 'work-0' })], alarms: [], ...status }).map(({ code }) => code);
 	assert.deepEqual(codes({}), ['deadline-at-risk']);
 	assert.deepEqual(codes({ items: [item({ posted: true })] }), []);
 	assert.deepEqual(codes({ alarms: [missed(0)] }), ['deadline-missed']);
-	assert.deepEqual(codes({ isChainLost: true, storeStalledMs: 30_000 }), ['store-stalled', 'chain-lost']);
+	assert.deepEqual(codes({ isChainLost: true, isStoreStalled: true }), ['store-stalled', 'chain-lost']);
 });
 
 test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {

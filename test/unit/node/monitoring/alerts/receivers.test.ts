@@ -9,14 +9,18 @@ import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
 import { unionOf } from '../../../docs/source.ts';
 
 const options = { network: 'testing', wallMs: () => 5000, signal: new AbortController().signal };
-const alarm = { code: 'storage-unavailable', subject: '/mnt/1', facts: { reason: 'not mounted', advice: 'Mount it.' } };
+const alarm = {
+	code: 'storage-unavailable',
+	subject: '/mnt/1',
+	facts: { reason: 'not mounted', advice: 'Run `mount -a`.' },
+};
 const [incident] = incidentsOf([alarm], 'disks', String, 1000);
 const events = ['firing', 'resolved'].map((status) => ({ status, incident }));
 
 test('a webhook gets one event per request, with the credentials of its URL as basic authentication', async (t) => {
 	const { url, requests } = await alertReceiver(t);
 	assert.equal(await httpReceiver('webhook', url.replace('//', '//me:p%40ss@'), options).send(events), null);
-	const text = '[critical] A storage path is unavailable: /mnt/1 on disks\nnot mounted\nFix: Mount it.';
+	const text = '[critical] A storage path is unavailable: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
 	assert.partialDeepStrictEqual(requests, [
 		{
 			headers: { authorization: `Basic ${btoa('me:p@ss')}` },

@@ -1,0 +1,176 @@
+/** Compares the mesh's incidents with a receiver's receipts, and says what would bring the receiver up to date. */
+import type { Severity } from './catalogue.ts';
+import { AFTERMATH, explain, PROMPT, SYMPTOMS } from './causes.ts';
+import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from './group.ts';
+import type { Incident } from './incident.ts';
+import { hasEnded, type MeshStatus } from './mesh-alarms.ts';
+import type { Notification } from './notification.ts';
+import type { ReceiptBody } from './receipts.ts';
+
+export interface Change {
+	/** `note` only records the receipt. `silence` ends the alert in Alertmanager, and is a note for a webhook. */
+	readonly kind: 'fire' | 'resolve' | 'silence' | 'note';
+	readonly receipt: ReceiptBody;
+	readonly consequences?: readonly Incident[];
+	/** The change must have been needed for this long. */
+	readonly delayMs: number;
+	/** The incident may be the consequence of a restart, or of a cause that is not notified yet. */
+	readonly isHeld?: boolean;
+	/** Only the author of the last receipt does this while it runs. Otherwise nodes that disagree would alternate forever. */
+	readonly isForAuthor?: boolean;
+}
+
+/** Receipts keep a fault together after its cause has ended, across restarts, and when another node takes over. */
+export class Changes {
+	readonly list: Change[] = [];
+	/** What the receiver holds as firing and should keep. */
+	readonly firing: Notification[] = [];
+	readonly #mesh: MeshStatus;
+	readonly #minSeverity: Severity;
+	readonly #open: ReadonlyMap<string, ReceiptBody>;
+	readonly #present: ReadonlySet<string>;
+	readonly #held: ReadonlySet<string>;
+
+	constructor(mesh: MeshStatus, receipts: Iterable<ReceiptBody>, minSeverity: Severity) {
+		const open = [...receipts].filter(({ status }) => status === 'firing');
+		this.#mesh = mesh;
+		this.#minSeverity = minSeverity;
+		this.#open = new Map(open.map((receipt) => [receipt.incident.id, receipt]));
+		this.#present = new Set(mesh.incidents.map(({ id }) => id));
+		const earlier = open.map(({ incident }) => incident);
+		const all = [...mesh.incidents, ...earlier.filter(({ id }) => !this.#present.has(id))];
+		// An incident that the receiver knows by itself must also be resolved by itself.
+		const delivered = new Set(open.filter(isDelivered).map(({ incident }) => incident.id));
+		const impending = mesh.impending.filter(({ id }) => !this.#open.has(id));
+		const feared = impending.length === 0 ? [] : explain([...all, ...impending], [], mesh.delays, delivered);
+		this.#held = new Set(feared.filter((one) => impending.some(({ id }) => id === one.causedBy)).map(({ id }) => id));
+		for (const group of groupsOf(explain(all, [...earlier, ...mesh.incidents], mesh.delays, delivered))) {
+			this.#visit(group);
+		}
+	}
+
+	#visit({ cause, consequences: all }: Group): void {
+		const consequences = all.filter(({ id }) => this.#present.has(id));
+		for (const { id } of all) if (!this.#present.has(id)) this.#end(id, []);
+		const receipt = this.#open.get(cause.id);
+		const isPresent = this.#present.has(cause.id);
+		const heard = consequences.filter(({ silenced }) => !silenced || cause.silenced);
+		const isSevere = this.#minSeverity === 'warning' || severityOf({ cause, consequences: heard }) === 'critical';
+		if (isPresent && isSevere) this.#continue({ cause, consequences: heard }, receipt);
+		else if (receipt !== undefined && this.#leftFaults(receipt, consequences))
+			this.#awaitRecovery(receipt, consequences);
+		else this.#end(cause.id, consequences);
+		if (isPresent && !isSevere && receipt === undefined) {
+			for (const { id } of consequences) this.#end(id, []);
+			return;
+		}
+		for (const consequence of consequences) this.#cover(consequence, receipt, isPresent);
+	}
+
+	#continue(group: Group, receipt: ReceiptBody | undefined): void {
+		const { cause, consequences } = group;
+		const sectors = sectorsOf([cause, ...consequences]);
+		const before = receipt?.sectors ?? 0;
+		const isGrown = hasGrown(before, sectors);
+		const known = receipt !== undefined && isDelivered(receipt) ? receipt : undefined;
+		const severity = known?.incident.severity === 'critical' ? 'critical' : severityOf(group);
+		const next: ReceiptBody = { status: 'firing', incident: { ...cause, severity }, sectors };
+		if (cause.silenced) {
+			if (known !== undefined) this.#silence(known, cause.silenced);
+			else if (receipt?.quiet !== 'unsent') this.#note({ ...next, quiet: 'unsent' });
+			return;
+		}
+		const isNews = known?.quiet !== undefined || known?.leftFaults || known?.incident.severity !== severity || isGrown;
+		if (known?.quiet === undefined && known !== undefined) {
+			this.firing.push({ ...known, incident: { ...cause, severity: known.incident.severity }, consequences });
+		}
+		if (isNews) {
+			const isAftermath = receipt?.quiet === 'covered' && AFTERMATH.has(cause.code) && !isGrown;
+			this.list.push({
+				kind: 'fire',
+				receipt: { ...next, ...(known && isGrown && { grownTo: sectors }) },
+				consequences,
+				delayMs: isAftermath ? this.#mesh.delays.recoveryMs : this.#delayMs(next.incident, known),
+				isHeld: this.#held.has(cause.id),
+			});
+		} else if (sectors > 0 && (before === 0 || hasGrown(sectors, before)) && this.#mesh.starting.size === 0) {
+			// After a partial repair, growth counts from what is left.
+			this.#note({ ...known, sectors }, before > 0);
+		}
+	}
+
+	#delayMs({ code, subject, severity }: Incident, known: ReceiptBody | undefined): number {
+		const { fireMs, causeMs, warningMs, holderMs } = this.#mesh.delays;
+		if (known !== undefined || PROMPT.has(code)) return fireMs;
+		const isHolder = code === 'member-down' && this.#mesh.holders.has(subject);
+		if (severity === 'warning' && isHolder) return holderMs;
+		if (SYMPTOMS.has(code)) return causeMs;
+		return severity === 'warning' ? warningMs : fireMs;
+	}
+
+	/** Sectors stop being at risk when they become faulty. That is no repair. */
+	#leftFaults(receipt: ReceiptBody, consequences: readonly Incident[]): boolean {
+		const { incident, sectors = 0 } = receipt;
+		const faulty = consequences.filter(({ code }) => code === 'sectors-faulty');
+		const isSameFault = faulty.length > 0 && !hasGrown(sectors, sectorsOf(faulty));
+		return incident.code === 'sectors-at-risk' && isDelivered(receipt) && isSameFault;
+	}
+
+	#awaitRecovery(receipt: ReceiptBody, consequences: readonly Incident[]): void {
+		const silenced = consequences.find(({ code }) => code === 'sectors-faulty')?.silenced;
+		const { quiet, ...delivered } = receipt;
+		if (silenced) this.#silence(receipt, silenced);
+		else if (quiet)
+			this.list.push({ kind: 'fire', receipt: delivered, consequences, delayMs: this.#mesh.delays.fireMs });
+		else {
+			this.firing.push({ ...receipt, consequences });
+			if (receipt.leftFaults || !hasEnded(receipt.incident, this.#mesh)) return;
+			this.#note({ ...receipt, leftFaults: true }, true, this.#mesh.delays.resolveMs);
+		}
+	}
+
+	#cover(incident: Incident, ofCause: ReceiptBody | undefined, isCausePresent: boolean): void {
+		const sectors = sectorsOf([incident]);
+		if (ofCause === undefined) {
+			// Its delay runs meanwhile, so that a cause that comes and goes cannot keep it from being notified.
+			const receipt = { status: 'firing', incident, sectors } as const;
+			this.list.push({ kind: 'fire', receipt, delayMs: Infinity, isHeld: true });
+			return;
+		}
+		const quiet = ofCause.quiet === 'unsent' ? 'unsent' : 'covered';
+		const old = this.#open.get(incident.id);
+		const isResized = isCausePresent && sectors !== (old?.sectors ?? 0);
+		if (old?.quiet === quiet && old.incident.causedBy === incident.causedBy && !isResized) return;
+		this.#note({ status: 'firing', incident, sectors, quiet }, old !== undefined);
+	}
+
+	#silence(receipt: ReceiptBody, silenced: Incident['silenced']): void {
+		if (receipt.quiet === 'silenced') return;
+		const next = { ...receipt, incident: { ...receipt.incident, silenced }, quiet: 'silenced' } as const;
+		this.list.push({ kind: 'silence', receipt: next, delayMs: 0, isForAuthor: true });
+	}
+
+	/** A cause stays open for a while if consequences remain that should end with it. */
+	#end(id: string, consequences: readonly Incident[]): void {
+		const receipt = this.#open.get(id);
+		if (receipt === undefined || !hasEnded(receipt.incident, this.#mesh)) return;
+		const { resolveMs, togetherMs } = this.#mesh.delays;
+		const { silenced: _silenced, ...incident } = receipt.incident;
+		const isLingering = receipt.quiet !== 'covered' && consequences.some(({ code }) => !AFTERMATH.has(code));
+		this.list.push({
+			kind: isDelivered(receipt) ? 'resolve' : 'note',
+			receipt: { ...receipt, status: 'resolved', incident },
+			consequences,
+			delayMs: isLingering ? togetherMs : resolveMs,
+			isForAuthor: true,
+		});
+	}
+
+	#note(receipt: ReceiptBody, isForAuthor = false, delayMs = 0): void {
+		this.list.push({ kind: 'note', receipt, delayMs, isForAuthor });
+	}
+}
+
+function isDelivered({ quiet }: ReceiptBody): boolean {
+	return quiet === undefined || quiet === 'silenced';
+}
