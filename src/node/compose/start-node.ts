@@ -14,6 +14,7 @@ import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
+import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
 import { startClaims } from '../operations/control/claims.ts';
@@ -98,7 +99,7 @@ export async function runNode(
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
-	startRehearsal(node, proving.rehearsalSteps(health));
+	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain)]);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);

@@ -45,8 +45,6 @@ export class SenderCheck {
 	readonly #wallet: Signer | undefined;
 	/** The sender and proving period of each miner's last successful key lookup. */
 	readonly #good = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
-	/** The miners whose last trial message failed. `fault` is set from the second failure in a row. */
-	readonly #failedTrials = new Map<ActorId, { readonly sender: string; readonly fault: SenderFault | null }>();
 
 	/** `maxFee` returns the fee limit per message, or undefined if this node does not sign for the miner. */
 	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer) {
@@ -69,20 +67,21 @@ export class SenderCheck {
 			};
 		}
 		const fault = (await this.#addressFault(query)) ?? (await this.#keyFault(query)) ?? this.#feeFault(query, actor);
-		const trial = this.#failedTrials.get(query.miner);
-		return { ...actor, fault: fault ?? (trial?.sender === query.sender ? trial.fault : null) };
+		return { ...actor, fault };
 	}
 
-	/** Signs and estimates a trial message, and returns true if both work. `read` reports a failure that repeats. */
-	async rehearse({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<boolean> {
+	/** Signs and estimates a trial message. Rejects with the errors of the chain, and with `wallet-no-key`, which `read` then reports. */
+	async rehearse({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<SenderFault | null> {
 		const [maxFee, wallet] = [this.#maxFee(miner), this.#wallet];
 		assert(maxFee !== undefined && wallet !== undefined, 'only a submitter of the miner rehearses its messages');
-		const fault =
-			(await trialFault(signTrialMessage(wallet, miner), `${sender} cannot sign`, WALLET_ADVICE)) ??
-			(await trialFault(estimateTrialMessage(this.#chain, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE));
-		if (fault === null) this.#failedTrials.delete(miner);
-		else this.#failedTrials.set(miner, { sender, fault: this.#failedTrials.has(miner) ? fault : null });
-		return fault === null;
+		const signed = signTrialMessage(wallet, miner).catch((error: unknown) => {
+			if (isPosterError(error, 'wallet-no-key')) this.#good.delete(miner);
+			throw error;
+		});
+		return (
+			(await trialFault(signed, `${sender} cannot sign`, WALLET_ADVICE)) ??
+			trialFault(estimateTrialMessage(this.#chain, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
+		);
 	}
 
 	async #actor({ sender, at }: SenderQuery): Promise<ActorState | undefined> {
@@ -143,12 +142,12 @@ export class SenderCheck {
 	}
 }
 
-/** An unreachable or refusing full node has its own alarms, so those errors are passed on. A timeout may be the wallet's. */
+/** Passes on the errors that have their own alarms. A timeout is a fault, because a remote wallet may hang. */
 async function trialFault(trial: Promise<void>, what: string, advice: string): Promise<SenderFault | null> {
 	const error = await trial.catch(expected);
 	if (!error) return null;
-	if (['chain-unreachable', 'chain-permission', 'chain-network'].includes(error.code)) throw error;
-	return { reason: `${what}: ${error.message}`, advice: error.advice ?? advice };
+	if (['chain-unreachable', 'chain-permission', 'chain-network', 'wallet-no-key'].includes(error.code)) throw error;
+	return { reason: `${what}: ${error.message}`, advice };
 }
 
 /** Formats attoFIL as FIL, such as `0.5` or `12`. */

@@ -123,20 +123,28 @@ test('a fee limit below the base fee of one proof is a fault', async (t) => {
 	assert.match((await check(cost).read(ask(worker))).fault.advice, /max_fee_fil .* at least "0.000000048"/);
 });
 
-test('a trial message that fails twice in a row is a fault until one passes', async (t) => {
+test('a trial message shows a hung wallet and a failing estimate', async (t) => {
 	const { worker, check, ask, world } = await setup(t);
 	let trouble: PosterError | undefined;
-	const wallet = { checkKey: async () => undefined, sign: async () => trouble && Promise.reject(trouble) };
-	const senders = check(10n ** 18n, wallet);
-	const round = async () => [await senders.rehearse(ask(worker)), (await senders.read(ask(worker))).fault?.reason];
-	assert.deepEqual(await round(), [true, undefined]);
+	const fail = async () => trouble && Promise.reject(trouble);
+	const senders = check(10n ** 18n, { checkKey: fail, sign: fail });
+	const rehearse = async () => (await senders.rehearse(ask(worker)))?.reason;
+	assert.equal(await rehearse(), undefined);
 	trouble = new PosterError('chain-timeout', 'the remote wallet hangs');
-	assert.deepEqual(await round(), [false, undefined]);
-	assert.deepEqual(await round(), [false, `${worker} cannot sign: the remote wallet hangs`]);
+	assert.equal(await rehearse(), `${worker} cannot sign: the remote wallet hangs`);
 	[trouble, world.estimateError] = [undefined, new PosterError('chain-rpc', 'method not allowed')];
-	assert.deepEqual(await round(), [false, 'Gas estimation fails: method not allowed']);
-	world.estimateError = undefined;
-	assert.deepEqual(await round(), [true, undefined]);
+	assert.equal(await rehearse(), 'Gas estimation fails: method not allowed');
 	trouble = new PosterError('chain-unreachable', 'the full node is down');
-	await assert.rejects(senders.rehearse(ask(worker)), trouble);
+	await assert.rejects(rehearse(), trouble);
+});
+
+test('a key that a trial message finds missing is a fault within the same proving period', async (t) => {
+	const { worker, check, ask } = await setup(t);
+	let hasKey = true;
+	const fail = async () => hasKey || Promise.reject(new PosterError('wallet-no-key', 'the key is gone'));
+	const senders = check(10n ** 18n, { checkKey: fail, sign: fail });
+	assert.equal((await senders.read(ask(worker))).fault, null);
+	hasKey = false;
+	await assert.rejects(senders.rehearse(ask(worker)), { code: 'wallet-no-key' });
+	assert.equal((await senders.read(ask(worker))).fault.reason, 'the key is gone');
 });

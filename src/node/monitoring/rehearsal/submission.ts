@@ -1,0 +1,60 @@
+/** Rehearses that this submitter could sign and pay for each of its miners now. It sends nothing. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ChainView } from '../../../core/api.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { expected } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { hasSender, minerIds } from '../../../domain/roster.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { SenderCheck } from '../../proving/chain/sender-check.ts';
+import type { Problem, StepResult, StepSource } from './step.ts';
+
+export interface SubmissionParts {
+	readonly follower: { readonly head: TipSet | undefined; readonly status: 'following' | 'lost' };
+	readonly senders: Pick<SenderCheck, 'rehearse'>;
+}
+
+/** `chain` is undefined without a full node. */
+export function submissionSteps(
+	{ config, roster, core }: Needs<'config' | 'roster' | 'core'>,
+	chain: SubmissionParts | undefined,
+): StepSource {
+	if (chain === undefined || config.submitter === undefined) return () => [];
+	const signed = minerIds(config.submitter);
+	/** A lost full node, a refused token and a refused sender have their own alarms, so they decide nothing here. */
+	const run = async (miner: ActorId, sender: string): Promise<StepResult> => {
+		const [view, { head, status }] = [core.chainView(miner), chain.follower];
+		if (head === undefined || status === 'lost' || view?.sender.address !== sender || view.sender.fault) return 'later';
+		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
+		if (fault instanceof Error) return 'later';
+		if (fault === null) return blockedSender(view);
+		const facts = { ...fault, miner: minerAddress(miner), node: core.nameOf(core.self) };
+		return [{ code: 'submitter-fails', subject: facts.miner, facts }];
+	};
+	return () =>
+		roster()
+			.miners.filter(
+				(entry) => hasSender(entry) && signed.includes(entry.miner) && core.hasRole('submitter', entry.miner),
+			)
+			.map(({ miner, sender }) => ({
+				step: 'submission',
+				target: sender,
+				variant: minerAddress(miner),
+				miners: [miner],
+				inputs: [roster(), core.chainView(miner)?.sender.fault?.reason],
+				run: () => run(miner, sender),
+			}));
+}
+
+/** The mesh raises the fees of proofs and recoveries. It must not replace any other message. */
+function blockedSender({ miner, mode, baseFee, sender: { address, pool } }: ChainView): readonly Problem[] {
+	const stuck = pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < baseFee);
+	if (stuck === undefined || mode?.mode === 'shadow') return [];
+	const { nonce, gasFeeCap } = stuck.signed.message;
+	const facts = {
+		miner: minerAddress(miner),
+		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
+		advice: `Run \`lotus mpool replace --auto ${address} ${nonce}\`, and give the mesh a control address of its own.`,
+	};
+	return [{ code: 'sender-blocked', subject: facts.miner, facts }];
+}
