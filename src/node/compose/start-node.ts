@@ -9,6 +9,7 @@ import { Shutdown } from '../base/runtime/shutdown.ts';
 import { startAlerts } from '../monitoring/alerts/start.ts';
 import { startHealth } from '../monitoring/health/start.ts';
 import { startHistory } from '../monitoring/history/start.ts';
+import { watchClocks } from '../monitoring/inventory/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/inventory/members.ts';
 import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
@@ -99,6 +100,7 @@ export async function runNode(
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
+	watchClocks(node, members);
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain)]);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
