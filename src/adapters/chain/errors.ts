@@ -75,6 +75,12 @@ export function missingPermission(token: string, needed: string): PosterError {
 	return new PosterError('chain-permission', `${token} has no ${needed} permission`, { advice: tokenAdvice(needed) });
 }
 
+/** The token in use works, but the one in its file does not. */
+export function staleTokenFile(cause: PosterError): PosterError {
+	const message = `the running node keeps its old token, but the token file would fail the next start: ${cause.message}`;
+	return new PosterError('chain-token', message, { cause, advice: cause.advice });
+}
+
 function tokenAdvice(needed: string): string {
 	return `Create a token with \`lotus auth create-token --perm ${needed}\` and save it in chain.token_file.`;
 }

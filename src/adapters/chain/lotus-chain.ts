@@ -21,7 +21,7 @@ import type {
 	TipSet,
 	TipSetKey,
 } from '../../domain/chain.ts';
-import { assert, PosterError } from '../../domain/errors.ts';
+import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -33,7 +33,15 @@ import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
-import { badResponse, missingPermission, rpcError, timedOut, wrongNetwork } from './errors.ts';
+import {
+	badResponse,
+	isUnreachable,
+	missingPermission,
+	rpcError,
+	staleTokenFile,
+	timedOut,
+	wrongNetwork,
+} from './errors.ts';
 import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
@@ -146,15 +154,19 @@ export class LotusChain implements Chain {
 
 	/**
 	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`,
-	 * `wallet-no-key` if the node cannot sign for one of the `senders`, or the reason why it does not answer.
+	 * `chain-token` if only the token in use works and its file does not, `wallet-no-key` if the node cannot sign for one of the
+	 * `senders`, or the reason why it does not answer.
 	 */
 	checks(needed: string, senders: readonly string[] = []): ReadonlyMap<string, () => Promise<void>> {
-		const check = async (endpoint: RpcEndpoint): Promise<void> => {
+		const checkToken = async (endpoint: RpcEndpoint): Promise<void> => {
 			// Any call proves read permission, and hosted providers may block AuthVerify.
 			if (needed === 'read') await endpoint.call(NETWORK_NAME, this.#closing.signal);
 			else if (!(await permissionsOf(endpoint, needed, this.#closing.signal)).includes(needed)) {
 				throw await endpoint.renewToken(missingPermission(`the token for ${endpoint.url}`, needed));
 			}
+		};
+		const check = async (endpoint: RpcEndpoint): Promise<void> => {
+			await checkToken(endpoint);
 			for (const sender of senders) {
 				if (await endpoint.call(walletHas(sender), this.#closing.signal)) continue;
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
@@ -163,6 +175,9 @@ export class LotusChain implements Chain {
 				});
 			}
 			if (this.#failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);
+			await endpoint.adoptToken(checkToken).catch((error: unknown) => {
+				throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
+			});
 		};
 		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}

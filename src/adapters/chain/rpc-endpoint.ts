@@ -43,6 +43,7 @@ export class RpcEndpoint {
 	/** For requests only: it may contain an API key. */
 	readonly href: string;
 	readonly #readToken: () => Promise<string | undefined>;
+	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
 	readonly #timeoutMs: number;
 	readonly #permits = new Semaphore(limits.chainCalls);
@@ -51,6 +52,7 @@ export class RpcEndpoint {
 	constructor(components: RpcComponents, { url, version, token, readToken }: EndpointOptions, timeoutMs: number) {
 		this.#components = components;
 		const parsed = parseApiInfo(url, version);
+		this.#address = { url, ...(version && { version }) };
 		this.url = parsed.label;
 		this.href = parsed.href;
 		this.#token = token ?? parsed.token;
@@ -106,6 +108,14 @@ export class RpcEndpoint {
 				meta: refusal.meta,
 			});
 		}
+	}
+
+	/** Switches to a changed token if `test` passes with it. Rejects if the file is unreadable or the test fails. */
+	async adoptToken(test: (candidate: RpcEndpoint) => Promise<void>): Promise<void> {
+		const token = await this.#readToken();
+		if (token === undefined || token === this.#token) return;
+		await test(new RpcEndpoint(this.#components, { ...this.#address, token }, this.#timeoutMs));
+		this.#token = token;
 	}
 
 	/** At most `limits.chainCalls` run at a time. */

@@ -29,14 +29,13 @@ export function startFullNodeChecks(
 			alarms.clear('full-node-unusable', url);
 			return;
 		}
-		const isToken = error.code === 'chain-permission';
-		// The cause is set if the file itself is the problem.
-		const isRenewable = isToken && tokenFile !== undefined && error.cause === undefined;
-		const renewal = `Run \`lotus auth create-token --perm ${permission} > ${tokenFile}\`. The node reads the file again by itself.`;
-		const facts = { reason: error.message, advice: isRenewable ? renewal : (error.advice ?? '') };
+		const facts = { reason: error.message, advice: error.advice ?? '' };
 		// An outage says nothing about the token, so that alarm stays as it is.
-		if (isToken) alarms.raise('chain-permission', url, { permission, ...facts });
-		else if (chain.hasFallback && failing.has(url)) alarms.raise('full-node-unusable', url, facts);
+		if (error.code === 'chain-permission' || error.code === 'chain-token') {
+			const severity = error.code === 'chain-token' && { severity: 'warning' };
+			const fix = tokenFile !== undefined && { path: tokenFile, advice: tokenFix(permission, tokenFile) };
+			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
+		} else if (chain.hasFallback && failing.has(url)) alarms.raise('full-node-unusable', url, facts);
 		failing.add(url);
 	};
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
@@ -54,4 +53,8 @@ export function startFullNodeChecks(
 		);
 		alarms.replace('full-nodes-disagree', new Map(forks));
 	});
+}
+
+function tokenFix(permission: string, path: string): string {
+	return `Run \`lotus auth create-token --perm ${permission} > ${path}\` and \`chmod 600 ${path}\`. No restart is needed.`;
 }

@@ -59,7 +59,7 @@ export class SenderCheck {
 		const actor = await this.#actor(query);
 		if (actor === undefined) {
 			// A new account starts at nonce 0.
-			const advice = `Fund it, for example with \`lotus send ${query.sender} 1\`, or correct the sender with \`poster-node roster miner sender\`.`;
+			const advice = `Fund it, for example with \`lotus send ${query.sender} 1\`, or correct the miner's sender in the roster.`;
 			return {
 				nonce: 0,
 				balance: attoFil(0n),
@@ -119,7 +119,7 @@ export class SenderCheck {
 		const control = [...info.controlAddresses, sender].join(' ');
 		return {
 			reason: `${sender} (${id}) is not the owner, the worker or a control address of ${minerAddress(miner)}`,
-			advice: `Run \`lotus-miner actor control set --really-do-it ${control}\`, or change the sender with \`poster-node roster miner sender\`.`,
+			advice: `Run \`lotus-miner actor control set --really-do-it ${control}\`, or change the miner's sender in the roster.`,
 		};
 	}
 

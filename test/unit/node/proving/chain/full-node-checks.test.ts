@@ -26,13 +26,13 @@ async function watch(t: TestContext, section: string, granted: 'invalid' | 'read
 	const config = parseConfig(`[chain]\nurl = "${devnet.url}"\n${section}`, 'config.toml');
 	const tasks = new Tasks({ clock, alarms, log: silentLog });
 	t.after(() => tasks[Symbol.dispose]());
-	startFullNodeChecks({ chain, tasks, alarms }, requiredPermission(config));
+	startFullNodeChecks({ chain, tasks, alarms, tokenFiles: ['/etc/token'] }, requiredPermission(config));
 	const nextCheck = () => {
 		clock.advance(limits.tokenCheckMs);
 		return until('the check has run', () => clock.timers === 1);
 	};
 	await nextCheck();
-	return { devnet, file, alarms, changes, nextCheck };
+	return { devnet, chain, file, alarms, changes, nextCheck };
 }
 
 for (const [who, section, granted, needed] of [
@@ -61,4 +61,20 @@ test('an outage of the full node neither raises nor clears the alarm', async (t)
 		await nextCheck();
 		assert.equal(alarms.list().length, active);
 	}
+});
+
+test('a changed token file is used only if it works, and is a warning otherwise', async (t) => {
+	const { devnet, chain, file, alarms, nextCheck } = await watch(t, submitter('key'), 'write');
+	for (const token of ['expired', devnet.tokens.read]) {
+		file.token = token;
+		await nextCheck();
+		const [{ facts }] = alarms.list();
+		assert.equal(facts.severity, 'warning');
+		assert.match(facts.advice, /`lotus auth create-token --perm write > \/etc\/token`/);
+		assert.deepEqual(await chain.permissions(), ['read', 'write']);
+	}
+	file.token = devnet.tokens.sign;
+	await nextCheck();
+	assert.deepEqual(alarms.list(), []);
+	assert.deepEqual(await chain.permissions(), ['read', 'write', 'sign']);
 });

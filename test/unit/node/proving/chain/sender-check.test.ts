@@ -75,7 +75,7 @@ test('a sender that the miner does not authorize is a fault, rechecked at each h
 	for (let head = 1; head <= 2; head++) {
 		const { fault } = await senders.read(ask(faucet));
 		assert.match(fault?.reason ?? '', /is not the owner, the worker or a control address of f01001/);
-		assert.match(fault?.advice ?? '', /roster miner sender/);
+		assert.match(fault?.advice ?? '', /sender in the roster/);
 		assert.equal(infos(), head);
 	}
 	assert.equal((await senders.read(ask(worker))).fault, null, 'the roster names another one');
