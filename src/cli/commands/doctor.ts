@@ -1,6 +1,7 @@
 /** `doctor` checks what a deadline needs and prints the fix for each problem. */
 
 import { safeText } from '../../domain/safe-text.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
 import { type CheckResult, examine, type Target } from '../doctor/examine.ts';
@@ -13,13 +14,15 @@ const INDENT = ' '.repeat(STATUS_WIDTH + CHECK_WIDTH);
 
 export async function doctor({ json, ...target }: Target & { readonly json?: boolean }): Promise<void> {
 	const checks: CheckResult[] = [];
-	for await (const result of examine(target, buildNotice())) {
+	const verdicts: Verdict[] = [];
+	for await (const { verdict, ...result } of examine(target, buildNotice())) {
+		if (verdict !== undefined) verdicts.push(verdict);
 		checks.push(result);
 		if (!json) printText(resultText(result));
 	}
 	const count = (wanted: CheckResult['status']): number => checks.filter(({ status }) => status === wanted).length;
 	const ok = count('fail') === 0;
-	printResult(json, { ok, checks }, () => `\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
+	printResult(json, { ok, checks, verdicts }, () => `\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
 	if (!ok) process.exitCode = EXIT.failed;
 }
 

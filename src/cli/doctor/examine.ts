@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
+import { expected } from '../../domain/errors.ts';
 import { actorId } from '../../domain/ids.ts';
 import { checkNetwork, loadConfig } from '../../node/base/config/config.ts';
 import { servedMiners } from '../../node/base/config/served-miners.ts';
@@ -9,6 +10,7 @@ import { openHome } from '../../node/base/home/home.ts';
 import { loadRoster } from '../../node/base/membership/roster-file.ts';
 import { openProxy } from '../../node/compose/open-proxy.ts';
 import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
 import { thisMachine } from '../../node/proving/workers/resources.ts';
@@ -21,6 +23,7 @@ import { type ExaminedNode, type Finding, type Findings, failure, ok } from './f
 import { checkAlarms, checkClock, checkPeers, checkProcess, checkRoles } from './mesh.ts';
 import { ProvingChecks } from './proving.ts';
 import { checkCoverage, checkDisk, checkStorage } from './storage.ts';
+import { checkEdits, checkVerdicts } from './verdict.ts';
 
 export interface Target {
 	readonly home: string;
@@ -29,13 +32,23 @@ export interface Target {
 
 export interface CheckResult extends Finding {
 	readonly check: string;
+	readonly verdict?: Verdict;
 }
 
 export async function* examine(target: Target, log: Log): AsyncGenerator<CheckResult> {
 	const node = yield* attempt('config', openNode(target));
-	if (node === undefined) return;
+	if (node !== undefined) yield* examineNode(target, node, log);
+	// The node keeps running while its config file is broken. Its verdict may have changed during the checks.
+	const running = await findRunning(target).catch(expected);
+	const status = running instanceof Error ? undefined : running?.status;
+	if (node !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
+}
+
+async function* examineNode(target: Target, node: ExaminedNode, log: Log): AsyncGenerator<CheckResult> {
 	const { config, running } = node;
-	yield { check: 'config', ...ok(`${target.config ?? node.home.paths.config} is valid`) };
+	const file = target.config ?? node.home.paths.config;
+	yield { check: 'config', ...ok(`${file} is valid`) };
+	yield* run('config', checkEdits(file, running?.status));
 	yield* run('node', checkProcess(node));
 	yield* run('roles', checkRoles(node));
 
@@ -89,9 +102,12 @@ async function openNode(target: Target): Promise<ExaminedNode> {
 	const { roster } = await loadRoster(home);
 	const config = await loadConfig(target.config ?? home.paths.config);
 	checkNetwork(config, roster.network);
+	return { home, config, roster, miners: servedMiners(roster, home.identity.id), running: await findRunning(target) };
+}
+
+async function findRunning(target: Target): Promise<ExaminedNode['running']> {
 	const control = await findControl(target.home);
-	const running = control && { control, status: await control.get<StatusReport>('/status') };
-	return { home, config, roster, miners: servedMiners(roster, home.identity.id), running };
+	return control && { control, status: await control.get<StatusReport>('/status') };
 }
 
 async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {

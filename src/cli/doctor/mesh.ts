@@ -107,8 +107,8 @@ export function* checkClock(network: string, head: TipSet | undefined, nodes: re
 }
 
 export function* checkAlarms({ running }: ExaminedNode): Findings {
-	// `checkPeers` reports members that are down.
-	const alarms = running?.status.meshAlarms?.filter(({ code }) => code !== 'member-down');
+	// `checkPeers` reports members that are down, and a consequence has the fix of its cause.
+	const alarms = running?.status.meshAlarms?.filter(({ code, causedBy }) => code !== 'member-down' && !causedBy);
 	if (alarms?.length === 0) yield ok('no other alarm is active in the mesh');
 	for (const alarm of alarms ?? []) {
 		yield (alarm.severity === 'critical' ? fail : warn)(`${alarm.code}: ${headline(alarm)}`, alarm.fix);
