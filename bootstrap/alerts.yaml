@@ -3,6 +3,25 @@
 # Name the job `poster-node` and give each node its own `instance` label (docs/monitoring.md).
 
 groups:
+  - name: poster-verdicts
+    rules:
+      - alert: PosterMinerAtRisk
+        # Every node reports the verdict, and one alert per miner is enough.
+        expr: max by (miner) (poster_miner_verdict{state="at-risk"}) == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "The power of {{ $labels.miner }} is at risk"
+          action: "Run `poster-node status` for the cause, the time left and the fix"
+      - alert: PosterMinerUnknown
+        # This also fires while [rehearsal] is off. A miner without live sectors has no power to confirm.
+        expr: min by (miner) (poster_miner_verdict{state="unknown"}) == 1 unless on (miner) (poster_miner_sectors{state="live"} == 0)
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: "No node can confirm that the power of {{ $labels.miner }} is safe"
+          action: "Run `poster-node status` to see which evidence is missing"
+
   - name: poster-deadlines
     rules:
       - alert: PosterDeadlineNear
