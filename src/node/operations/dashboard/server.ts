@@ -10,9 +10,12 @@ import { bearerAuth } from 'hono/bearer-auth';
 import { z } from 'zod';
 import { hostPort, parseListen } from '../../../compat/listen.ts';
 import { listen } from '../../../compat/listener.ts';
+import { expected } from '../../../domain/errors.ts';
+import { type ActorId, actorId, type DeadlineIndex, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { DeadlineReport } from '../../monitoring/health/reports.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
 import { loadAssets } from './assets.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
@@ -24,6 +27,8 @@ export interface DashboardOptions extends Needs<'clock' | 'log'> {
 	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
 	readonly file: string;
 	readonly reports: () => Reports;
+	/** Rejects if no chain node answers. */
+	readonly deadline: (miner: ActorId, index: DeadlineIndex) => Promise<DeadlineReport>;
 	readonly history: (sinceWallMs: number) => HistoryReport;
 }
 
@@ -61,7 +66,7 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 	return { ...listener, url: `http://${hostPort(reachable, port)}/#${token}` };
 }
 
-function dashboardApp({ clock, log, reports, history }: DashboardOptions, token: string): Hono {
+function dashboardApp({ clock, log, reports, deadline, history }: DashboardOptions, token: string): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
 	const app = new Hono();
 	app.onError((error, context) => {
@@ -97,6 +102,13 @@ function dashboardApp({ clock, log, reports, history }: DashboardOptions, token:
 			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * limits.dashboardMsPerRow,
 		);
 	}
+	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {
+		const { miner, index } = context.req.param();
+		const report = await Promise.try(() => deadline(actorId(Number(miner)), deadlineIndex(Number(index)))).catch(
+			expected,
+		);
+		return context.json(report instanceof Error ? { error: report.message } : report);
+	});
 	app.get('/:name?', async (context) => {
 		assets ??= await loadAssets();
 		const asset = assets.get(context.req.param('name') ?? 'index.html');

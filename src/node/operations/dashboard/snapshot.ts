@@ -5,6 +5,7 @@ import type { MinerSummary } from '../../monitoring/health/api.ts';
 import type { NodeRow } from '../../monitoring/inventory/report.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
+import type { Funds } from '../recovery/funds-watch.ts';
 import { type Banner, bannerOf } from './banner.ts';
 
 export interface Reports {
@@ -12,6 +13,8 @@ export interface Reports {
 	readonly alerts: AlertsReport;
 	readonly verdicts: readonly Verdict[];
 	readonly miners: readonly MinerSummary[];
+	/** The latest figures of each miner's sender. */
+	readonly funds: readonly (Funds & { readonly miner: string })[];
 	/** The name of the replaced holder, by work id. */
 	readonly takeovers: ReadonlyMap<string, string>;
 	readonly nodes: readonly NodeRow[];
@@ -31,19 +34,33 @@ export interface PartitionBar
 export interface Snapshot
 	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
 		Pick<AlertsReport, 'incidents' | 'notifiers'>,
-		Pick<Reports, 'verdicts' | 'miners' | 'nodes'> {
+		Pick<Reports, 'verdicts' | 'funds' | 'miners' | 'nodes'> {
 	readonly wallMs: number;
 	readonly verdict: Banner;
 	readonly partitions: readonly PartitionBar[];
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
-	const { claims, alerts, verdicts, miners, nodes, takeovers } = reports;
+	const { claims, alerts, verdicts, funds, miners, nodes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
 	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
 	const verdict = bannerOf(verdicts, incidents);
-	return { node, network, epoch, epochMs, wallMs, verdict, verdicts, incidents, notifiers, miners, nodes, partitions };
+	return {
+		node,
+		network,
+		epoch,
+		epochMs,
+		wallMs,
+		verdict,
+		verdicts,
+		funds,
+		incidents,
+		notifiers,
+		miners,
+		nodes,
+		partitions,
+	};
 }
 
 function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {

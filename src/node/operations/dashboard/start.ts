@@ -3,17 +3,23 @@ import { join } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import { chooseMiner, readDeadline } from '../../monitoring/health/reports.ts';
 import type { Monitors } from '../../monitoring/planning/start.ts';
 import type { Verdicts } from '../../monitoring/verdict/api.ts';
 import type { ClaimsReport } from '../control/api.ts';
+import { FUNDS } from '../recovery/funds-watch.ts';
 import { type DashboardOptions, serveDashboard } from './server.ts';
+import type { Reports } from './snapshot.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
-	node: Needs<'home' | 'config' | 'clock' | 'log' | 'core' | 'tasks' | 'control' | 'stack'>,
-	monitors: Monitors & { readonly verdicts: Verdicts },
+	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'>,
+	monitors: Monitors & { readonly health: HealthMonitor; readonly verdicts: Verdicts },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
@@ -37,8 +43,10 @@ export async function startDashboard(
 			alerts: alerts.report(),
 			miners: health.summaries(),
 			verdicts: verdicts.list(),
+			funds: latestFunds(node.values),
 			takeovers,
 		}),
+		deadline: (miner, index) => readDeadline(health, chooseMiner(minerIds(node.roster()), miner), index),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
 	};
 	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));
@@ -50,4 +58,9 @@ export async function startDashboard(
 		});
 	});
 	return dashboard()?.url;
+}
+
+function latestFunds(values: SharedValues): Reports['funds'] {
+	const oldestFirst = values.list(FUNDS).sort((a, b) => a.epoch - b.epoch);
+	return [...new Map(oldestFirst.map(({ subject, value }) => [subject, { miner: subject, ...value }])).values()];
 }

@@ -4,6 +4,7 @@ import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { DeadlineSummary, MinerSummary } from '../../../monitoring/health/api.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { DeadlineDetail } from './deadline-detail.ts';
 import { count, duration, number, size } from './format.ts';
 import { card, empty, useFirst } from './parts.ts';
 
@@ -25,20 +26,23 @@ export function Deadlines({ miners, epoch, epochMs }: Snapshot): VNode {
 		return card('Deadlines', null, empty('Deadlines appear when a chain node has read a miner.'));
 	const legend = Object.entries(LEGEND).map(([tone, text]) => html`<span class="key ${tone}">${text}</span>`);
 	const rows = shown.map((miner) => html`<${Timeline} key=${miner.miner} ...${{ miner, epoch, epochMs }} />`);
-	return card('Deadlines', legend, [rows, more]);
+	return card('Deadlines', ['Click a deadline for its partitions', legend], [rows, more]);
 }
 
 function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: number; epochMs: number }): VNode {
 	const [chosen, choose] = useState<number | null>(null);
+	const [opened, open] = useState<number | null>(null);
 	const deadlines = miner.deadlines.toSorted((a, b) => a.open - b.open);
-	const selected = deadlines.find(({ index, live }) => (chosen === null ? live > 0 : index === chosen)) ?? deadlines[0];
+	const wanted = chosen ?? opened;
+	const selected = deadlines.find(({ index, live }) => (wanted === null ? live > 0 : index === wanted)) ?? deadlines[0];
 	const most = Math.max(1, ...deadlines.map(({ live }) => live));
 	const reset = (): void => choose(null);
 	const cells = deadlines.map((deadline) => {
 		const { index, live } = deadline;
 		const select = (): void => choose(index);
 		return html`<button key=${index} class=${toneOf(deadline, epoch)} aria-label=${describe(deadline, epoch, epochMs)}
-			tabindex=${deadline === selected ? 0 : -1} onFocus=${select} onMouseEnter=${select} onBlur=${reset}>
+			tabindex=${deadline === selected ? 0 : -1} onFocus=${select} onMouseEnter=${select} onBlur=${reset}
+			aria-expanded=${index === opened} onClick=${() => open(index === opened ? null : index)}>
 			<i style=${{ height: live === 0 ? 0 : `${30 + (70 * live) / most}%` }} /><span>${index}</span>
 		</button>`;
 	});
@@ -52,6 +56,7 @@ function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: numbe
 		</div>
 		<div class="cells" role="toolbar" aria-label="Deadlines of ${miner.miner}" onKeyDown=${moveFocus} onMouseLeave=${reset}>${cells}</div>
 		<div class="axis" aria-hidden="true">${marks.map((mark) => html`<small>${mark}</small>`)}</div>
+		${opened !== null && html`<${DeadlineDetail} key=${opened} miner=${miner} index=${opened} close=${() => open(null)} />`}
 	</div>`;
 }
 

@@ -4,10 +4,12 @@ import { render, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
+import { Alarms } from './alarms.ts';
 import { Deadlines } from './deadlines.ts';
 import { number } from './format.ts';
 import { Nodes, Storage } from './machines.ts';
-import { Alarms, Overview } from './overview.ts';
+import { Miners } from './miners.ts';
+import { Overview } from './overview.ts';
 import { Partitions } from './partitions.ts';
 import { tag } from './parts.ts';
 import { Plots } from './plots.ts';
@@ -32,7 +34,7 @@ function Page(): VNode {
 		</header>
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
-			${data && [Alarms, Deadlines, Partitions, Nodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
+			${data && [Miners, Alarms, Deadlines, Partitions, Nodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
 			${data && html`<${Plots} theme=${theme} />`}
 		</main>`;
 }

@@ -1,10 +1,10 @@
-/** The verdict, the key figures and the alarms. */
+/** The overall verdict and the key figures. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { count, duration, size, sum } from './format.ts';
-import { card, tag, useFirst, withCode } from './parts.ts';
+import { withCode } from './parts.ts';
 
 const SYMBOLS = { ok: '✓', warning: '!', critical: '✕', unknown: '?' };
 
@@ -44,32 +44,4 @@ function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
 		${figure('Next proof due in', next && duration((next.close - epoch) * epochMs), next && `${next.miner} deadline ${next.index}`)}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;
-}
-
-export function Alarms({ incidents, wallMs }: Snapshot): VNode | null {
-	const [shown, more] = useFirst(incidents, 3);
-	if (incidents.length === 0) return null;
-	const rows = shown.map(
-		({
-			id,
-			severity,
-			summary,
-			subject,
-			detail,
-			fix,
-			code,
-			scope,
-			nodes,
-			sinceWallMs,
-		}) => html`<li key=${id} class="alarm">
-			${tag(severity, severity)}
-			<div>
-				<h3>${summary}: ${subject}${scope === 'node' && nodes[0] !== subject && ` on ${nodes[0]}`}</h3>
-				<p class="muted">${withCode(detail)}</p>
-				<p><b>Fix:</b> ${withCode(fix)}</p>
-			</div>
-			<small>${code} · ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
-		</li>`,
-	);
-	return card('Alarms', null, html`<ul>${rows}</ul>${more}`);
 }

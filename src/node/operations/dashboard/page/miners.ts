@@ -1,0 +1,53 @@
+/** Each miner's verdict, power and funds. */
+import { html } from 'htm/preact';
+import type { ComponentChildren, VNode } from 'preact';
+import type { Verdict } from '../../../monitoring/verdict/api.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { count, duration, number, size } from './format.ts';
+import { card, tag, useFirst, withCode } from './parts.ts';
+
+/** Worst first. */
+const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
+const YEAR_DAYS = 365;
+
+export function Miners(snapshot: Snapshot): VNode | null {
+	const rank = ({ state }: Verdict): number => Object.keys(TONES).indexOf(state);
+	const [shown, more] = useFirst(
+		snapshot.verdicts.toSorted((a, b) => rank(a) - rank(b)),
+		4,
+	);
+	if (shown.length === 0) return null;
+	return card('Miners', null, html`<ul>${shown.map((verdict) => row(verdict, snapshot))}</ul>${more}`);
+}
+
+function row(verdict: Verdict, { miners, funds }: Snapshot): VNode {
+	const { miner, state, reason, advice, powerBytes, leftMs, evidenceAgeMs } = verdict;
+	const summary = miners.find((one) => one.miner === miner);
+	const sender = funds.find((one) => one.miner === miner);
+	const stakes = [
+		powerBytes === null ? [] : `${size(powerBytes)} at stake`,
+		leftMs === null ? [] : `${duration(leftMs)} left`,
+	].flat();
+	const adjusted = summary?.qualityAdjustedBytes;
+	return html`<li key=${miner} class="miner" aria-label=${miner}>
+		<h3>${miner} ${tag(TONES[state], state.replace('-', ' '))}</h3>
+		<div>
+			<p>${withCode(reason)} ${stakes.length > 0 && html`<b>${stakes.join(', ')}.</b>`}</p>
+			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
+			${evidenceAgeMs !== null && html`<small>The oldest evidence is ${duration(evidenceAgeMs)} old.</small>`}
+		</div>
+		<dl>
+			${figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
+			${figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
+		</dl>
+	</li>`;
+}
+
+function daysText(days: number | null): string | null {
+	if (days === null) return null;
+	return days > YEAR_DAYS ? 'over a year' : count(days < 10 ? days : Math.floor(days), 'day');
+}
+
+function figure(label: string, value: string | null, note: ComponentChildren): VNode {
+	return html`<div><dt>${label}</dt><dd><b>${value ?? '–'}</b>${note}</dd></div>`;
+}
