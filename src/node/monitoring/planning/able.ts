@@ -2,6 +2,7 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { type Member, serves } from '../inventory/members.ts';
+import type { Outcome } from '../rehearsal/evidence.ts';
 import { holdersOf, sectorsLostWith } from './holders.ts';
 import { impairmentsOf, slotFaults } from './impairments.ts';
 import type { Situation } from './situation.ts';
@@ -22,8 +23,15 @@ export function ableMembers(
 		if (!serves(member, role, miner)) return false;
 		if (impairmentsOf(situation.incidents, member.name, role, miner).length > 0) return false;
 		if (role === 'submitter') return failedTargets(situation, member, miner, 'submission').length === 0;
-		return role !== 'prover' || (member.slots > 0 && reachesSectors(situation, present, member, miner));
+		if (role !== 'prover') return true;
+		const isBroken = situation.outcomes(member.id, miner).some((one) => isProverStep(one) && one.passed === false);
+		return member.slots > 0 && !isBroken && reachesSectors(situation, present, member, miner);
 	});
+}
+
+/** True for a step that all of a prover's work depends on, such as its spool. That includes the steps of later releases. */
+export function isProverStep({ step }: Outcome): boolean {
+	return !['storage', 'proof', 'submission'].includes(step);
 }
 
 /** The names of the member's slots that fail. */

@@ -7,6 +7,7 @@ import { coarseDuration, countOf } from '../../../domain/text.ts';
 import type { Incident } from '../alerts/incident.ts';
 import type { MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
+import { isProverStep } from '../planning/able.ts';
 import { holdersOf, sectorsLostWith } from '../planning/holders.ts';
 import { concerns, impairmentsOf, slotFaults } from '../planning/impairments.ts';
 import { isAttached, type Situation } from '../planning/situation.ts';
@@ -112,9 +113,7 @@ export class MinerPath {
 					failedBy(faults.filter(({ subject }) => subject === outcome.target)) ?? this.#judge(member, outcome),
 			);
 		const reason = `${member.name} has no slot that has proved for ${this.#address}.`;
-		const others = this.#situation
-			.outcomes(member.id, this.#miner)
-			.filter(({ step }) => !['storage', 'proof', 'submission'].includes(step));
+		const others = this.#situation.outcomes(member.id, this.#miner).filter(isProverStep);
 		return allOf([
 			anyOf(slots) ?? unknown('rehearsal-pending', reason, advice(member)),
 			this.#reads(member),

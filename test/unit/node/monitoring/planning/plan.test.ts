@@ -131,3 +131,89 @@ test('a mirror that drains or has only just stopped is no substitute', () => {
 		maintenance(situationOf([miner], [...two, member('mirror', ['storage'], { state })]), 'store', 40).problems;
 	assert.deepEqual(['up', 'draining', 'down'].map(problems), [[], ['sectors-lost'], ['sectors-lost']]);
 });
+
+const path = (node, name, sectors, sectorsPerSecond) => ({
+	node,
+	path: name,
+	sectors,
+	problem: null,
+	speed: { readMs: 20, sectorsPerSecond },
+});
+
+test('a storage node that cannot read its partitions in time does not fit, and is named', () => {
+	const tightest = (partitions, ...speeds) => {
+		const paths = speeds.map((speed, i) => path('store', `/mnt/${i}`, 2349, speed));
+		const miner = { ...minerWith(1000, { 0: partitions }), paths };
+		return plan(situationOf([miner], [prover('a', 1), prover('b', 1)]), {}).tightest;
+	};
+	// One partition takes 13 minutes at 3 sectors per second.
+	assert.partialDeepStrictEqual(tightest(2, 3), { fits: true, neededMs: 1_566_000 + MINUTE, slowStorage: null });
+	assert.partialDeepStrictEqual(tightest(4, 3), { problems: ['slow-storage'], slowStorage: { node: 'store' } });
+	assert.equal(tightest(4, 3, 3).fits, true, 'paths work in parallel');
+	assert.equal(tightest(4, 90, 2).slowStorage.path, '/mnt/1');
+	assert.equal(tightest(4, 0).fits, true, 'a path without a measurement is no obstacle');
+});
+
+test('miners on one slow path wait for each other', () => {
+	const fits = (other) => {
+		const on = (id, name) => ({ ...minerWith(id, { 0: 2 }), paths: [path('store', name, 4698, 3)] });
+		return plan(situationOf([on(1000, '/nas'), on(2000, other)], [prover('a', 1), prover('b', 1)]), {}).fits;
+	};
+	assert.deepEqual([fits('/nas'), fits('/other')], [false, true]);
+});
+
+test('a fast mirror covers a slow storage node for as long as it runs', () => {
+	const problems = (mirrorSpeed, request = {}) => {
+		const paths = [path('store', '/a', 9396, 3), path('mirror', '/b', 9396, mirrorSpeed)];
+		const miner = { ...minerWith(1000, { 0: 4 }), paths, lostWith: {} };
+		for (const deadline of miner.deadlines) deadline.lostWith = {};
+		return plan(situationOf([miner], [prover('a', 1), member('mirror', ['storage'])]), request).tightest.problems;
+	};
+	assert.deepEqual(
+		[problems(90), problems(3), problems(90, { lose: 'mirror' })],
+		[[], ['slow-storage'], ['slow-storage']],
+	);
+});
+
+test('maintenance keeps a member up from the check of faulty sectors to their proof', () => {
+	const report = (node, change) => {
+		const miner = minerWith(1000, { 5: 1 });
+		for (const counts of [miner, miner.deadlines[5]])
+			Object.assign(counts, { faulty: 2349, duePartitions: 0, ...change });
+		return maintenance(situationOf([miner], [prover('a', 10)]), node, 30);
+	};
+	// The fault cutoff is at epoch 330, and the challenge at 380.
+	for (const node of ['store', 'chain', 'a']) {
+		assert.partialDeepStrictEqual(report(node), { awaitingRecovery: 2349, interval: { endWallMs: 134.5 * MINUTE } });
+	}
+	assert.partialDeepStrictEqual(report('store', { recovering: 2349, duePartitions: 1 }), {
+		awaitingRecovery: 2349,
+		interval: { endWallMs: 189.5 * MINUTE },
+	});
+	assert.partialDeepStrictEqual(report('chain', { noHolder: 2349 }), {
+		awaitingRecovery: 0,
+		interval: { endWallMs: null },
+	});
+});
+
+test('without a chain node, a member can be down only if the others can serve a request', () => {
+	const miners = [actorId(1000)];
+	const attached = (provers) => ({
+		...situationOf([], [], -1),
+		members: [member('store', ['storage']), ...provers],
+		miners,
+		shadowed: miners,
+	});
+	assert.partialDeepStrictEqual(plan(attached(two), { lose: 'a' }), { fits: true, attached: [{ miner: 'f01000' }] });
+	assert.equal(plan(attached(two.slice(0, 1)), { lose: 'a' }).fits, false);
+	assert.equal(maintenance(attached(two), 'a', 60).interval.startInMs, 0);
+	assert.partialDeepStrictEqual(maintenance(attached(two.slice(0, 1)), 'a', 60), {
+		interval: null,
+		problems: ['no-prover'],
+	});
+	assert.partialDeepStrictEqual(maintenance(attached(two), 'store', 60), {
+		interval: null,
+		problems: ['sectors-lost'],
+	});
+	assert.throws(() => plan({ ...attached(two), shadowed: [] }, {}), { code: 'plan-no-deadlines' });
+});

@@ -1,0 +1,285 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { actorId } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
+import { plan } from '../../../../../src/node/monitoring/planning/plan.ts';
+import { Judge } from '../../../../../src/node/monitoring/verdict/judge.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
+
+const EPOCH_MS = 30_000;
+const START_MS = 45_000;
+const POWER = 2349 * 2 ** 35;
+const idOf = (name) => `12D3KooW${name}`;
+
+/** A mesh in which every step passed a minute ago. Deadline 0 has one partition and closes at epoch 160. */
+function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 })]) {
+	const clock = new ManualClock();
+	const alarms = new NodeAlarms({ alarm() {}, alarmCleared() {} });
+	const gauges = new Map();
+	const metrics = { gauge: (name, value, labels) => gauges.set([name, ...Object.values(labels)].join(' '), value) };
+	const base = situationOf(summaries, others);
+	const slots = [{ name: 'gpu0', device: 'gpu', miners: null, proofTypes: [13] }];
+	const members = base.members.map((one) => ({
+		...one,
+		profile: { roles: one.roles, submits: [1000, 2000], slots, rehearsal: { enabled: true, proves: true } },
+	}));
+	const owed = ({ roles }) => [
+		...(roles.includes('submitter') ? [['submission', 'f3sender']] : []),
+		...(roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : []),
+	];
+	const reads = members.filter(({ roles }) => roles.includes('storage')).map(({ id }) => ['storage', id]);
+	const steps = new Map(
+		members.map((one) => [
+			one.id,
+			owed(one).map(([step, target]) => ({ step, target, passed: true, wallMs: -MINUTE, validMs: 10 * MINUTE })),
+		]),
+	);
+	const state = { ...base, members, inRoster: true, synced: true, outcomes: (id) => steps.get(id) };
+	let reported = [];
+	const observe = () => ({ ...state, incidents: [...reported, ...incidentsOf(alarms.list(), 'chain', String, 0)] });
+	const judge = new Judge({ clock, alarms, metrics, observe, startMs: START_MS });
+	return {
+		state,
+		steps,
+		gauges,
+		judge,
+		member: (name) => members.find((one) => one.name === name),
+		step: (name, step, target) =>
+			steps.get(idOf(name)).find((one) => one.step === step && (target === undefined || one.target === idOf(target))),
+		raise(node, code, subject, facts = {}) {
+			const [incident] = incidentsOf([{ code, subject, facts }], node, String, 0);
+			reported = [...reported, incident];
+			return incident;
+		},
+		verdict: () => judge.decide()[0],
+		/** The codes of the verdict's own alarms after this time. */
+		after(ms) {
+			judge.decide();
+			clock.advance(ms);
+			judge.decide();
+			return alarms.list().map(({ code }) => code);
+		},
+	};
+}
+
+const two = () => [prover('a', 10), prover('b', 10)];
+
+function mirrored(provers) {
+	const miner = minerWith(1000, { 0: 1 });
+	for (const counts of [miner, ...miner.deadlines]) counts.lostWith = {};
+	miner.paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
+	return meshOf([member('mirror', ['storage']), ...provers], [miner]);
+}
+
+function cutOff(mesh, name, holder) {
+	mesh.step(name, 'storage', holder).passed = false;
+	return mesh.raise(name, 'storage-unreachable', holder, { node: holder });
+}
+
+test('a miner is safe with a whole tested path, whose oldest step gives the age', () => {
+	const mesh = meshOf();
+	mesh.step('a', 'proof').wallMs = -5 * MINUTE;
+	assert.partialDeepStrictEqual(mesh.verdict(), { miner: 'f01000', state: 'safe', evidenceAgeMs: 5 * MINUTE });
+	assert.deepEqual([...mesh.gauges.values()], [1, 0, 0, 300]);
+	mesh.state.miners = [];
+	mesh.judge.decide();
+	assert.deepEqual([...mesh.gauges.values()], [0, 0, 0, 0]);
+});
+
+test('no step can be missing, untried, failed or old', () => {
+	const changes = [
+		[{ passed: null }, 'rehearsal-pending'],
+		[{ passed: false }, 'unconfirmed'],
+		[{ wallMs: -10 * MINUTE }, 'evidence-stale'],
+	];
+	for (const [name, step] of ['a/storage', 'a/spool', 'a/proof', 'chain/submission'].map((one) => one.split('/'))) {
+		const missing = step === 'spool' ? [] : [[{ step: 'later-release' }, 'rehearsal-pending']];
+		for (const [change, cause] of [...changes, ...missing]) {
+			const mesh = meshOf();
+			Object.assign(mesh.step(name, step), change);
+			assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause, evidenceAgeMs: null }, step);
+		}
+	}
+});
+
+// biome-ignore format: one row per case
+const DOUBTS = [
+	['not-synced', ({ state }) => (state.synced = false), true],
+	['not-synced', ({ state }) => (state.inRoster = false), true],
+	['member-absent', (mesh) => (mesh.member('a').state = 'draining'), true],
+	['member-absent', (mesh) => (mesh.member('store').state = 'down'), true],
+	['rehearsal-off', (mesh) => (mesh.member('chain').profile.rehearsal.enabled = false), false],
+	['rehearsal-off', (mesh) => (mesh.member('a').profile.rehearsal.proves = false), false],
+	['earlier-release', (mesh) => (mesh.member('a').profile = null), false],
+	['earlier-release', (mesh) => delete mesh.member('chain').profile.rehearsal, false],
+	['state-unread', ({ state }) => (state.summaries = []), true],
+	['state-unread', ({ state }) => (state.epoch = 21), true],
+	['no-sectors', ({ state }) => (state.summaries = [minerWith(1000, {})]), false],
+	['rehearsal-pending', (mesh) => (mesh.member('a').record.estimates = []), true],
+] as const;
+
+test('a verdict says why it is unknown, and raises an alarm in the end unless the operator chose that', () => {
+	for (const [cause, change, isAlarm] of DOUBTS) {
+		const mesh = meshOf();
+		change(mesh);
+		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause }, String(change));
+		assert.deepEqual(mesh.after(limits.unknownAlarmEpochs * EPOCH_MS - 1), [], String(change));
+		assert.deepEqual(mesh.after(1), isAlarm ? ['verdict-unknown'] : [], String(change));
+	}
+});
+
+test('a member of an earlier release casts no doubt if another has its role', () => {
+	const mesh = meshOf(two());
+	mesh.member('a').profile = null;
+	assert.equal(mesh.verdict().state, 'safe');
+});
+
+test("the age of evidence allows for the author's clock", () => {
+	const mesh = meshOf();
+	for (const outcome of mesh.steps.get(idOf('a'))) outcome.wallMs -= 60 * MINUTE;
+	mesh.member('a').clockOffsetMs = -60 * MINUTE;
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', evidenceAgeMs: MINUTE });
+});
+
+const failStep = (mesh, step) => {
+	mesh.step('a', step).passed = false;
+	return mesh.raise('a', 'rehearsal-failed', step);
+};
+const PROVER_FAULTS = [
+	(mesh) => cutOff(mesh, 'a', 'store'),
+	(mesh) => failStep(mesh, 'proof'),
+	(mesh) => failStep(mesh, 'spool'),
+	(mesh) => mesh.raise('a', 'spool-unusable', '/spool'),
+	(mesh) => mesh.raise('a', 'params-unusable', 'window.params'),
+	(mesh) => mesh.raise('a', 'slot-fails', 'gpu0'),
+	(mesh) => {
+		mesh.member('a').state = 'down';
+		return mesh.raise('chain', 'member-down', 'a');
+	},
+];
+
+test("a fault of the only prover is critical, and costs the miner's power at the next close", () => {
+	for (const fault of PROVER_FAULTS) {
+		const mesh = meshOf();
+		const { id, code, fix } = fault(mesh);
+		const stakes = { powerBytes: POWER, epochsLeft: 160, leftMs: 80 * MINUTE };
+		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: code, advice: fix, ...stakes });
+		assert.equal(mesh.judge.severityOf(id), 'critical');
+		assert.deepEqual(mesh.after(limits.planAlarmEpochs * EPOCH_MS), ['plan-does-not-fit'], code);
+	}
+});
+
+test('the same fault is a warning if another prover has a tested path, also while a member restarts', () => {
+	for (const fault of PROVER_FAULTS) {
+		const mesh = meshOf(two());
+		const { id, code } = fault(mesh);
+		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', warnings: [id] }, code);
+		mesh.member('chain').state = 'down';
+		assert.equal(mesh.verdict().state, 'unknown');
+		assert.equal(mesh.judge.severityOf(id), 'warning');
+	}
+});
+
+test('an untested substitute does not lower the severity of a fault', () => {
+	const mesh = meshOf(two());
+	mesh.step('b', 'proof').passed = null;
+	const { id } = mesh.raise('a', 'spool-unusable', '/spool');
+	assert.deepEqual([mesh.verdict().state, mesh.judge.severityOf(id)], ['unknown', undefined]);
+});
+
+test('one prover must reach every sector', () => {
+	const miner = minerWith(1000, { 0: 1 });
+	for (const counts of [miner, miner.deadlines[0]]) counts.lostWith = { store: 2000, other: 349 };
+	const mesh = meshOf([member('other', ['storage']), ...two()], [miner]);
+	cutOff(mesh, 'a', 'store');
+	assert.equal(mesh.verdict().state, 'safe');
+	cutOff(mesh, 'b', 'other');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: 349 * 2 ** 35 });
+});
+
+test('a mirror covers an unreachable storage node, and then the plan needs it', () => {
+	const mesh = mirrored([prover('a', 10)]);
+	cutOff(mesh, 'a', 'store');
+	assert.equal(mesh.verdict().state, 'safe');
+	assert.deepEqual([plan(mesh.state, {}).fits, plan(mesh.state, { lose: 'mirror' }).fits], [true, false]);
+	cutOff(mesh, 'a', 'mirror');
+	assert.equal(mesh.verdict().state, 'at-risk');
+});
+
+test('a lost path is a risk only if sectors are left without a copy', () => {
+	const mesh = meshOf();
+	mesh.raise('store', 'storage-unavailable', '/mnt/a');
+	assert.equal(mesh.verdict().state, 'safe');
+	mesh.state.summaries[0].atRisk = 3;
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: 3 * 2 ** 35 });
+});
+
+test('a failed WinningPoSt is not covered by the WindowPoSt slots', () => {
+	const mesh = meshOf(two());
+	mesh.steps.get(idOf('a')).push({ ...mesh.step('a', 'proof'), target: 'winning', passed: false });
+	mesh.raise('a', 'rehearsal-failed', 'winning');
+	assert.equal(mesh.verdict().state, 'at-risk');
+});
+
+test('any other critical incident is a risk for the miners that it concerns, and the verdict names its root', () => {
+	const mesh = meshOf(two(), [minerWith(1000, { 0: 1, 5: 2 }), minerWith(2000, { 9: 1 })]);
+	const late = mesh.raise('chain', 'deadline-at-risk', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
+	const [first, second] = mesh.judge.decide();
+	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 460 });
+	assert.equal(second.state, 'safe');
+	const root = mesh.raise('store', 'storage-slow', '/mnt/a');
+	late.causedBy = root.id;
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-slow', causes: [root.id, late.id] });
+});
+
+test('shadow mode needs no submitter, and a mesh without a chain node needs only its provers and storage', () => {
+	const mesh = meshOf();
+	mesh.step('chain', 'submission').passed = null;
+	mesh.state.shadowed = [actorId(1000)];
+	assert.equal(mesh.verdict().state, 'safe');
+	Object.assign(mesh.state, { epoch: -1, summaries: [], members: mesh.state.members.slice(1) });
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', evidenceAgeMs: MINUTE });
+	cutOff(mesh, 'a', 'store');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, leftMs: null });
+});
+
+test('a plan that does not fit is an alarm once it lasts, and clears with the repair', () => {
+	const mesh = meshOf([prover('a', 10), prover('b', 10, { slots: 0 })], [minerWith(1000, { 0: 4, 9: 1 })]);
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'unconfirmed' });
+	assert.deepEqual(mesh.after(limits.planAlarmEpochs * EPOCH_MS - 1), []);
+	assert.deepEqual(mesh.after(1), ['plan-does-not-fit']);
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'plan-does-not-fit', powerBytes: 4 * POWER, epochsLeft: 160 });
+	mesh.member('store').state = 'draining';
+	assert.deepEqual(mesh.after(1), ['plan-does-not-fit'], 'a restart does not clear it');
+	mesh.member('store').state = 'up';
+	mesh.member('b').slots = 1;
+	assert.deepEqual([mesh.after(0), mesh.verdict().state], [[], 'safe']);
+});
+
+test('a plan raises no alarm while a member restarts, starts or is not timed', () => {
+	const changes = [
+		(b) => (b.state = 'draining'),
+		(b) => (b.state = 'down'),
+		(b) => Object.assign(b.profile, { slots: [], startedWallMs: 1 - START_MS }),
+		(b) => (b.record.estimates = []),
+	];
+	for (const change of changes) {
+		const mesh = meshOf(two(), [minerWith(1000, { 0: 4 })]);
+		change(mesh.member('b'));
+		assert.deepEqual([mesh.after(10 * MINUTE), mesh.verdict().state], [[], 'unknown'], String(change));
+	}
+});
+
+test('a plan is reused while nothing changes', () => {
+	const mesh = meshOf();
+	let plans = 0;
+	Object.assign(mesh.state, { epoch: 90, summaries: [{ ...mesh.state.summaries[0], epoch: 90 }] });
+	mesh.state.proofsMade = () => 0 * plans++;
+	mesh.after(limits.planReuseMs - 1);
+	assert.equal(plans, 1);
+	mesh.after(1);
+	assert.equal(plans, 2);
+});
