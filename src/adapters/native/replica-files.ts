@@ -1,40 +1,58 @@
-/** Locates a local sector's replica and cache, for provers that read the files themselves. */
-import { access } from 'node:fs/promises';
+/** Locates local sectors' replicas and caches, for provers that read the files themselves. */
 import { join } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
+import { probeStorage } from './probe-storage.ts';
 
 export interface ReplicaFiles {
 	readonly sealedFile: string;
 	readonly cacheDir: string;
 }
 
-/** `folders`: storage folders with sealed/ and cache/, and update/ and update-cache/. Rejects `prover-failed`. */
+/**
+ * Returns each sector with its files, on the first path that can be read. `folders` have sealed/ and cache/, or update/
+ * and update-cache/. Rejects with `prover-failed`.
+ */
+export async function findReplicas(
+	folders: readonly string[],
+	miner: ActorId,
+	sectors: readonly ProvenSector[],
+): Promise<readonly (ProvenSector & ReplicaFiles)[]> {
+	const kindsOf = ({ updated }: ProvenSector): [string, string] =>
+		updated ? ['update', 'update-cache'] : ['sealed', 'cache'];
+	const entriesOf = (kind: string, { number }: ProvenSector): string[] =>
+		['s-t0', 's-f0'].map((prefix) => `${kind}/${prefix}${miner}-${number}`);
+	const wanted = sectors.flatMap((sector) => kindsOf(sector).map((kind) => entriesOf(kind, sector)));
+	const listings = await probeStorage('locate', [folders, wanted], limits.pathSearchMs).catch((cause: unknown) => {
+		throw new PosterError('prover-failed', 'cannot search the storage paths', { cause });
+	});
+	// A failed test read may concern only one sector, so such a path stays as the last choice.
+	const places = folders
+		.map((folder, i) => ({ folder, entries: new Set(listings[i]?.entries), hasFailed: Boolean(listings[i]?.failure) }))
+		.sort((a, b) => Number(a.hasFailed) - Number(b.hasFailed));
+	const find = (kind: string, sector: ProvenSector): string => {
+		for (const { folder, entries } of places) {
+			const entry = entriesOf(kind, sector).find((one) => entries.has(one));
+			if (entry !== undefined) return join(folder, entry);
+		}
+		const hung = folders.filter((_, i) => listings[i] === null);
+		const hint = hung.length > 0 ? ` (no answer from ${hung.join(', ')})` : '';
+		throw new PosterError('prover-failed', `sector ${sector.number} has no ${kind} on this machine${hint}`, {
+			meta: { code: 'not-held-here', sector: sector.number },
+		});
+	};
+	return sectors.map((sector) => {
+		const [sealed, cache] = kindsOf(sector);
+		return { ...sector, sealedFile: find(sealed, sector), cacheDir: find(cache, sector) };
+	});
+}
+
 export async function findReplica(
 	folders: readonly string[],
 	miner: ActorId,
-	{ number, updated = false }: ProvenSector,
+	sector: ProvenSector,
 ): Promise<ReplicaFiles> {
-	const [sealed, cache] = updated ? ['update', 'update-cache'] : ['sealed', 'cache'];
-	const entries = ['s-t0', 's-f0'].map((prefix) => `${prefix}${miner}-${number}`);
-	const find = async (kind: string): Promise<string> => {
-		for (const folder of folders) {
-			for (const entry of entries) {
-				const path = join(folder, kind, entry);
-				if (await exists(path)) return path;
-			}
-		}
-		throw new PosterError('prover-failed', `sector ${number} has no ${kind} on this machine`, {
-			meta: { code: 'not-held-here', sector: number },
-		});
-	};
-	return { sealedFile: await find(sealed), cacheDir: await find(cache) };
-}
-
-function exists(path: string): Promise<boolean> {
-	return access(path).then(
-		() => true,
-		() => false,
-	);
+	return (await findReplicas(folders, miner, [sector]))[0] as ReplicaFiles;
 }

@@ -1,8 +1,9 @@
 /** Checks the storage paths, the coverage of the miners' sectors and the free disk space. */
 
-import { access, constants, opendir, readdir, statfs } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { access, constants, statfs } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { probeStorage } from '../../adapters/native/probe-storage.ts';
+import type { Listing } from '../../adapters/native/storage-probes.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { hasCode } from '../../domain/errors.ts';
@@ -11,44 +12,24 @@ import type { VanillaSource } from '../../ports/vanilla.ts';
 import type { ChainChecks } from './chain.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok, skip, warn } from './finding.ts';
 
-const DIRECTORIES = ['sealed', 'cache', 'update', 'update-cache'];
-/** Entries per directory whose permissions are tested. `poster-node check` reads every sector. */
-const SAMPLE = 32;
 const MOUNT_FIX = 'Mount the disk, or correct [storage] paths. A path contains sealed/ and cache/.';
 /** Enough for the store to grow and for several spooled partitions. */
 const MIN_FREE_BYTES = 1e9;
-const PATH_TIMEOUT_MS = 60_000;
 
 export async function* checkStorage({ config }: ExaminedNode): Findings {
-	yield* (config.storage?.paths ?? []).map((path) => {
-		const hung = fail(`${path} does not answer`, 'Repair the mount or its server.');
-		return Promise.race([checkPath(path), sleep(PATH_TIMEOUT_MS, hung, { ref: false })]);
-	});
+	const paths = config.storage?.paths ?? [];
+	const listings = await probeStorage('inspect', [paths]);
+	yield* paths.map((path, i) => pathFinding(path, listings[i] ?? null));
 }
 
-async function checkPath(path: string): Promise<Finding> {
-	try {
-		const names = (await readdir(path)).filter((name) => DIRECTORIES.includes(name));
-		if (names.length === 0) return fail(`${path} has no sector directories`, MOUNT_FIX);
-		for (const name of names) await requireReadable(join(path, name), 2);
-		return ok(`${path} is readable`);
-	} catch (error) {
-		const fix = hasCode(error, 'EACCES')
-			? "Give the node's user read access, for example through Lotus's group."
-			: MOUNT_FIX;
-		return fail(`cannot read ${path}: ${(error as Error).message}`, fix);
+function pathFinding(path: string, listing: Listing | null): Finding {
+	if (listing === null) return fail(`${path} does not answer`, 'Repair the mount or its server.');
+	const { entries, failure } = listing;
+	if (failure === null) {
+		return entries.length > 0 ? ok(`${path} is readable`) : fail(`${path} has no sector directories`, MOUNT_FIX);
 	}
-}
-
-async function requireReadable(directory: string, depth: number): Promise<void> {
-	let seen = 0;
-	for await (const entry of await opendir(directory)) {
-		if (++seen > SAMPLE) return;
-		// Lotus keeps partial downloads in `fetching`.
-		if (entry.name === 'fetching') continue;
-		const path = join(directory, entry.name);
-		await (entry.isDirectory() && depth > 1 ? requireReadable(path, depth - 1) : access(path, constants.R_OK));
-	}
+	const grant = "Give the node's user read access, for example through Lotus's group.";
+	return fail(`cannot read ${path}: ${failure.message}`, failure.code === 'EACCES' ? grant : MOUNT_FIX);
 }
 
 /** A running node knows the whole mesh. A stopped one can only compare its own storage with the chain. */

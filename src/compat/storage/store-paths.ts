@@ -1,9 +1,10 @@
 /** Reads the storage paths of Lotus, Curio and Damocles. All three lay out a path the same way. */
-import { glob, readFile, stat } from 'node:fs/promises';
+import { readFile, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
-import { PosterError } from '../../domain/errors.ts';
+import { probeStorage } from '../../adapters/native/probe-storage.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { decodeText } from '../../domain/values.ts';
 import type { RpcClient } from '../rpc-client.ts';
 
@@ -32,9 +33,13 @@ export function damoclesPaths(path: string): Promise<string[]> {
 	return readPaths('storage.damocles_config', path, 'sector-manager.cfg', async (text) => {
 		const parsed = parseToml(text, { integersAsBigInt: 'asNeeded' });
 		const { persiststores, scanpersiststores } = DAMOCLES.parse(lowerKeys(parsed)).common;
-		const markers = await Array.fromAsync(glob(scanpersiststores.map((pattern) => join(pattern, 'sectorstore.json'))));
-		return [...persiststores, ...markers.map((marker) => dirname(marker)).sort()];
+		return [...persiststores, ...(await scanStores(scanpersiststores))];
 	});
+}
+
+/** The storage paths that match Damocles' patterns. */
+export function scanStores(patterns: readonly string[]): Promise<string[]> {
+	return probeStorage('scan', [patterns, 'sectorstore.json']);
 }
 
 /** The paths on a lotus-miner's own machine. Needs an admin token, and rejects `adapter-…`. */
@@ -66,6 +71,7 @@ async function readPaths(
 		const paths = await parse(decodeText(await readFile(file)));
 		if (paths.length > 0) return paths.map((entry) => resolve(dirname(file), entry));
 	} catch (error) {
+		if (isPosterError(error, 'storage-probe')) throw error;
 		problem = problemOf(error, name);
 	}
 	throw new PosterError('config-path', `${option}: ${file} ${problem ?? 'lists no storage paths'}`, {

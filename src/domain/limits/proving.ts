@@ -79,6 +79,12 @@ export const provingLimits = {
 	sectorsNamed: 10,
 	/** Timeout for fetching a manifest (at most 112 KiB) from one peer. */
 	manifestAnswerMs: 5_000,
+	/** Outside the worker, a storage path counts as hung after this long. A sleeping disk takes ten seconds to spin up. */
+	pathProbeMs: 15_000,
+	/** The same for listing a path's sectors for an external prover. */
+	pathSearchMs: 60_000,
+	/** Timeout of the process that makes those calls. */
+	pathProbeProcessMs: 120_000,
 	/** Pause between incremental scans of the storage paths. A new sector must be findable within 60 s. */
 	holdingsScanMs: 10_000,
 	/**

@@ -3,11 +3,11 @@
  * `damocles-worker/src/config.rs`). Their top-level keys differ, so one schema covers all three.
  */
 
-import { existsSync, globSync } from 'node:fs';
-import { basename, dirname, join, resolve } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
+import { damoclesPaths, scanStores } from '../../../compat/storage/store-paths.ts';
 import { parseList, parseSectorSize } from '../../../domain/values.ts';
 import { apiInfo, miner, parsed } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
@@ -67,7 +67,7 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 		sectorSizes: sealing?.allowed_sizes,
 		storage:
 			stores === undefined
-				? workerStorage(config, dirname(file))
+				? await workerStorage(config, dirname(file))
 				: { section: { damocles_config: file }, paths: stores },
 		prover: proverOf(provers, dirname(file)),
 		winning: winpost.length > 0 ? {} : undefined,
@@ -81,9 +81,12 @@ function fullNodes({ gateway, chain = gateway[0], token }: z.infer<typeof Api>):
 	return [{ url: token === '' || parseApiInfo(chain).token !== undefined ? chain : `${token}:${chain}` }];
 }
 
-function workerStorage({ attached = [], worker }: z.infer<typeof DamoclesConfig>, folder: string): Source['storage'] {
-	const markers = (worker?.scan_persist_stores ?? []).flatMap((pattern) => globSync(join(pattern, 'sectorstore.json')));
-	const paths = [...attached.map(({ location }) => resolve(folder, location)), ...markers.map((file) => dirname(file))];
+async function workerStorage(
+	{ attached = [], worker }: z.infer<typeof DamoclesConfig>,
+	folder: string,
+): Promise<Source['storage']> {
+	const scanned = await scanStores(worker?.scan_persist_stores ?? []);
+	const paths = [...attached.map(({ location }) => resolve(folder, location)), ...scanned];
 	return paths.length === 0 ? undefined : { section: { paths }, paths };
 }
 

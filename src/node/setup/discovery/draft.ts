@@ -1,6 +1,6 @@
 /** Turns a survey into the config of a new home. */
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { existingPaths } from '../../../adapters/native/probe-storage.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Role, RosterMiner } from '../../../domain/roster.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
@@ -63,11 +63,10 @@ export async function draftConfig(
 			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
 		}
 	}
-	const absent = isTable(layer['storage'])
-		? (findings.get('storage')?.paths ?? []).filter(
-				(path) => !['sealed', 'update'].some((name) => existsSync(join(path, name))),
-			)
-		: [];
+	const paths = isTable(layer['storage']) ? (findings.get('storage')?.paths ?? []) : [];
+	const replicaFolders = (path: string): string[] => [join(path, 'sealed'), join(path, 'update')];
+	const present = await existingPaths(paths.flatMap(replicaFolders));
+	const absent = paths.filter((path) => !replicaFolders(path).some((folder) => present.includes(folder)));
 	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
 	return { layer, config: await resolveConfig(layer, file), notes };
 }

@@ -1,9 +1,7 @@
 /** Asks a running full node or lotus-miner, and looks at sector files. Nothing here writes. */
-import { existsSync } from 'node:fs';
-import { opendir, stat } from 'node:fs/promises';
-import { join } from 'node:path';
 import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
 import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
+import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { createMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/address.ts';
@@ -16,7 +14,6 @@ import { canonicalNetwork } from '../../../domain/network.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../../../domain/parameters.ts';
 import { parseMiner, parseSectorSize, parseSize } from '../../../domain/values.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import { fileError } from '../../base/home/files.ts';
 import type { Endpoint, Findings, Source } from './findings.ts';
 
 type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
@@ -68,28 +65,21 @@ export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<
 	const listed = await findings.optional("lotus-miner's storage paths", () =>
 		call('StorageLocal', [], (result) => Object.values(result ?? {}).map(String)),
 	);
-	const { here: paths, away } = Object.groupBy(listed ?? [], (path) => (existsSync(path) ? 'here' : 'away'));
+	const present = await existingPaths(listed ?? []);
+	const { here: paths, away } = Object.groupBy(listed ?? [], (path) => (present.includes(path) ? 'here' : 'away'));
 	if (away !== undefined) findings.notes.push(`These paths of lotus-miner are not on this machine: ${away.join(', ')}`);
 	const api = { url: endpoint.url, ...(endpoint.tokenFile && { token_file: endpoint.tokenFile }) };
 	return { ...source, storage: paths && { section: { paths, lotus_miner: api }, paths } };
 }
 
-/** A sealed file is named after its miner and is as long as its sector. Rejects `file-io`. */
-export async function readSectorFiles(paths: readonly string[]): Promise<Source> {
-	const samples = new Map<ActorId, string>();
-	for (const folder of paths
-		.flatMap((path) => [join(path, 'sealed'), join(path, 'update')])
-		.filter((path) => existsSync(path))) {
-		let seen = 0;
-		for await (const { name } of await opendir(folder).catch((error: unknown) =>
-			Promise.reject(fileError(folder, error)),
-		)) {
-			const miner = /^s-([ft]0\d+)-\d+$/.exec(name)?.[1];
-			if (miner !== undefined) samples.set(parseMiner(miner), join(folder, name));
-			if (++seen >= limits.discoverySectors) break;
-		}
+/** A sealed file is named after its miner and is as long as its sector. A path that cannot be read becomes a note. */
+export async function readSectorFiles(paths: readonly string[], findings: Findings): Promise<Source> {
+	const samples = await probeStorage('sample', [paths, limits.discoverySectors]);
+	for (const [i, sample] of samples.entries()) {
+		const problem = sample === null ? 'it does not answer' : sample.failure?.message;
+		if (problem !== undefined) findings.notes.push(`Skipped the sector files of ${paths[i]}: ${problem}`);
 	}
-	const files = await Promise.all([...samples.values()].map((file) => stat(file).catch(() => undefined)));
-	const sectorSizes = SECTOR_SIZES.filter((name) => files.some((file) => file?.size === parseSize(name)));
-	return { origin: 'the sector files', miners: [...samples.keys()], sectorSizes };
+	const files = samples.flatMap((sample) => sample?.sizes ?? []);
+	const sectorSizes = SECTOR_SIZES.filter((name) => files.some(({ size }) => size === parseSize(name)));
+	return { origin: 'the sector files', miners: [...new Set(files.map(({ miner }) => parseMiner(miner)))], sectorSizes };
 }

@@ -83,7 +83,7 @@ export async function surveyMiner({ findings }: Survey): Promise<void> {
 export async function surveyChain(survey: Survey): Promise<void> {
 	const { findings } = survey;
 	const files = await findings.optional('the sector files', () =>
-		readSectorFiles(findings.get('storage')?.paths ?? []),
+		readSectorFiles(findings.get('storage')?.paths ?? [], findings),
 	);
 	const chain = await askChain(survey, findings.get('miners') ?? files?.miners ?? []);
 	findings.add(...[chain, files].filter((source) => source !== undefined));

@@ -1,0 +1,173 @@
+/**
+ * The program that `probeStorage` runs: it reads one request from stdin, looks at storage paths and prints the answer.
+ * Each path has its own timeout. It imports none of the project's code, so that it starts quickly.
+ */
+import { open, opendir, readdir, stat } from 'node:fs/promises';
+import { join, matchesGlob, resolve, sep } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+export interface ProbeRequest {
+	readonly name: keyof Probes;
+	readonly args: readonly unknown[];
+	readonly timeoutMs: number;
+	/** Paths that an earlier process still waits for. They count as hung without another try. */
+	readonly hung: readonly string[];
+}
+
+export interface ProbeAnswer {
+	readonly value: unknown;
+	/** The paths that this process still waits for. */
+	readonly hung: readonly string[];
+}
+
+export interface Failure {
+	readonly code: string;
+	readonly message: string;
+}
+
+/** `failure` is a failed test read. */
+export interface Listing {
+	readonly entries: readonly string[];
+	readonly failure: Failure | null;
+}
+
+const DIRECTORIES = ['sealed', 'cache', 'update', 'update-cache'];
+/** Entries per directory whose permissions are tested. `poster-node check` reads every sector. */
+const SAMPLE = 32;
+/** How long a search that has found everything waits for the other paths, so that the first copy usually wins. */
+const GRACE_MS = 2_000;
+
+/** In each answer, null stands for a path that hangs. */
+const PROBES = {
+	/** Whether each path exists. */
+	exist: (paths: readonly string[]) => each(paths, exists),
+
+	/** The directories that match a pattern and have the file. One that hangs is included, because it may have it. */
+	async scan(patterns: readonly string[], file: string): Promise<string[]> {
+		const folders = (await Promise.all(patterns.map(expand))).flat();
+		const found = await each(folders, (folder) => exists(join(folder, file)));
+		return folders.filter((_, i) => found[i] !== false).sort();
+	},
+
+	/** The sector directories of each path, after opening a sample of their files. */
+	inspect: (paths: readonly string[]) =>
+		each(paths, (path) =>
+			attempt(async (entries) => {
+				const until = performance.now() + request.timeoutMs / 2;
+				entries.push(...(await readdir(path)).filter((name) => DIRECTORIES.includes(name)));
+				for (const name of entries) await openSample(join(path, name), 2, until);
+			}),
+		),
+
+	/** For each path, the name and size of one replica per miner, among the first `most` entries. */
+	sample: (paths: readonly string[], most: number) =>
+		each(paths, async (path) => {
+			const replicas = new Map<string, string>();
+			const { failure } = await attempt(async () => {
+				for (const folder of [join(path, 'sealed'), join(path, 'update')]) {
+					if (!(await exists(folder))) continue;
+					let seen = 0;
+					for await (const { name } of await opendir(folder)) {
+						const miner = /^s-([ft]0\d+)-\d+$/.exec(name)?.[1];
+						if (miner !== undefined) replicas.set(miner, join(folder, name));
+						if (++seen >= most) break;
+					}
+				}
+			});
+			const sizes: { miner: string; size: number | undefined }[] = [];
+			for (const [miner, file] of replicas) sizes.push({ miner, size: (await stat(file).catch(() => null))?.size });
+			return { sizes, failure };
+		}),
+
+	/** For each path, which of the wanted entries it has. Each is a list of alternatives, such as `cache/s-t01000-7`. */
+	async locate(paths: readonly string[], wanted: readonly (readonly string[])[]): Promise<(Listing | null)[]> {
+		const names = new Set(wanted.flat());
+		const listings: (Listing | null)[] = paths.map(() => null);
+		const found = new Set<string>();
+		const complete = Promise.withResolvers<void>();
+		const all = paths.map(async (path, i) => {
+			const listing = await within(path, () => listWanted(path, names));
+			listings[i] = listing;
+			for (const entry of listing?.failure === null ? listing.entries : []) found.add(entry);
+			if (wanted.every((entries) => entries.some((entry) => found.has(entry)))) complete.resolve();
+		});
+		await Promise.race([Promise.all(all), complete.promise.then(() => sleep(GRACE_MS))]);
+		return listings;
+	},
+};
+
+export type Probes = typeof PROBES;
+
+function exists(path: string): Promise<boolean> {
+	return stat(path).then(
+		() => true,
+		() => false,
+	);
+}
+
+/** Node's `glob` would wait for every directory, so one hung mount would hide all others. */
+async function expand(pattern: string): Promise<string[]> {
+	let folders: string[] = [sep];
+	for (const part of resolve(pattern).split(sep)) {
+		const names = /[*?[{]/.test(part) ? await each(folders, (folder) => readdir(folder).catch(() => [])) : undefined;
+		folders = folders.flatMap((folder, i) =>
+			(names ? (names[i] ?? []).filter((name) => matchesGlob(name, part)) : [part]).map((name) => join(folder, name)),
+		);
+	}
+	return folders;
+}
+
+async function openSample(directory: string, depth: number, until: number): Promise<void> {
+	let seen = 0;
+	for await (const entry of await opendir(directory)) {
+		if (++seen > SAMPLE || performance.now() > until) return;
+		// Lotus keeps partial downloads in `fetching`.
+		if (entry.name === 'fetching') continue;
+		const path = join(directory, entry.name);
+		if (entry.isDirectory() && depth > 1) await openSample(path, depth - 1, until);
+		else await (await open(path)).close();
+	}
+}
+
+/** Also reads from one sector, because a hung mount can still list its cached names. */
+function listWanted(path: string, names: ReadonlySet<string>): Promise<Listing> {
+	return attempt(async (entries) => {
+		for (const kind of DIRECTORIES) {
+			const listed = await readdir(join(path, kind)).catch(() => []);
+			entries.push(...listed.map((name) => `${kind}/${name}`).filter((entry) => names.has(entry)));
+		}
+		const [first] = entries;
+		if (first === undefined) return;
+		await using file = await open(join(path, first, first.includes('cache/') ? 'p_aux' : ''));
+		await file.read(new Uint8Array(1));
+	});
+}
+
+async function attempt(run: (entries: string[]) => Promise<void>): Promise<Listing> {
+	const entries: string[] = [];
+	try {
+		await run(entries);
+		return { entries, failure: null };
+	} catch (error) {
+		const { code = 'unknown', message } = error as NodeJS.ErrnoException;
+		return { entries, failure: { code, message } };
+	}
+}
+
+function each<T>(paths: readonly string[], run: (path: string) => Promise<T>): Promise<(T | null)[]> {
+	return Promise.all(paths.map((path) => within(path, () => run(path))));
+}
+
+async function within<T>(path: string, run: () => Promise<T>): Promise<T | null> {
+	if (request.hung.includes(path)) return null;
+	waiting.add(path);
+	return Promise.race([run().finally(() => waiting.delete(path)), sleep(request.timeoutMs, null)]);
+}
+
+const waiting = new Set<string>();
+const request = JSON.parse(await text(process.stdin)) as ProbeRequest;
+const value = await (PROBES[request.name] as (...args: readonly unknown[]) => Promise<unknown>)(...request.args);
+const answer: ProbeAnswer = { value, hung: [...waiting] };
+// A normal exit would wait for the threads that hang.
+process.stdout.write(`${JSON.stringify(answer)}\n`, () => process.kill(process.pid, 'SIGKILL'));
