@@ -132,6 +132,7 @@ function runRules(state: State): void {
 	proofs.offerResults(state, active);
 	proofs.planPrefetch(state, active);
 	leases.retryObjectedHolders(state, proofs.objectToSkips(state));
+	proofs.reviewSkips(state, active);
 	submission.checkSkips(state, active);
 	if (leases.scheduleJobs(state, active)) sync.repeatRecord(state);
 	submission.driveSubmissions(state);
@@ -167,6 +168,7 @@ function runHousekeeping(state: State): void {
 		deadlines.pruneManifests(state);
 		dropOrphans(state);
 		expireAlarms(state);
+		deadlines.clearClosedAlarms(state);
 		extensions.pruneExtensions(state);
 		submission.retireRecoveries(state);
 		sectors.renewHoldings(state);
@@ -271,6 +273,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 	},
 	measured: slots.onMeasured,
 	'slot-time': slots.onSlotTime,
+	'measure-passed': (state, { slot }) => slots.noteSlotSuccess(state, slot),
 	'measure-failed': slots.onMeasureFailed,
 	'own-prover': slots.onOwnProver,
 

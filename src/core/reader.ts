@@ -16,13 +16,21 @@ import { isClosed, type Partition } from './deadlines/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
-import { bestResult, replicasOf } from './proofs/index.ts';
+import { awaitedSkips, bestResult, isReopened, replicasOf } from './proofs/index.ts';
 import { currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
-import { holdersOf, holdingsOf } from './sectors/index.ts';
+import { giveUpsOf, holdersOf, holdingsOf, type MemberGiveUp, mayGiveUp } from './sectors/index.ts';
 import { filterOf, ownEstimates } from './slots/index.ts';
-import { type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
+import { liveHeldUntil, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
-export type { Outcome, RequestOutcome };
+export type { MemberGiveUp, Outcome, RequestOutcome };
+
+export interface HeldProof {
+	readonly item: WorkItem;
+	readonly sectors: Bitfield;
+	readonly until: Epoch;
+	/** A holder can read some of the sectors again. */
+	readonly isReopened: boolean;
+}
 
 export interface MemberView extends RosterPeer {
 	readonly self: boolean;
@@ -155,6 +163,32 @@ export class CoreReader {
 
 	requestProgress(work: WorkId): 'gathered' | 'stalled' | null {
 		return this.#read((state) => requestProgress(state, work));
+	}
+
+	/** The verified proofs that wait for a better one, with the skipped sectors that they wait for. */
+	heldProofs(): readonly HeldProof[] {
+		return this.#read((state) =>
+			state.partitions.values().flatMap((partition) => {
+				const until = liveHeldUntil(state, partition);
+				if (until === null) return [];
+				return {
+					item: partition.item,
+					sectors: awaitedSkips(state, partition),
+					until,
+					isReopened: isReopened(state, partition),
+				};
+			}),
+		);
+	}
+
+	/** The operator's decisions about the miner's unreadable sectors, oldest first. */
+	giveUps(miner: ActorId): readonly MemberGiveUp[] {
+		return giveUpsOf(this.#state, miner);
+	}
+
+	/** True if the other members accept this node's decisions about the miner's sectors. */
+	mayGiveUp(miner: ActorId): boolean {
+		return mayGiveUp(this.#state, this.self, miner);
 	}
 
 	storedResults(): readonly StoredResult[] {

@@ -26,6 +26,8 @@ export class SimStorage {
 	refusing = 0;
 	lying = 0;
 	offline = 0;
+	/** Its mount hangs, so it answers that it cannot tell. */
+	hanging = 0;
 	/** It has called a healthy sector missing. */
 	hasRefused = false;
 	/** Queueing delay before a stream's first sector. */
@@ -48,6 +50,10 @@ export class SimStorage {
 		this.hasRefused ||= this.refusing > 0;
 		if (this.refusing > 0) return { ok: Bitfield.empty, failed: faults(sectors, 'missing') };
 		const ok = sectors.intersect(this.held).subtract(this.#node.world.lost);
+		if (this.hanging > 0) {
+			const failed = [...faults(ok, 'unavailable'), ...faults(sectors.subtract(ok), 'missing')];
+			return { ok: Bitfield.empty, failed };
+		}
 		if (this.lying > 0) return { ok: Bitfield.empty, failed: faults(ok, 'merkle') };
 		return { ok, failed: faults(sectors.subtract(ok), 'missing') };
 	}
@@ -67,11 +73,13 @@ export class SimStorage {
 	#open(work: WorkId, asked: Bitfield): void {
 		const sectors = asked.intersect(this.#wanted.get(work) ?? Bitfield.empty);
 		if (sectors.size === 0) return;
-		const readable = this.refusing > 0 || this.offline > 0 ? Bitfield.empty : sectors.intersect(this.held);
+		const isSick = this.refusing + this.offline + this.hanging > 0;
+		const readable = isSick ? Bitfield.empty : sectors.intersect(this.held);
 		const ok = readable.subtract(this.#node.world.lost);
 		const bad = sectors.subtract(ok);
 		if (bad.size > 0) this.#node.later(this.#node.world.plan.epochMs, () => this.#open(work, bad));
 		this.hasRefused ||= this.refusing > 0;
+		if (this.hanging > 0) return;
 		// For requests, offline storage stands for an empty mount, which refuses nothing.
 		if (this.offline > 0 && this.#node.state?.partitions.get(work)?.item.kind === 'request') return;
 		this.#node.give({ type: 'opened', work, ok, failed: faults(bad, 'missing') });

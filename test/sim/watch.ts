@@ -4,6 +4,7 @@ import type { Envelope } from '../../src/domain/envelope.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Write } from '../../src/domain/write.ts';
 import { Doubles } from './doubles.ts';
+import { HeldProofs } from './held-proofs.ts';
 import { Invariants } from './invariants.ts';
 import { Metrics } from './metrics.ts';
 import type { SimNode } from './node.ts';
@@ -16,6 +17,7 @@ export class Watch {
 	readonly doubles: Doubles;
 	readonly #invariants: Invariants;
 	readonly #progress: Progress;
+	readonly #held: HeldProofs;
 	readonly #world: World;
 
 	constructor(world: World) {
@@ -25,6 +27,7 @@ export class Watch {
 		const violate = (rule: string): void => this.violate(rule);
 		this.#invariants = new Invariants(world, violate);
 		this.#progress = new Progress(world, violate);
+		this.#held = new HeldProofs(world, violate);
 	}
 
 	violate(rule: string): void {
@@ -39,6 +42,7 @@ export class Watch {
 
 	after(node: SimNode, effects: readonly Effect[]): void {
 		this.#invariants.decided(node, effects);
+		this.#held.decided(node, effects);
 		this.metrics.stepped(node);
 	}
 
@@ -52,6 +56,7 @@ export class Watch {
 
 	published(node: SimNode, envelope: Envelope): void {
 		this.#invariants.published(node, envelope);
+		this.#held.published(envelope);
 	}
 
 	wrote(node: SimNode, batch: readonly Write[]): void {
@@ -81,6 +86,7 @@ export class Watch {
 	epoch(): void {
 		this.metrics.epoch();
 		this.#progress.epoch();
+		this.#held.epoch();
 	}
 
 	/** Runs the final checks. */

@@ -278,8 +278,8 @@ export class World {
 	lacking(node: SimNode, sectors: Bitfield, dead?: SimNode): Bitfield {
 		return this.holders.reduce((left, holder) => {
 			if (holder === dead) return left;
-			const { slow, refusing, lying, offline, held } = holder.storage;
-			const isTroubled = slow + refusing + lying + offline > 0;
+			const { slow, refusing, lying, offline, hanging, held } = holder.storage;
+			const isTroubled = slow + refusing + lying + offline + hanging > 0;
 			return isTroubled || !this.network.canStream(node, holder) ? left : left.subtract(held.subtract(this.lost));
 		}, sectors);
 	}

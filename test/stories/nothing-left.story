@@ -4,6 +4,7 @@ lose 0 1 2 3 4 5
 await alarm reason=nothing-left-to-prove by=p1
 await release reason=nothing-left-to-prove by=p1
 until 95
+alarms p1 nothing-left-to-prove 0
 never skip
 never prove
 posted 0

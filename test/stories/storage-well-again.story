@@ -2,8 +2,7 @@
 mesh alpha=chain+submitter even=storage/even odd=storage/odd p1=prover p2=prover
 run 4
 sick odd lying
-await release reason=holders-exhausted by=p1
-await release reason=holders-exhausted by=p2
+await release reason=holders-exhausted
 run 5
 well odd
 await result-stored by=alpha within=30

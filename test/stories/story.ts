@@ -19,10 +19,11 @@
  *     busy NAME SECONDS                      delay its ticks
  *     lazy NAME                              disable prefetching, so that it never objects
  *     line NAME SECONDS                      queue its streams
- *     sick NAME KIND | well NAME             make its storage refusing, lying or offline, or repair it
+ *     sick NAME KIND | well NAME             make its storage refusing, lying, offline or hanging, or repair it
  *     prover NAME hangs|lies|dies            stall its proofs, make them invalid, or crash its provers once
  *     split NAME … | heal                    isolate these machines, or reconnect them
  *     lose SECTOR …                          delete sector files everywhere
+ *     give-up | take-back NAME SECTOR …      run `sectors give-up` on NAME, or undo it
  *     forge KIND by=NAME                     submission, result, needless-skip, flags (a false manifest),
  *                                            leases (claim everything), clone (a second process with its key),
  *                                            rival (land its own message for the last partition)
@@ -43,10 +44,13 @@
  *     posted N [DEADLINE]                    partitions on chain
  *     wasted N | skipped N                   wasted messages and skipped sectors on chain
  *     answered N | reported N                requests that got a proof, and sectors reported as unreadable
+ *     held NAME EPOCH|no                     NAME shows a result that is held until this epoch
+ *     alarms NAME CODE N                     NAME has this many active alarms with the code
  *     up NAME | down NAME                    whether its process runs
  *     breaks RULE                            the story violates this invariant on purpose
  */
 import assert from 'node:assert/strict';
+import { encodeGiveUp } from '../../src/codec/give-up.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { MODES } from '../../src/domain/mode.ts';
@@ -65,6 +69,9 @@ const PATIENCE_MS = 240_000;
 const SETTLING_MS = 2_000;
 /** The gap between a busy machine's ticks. It exceeds `limits.lateTickMs`. */
 const BUSY_MS = 600;
+
+const SICKNESSES = ['refusing', 'lying', 'offline', 'hanging'] as const;
+type Sickness = (typeof SICKNESSES)[number];
 
 type Query = Readonly<Record<string, string>>;
 const ASKED = ['by', 'not', 'peer', 'reason', 'miner'];
@@ -186,11 +193,11 @@ export class Story {
 				this.world.named(first).storage.lineMs = Number(words[1]) * 1_000;
 				return;
 			case 'sick':
-				assert.ok(['refusing', 'lying', 'offline'].includes(words[1] ?? ''), 'a storage machine is sick in some way');
-				this.world.named(first).storage[words[1] as 'refusing' | 'lying' | 'offline'] = 1;
+				assert.ok(SICKNESSES.includes(words[1] as Sickness), 'a storage machine is sick in some way');
+				this.world.named(first).storage[words[1] as Sickness] = 1;
 				return;
 			case 'well':
-				Object.assign(this.world.named(first).storage, { refusing: 0, lying: 0, offline: 0 });
+				Object.assign(this.world.named(first).storage, { refusing: 0, lying: 0, offline: 0, hanging: 0 });
 				return;
 			case 'prover':
 				this.#spoilProver(this.world.named(first), words[1]);
@@ -238,6 +245,20 @@ export class Story {
 			case 'lose':
 				this.world.lose(words.map(Number));
 				return;
+			case 'give-up':
+			case 'take-back':
+				this.#giveUp(this.world.named(first), Bitfield.of(words.slice(1).map(Number)), command === 'take-back');
+				return;
+			case 'held': {
+				const result = this.world.named(first).view()?.items[0]?.result;
+				assert.equal(result?.heldUntil, words[1] === 'no' ? null : Number(words[1]));
+				return;
+			}
+			case 'alarms': {
+				const active = this.world.named(first).view()?.alarms;
+				assert.equal(active?.filter(({ code }) => code === words[1]).length, Number(words[2]));
+				return;
+			}
 			case 'forge':
 				forge(this.world, first, queryOf(words.slice(1))['by'] ?? '');
 				return;
@@ -280,6 +301,13 @@ export class Story {
 		const setting = mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode };
 		for (const { miner } of chain.miners) modes.set(miner, setting);
 		for (const node of nodes) node.showModes();
+	}
+
+	#giveUp(node: SimNode, sectors: Bitfield, undo: boolean): void {
+		const { chain, heap } = this.world;
+		const [{ miner, close }] = chain.slots;
+		const decision = { miner, version: heap.now, undo, sectors, lastClose: close };
+		node.give({ type: 'publish-extension', ...encodeGiveUp(decision) });
 	}
 
 	#request(node: SimNode, ms: number, supplied: boolean): void {

@@ -1,4 +1,4 @@
-# A holder objects but cannot deliver. Each prover tries once, and the original result is sent.
+# A holder objects but cannot deliver. The provers try again only after a pause, and the original result is sent.
 mesh alpha=chain+submitter store=storage/all p1=prover*2 p2=prover liar=prover*0
 until 5
 pause p1
@@ -12,9 +12,9 @@ lose 0
 resume p1
 resume p2
 await release reason=objection-unfounded
-until 100
-# Each prover tries once.
+run 18
 count release 2 reason=objection-unfounded
+until 100
 count reopen 1 by=alpha
 posted 1
 skipped 1

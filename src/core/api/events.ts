@@ -59,6 +59,8 @@ export type Event =
 	| { readonly type: 'measured'; readonly proofType: PoStProofType; readonly sectors: number; readonly ms: number }
 	/** The slot's proof times. Sent at startup and after each valid proof. */
 	| { readonly type: 'slot-time'; readonly slot: string; readonly estimate: ProofEstimate }
+	/** The slot made a sample proof that verifies. */
+	| { readonly type: 'measure-passed'; readonly slot: string }
 	/** The slot's startup proof failed or was invalid. */
 	| { readonly type: 'measure-failed'; readonly slot: string; readonly reason: string; readonly advice?: string }
 

@@ -102,6 +102,8 @@ export interface ResultView {
 	readonly proveMs: number;
 	/** The number of nodes known to store the result, including this one. */
 	readonly copies: number;
+	/** The epoch until which submitters hold the proof, so that a better one can replace it. Null if they do not. */
+	readonly heldUntil: Epoch | null;
 }
 
 export interface SubmissionView {

@@ -7,6 +7,7 @@ export { fetchManifests, manifestOf, onManifest, pruneManifests } from './manife
 export {
 	byChallenge,
 	byEarliestClose,
+	clearClosedAlarms,
 	closesWithin,
 	isClosed,
 	isReplicated,

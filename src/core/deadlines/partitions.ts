@@ -8,6 +8,7 @@ import { limits } from '../../domain/limits.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';
 import type { AlarmCode } from '../api.ts';
 import {
+	clearAlarm,
 	currentEpoch,
 	derived,
 	type Facts,
@@ -126,4 +127,19 @@ export function raisePartitionAlarm(state: Uses<'partitions'>, code: AlarmCode, 
 	const item = state.partitions.get((facts['work'] ?? subject) as WorkId)?.item;
 	const location = item && { miner: minerAddress(item.miner), deadline: item.deadline, partition: item.partition };
 	raiseAlarm(state, code, subject, { ...location, ...facts });
+}
+
+/** These alarms warn of a miss. After the close, `deadline-missed` says whether it happened. */
+const CLEARED_AT_CLOSE: readonly AlarmCode[] = [
+	'nothing-left-to-prove',
+	'crashing-partition',
+	'submission-refused',
+	'submission-fails',
+];
+
+export function clearClosedAlarms(state: Uses<'partitions'>): void {
+	for (const { alarm } of state.alarms.values()) {
+		const partition = CLEARED_AT_CLOSE.includes(alarm.code) ? state.partitions.get(alarm.subject as WorkId) : undefined;
+		if (partition !== undefined && isClosed(state, partition)) clearAlarm(state, alarm.code, alarm.subject);
+	}
 }

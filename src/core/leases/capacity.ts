@@ -46,6 +46,11 @@ export function countDueJobs(state: Uses<'partitions' | 'jobs'>): number {
 	return state.jobs.keys().filter((id) => state.partitions.get(id)?.item.kind !== 'dry').length;
 }
 
+/** True if a slot is left after each job other than a dry run has one. */
+export function hasIdleSlot(state: Uses<'roster' | 'partitions' | 'slots' | 'jobs'>): boolean {
+	return countDueJobs(state) < ownCapacity(state);
+}
+
 /**
  * The jobs that count against capacity when claiming the partition. Stuck gathers do not count if its sectors come from
  * other holders.

@@ -10,13 +10,14 @@ import { isPresent, ranking, scaleByHealth, selfHasRole } from '../membership/in
 import { isReopened, resultsOf } from '../proofs/index.ts';
 import { isReached, jitter, keys, logDecision, markRecordChanged, put, writeNumbers } from '../runtime/index.ts';
 import { ownCapacity, pastNoReturn } from '../slots/index.ts';
-import { canProve, roomFor } from './capacity.ts';
+import { canProve, hasIdleSlot, roomFor } from './capacity.ts';
 import { MAX_TERM_JUMP } from './conflicts.ts';
 import { allLeasesStalled } from './copies.ts';
 import { whyNotClaim } from './eligibility.ts';
 import { type LiveLease, liveLeases } from './expiry.ts';
 import { createJob, releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
+import { isEarlyClaim, observeShortfall, waitForRetryMs } from './missing-sectors.ts';
 import { freeSlots, hasReleased } from './peer-leases.ts';
 import { jobToDisplace, releaseExpendable, releaseImprovements } from './preemption.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
@@ -27,7 +28,7 @@ const STEP_JITTER = 5;
 export interface ClaimOutcome {
 	/** This node took at least one lease. */
 	readonly claimed: boolean;
-	/** A partition other than a dry run was available. It takes precedence over any backup. */
+	/** A partition other than a dry run or an early proof was available. It takes precedence over any backup. */
 	readonly hadUnclaimed: boolean;
 }
 
@@ -40,20 +41,23 @@ export function claimPartitions(state: LeasesContext, partitions: readonly Parti
 		const leases = liveLeases(state, partition);
 		const leased = observeLeases(state, partition, leases) && !allLeasesStalled(state, partition, load, leases);
 		if (leased || state.jobs.has(partition.item.id)) served.add(partition.item.miner);
+		else observeShortfall(state, partition);
 		if (!leased && whyNotClaim(state, partition, load) === null) return true;
 		claimOf(state, partition).availableAt = null;
 		return false;
 	});
-	const hadUnclaimed = free.some(({ item }) => item.kind !== 'dry');
+	const early = new Set(free.filter((partition) => isEarlyClaim(state, partition, load)));
+	const hadUnclaimed = free.some((partition) => partition.item.kind !== 'dry' && !early.has(partition));
 	let claimed = false;
 	for (const partition of inClaimOrder(state, free, served)) {
 		const claim = claimOf(state, partition);
 		claim.availableAt ??= state.now;
 		// A dry run would only be displaced by the real partition that is waiting for its turn.
-		if (hadUnclaimed && partition.item.kind === 'dry') continue;
+		if (partition.item.kind === 'dry' && hadUnclaimed) continue;
+		if (early.has(partition) && (hadUnclaimed || !hasIdleSlot(state))) continue;
 		releaseExpendable(state, partition);
 		const wait = claimDelayMs(state, partition);
-		if (wait === null || !isReached(state, claim.availableAt + wait)) continue;
+		if (wait === null || !isReached(state, claim.availableAt + wait + waitForRetryMs(state, partition))) continue;
 		const other = jobToDisplace(state, partition);
 		if (other !== undefined) releaseJob(state, other.work, 'withdrawn', other.why);
 		const isBackup = liveLeases(state, partition).length > 0;

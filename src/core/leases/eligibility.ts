@@ -3,14 +3,14 @@
 import type { NodeId } from '../../domain/ids.ts';
 import type { WaitReason } from '../api.ts';
 import { isClosed, manifestOf, type Partition, whyNotDue } from '../deadlines/index.ts';
-import { hasRole, isPresent, isReachable, isSynced, type Peer, selfHasRole } from '../membership/index.ts';
-import { backedSkips, bestResult, isReopened, isResultExpected, isVerifying } from '../proofs/index.ts';
+import { hasRole, isPresent, isSynced, type Peer, selfHasRole } from '../membership/index.ts';
+import { bestResult, isReopened, isResultExpected, isVerifying } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
-import { holdersOf } from '../sectors/index.ts';
 import { eligibleSlots, endsInTime, isInTime, isTooLate, pastNoReturn } from '../slots/index.ts';
 import { liveMessageOf } from '../submission/index.ts';
-import { canProve, whyNoSlot } from './capacity.ts';
-import { isLatestStart, isTight, type Load } from './load.ts';
+import { canProve, hasIdleSlot, whyNoSlot } from './capacity.ts';
+import { isTight, type Load } from './load.ts';
+import { isOffered, whySkip } from './missing-sectors.ts';
 import { hasReleased, servesMiner } from './peer-leases.ts';
 import { isQuarantined } from './quarantine.ts';
 import { yieldsToRequests } from './requests.ts';
@@ -74,13 +74,10 @@ function isLeftToFasterPeer(state: LeasesContext, partition: Partition): boolean
 
 /** After an incomplete gather, retry only when a holder is available again or the missing sectors may be skipped. */
 function whyNotGather(state: LeasesContext, partition: Partition, load: Load): WaitReason | null {
-	const { missing, exhausted, nothingGathered } = claimOf(state, partition);
-	if (missing === null) return null;
-	const offered = holdersOf(state, partition.item.miner, missing).some(
-		(id) => isReached(state, exhausted.get(id) ?? 0) && isReachable(state, id),
-	);
-	if (offered) return null;
+	const { missing, nothingGathered } = claimOf(state, partition);
+	if (missing === null || isOffered(state, partition, missing)) return null;
 	if (nothingGathered) return 'nothing-left-to-prove';
-	const late = isLatestStart(state, partition, load) || backedSkips(state, partition, missing).size === missing.size;
-	return late && bestResult(state, partition) === null ? null : 'incomplete';
+	if (missing.size >= (bestResult(state, partition)?.result.skipped.size ?? missing.size + 1)) return 'incomplete';
+	const reason = whySkip(state, partition, missing, load);
+	return reason === null || (reason === 'prover-idle' && !hasIdleSlot(state)) ? 'incomplete' : null;
 }

@@ -10,7 +10,7 @@ import { isReachable, membersWith, selfHasRole } from '../membership/index.ts';
 import { emit, isReached, type Runtime, SortedMap } from '../runtime/index.ts';
 import { type FailedAttempts, holdersOf, holdingsOf } from '../sectors/index.ts';
 import { startStreams } from './gather-streams.ts';
-import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
+import { claimOf, forgetShortfall, type Job, type LeasesContext, type Uses } from './state.ts';
 
 interface Source {
 	readonly id: NodeId;
@@ -193,5 +193,10 @@ export function updateHoldings(state: LeasesContext, id: NodeId, update: () => b
 
 /** An objection says that the holder can deliver now, so it ends that holder's backoff. */
 export function retryObjectedHolders(state: Uses<'claims'>, objections: readonly Objection[]): void {
-	for (const { work, holder } of objections) state.claims.get(work)?.exhausted.delete(holder);
+	for (const { work, holder } of objections) {
+		const claim = state.claims.get(work);
+		if (claim === undefined) continue;
+		claim.exhausted.delete(holder);
+		forgetShortfall(claim);
+	}
 }

@@ -45,14 +45,7 @@ export function onGathered(state: Uses<'jobs'>, { work: id, peer, ok, failed }: 
 		share.started ||= ok.size > 0;
 		share.received += ok.size;
 	}
-	if (bad.size > 0)
-		noteFailedAttempt(
-			state,
-			job.attempts,
-			peer,
-			bad,
-			failed.every(({ code }) => code === 'unavailable'),
-		);
+	if (bad.size > 0) noteFailedAttempt(state, job.attempts, peer, bad, definite.length === 0, definite.length === 0);
 	state.dirty = true;
 }
 
@@ -66,6 +59,7 @@ export function onGatherEnded(state: Uses<'jobs'>, { work: id, peer, code }: Eve
 	// The holder is not asked for sectors that the spool or another stream has supplied.
 	const undelivered = share.pending.subtract(job.gathered);
 	if (undelivered.size === 0) return;
+	job.streamBroke ||= code !== null;
 	if (code !== null && share.started) return;
 	noteFailedAttempt(state, job.attempts, peer, undelivered, code !== null);
 }

@@ -7,7 +7,6 @@ import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isConfirmed, manifestOf, type Partition, suppliersOf } from '../deadlines/index.ts';
-import { objectedSectors } from '../proofs/index.ts';
 import { isReached, isWithin, longEpochMs, type Runtime } from '../runtime/index.ts';
 import { eligibleSlots, proofEstimate } from '../slots/index.ts';
 import { jobsByUrgency } from './capacity.ts';
@@ -16,8 +15,8 @@ import { finishGather, isStalled, startStreams } from './gather-streams.ts';
 import { isQueued } from './jobs.ts';
 import { isLatestStart, type Load, neededMs } from './load.ts';
 import { gatherSupplied } from './requests.ts';
-import { skipOrRelease } from './skip-sectors.ts';
-import type { Job, LeasesContext, Share, Uses } from './state.ts';
+import { awaitedObjections, skipOrRelease } from './skip-sectors.ts';
+import { claimOf, type Job, type LeasesContext, type Share, type Uses } from './state.ts';
 
 interface Lateness {
 	/** Stop waiting for sectors that are not arriving. */
@@ -94,8 +93,8 @@ function planGather(
 		gatherSupplied(state, job, partition, missing);
 		return;
 	}
-	// Fetch objected sectors first. Without them a second proof is pointless.
-	const objected = objectedSectors(state, partition).intersect(missing);
+	if (late && !tooLate) askSlowHoldersAgain(state, job, partition);
+	const objected = awaitedObjections(state, job, partition);
 	const open = (objected.size > 0 ? objected : missing).subtract(inFlight);
 	if (open.size === 0) return;
 	const { shares, later } = assignSectors(state, job, partition, open, late);
@@ -107,6 +106,15 @@ function planGather(
 	const isWaiting = askAllStorage(state, job, partition, late ? unassigned : unobtainable, abandoned, tooLate);
 	if (unobtainable.size === 0 || lookUpProviders(state, job, partition) || isWaiting) return;
 	skipOrRelease(state, job, partition, { unobtainable, later, missing }, late, load);
+}
+
+/**
+ * After the latest start no later job asks again. So a holder whose reads are still running keeps its tries, until the
+ * sectors have been missing for `limits.gatherShareMs`.
+ */
+function askSlowHoldersAgain(state: Uses<'claims'>, job: Job, partition: Partition): void {
+	if (isReached(state, (claimOf(state, partition).missingAt ?? job.startedAt) + limits.gatherShareMs)) return;
+	for (const attempts of job.attempts.values()) if (attempts.unavailable) attempts.twice = Bitfield.empty;
 }
 
 /**

@@ -50,6 +50,8 @@ export function createJob(
 		attempts: new SortedMap(),
 		providers: null,
 		skipped: Bitfield.empty,
+		early: false,
+		streamBroke: false,
 		gatheredAt: null,
 		slot: null,
 		proveAt: null,

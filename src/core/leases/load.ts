@@ -3,6 +3,7 @@
  * are grouped by the slots that accept them, so that slots reserved for other miners do not hide a shortage.
  */
 
+import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { isClosed, isConfirmed, manifestOf, type Partition, whyNotDue } from '../deadlines/index.ts';
@@ -53,7 +54,7 @@ interface Demand {
 	readonly unconfirmed: boolean;
 	/** Local slots are listed one by one, because their speeds may differ. */
 	readonly suppliers: ReadonlySet<string>;
-	/** For each close epoch: the number of unproven partitions, how many are being proven, and one example. */
+	/** For each close epoch: the number of unproven partitions, how many are being proven or lack sectors, and one example. */
 	readonly byClose: SortedMap<number, { count: number; started: number; readonly partition: Partition }>;
 }
 
@@ -79,18 +80,25 @@ function tallyOf(state: LeasesContext, load: Load): Tally {
 		needed: new Map(),
 	};
 	load.tally = tally;
+	const incomplete = incompleteWorks(state);
 	for (const partition of load.partitions) {
 		if (!needsProof(state, partition)) continue;
 		const { byClose } = demandOf(state, tally, partition);
 		const due = byClose.obtain(partition.item.close, () => ({ count: 0, started: 0, partition }));
 		due.count++;
-		if (isBeingProven(state, partition)) due.started++;
+		if (isBeingProven(state, partition) || incomplete.has(partition.item.id)) due.started++;
 	}
 	return tally;
 }
 
+/** The partitions that some prover last released for lack of sectors. More slots would not help them. */
+function incompleteWorks(state: Uses<'peers' | 'released'>): ReadonlySet<WorkId> {
+	const ended = [state.released, ...state.peers.values().map(({ record }) => record?.envelope.body.ended ?? [])];
+	return new Set(ended.flat().flatMap(({ work, reason }) => (reason === 'incomplete' ? [work] : [])));
+}
+
 /** True if this node is proving the partition, or a peer is and is not slow. */
-function isBeingProven(state: LeasesContext, partition: Partition): boolean {
+export function isBeingProven(state: LeasesContext, partition: Partition): boolean {
 	const job = state.jobs.get(partition.item.id);
 	if (job !== undefined && !isQueued(job)) return true;
 	return liveLeases(state, partition).some((held) => held.lease.phase === 'prove' && !isSlow(state, partition, held));

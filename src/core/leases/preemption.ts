@@ -74,12 +74,30 @@ export function releaseImprovements(state: LeasesContext, load: Load): void {
 	}
 }
 
+/** Cancels the early proof with the least progress that keeps the partition from a slot. Returns true if there was one. */
+function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load): boolean {
+	if (state.jobs.get(partition.item.id)?.early === true) return false;
+	const early: Job[] = [];
+	for (const slot of timelySlots(state, partition)) {
+		const busy = state.slots.busy.get(slot);
+		if (busy === undefined) continue;
+		const [job, other] = [state.jobs.get(busy), state.partitions.get(busy)];
+		// A cancelled proof is about to free this slot.
+		if (job?.slot !== slot) return false;
+		if (job.early && other !== undefined && !isLatestStart(state, other, load)) early.push(job);
+	}
+	const [least] = early.sort((a, b) => a.permille - b.permille);
+	if (least !== undefined) releaseJob(state, least.work, 'withdrawn', 'complete-first');
+	return least !== undefined;
+}
+
 /**
- * Cancels a running proof of lower priority for a partition that is past the point of no return with no other copy.
- * Picks the proof that started last.
+ * Frees a slot for the partition. An early proof always gives way. Another proof of lower priority does so if the
+ * partition is past the point of no return with no other copy, and then it is the one that started last.
  */
 export function preempt(state: LeasesContext, partition: Partition, load: Load): void {
-	if (partition.item.kind === 'dry' || !allLeasesStalled(state, partition, load, liveLeases(state, partition))) return;
+	if (partition.item.kind === 'dry' || cancelEarlyProof(state, partition, load)) return;
+	if (!allLeasesStalled(state, partition, load, liveLeases(state, partition))) return;
 	const later: Job[] = [];
 	for (const slot of timelySlots(state, partition)) {
 		const job = state.jobs.get(state.slots.busy.get(slot) ?? partition.item.id);

@@ -21,7 +21,7 @@ import {
 import { attemptsBefore } from './assign-slots.ts';
 import { CRASHED, HUNG, INVALID_PROOF, noteUnfinishedProof, releaseJob, stopJob } from './jobs.ts';
 import { noteCrash } from './quarantine.ts';
-import type { Job, LeasesContext, Uses } from './state.ts';
+import { claimOf, forgetShortfall, type Job, type LeasesContext, type Uses } from './state.ts';
 
 const PERMILLE = 1_000;
 const HUNG_TIMES = 2;
@@ -95,7 +95,8 @@ export function onOwnProofVerified(
 	learnProofTime(state, partition, job);
 	if (job.slot !== null) noteSlotSuccess(state, job.slot);
 	// End the lease and publish the result in the same step, so that peers do not see an unclaimed partition.
-	stopJob(state, job.work, false);
+	// A better proof needs the same vanilla proofs again.
+	stopJob(state, job.work, job.skipped.size > 0);
 	const envelope = publish(state, { kind: 'res', body: job.result });
 	const best = acceptResult(state, partition, { envelope, raw: null }, hash, false);
 	if (best !== null) onBestResult(state, partition, best);
@@ -116,6 +117,7 @@ export function onBestResult(state: LeasesContext, partition: Partition, { resul
 	if (history !== undefined) history.yields = 0;
 	clearAlarm(state, 'crashing-partition', partition.item.id);
 	clearAlarm(state, 'nothing-left-to-prove', partition.item.id);
+	forgetShortfall(claimOf(state, partition));
 	const job = state.jobs.get(partition.item.id);
 	if (job === undefined) return;
 	const mayBeBetter =

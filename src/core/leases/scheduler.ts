@@ -5,6 +5,7 @@ import { yieldLeases } from './conflicts.ts';
 import { planGathers } from './gather.ts';
 import { hedgePartitions } from './hedge.ts';
 import { currentLoad } from './load.ts';
+import { noteImprovements } from './missing-sectors.ts';
 import { releaseHung } from './prove.ts';
 import { publishReports } from './request-reports.ts';
 import { followSources } from './requests.ts';
@@ -20,6 +21,7 @@ export function scheduleJobs(state: LeasesContext, partitions: readonly Partitio
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	planGathers(state, load);
 	assignSlots(state, load);
+	noteImprovements(state, partitions);
 	publishReports(state, load);
 	return claimed || hedged;
 }

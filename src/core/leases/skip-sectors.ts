@@ -6,11 +6,14 @@ import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
 import { isReachable } from '../membership/index.ts';
 import { backedSkips, bestResult, isReopened, objectedSectors, spendObjections } from '../proofs/index.ts';
 import { isReached, logDecision } from '../runtime/index.ts';
-import { holdersOf, holdingsOf } from '../sectors/index.ts';
+import { holdersOf } from '../sectors/index.ts';
+import { ownCapacity } from '../slots/index.ts';
 import { pickSlot } from './assign-slots.ts';
+import { countDueJobs } from './capacity.ts';
 import { allStreamsStalled, finishGather } from './gather-streams.ts';
 import { releaseJob } from './jobs.ts';
 import type { Load } from './load.ts';
+import { whySkip, withoutReachableHolder } from './missing-sectors.ts';
 import { preempt } from './preemption.ts';
 import { releaseUnobtainable } from './request-reports.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
@@ -25,10 +28,13 @@ interface Shortfall {
 	readonly missing: Bitfield;
 }
 
-/**
- * Skips the missing sectors if all their holders refused them or the latest start time has come. Otherwise releases the
- * lease for a later retry.
- */
+/** The objected sectors, until any skipped sector has arrived. They come first, or a second proof may be pointless. */
+export function awaitedObjections(state: Uses<'results' | 'objections'>, job: Job, partition: Partition): Bitfield {
+	const skipped = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
+	return skipped.intersect(job.gathered).size > 0 ? Bitfield.empty : objectedSectors(state, partition);
+}
+
+/** Skips the missing sectors if `whySkip` allows it. Otherwise releases the lease for a later retry. */
 export function skipOrRelease(
 	state: LeasesContext,
 	job: Job,
@@ -38,20 +44,25 @@ export function skipOrRelease(
 	load: Load,
 ): void {
 	const { unobtainable, later, missing } = shortfall;
-	const isEarly = !isReached(state, job.startedAt + limits.gatherHolderMs);
-	if (isEarly && unobtainable.subtract(withReachableHolder(state, partition, unobtainable)).size > 0) return;
-	if (objectedSectors(state, partition).intersect(unobtainable).size > 0) {
-		releaseIncomplete(state, job, partition, unobtainable, 'objection-unfounded');
+	const isFresh = !isReached(state, job.startedAt + limits.gatherHolderMs);
+	if (isFresh && withoutReachableHolder(state, partition, unobtainable).size > 0) return;
+	const best = bestResult(state, partition)?.result.skipped;
+	const objected = awaitedObjections(state, job, partition);
+	if (best !== undefined && objected.size > 0) {
+		if (objected.isSubsetOf(unobtainable)) releaseIncomplete(state, job, partition, best, 'objection-unfounded');
 		return;
 	}
 	const others = missing.subtract(unobtainable);
-	const backed = backedSkips(state, partition, unobtainable).size === unobtainable.size;
 	if (others.size > 0 && !(late && later.size === 0 && allStreamsStalled(state, job))) return;
 	if (partition.item.kind === 'request') {
 		releaseUnobtainable(state, job, partition, missing, load);
 		return;
 	}
-	if (!backed && !late) {
+	noteMissing(state, job, partition, missing);
+	const reason = whySkip(state, partition, missing, load, late);
+	const early = reason === 'prover-idle';
+	const hasSlot = pickSlot(state, partition) !== undefined;
+	if (reason === null || (early && (!hasSlot || countDueJobs(state) > ownCapacity(state)))) {
 		releaseIncomplete(state, job, partition, missing, 'holders-exhausted');
 		return;
 	}
@@ -60,50 +71,48 @@ export function skipOrRelease(
 		return;
 	}
 	if (job.gathered.size === 0) {
-		const isUnproven = bestResult(state, partition) === null && !partition.posted;
-		if (isUnproven) raisePartitionAlarm(state, 'nothing-left-to-prove', partition.item.id, { sectors: missing.size });
+		const facts = { sectors: missing.size, count: missing.size };
+		if (best === undefined && !partition.posted)
+			raisePartitionAlarm(state, 'nothing-left-to-prove', partition.item.id, facts);
 		claimOf(state, partition).nothingGathered = true;
 		releaseIncomplete(state, job, partition, missing, 'nothing-left-to-prove');
 		return;
 	}
-	const best = bestResult(state, partition)?.result.skipped.size;
-	if (best !== undefined && missing.size >= best) {
+	if (best !== undefined && missing.size >= best.size) {
 		releaseIncomplete(state, job, partition, missing, 'not-better');
 		return;
 	}
 	// Do not skip before a slot is free, because the holders may still come back.
-	if (pickSlot(state, partition) === undefined) {
+	if (!hasSlot) {
 		preempt(state, partition, load);
 		return;
 	}
-	logDecision(state, 'skip', backed ? 'refused-by-all-holders' : 'latest-start-time', {
-		work: partition.item.id,
-		facts: { sectors: missing.size },
-	});
+	logDecision(state, 'skip', reason, { work: partition.item.id, facts: { sectors: missing.size } });
+	job.early = early;
 	finishGather(state, job, missing);
 }
 
-function withReachableHolder(
-	state: Uses<'roster' | 'peers' | 'extensions' | 'holdings'>,
-	{ item: { miner } }: Partition,
-	sectors: Bitfield,
-): Bitfield {
-	const reachable = holdersOf(state, miner, sectors).filter((id) => isReachable(state, id));
-	return reachable.reduce(
-		(all, id) => all.union(holdingsOf(state, id, miner)?.intersect(sectors) ?? Bitfield.empty),
-		Bitfield.empty,
-	);
+/** The wait for the missing sectors starts again whenever some of them have arrived. */
+function noteMissing(state: Uses<'claims'>, job: Job, partition: Partition, missing: Bitfield): void {
+	const claim = claimOf(state, partition);
+	if (claim.missingAt === null || missing.size < (claim.missing?.size ?? 0)) claim.missingAt = state.now;
+	claim.missing = missing;
+	claim.nothingGathered &&= job.gathered.size === 0;
 }
 
 function releaseIncomplete(state: LeasesContext, job: Job, partition: Partition, missing: Bitfield, why: string): void {
 	const claim = claimOf(state, partition);
 	claim.missing = missing;
+	claim.lastHolder = null;
+	// After a broken stream, one longer pause gives a prover with a better link its turn.
+	const pauseMs = limits.gatherPauseMs * (job.streamBroke && claim.incomplete === 0 ? 2 : 1);
 	for (const id of holdersOf(state, partition.item.miner, missing)) {
 		if (!isReachable(state, id)) continue;
 		// Retry after a pause, because a disk or network can recover without notice.
-		claim.exhausted.set(id, state.now + limits.gatherPauseMs);
+		claim.exhausted.set(id, state.now + pauseMs);
 	}
 	claim.incomplete++;
-	if (isReopened(state, partition)) spendObjections(state, partition, missing);
+	// An objection is made only once. Unless its sector is refused, it must outlast a failed attempt.
+	if (isReopened(state, partition)) spendObjections(state, partition, backedSkips(state, partition, missing));
 	releaseJob(state, job.work, 'incomplete', why);
 }

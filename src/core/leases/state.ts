@@ -43,6 +43,8 @@ export interface Claim {
 	stockCrashed: boolean;
 	/** The sectors that the last incomplete gather lacked. */
 	missing: Bitfield | null;
+	/** Since when those sectors, or those of a peer's gather, have been missing without any of them arriving. */
+	missingAt: number | null;
 	/** Holders that failed to deliver them, and when each may be asked again. */
 	readonly exhausted: SortedMap<NodeId, number>;
 	/** The number of incomplete gathers. */
@@ -77,6 +79,10 @@ export interface Job {
 	/** The miner's storage nodes according to the DHT. Null until a lookup is needed. */
 	providers: readonly NodeId[] | 'pending' | null;
 	skipped: Bitfield;
+	/** The job skips sectors before it has to, so it gives way to other partitions. */
+	early: boolean;
+	/** A stream broke. The fault may lie in this node's link rather than in the storage. */
+	streamBroke: boolean;
 	gatheredAt: number | null;
 	slot: string | null;
 	proveAt: number | null;
@@ -169,6 +175,7 @@ function createClaim(): Claim {
 		stockCrashed: false,
 		retryAt: Number.MIN_SAFE_INTEGER,
 		missing: null,
+		missingAt: null,
 		exhausted: new SortedMap(),
 		incomplete: 0,
 		nothingGathered: false,
@@ -177,6 +184,13 @@ function createClaim(): Claim {
 		stalledAt: null,
 		supplied: false,
 	};
+}
+
+/** Forgets what earlier gathers lacked, so that the next one starts afresh. */
+export function forgetShortfall(claim: Claim): void {
+	claim.missing = null;
+	claim.missingAt = null;
+	claim.nothingGathered = false;
 }
 
 export function historyOf(state: Uses<'provers'>, id: NodeId): ProverHistory {

@@ -22,5 +22,13 @@ export {
 	reportVerifierHealth,
 	verifyCandidates,
 } from './results.ts';
-export { backedSkips, hasManySkips, hasUnbackedSkip } from './skips.ts';
+export {
+	awaitedSkips,
+	backedSkips,
+	hasUnbackedSkip,
+	heldUntil,
+	isDoubtful,
+	noteImproving,
+	reviewSkips,
+} from './skips.ts';
 export { type BestResult, bestResult, createProofsState, forgetProofs, type ProofsState, resultsOf } from './state.ts';

@@ -137,7 +137,7 @@ export function isReopened(state: Uses<'results' | 'objections'>, partition: Par
 	return openObjections(state, partition).length > 0;
 }
 
-/** Marks the objections to sectors that could not be fetched, so that they do not reopen the partition again. */
+/** Marks the objections to sectors that their holders have since refused, so that they do not reopen the partition again. */
 export function spendObjections(state: Uses<'objections'>, partition: Partition, missing: Bitfield): void {
 	for (const objection of objectionsOf(state, partition)) {
 		if (missing.has(objection.sector)) objection.spent = true;

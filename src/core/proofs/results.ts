@@ -187,7 +187,7 @@ export function acceptResult(
 		facts: { skipped: result.skipped.size, proveMs: result.proveMs },
 	});
 	creditPeer(state, from);
-	reportSkips(state, partition, result);
+	reportSkips(state, partition);
 	return results.best;
 }
 

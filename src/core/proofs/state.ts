@@ -41,6 +41,8 @@ export interface Results {
 	offers: number;
 	offeredAt: number;
 	acknowledged: boolean;
+	/** Some prover is computing a better proof. */
+	improving: boolean;
 }
 
 export interface KnownObjection {
@@ -48,7 +50,7 @@ export interface KnownObjection {
 	readonly holder: NodeId;
 	/** The first member that objected. */
 	readonly by: NodeId;
-	/** This node tried to fetch the sector and failed, so the objection no longer counts. */
+	/** This node failed to fetch the sector and its holders refused it, so the objection no longer counts. */
 	spent: boolean;
 }
 
@@ -88,6 +90,7 @@ function createResults(): Results {
 		offers: 0,
 		offeredAt: Number.MIN_SAFE_INTEGER,
 		acknowledged: false,
+		improving: false,
 	};
 }
 

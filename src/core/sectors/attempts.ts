@@ -12,6 +12,8 @@ export interface FailedAttempts {
 	retryAt: number;
 	/** The last failure was a broken stream, which says nothing about the sectors. */
 	broken: boolean;
+	/** The holder last answered that it cannot tell yet, as it does while a read is still running. */
+	unavailable: boolean;
 }
 
 export function noteFailedAttempt(
@@ -20,6 +22,7 @@ export function noteFailedAttempt(
 	peer: NodeId,
 	sectors: Bitfield,
 	broken: boolean,
+	unavailable = false,
 ): void {
 	const before = attempts.get(peer);
 	const once = before?.once ?? Bitfield.empty;
@@ -28,5 +31,6 @@ export function noteFailedAttempt(
 		twice: (before?.twice ?? Bitfield.empty).union(once.intersect(sectors)),
 		retryAt: state.now + (broken ? limits.gatherRetryMs : longEpochMs(state.clock)),
 		broken,
+		unavailable,
 	});
 }

@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isSynced } from '../membership/index.ts';
-import { bestResult, hasManySkips, hasUnbackedSkip, isReopened, resultsOf } from '../proofs/index.ts';
+import { bestResult, heldUntil, isDoubtful, resultsOf } from '../proofs/index.ts';
 import { isEpochReached, isReached } from '../runtime/index.ts';
 import { awaitsValidation, liveMessageOf, trackedMessagesOf } from './messages.ts';
 import { whyModeHolds } from './modes.ts';
@@ -75,11 +75,8 @@ export function whyNotSign(
 	const held = whyModeHolds(state, partition, view);
 	if (held !== null) return held;
 	const { result, storedEpoch } = results.best;
-	const doubtful = hasUnbackedSkip(state, partition, result.skipped) || hasManySkips(partition, result.skipped);
-	// After an objection, wait for the better proof until the time by which all proofs must be ready.
-	const early = isReopened(state, partition) ? limits.marginEpochs : limits.doubtfulEpochs;
-	// Use the head epoch: a lagging view might reach this epoch only after the close.
-	if (doubtful && !isEpochReached(state, item.close - early)) return 'doubtful-skips';
+	if (heldUntil(state, partition) !== null) return 'doubtful-skips';
+	const doubtful = isDoubtful(state, partition, result.skipped);
 	// Allow one epoch for objections, and for a concurrent proof with fewer skips.
 	if (doubtful && !isUrgent && !isEpochReached(state, storedEpoch + 1)) return 'doubtful-skips';
 	if (epoch < item.open + limits.submitDelayEpochs) return 'too-early';

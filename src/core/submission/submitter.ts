@@ -50,7 +50,7 @@ export function reportSenderFault(state: Runtime, { miner, sender: { address, fa
 	const raised = state.alarms.get(`sender-refused/${subject}`)?.alarm;
 	if (raised?.facts['reason'] === fault?.reason) return;
 	clearAlarm(state, 'sender-refused', subject);
-	if (fault !== null) raiseAlarm(state, 'sender-refused', subject, { sender: address, ...fault });
+	if (fault !== null) raiseAlarm(state, 'sender-refused', subject, { miner: subject, sender: address, ...fault });
 }
 
 /** After a roster change, clears the alarms of removed senders, whose messages are no longer tracked. */

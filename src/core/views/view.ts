@@ -1,6 +1,6 @@
 /** Builds the reports that the CLI and the control API show, including why each partition is waiting. */
 
-import type { WorkId } from '../../domain/ids.ts';
+import type { Epoch, WorkId } from '../../domain/ids.ts';
 import type {
 	HolderView,
 	ItemFilter,
@@ -22,14 +22,15 @@ import {
 	liveLeases,
 	whyNotClaim,
 } from '../leases/index.ts';
-import { isSynced, type MembershipState, nameOf, selfHasRole } from '../membership/index.ts';
-import { bestResult, type ProofsState, replicasOf, resultsOf } from '../proofs/index.ts';
+import { isSynced, type MembershipState, nameOf, selfHasRole, sendsFor } from '../membership/index.ts';
+import { bestResult, heldUntil, type ProofsState, replicasOf, resultsOf } from '../proofs/index.ts';
 import { currentEpoch, inspect, longEpochMs, type Runtime } from '../runtime/index.ts';
 import type { SectorsState } from '../sectors/index.ts';
 import type { SlotsState } from '../slots/index.ts';
 import {
 	compareMessages,
 	isMissed,
+	liveMessageOf,
 	type Message,
 	messagesFor,
 	progressOf,
@@ -139,9 +140,18 @@ function itemView(
 						prover: best.statement.envelope.from,
 						proveMs: best.result.proveMs,
 						copies: replicasOf(state, partition).length,
+						heldUntil: liveHeldUntil(state, partition),
 					},
 		submission: item.kind !== 'post' ? null : submissionView(state, partition, inProgress),
 	};
+}
+
+/** Null once a message is on its way, and for a shadow proof, which is never sent. */
+export function liveHeldUntil(state: ViewsContext, partition: Partition): Epoch | null {
+	const { miner } = partition.item;
+	const until = heldUntil(state, partition);
+	if (until === null || !sendsFor(state, miner) || state.shadowMiners.includes(miner)) return null;
+	return liveMessageOf(state, partition) === undefined && !isRejected(state, partition) ? until : null;
 }
 
 /** Mirrors the checks of the claim rule without acting on them. */

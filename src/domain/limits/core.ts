@@ -112,6 +112,14 @@ export const coreLimits = {
 	 * requested.
 	 */
 	gatherPauseMs: 20_000,
+	/**
+	 * Sectors must be missing for the longer of these two before an idle prover proves the rest. A storage node restarts
+	 * in less.
+	 */
+	missingEpochs: 6,
+	missingLeastMs: 30_000,
+	/** Runs of sector numbers in one `give-up` statement. A run takes at most 15 bytes, so they fit in an extension. */
+	giveUpRuns: 4_000,
 	/** An idle peer that claims none of a miner's partitions for this long is assumed not to serve it. */
 	takersMs: 120_000,
 	/** A stream without progress for this long is stalled, and other holders are asked too. */
@@ -160,8 +168,16 @@ export const coreLimits = {
 	 */
 	hurryEpochs: 8,
 	lastEpochs: 3,
-	/** Results with unbacked or many skips are held until this many epochs before the close. */
+	/**
+	 * Results with unbacked or many skips are held until this many epochs before the close. That leaves two submitter
+	 * turns before `marginEpochs`. Every release uses the same value.
+	 */
 	doubtfulEpochs: 12,
+	/**
+	 * A held result waits until this many epochs before the close for a better proof that is running. One that began at
+	 * the latest start ends near `marginEpochs`, and the rest still allows two replacements of the message.
+	 */
+	improvingEpochs: 6,
 	manySkips: 10,
 	manySkipsPermille: 10,
 	/** Sectors of one partition that a node objects to at a time. One is enough to reopen it. */

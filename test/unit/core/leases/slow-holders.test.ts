@@ -89,8 +89,8 @@ test('a dry run never preempts a real proof', () => {
 test('a job stops when a known result skips no more sectors than it would', () => {
 	const miners = [{ miner: MINER, due: { 160: 1 }, near: 900 }];
 	const world = new ProverWorld({ miners, far: () => null, proofMs: 600_000, beside: true });
-	// Past the latest start.
-	world.runTo(214);
+	// The early proof is running.
+	world.runTo(180);
 	const [job] = world.bench.state.jobs.values();
 	assert.ok(job?.phase === 'prove');
 	const { work, skipped } = job;

@@ -125,13 +125,14 @@ test('only the holder or a submitter may object', () => {
 	assert.deepEqual(decided(reopened(bench(), 'sub', 'liar'), 'reopen'), []);
 });
 
-/** Reopens the partition for a sector that is never delivered. */
-function inVain(made: CoreBench): readonly Effect[] {
+/** Reopens the partition for a sector that is not delivered, and that its holder then refuses unless `isSilent`. */
+function inVain(made: CoreBench, isSilent = false): readonly Effect[] {
 	hold(made, 'store', all);
 	made.give({ type: 'connected', peer: made.id('store') });
 	reopened(made, 'store', 'store');
 	const [claim] = decided([...made.give({ type: 'slots', slots: ['slot0'] }), ...made.second()], 'claim');
 	assert.equal(claim?.reason, 'reopened');
+	if (!isSilent) refuse(made, 'store', Bitfield.of([1]));
 	const store = made.id('store');
 	const failed = [{ sector: sectorNumber(1), code: 'missing' }];
 	let effects: readonly Effect[] = [];
@@ -152,6 +153,14 @@ test('a spent objection does not reopen the partition again', () => {
 	const again = [...objectTo(made, 'store', 'store'), ...made.second(), ...hold(made, 'store', all), ...made.second()];
 	assert.deepEqual(decided(again, 'claim'), []);
 	assert.deepEqual(decided(again, 'reopen'), []);
+});
+
+test('an objection to a sector that nobody refused is tried again after a pause', () => {
+	const made = bench();
+	inVain(made, true);
+	const seconds = (ms: number) => Array.from({ length: ms / 1_000 }, () => made.second()).flat();
+	assert.deepEqual(decided(seconds(limits.gatherPauseMs - 2_000), 'claim'), []);
+	assert.equal(decided(seconds(4_000), 'claim')[0]?.reason, 'reopened');
 });
 
 test('an objection stays spent after a restart, and another holder can still object', () => {

@@ -1,0 +1,101 @@
+/**
+ * A partition whose sectors cannot all be gathered. One prover keeps asking for them. If they stay missing, an idle
+ * prover proves the rest early, and the submitters hold that proof (docs/adr/0021).
+ */
+
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { NodeId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { manifestOf, type Partition } from '../deadlines/index.ts';
+import { isPresent, isReachable, scaleByHealth } from '../membership/index.ts';
+import { backedSkips, bestResult, isReopened, noteImproving } from '../proofs/index.ts';
+import { isReached, longEpochMs } from '../runtime/index.ts';
+import { givenUp, holdersOf, holdingsOf } from '../sectors/index.ts';
+import { pastNoReturn, proofEstimate } from '../slots/index.ts';
+import { isBeingProven, isLatestStart, type Load } from './load.ts';
+import { freeSlots } from './peer-leases.ts';
+import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+/** `prover-idle` allows a proof only in a slot that no other partition needs. */
+export type SkipReason = 'refused-by-all-holders' | 'given-up' | 'latest-start-time' | 'prover-idle';
+
+/** Rank steps that the other provers add to the retry pause, for the claim to reach them. */
+const RETRY_STEPS = 2;
+
+/** Why the partition may be proven without the missing sectors now, or null. */
+export function whySkip(
+	state: LeasesContext,
+	partition: Partition,
+	missing: Bitfield,
+	load: Load,
+	late: boolean = isLatestStart(state, partition, load),
+): SkipReason | null {
+	const unbacked = missing.subtract(backedSkips(state, partition, missing));
+	if (unbacked.size === 0) return 'refused-by-all-holders';
+	if (givenUp(state, partition, unbacked).size === unbacked.size) return 'given-up';
+	if (late) return 'latest-start-time';
+	if (partition.item.kind !== 'post') return null;
+	// An early proof must end by the latest start of the full one. A better proof must arrive before the held one is sent.
+	if (isLatestStart(state, partition, load, undefined, proofEstimate(state, partition.item.proofType).p99Ms))
+		return bestResult(state, partition) === null ? null : 'latest-start-time';
+	const { missingAt } = claimOf(state, partition);
+	const patienceMs = Math.max(limits.missingLeastMs, limits.missingEpochs * longEpochMs(state.clock));
+	return missingAt !== null && isReached(state, missingAt + patienceMs) ? 'prover-idle' : null;
+}
+
+/** True if a holder of the sectors may be asked now. */
+export function isOffered(state: LeasesContext, partition: Partition, missing: Bitfield): boolean {
+	const { exhausted } = claimOf(state, partition);
+	return holdersOf(state, partition.item.miner, missing).some(
+		(id) => isReached(state, exhausted.get(id) ?? 0) && isReachable(state, id),
+	);
+}
+
+/** True if this node would claim the partition only to prove it early. */
+export function isEarlyClaim(state: LeasesContext, partition: Partition, load: Load): boolean {
+	const { missing } = claimOf(state, partition);
+	if (missing === null || isOffered(state, partition, missing)) return false;
+	return whySkip(state, partition, missing, load) === 'prover-idle';
+}
+
+/** Tells the rule that holds a result whether the better proof is running. */
+export function noteImprovements(state: LeasesContext, partitions: readonly Partition[]): void {
+	for (const partition of partitions) {
+		if (isReopened(state, partition)) noteImproving(state, partition, isBeingProven(state, partition));
+	}
+}
+
+export function withoutReachableHolder(
+	state: Uses<'roster' | 'peers' | 'extensions' | 'holdings'>,
+	{ item: { miner } }: Partition,
+	sectors: Bitfield,
+): Bitfield {
+	return holdersOf(state, miner, sectors)
+		.filter((id) => isReachable(state, id))
+		.reduce((rest, id) => rest.subtract(holdingsOf(state, id, miner)?.intersect(sectors) ?? Bitfield.empty), sectors);
+}
+
+/** The last holder of a lease, if it released the unproven partition for lack of sectors. It will ask for them again. */
+function waitingPeer(state: LeasesContext, partition: Partition): NodeId | null {
+	const { lastHolder } = claimOf(state, partition);
+	if (lastHolder === null || partition.item.kind !== 'post' || bestResult(state, partition) !== null) return null;
+	const ended = state.peers.get(lastHolder)?.record?.envelope.body.ended ?? [];
+	const isWaiting = ended.some(({ work, reason }) => work === partition.item.id && reason === 'incomplete');
+	return isWaiting && isPresent(state, lastHolder) ? lastHolder : null;
+}
+
+/** Learns from a peer's incomplete gather, so that this node does not repeat it while it cannot reach the holders either. */
+export function observeShortfall(state: LeasesContext, partition: Partition): void {
+	const claim = claimOf(state, partition);
+	if (claim.missingAt !== null || waitingPeer(state, partition) === null) return;
+	claim.missingAt = state.now;
+	const unreachable = withoutReachableHolder(state, partition, manifestOf(state, partition) ?? Bitfield.empty);
+	if (unreachable.size > 0) claim.missing ??= unreachable;
+}
+
+/** How long this node leaves the partition to a peer that has its other sectors and a free slot. */
+export function waitForRetryMs(state: LeasesContext, partition: Partition): number {
+	const peer = waitingPeer(state, partition);
+	if (peer === null || freeSlots(state, peer) <= 0 || pastNoReturn(state, partition, 0)) return 0;
+	return limits.gatherPauseMs + RETRY_STEPS * scaleByHealth(state, limits.rankStepMs);
+}
