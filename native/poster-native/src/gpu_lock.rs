@@ -43,22 +43,36 @@ pub fn take_over_locking() -> Result<(), Failure> {
 
 /// One proof's hold on the GPU. Dropping it releases the GPU.
 #[derive(Default)]
-pub struct GpuLock(Mutex<Option<File>>);
+pub struct GpuLock {
+    held: Mutex<Option<File>>,
+    is_background: bool,
+}
 
 impl GpuLock {
+    /// A background proof never takes the priority lock, so it waits for a sealing job instead of interrupting it.
+    pub fn new(is_background: bool) -> Self {
+        Self {
+            held: Mutex::default(),
+            is_background,
+        }
+    }
+
     /// Blocks until this proof has the GPU. If another PoSt is waiting, that one runs first.
     pub fn acquire(&self) {
-        let mut held = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
         if held.is_none() || is_post_waiting() {
             *held = None;
-            let _priority = lock(PRIORITY);
+            while self.is_background && is_post_waiting() {
+                thread::sleep(INSTANT);
+            }
+            let _priority = (!self.is_background).then(|| lock(PRIORITY));
             *held = lock(GPU);
         }
     }
 
     /// Lets other processes use the GPU until the next [`Self::acquire`].
     pub fn release(&self) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        *self.held.lock().unwrap_or_else(PoisonError::into_inner) = None;
     }
 }
 

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Read};
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -37,12 +38,17 @@ const LIBRARY: Published = Published {
     name_of: published_name,
 };
 
+/// Device, inode, length and change time. It differs after a file was replaced or written.
+type Stamp = (u64, u64, u64, i64, i64);
+
 /// A production folder or a test folder.
 pub struct KeyFolder {
     path: PathBuf,
     test: bool,
     published: Published,
     keys: BTreeMap<u64, Arc<VerifyingKey>>,
+    /// By file name.
+    stamps: BTreeMap<String, Stamp>,
 }
 
 impl KeyFolder {
@@ -67,6 +73,7 @@ impl KeyFolder {
             test,
             published,
             keys: BTreeMap::new(),
+            stamps: BTreeMap::new(),
         })
     }
 
@@ -75,11 +82,44 @@ impl KeyFolder {
         self.test
     }
 
-    /// The verifying key of a proof type, read once.
+    /// The verifying key of a proof type. A loaded key stays in use until its file holds another accepted key.
     pub fn key(&mut self, proof_type: ProofType) -> Result<Arc<VerifyingKey>, JobError> {
-        if let Some(key) = self.keys.get(&proof_type.number()) {
-            return Ok(Arc::clone(key));
+        let loaded = self.keys.get(&proof_type.number()).cloned();
+        // A published key cannot change, so a hung disk need not delay its use.
+        let is_final = loaded.is_some() && !self.test;
+        let is_changed = !is_final && self.has_changed(proof_type, "vk");
+        match loaded {
+            Some(key) if is_changed => Ok(self.load_key(proof_type).unwrap_or(key)),
+            Some(key) => Ok(key),
+            None => self.load_key(proof_type),
         }
+    }
+
+    /// Whether the parameter file has changed since the last call. A file that cannot be opened counts as unchanged,
+    /// because the open one still works.
+    pub fn parameters_changed(&mut self, proof_type: ProofType) -> bool {
+        self.has_changed(proof_type, "params")
+    }
+
+    fn has_changed(&mut self, proof_type: ProofType, extension: &str) -> bool {
+        let Ok(stem) = parameter_stem(proof_type) else {
+            return false;
+        };
+        let name = format!("{stem}.{extension}");
+        let Ok(file) = File::open(self.path.join(&name)).and_then(|file| file.metadata()) else {
+            return false;
+        };
+        let stamp = (
+            file.dev(),
+            file.ino(),
+            file.len(),
+            file.ctime(),
+            file.ctime_nsec(),
+        );
+        self.stamps.insert(name, stamp) != Some(stamp)
+    }
+
+    fn load_key(&mut self, proof_type: ProofType) -> Result<Arc<VerifyingKey>, JobError> {
         let (name, bytes) = self.key_bytes(proof_type)?;
         let key = VerifyingKey::parse(&bytes)
             .map_err(|error| JobError::new(Code::BadParams, format!("{name}: {error}")))?;
@@ -323,6 +363,26 @@ mod tests {
                 .unwrap();
             assert_eq!(failure.code, "published-key", "{name}");
         }
+    }
+
+    #[test]
+    fn a_replaced_key_is_used_and_a_damaged_or_missing_one_leaves_the_loaded_key() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(format!("{WINDOW_2KIB}.vk"));
+        let replace = |bytes: &[u8]| {
+            fs::write(file.with_extension("new"), bytes).unwrap();
+            fs::rename(file.with_extension("new"), &file).unwrap();
+        };
+        replace(&test_key());
+        let mut keys = KeyFolder::open(folder.path(), true).ok().unwrap();
+        let first = keys.key(window()).unwrap();
+        assert!(Arc::ptr_eq(&first, &keys.key(window()).unwrap()));
+        replace(&[0; 10]);
+        assert!(Arc::ptr_eq(&first, &keys.key(window()).unwrap()));
+        fs::remove_file(&file).unwrap();
+        assert!(Arc::ptr_eq(&first, &keys.key(window()).unwrap()));
+        replace(&test_key());
+        assert!(!Arc::ptr_eq(&first, &keys.key(window()).unwrap()));
     }
 
     #[test]

@@ -3,7 +3,7 @@
 //! `auto` uses the own engine for a proof type after `self-test` has matched bellperson's proof bit for bit. A record
 //! file stores that result for this machine, version and arithmetic. A later failure removes the record.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -73,7 +73,8 @@ pub struct OwnEngine {
     /// Each set of GPUs has its own self-test record.
     gpus: Vec<Gpu>,
     provers: BTreeMap<u64, Arc<OpenProver>>,
-    disabled: BTreeSet<u64>,
+    /// Each with the kernels of the self-test record that was removed.
+    disabled: BTreeMap<u64, Option<KernelSet>>,
 }
 
 impl OwnEngine {
@@ -85,7 +86,7 @@ impl OwnEngine {
             multiples,
             gpus: gpus.to_vec(),
             provers: BTreeMap::new(),
-            disabled: BTreeSet::new(),
+            disabled: BTreeMap::new(),
         }
     }
 
@@ -96,7 +97,7 @@ impl OwnEngine {
             Engine::Own => true,
             Engine::Auto => self.recorded(proof_type).is_some(),
         };
-        trusted && !self.disabled.contains(&proof_type.number())
+        trusted && !self.disabled.contains_key(&proof_type.number())
     }
 
     /// The kernels that were fastest in the self-test, or else bellperson's.
@@ -140,6 +141,16 @@ impl OwnEngine {
         self.provers.clear();
     }
 
+    /// Closes a parameter file that has changed. Undoes [`Self::disable`], because the old file may have been the cause.
+    pub fn reset(&mut self, proof_type: ProofType) {
+        self.provers.remove(&proof_type.number());
+        if let Some(Some(kernels)) = self.disabled.remove(&proof_type.number()) {
+            if let Err(error) = self.record(proof_type, kernels) {
+                log::warn!("cannot restore the self-test record: {error}");
+            }
+        }
+    }
+
     /// Whether any prover is open.
     #[cfg(test)]
     pub fn is_loaded(&self) -> bool {
@@ -148,7 +159,8 @@ impl OwnEngine {
 
     /// Disables the own engine for this type in this process, and removes its self-test record.
     pub fn disable(&mut self, proof_type: ProofType) -> Result<(), String> {
-        self.disabled.insert(proof_type.number());
+        self.disabled
+            .insert(proof_type.number(), self.recorded(proof_type));
         self.provers.remove(&proof_type.number());
         let Some(path) = self.record_file(proof_type) else {
             return Ok(());
@@ -272,5 +284,10 @@ mod tests {
         engine(&["a"]).disable(window).unwrap();
         assert!(!engine(&["a"]).is_chosen(window));
         assert!(engine(&["b"]).is_chosen(window));
+        // New parameters undo the disabling.
+        let mut disabled = engine(&["b"]);
+        disabled.disable(window).unwrap();
+        disabled.reset(window);
+        assert!(disabled.is_chosen(window));
     }
 }

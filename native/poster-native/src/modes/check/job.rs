@@ -3,8 +3,8 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
-use frames::{challenges, parse_vanilla, Expected, ProofType, Randomness, Sector};
-use proofs_core::{check_merkle, guarded};
+use frames::{challenges, parse_vanilla, to_hex, Expected, ProofType, Randomness, Sector};
+use proofs_core::{check_merkle, comm_r, guarded};
 use serde_json::{json, Value};
 
 use super::spool::Spool;
@@ -225,8 +225,15 @@ impl CheckJob {
         // Report a panic as a failed check, so that the thread survives.
         let result = guarded(|| {
             Ok(match parse_vanilla(&expected, &blob.bytes) {
-                Ok(vanilla) => check_merkle(&vanilla, &sector)
-                    .map_err(|error| Refused::new(error.code(), error)),
+                Ok(vanilla) => check_merkle(&vanilla, &sector).map_err(|error| {
+                    match comm_r(vanilla.comm_c, vanilla.comm_r_last) {
+                        Some(found) if found != sector.comm_r => Refused::new(
+                            error.code(),
+                            format!("{error}: the files have comm_r {}", to_hex(&found)),
+                        ),
+                        _ => Refused::new(error.code(), error),
+                    }
+                }),
                 Err(error) => Err(Refused::new(error.code(), error)),
             })
         });

@@ -54,6 +54,8 @@ struct ProveFields {
     #[serde(default)]
     merge_padding: bool,
     kernels: Option<KernelSet>,
+    #[serde(default)]
+    background: bool,
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--own-dir DIR] [--multiples BYTES] [--gpu]`.
@@ -148,5 +150,6 @@ fn job(request: &Request, phases: Phases) -> Result<Job, JobError> {
             Padding::Keep
         },
         kernels: fields.kernels,
+        background: fields.background,
     })
 }

@@ -133,6 +133,11 @@ impl Prover {
         self.devices.check()?;
         job.phases.start("read");
         let vanilla = read_vanilla(job)?;
+        let is_replaced = lock(&self.folder).parameters_changed(job.proof_type);
+        if is_replaced {
+            lock(&self.own).reset(job.proof_type);
+            lock(&self.parameters).remove(&job.proof_type.number());
+        }
         let plan = if let Some(kernels) = job.kernels {
             if !KernelSet::available(self.devices.gpus()).contains(&kernels) {
                 return Err(JobError::new(
@@ -291,7 +296,7 @@ impl Prover {
         kernels: KernelSet,
     ) -> Result<[u8; PROOF_BYTES], JobError> {
         job.phases.start("prove");
-        let gpu = GpuLock::default();
+        let gpu = GpuLock::new(job.background);
         let before_step = &mut |permille| {
             job.phases.pause().wait_for_gpu(&gpu);
             job.phases.progress(permille);
@@ -388,7 +393,7 @@ fn partition<'a>(job: &'a Job, vanilla: &'a [Vec<u8>]) -> Partition<'a> {
 /// Runs a bellperson call, and turns its log events and disk reads into frames.
 fn watched<T>(job: &Job, device: &Arc<Watch>, call: impl FnOnce() -> T) -> T {
     let (phases, device) = (Arc::clone(&job.phases), Arc::clone(device));
-    let gpu = GpuLock::default();
+    let gpu = GpuLock::new(job.background);
     on_library_line(Some(Arc::new(move |line| match line {
         LibraryLine::SynthesisEnd => phases.start("prove"),
         LibraryLine::BeforeKernel if HAS_GPU_CODE => phases.pause().wait_for_gpu(&gpu),

@@ -54,6 +54,8 @@ pub struct Job {
     pub padding: Padding,
     /// Use the own engine with these kernels and without fallback, for a benchmark.
     pub kernels: Option<KernelSet>,
+    /// Wait for a shared GPU instead of interrupting a sealing job.
+    pub background: bool,
 }
 
 /// A short queue. Scheduling is the node's job.
@@ -218,6 +220,7 @@ mod tests {
             stock: false,
             padding: Padding::Keep,
             kernels: None,
+            background: false,
             memory: Memory::default(),
         }
     }

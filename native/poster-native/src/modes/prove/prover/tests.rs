@@ -58,6 +58,7 @@ fn job(output: Arc<Output>, randomness: Randomness, sector: Sector) -> Job {
         stock: false,
         padding: post_prover::Padding::Keep,
         kernels: None,
+        background: false,
         memory: Memory::default(),
     }
 }
