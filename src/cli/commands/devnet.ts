@@ -7,6 +7,7 @@ import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
 import { provingPeriod, REAL_POLICY } from '../../devnet/policy.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
+import { shellCommand } from '../../domain/shell.ts';
 import { duration } from '../../domain/text.ts';
 import { makeWritableFolder } from '../../node/base/home/files.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';
@@ -14,7 +15,6 @@ import { type PreparationProgress, prepareNative, prepareParameters, prepareSect
 import { progressText } from '../demo/progress-text.ts';
 import { untilShutdown } from '../end-signals.ts';
 import { printJson, printRemark, printText } from '../output.ts';
-import { shellCommand } from '../render/shell.ts';
 import { openScratch } from '../scratch.ts';
 
 export interface DevnetCommandOptions {

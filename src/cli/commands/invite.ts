@@ -2,6 +2,7 @@
 import { basename } from 'node:path';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { shellCommand } from '../../domain/shell.ts';
 import { writeFileAtomic } from '../../node/base/home/files.ts';
 import { openHome, readOperatorKey } from '../../node/base/home/home.ts';
 import { requireInviteTarget, writeInvite } from '../../node/base/membership/invite.ts';
@@ -11,7 +12,6 @@ import { createInvitation, type Invitation, revokeInvitation } from '../../node/
 import { encodeTicket } from '../../node/setup/join/ticket.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printRemark, printText } from '../output.ts';
-import { shellCommand } from '../render/shell.ts';
 import { type Known, known } from './roster.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {

@@ -7,6 +7,7 @@ import { equalBytes } from '../../codec/cbor.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
+import { shellCommand } from '../../domain/shell.ts';
 import { type Config, configuredRoles, loadConfig } from '../../node/base/config/config.ts';
 import { MESH_SOURCE } from '../../node/base/config/fields.ts';
 import { servedMiners } from '../../node/base/config/served-miners.ts';
@@ -32,7 +33,6 @@ import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { type Choice, renderChoices } from '../render/choices.ts';
-import { shellCommand } from '../render/shell.ts';
 
 export interface JoinOptions extends NewHomeOptions {
 	readonly bootstrap?: readonly string[];
