@@ -26,6 +26,8 @@ export interface ProofJob {
 	readonly mergePadding?: boolean;
 	/** Forces the own engine with these kernels and without fallback, for a benchmark. */
 	readonly kernels?: GpuKernels;
+	/** Waits for a shared GPU instead of interrupting a sealing job. */
+	readonly background?: boolean;
 }
 
 /** Whose FFTs and MSMs run on a GPU. */

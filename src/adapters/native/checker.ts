@@ -2,7 +2,8 @@
  * Implements `VanillaChecker` with `poster-native check`, which checks vanilla proofs and writes the valid ones to a
  * spool file.
  */
-import { lstat, rm } from 'node:fs/promises';
+import { lstat, mkdir, rm } from 'node:fs/promises';
+import { dirname } from 'node:path';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
 import { type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -25,6 +26,8 @@ export class NativeChecker implements VanillaChecker {
 	}
 
 	async begin(request: VanillaRequest, path: string): Promise<SpoolSession> {
+		// A folder that was removed while the node runs must not cost a proof. The worker reports any other problem.
+		await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
 		await deleteIfWrongSize(path, request.sectors.length * proofShape(request.proofType).vanillaBytes);
 		const session = new CheckSession(request, path, this.#clock);
 		try {

@@ -186,7 +186,7 @@ const OWN_DIALECT: ProverDialect = {
 /** An external prover's process may hold other jobs, so it is always asked to cancel first. */
 export const FOREIGN_DIALECT: ProverDialect = { ...OWN_DIALECT, cancels: 'any' };
 
-function proveHeader({ statement, spool, stock, mergePadding, kernels }: ProofJob): FrameHeader {
+function proveHeader({ statement, spool, stock, mergePadding, kernels, background }: ProofJob): FrameHeader {
 	return {
 		type: 'prove',
 		proofType: statement.proofType,
@@ -198,6 +198,7 @@ function proveHeader({ statement, spool, stock, mergePadding, kernels }: ProofJo
 		...(stock === true && { stock }),
 		...(mergePadding === true && { mergePadding }),
 		...(kernels !== undefined && { kernels }),
+		...(background === true && { background }),
 	};
 }
 

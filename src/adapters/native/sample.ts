@@ -1,6 +1,7 @@
 /** Creates a benchmark job: one synthetic sector, which the prover pads to a full partition. */
 import { execFile } from 'node:child_process';
-import { mkdir } from 'node:fs/promises';
+import { randomUUID } from 'node:crypto';
+import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
@@ -19,7 +20,7 @@ export async function makeSample(
 	proofType: PoStProofType,
 	signal: AbortSignal,
 ): Promise<ProofJob> {
-	const path = join(folder, `${proofType}.vanilla`);
+	const path = join(folder, `${proofType}-${randomUUID()}.vanilla`);
 	const [file, ...args] = [...command, 'sample-vanilla', '--proof-type', String(proofType), '--out', path];
 	try {
 		await mkdir(folder, { recursive: true, mode: 0o700 });
@@ -37,9 +38,10 @@ export async function makeSample(
 			spool: { path, slotOf: () => 0 },
 		};
 	} catch (cause) {
+		await rm(path, { force: true }).catch(() => undefined);
 		throw new PosterError('sample-failed', `no sample of proof type ${proofType} could be made`, {
 			cause,
-			advice: 'Check that the home directory is writable and its disk is not full.',
+			advice: `Check that ${file} is executable, that ${folder} is writable, and that its disk and the memory are not full.`,
 		});
 	}
 }

@@ -16,4 +16,15 @@ export const rehearsalLimits = {
 	rehearsalBackoff: 4,
 	/** Outcomes in the evidence for one miner, so that it fits one statement. */
 	rehearsalOutcomes: 400,
+	/** The sectors that all provers together fetch from one storage node in a round, unless that is under one each. */
+	rehearsalSectorsPerNode: 48,
+	/** The sectors of a storage node from which a prover draws its samples, and how long it keeps them. */
+	rehearsalPoolSectors: 16,
+	rehearsalPoolEpochs: 240,
+	/** The sectors that a storage node offers in a mesh without a chain node. Each costs it two reads. */
+	rehearsalStoredSectors: 4,
+	/** A sample proof waits this long for a time without real work on its node. Then it needs only its own device. */
+	rehearsalQuietEpochs: 120,
+	/** A sample proof is hung after this many times the slot's p95, which covers a cold start with the slower engine. */
+	rehearsalHungProofs: 64,
 } as const;

@@ -7,7 +7,9 @@ import { Prober } from '../base/membership/prober.ts';
 import { SyncExchange } from '../base/membership/sync-exchange.ts';
 import { LookupTimer } from '../base/runtime/lookup-timer.ts';
 import type { HealthMonitor } from '../monitoring/health/monitor.ts';
+import { provingSteps } from '../monitoring/rehearsal/proving-steps.ts';
 import type { StepSource } from '../monitoring/rehearsal/step.ts';
+import { ObservedSlot } from '../monitoring/rehearsal/winning-step.ts';
 import { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
 import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
@@ -23,6 +25,7 @@ import { type Storage, startStorage } from '../proving/storage/start.ts';
 import { serveVanilla } from '../proving/storage/vanilla-server.ts';
 import { openWinning } from '../proving/winning/start.ts';
 import { WindowPause } from '../proving/winning/window-pause.ts';
+import { verifies } from '../proving/workers/native-command.ts';
 import type { ChainParts } from './build-chain.ts';
 import { type EffectParts, Effects } from './effects.ts';
 import type { Node } from './open-base.ts';
@@ -44,8 +47,13 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const storage = workers.source && startStorage(node, workers.source, manifestStore);
 	const requests = await openRequests(node, storage?.vanilla);
 	const { gatherer, questions } = await buildGathering(node, requests.vanilla);
-	const { proving, pause, startSlots } = buildSlots(node, gatherer);
-	const winning = await openWinning(node, storage?.vanilla, pause);
+	const { proving, pause, measuring, startSlots } = buildSlots(node, gatherer);
+	const winningSlot = workers.winning && new ObservedSlot(workers.winning);
+	const winning = await openWinning(
+		{ ...node, workers: { ...workers, winning: winningSlot } },
+		storage?.vanilla,
+		pause,
+	);
 	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
 	const prober = new Prober(node, enqueue);
 	const sync = new SyncExchange(
@@ -92,7 +100,10 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		startSlots();
 		return service;
 	};
-	return { effects, storage, start, rehearsalSteps: () => [] };
+	const keys = verifies(node.config) ? await workers.verifier.keys() : [];
+	const rehearsalSteps = (health: HealthMonitor): readonly StepSource[] =>
+		provingSteps({ ...node, health, gatherer, measuring, winningSlot, keys });
+	return { effects, storage, start, rehearsalSteps };
 }
 
 async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<EffectParts, 'gatherer' | 'questions'>> {
@@ -116,7 +127,7 @@ async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<Eff
 function buildSlots(
 	node: Node,
 	gatherer: Gatherer | undefined,
-): { proving: Proving; pause: WindowPause; startSlots: () => void } {
+): { proving: Proving; pause: WindowPause; measuring: SlotBenchmark; startSlots: () => void } {
 	const { clock, log, metrics, core, hub, times, enqueue, manifestStore, workers, proofTimes } = node;
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
@@ -138,12 +149,12 @@ function buildSlots(
 	};
 	const proving = new Proving(
 		{ slots: measuring.slots, verifier: workers.verifier, manifestStore, clock, log },
-		{ spool, times, proofTimes, enqueue, pausedMs, progressed: hub },
+		{ spool, times, proofTimes, enqueue, pausedMs, progressed: hub, judged: measuring.judged.bind(measuring) },
 	);
 	const startSlots = (): void => {
 		proving.watchSlots();
 		proofTimes.watch((slot, estimate) => enqueue({ type: 'slot-time', slot, estimate }));
 		measuring.start(node.fatal);
 	};
-	return { proving, pause, startSlots };
+	return { proving, pause, measuring, startSlots };
 }

@@ -77,7 +77,9 @@ export class RehearsalRunner {
 			this.#steps.set(key, progress);
 			const { passedMs } = step;
 			const knownMs = progress.passed === null && progress.failures === undefined ? -1 : lastFindingMs(progress);
-			if (passedMs !== undefined && passedMs > knownMs) pass(progress, passedMs);
+			if (passedMs === undefined || passedMs <= knownMs) continue;
+			progress.inputs = step.inputs ?? [];
+			pass(progress, passedMs);
 		}
 	}
 
@@ -89,7 +91,7 @@ export class RehearsalRunner {
 		if (last === undefined) return 0;
 		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
 		if (isChanged || failures === undefined || passed !== false) return last.endedMs + epochMs;
-		const backoffMs = failures.lastTookMs * Math.min(failures.count - 1, limits.rehearsalBackoff);
+		const backoffMs = failures.lastTookMs * Math.min(failures.count, limits.rehearsalBackoff);
 		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
 	}
 
@@ -122,7 +124,7 @@ export class RehearsalRunner {
 		progress.failures = { count: count + 1, sinceMs, lastTookMs: now - startedMs };
 		const { step, target } = progress.step;
 		if (count === 0) log.info({ step, target, reason: problems[0]?.facts.reason }, 'a rehearsal failed and is retried');
-		if (count === 0 || now - sinceMs < this.#patienceMs()) return;
+		if ((count === 0 && progress.step.isCostly !== true) || now - sinceMs < this.#patienceMs()) return;
 		progress.passed = false;
 		progress.decidedMs = now;
 		progress.problems = problems;

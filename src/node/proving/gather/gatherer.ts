@@ -8,6 +8,7 @@ import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import type { StepTimes } from '../../base/runtime/step-times.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
+import { type Probe, type ProbeResult, runProbe } from './probe.ts';
 import { spoolOf } from './spool-folder.ts';
 import { type GatherEvent, type GatherPorts, WorkGather } from './work-gather.ts';
 
@@ -81,6 +82,16 @@ export class Gatherer {
 		const { spools, manifestStore } = this.#ports;
 		if (!spools.use(work.id)) throw new PosterError('spool-missing', "the partition's spool file no longer exists");
 		return spoolOf(spools.path(work.id), await manifestStore.require(work.sectorRoot));
+	}
+
+	/** Whether vanilla proofs of a partition are being fetched. */
+	get isFetching(): boolean {
+		return this.#works.values().some(({ isFetching }) => isFetching);
+	}
+
+	/** Fetches a few sectors as for a partition, and discards them. Rejects only with an unexpected error. */
+	probe(probe: Probe): Promise<ProbeResult> {
+		return runProbe(this.#ports, this.#options.self, probe);
 	}
 
 	/** Stops all gathers and keeps their spools. */

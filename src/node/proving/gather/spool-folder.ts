@@ -47,6 +47,11 @@ export class SpoolFolder {
 		return spools;
 	}
 
+	/** The same directory, for small files that must neither evict a partition's spool nor take its room. */
+	unaccounted(): SpoolFolder {
+		return new SpoolFolder(this.#folder, Number.POSITIVE_INFINITY);
+	}
+
 	path(work: WorkId): string {
 		return join(this.#folder, `${work}.vanilla`);
 	}

@@ -10,7 +10,7 @@ import type { NodeId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Manifest } from '../../../domain/manifest.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { VanillaRequest } from '../../../domain/vanilla.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Semaphore } from '../../../ports/semaphore.ts';
@@ -47,7 +47,7 @@ export interface GatherTimes {
 }
 
 export interface WorkGatherOptions {
-	readonly work: WorkItem;
+	readonly work: Pick<WorkItem, 'id' | keyof SectorChallenge>;
 	readonly manifest: Promise<Manifest>;
 	/** Resolves when an earlier gather of this partition has closed the spool. */
 	readonly before: Promise<void> | undefined;
@@ -66,6 +66,8 @@ export class WorkGather {
 	readonly #shares = new Set<Promise<void>>();
 	#session: Promise<SpoolSession> | undefined;
 	#stopped: Promise<void> | undefined;
+	/** The error behind `gather-lost`. */
+	lost: PosterError | undefined;
 	readonly #beganMs: number;
 	#firstMs = 0;
 	#lastMs = 0;
@@ -87,6 +89,10 @@ export class WorkGather {
 			transferMs: ms(this.#firstMs, this.#lastMs),
 			checkMs: ms(this.#lastMs, this.#checkedMs),
 		};
+	}
+
+	get isFetching(): boolean {
+		return this.#shares.size > 0;
 	}
 
 	/** Starts more shares. Each ends with `gather-ended`, unless `gather-lost` ends them all. */
@@ -248,6 +254,7 @@ export class WorkGather {
 	/** Reports a local failure that affects every share. The listener stops the gather. */
 	#lose(error: PosterError): void {
 		if (this.#stop.signal.aborted) return;
+		this.lost = error;
 		this.#log.error({ error }, 'cannot check or spool vanilla proofs');
 		this.#emit({ type: 'gather-lost', work: this.#options.work.id, code: error.code });
 	}

@@ -4,6 +4,8 @@
  *
  * A real job preempts the benchmark, which restarts in the next free slot unless a real proof has supplied the timing.
  * It never shares a process with a real proof, because cancelling it would kill both.
+ *
+ * The continuous rehearsal borrows the slots in the same way, and its proofs are not timed.
  */
 
 import type { Event } from '../../../core/api.ts';
@@ -45,6 +47,13 @@ interface Measured extends ProofOutput {
 	readonly wasPaused: boolean;
 }
 
+/** What the benchmark and the real proofs of one type have shown about a slot since the node started. */
+export interface SlotRecord {
+	/** When a proof last verified. */
+	readonly passedMs?: number;
+	readonly failures: number;
+}
+
 export class SlotBenchmark {
 	/** The slots for real work. */
 	readonly slots: readonly ProverSlot[];
@@ -54,7 +63,10 @@ export class SlotBenchmark {
 	readonly #known: Set<PoStProofType>;
 	readonly #stop = new AbortController();
 	readonly #stopped = Promise.withResolvers<void>();
+	readonly #records = new Map<string, SlotRecord>();
 	#running: Promise<void> | undefined;
+	/** The start-up benchmark has not ended, or a rehearsal is running. */
+	#isTaken = true;
 
 	constructor(ports: SlotBenchmarkPorts, options: SlotBenchmarkOptions) {
 		this.#ports = ports;
@@ -74,7 +86,45 @@ export class SlotBenchmark {
 
 	/** Runs in the background. `fatal` receives unexpected errors. */
 	start(fatal: (error: unknown) => void): void {
-		this.#running ??= this.#run().catch(fatal);
+		this.#running ??= this.#run().then(() => {
+			this.#isTaken = false;
+		}, fatal);
+	}
+
+	recordOf(slot: string, proofType: PoStProofType): SlotRecord {
+		return this.#records.get(`${slot}/${proofType}`) ?? { failures: 0 };
+	}
+
+	judged(slot: string, proofType: PoStProofType, isGood: boolean): void {
+		// A spare slot proves on the device of its main slot.
+		const main = this.#shared.find(({ name }) => name === slot)?.spareOf ?? slot;
+		const record = this.recordOf(main, proofType);
+		const change = isGood ? { passedMs: this.#ports.clock.now() } : { failures: record.failures + 1 };
+		this.#records.set(`${main}/${proofType}`, { ...record, ...change });
+	}
+
+	/** Whether `rehearse` can start. */
+	isFree(slot: string, isAlone: boolean): boolean {
+		return !this.#isTaken && this.#yieldsTo(slot, isAlone).every(({ isBusy }) => !isBusy);
+	}
+
+	/**
+	 * Proves a job that a real job on the same device preempts, or with `isAlone` on any device. Returns undefined if
+	 * it gave way. Rejects like a slot.
+	 */
+	async rehearse(name: string, job: ProofJob, isAlone: boolean, signal: AbortSignal): Promise<ProofOutput | undefined> {
+		const slot = this.#shared.find((candidate) => candidate.name === name);
+		if (slot === undefined || !this.isFree(name, isAlone)) return undefined;
+		this.#isTaken = true;
+		try {
+			return await slot.measure({ ...job, background: true }, ignore, signal, this.#yieldsTo(name, isAlone));
+		} finally {
+			this.#isTaken = false;
+		}
+	}
+
+	#yieldsTo(slot: string, isAlone: boolean): readonly Device[] {
+		return this.#shared.filter(({ name }) => isAlone || name === slot).map(({ device }) => device);
 	}
 
 	/** Cancels a running benchmark. Idempotent. */
@@ -115,6 +165,7 @@ export class SlotBenchmark {
 				this.#reportFailure(done.slot, error);
 				throw error;
 			}
+			this.judged(done.slot, proofType, true);
 			for (const event of engineEvents(done.slot, proofType, done)) this.#options.enqueue(event);
 			// The time includes the own engine's failed attempt. The next real proof supplies a valid one.
 			if (done.alarm !== undefined) return;
@@ -255,25 +306,27 @@ class SharedSlot implements ProverSlot {
 		}
 	}
 
-	/** Returns undefined if a real job preempted the benchmark. */
+	/** Returns undefined if a real job on one of the devices preempted the benchmark. */
 	async measure(
 		job: ProofJob,
 		onPhase: (phase: ProofPhase) => void,
 		signal: AbortSignal,
+		devices: readonly Device[] = [this.device],
 	): Promise<ProofOutput | undefined> {
 		const wanted = new AbortController();
 		const run = this.#slot.prove(job, onPhase, AbortSignal.any([signal, wanted.signal]));
-		this.device.preempt = () => {
+		const preempt = (): Promise<void> => {
 			wanted.abort(new PosterError('prover-cancelled', 'real work needs the slot'));
 			return run.then(ignore, ignore);
 		};
+		for (const device of devices) device.preempt = preempt;
 		try {
 			return await run;
 		} catch (error) {
 			if (wanted.signal.aborted) return undefined;
 			throw error;
 		} finally {
-			this.device.preempt = undefined;
+			for (const device of devices) device.preempt = undefined;
 		}
 	}
 

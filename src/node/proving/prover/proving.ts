@@ -34,15 +34,19 @@ export interface ProvingOptions extends Needs<'times' | 'enqueue'> {
 	readonly pausedMs?: PausedMs;
 	/** Receives every phase report. */
 	readonly progressed: Pick<EventHub, 'emit'>;
+	/** Learns whether each proof failed, or verified. */
+	readonly judged?: (slot: string, proofType: PoStProofType, isGood: boolean) => void;
 }
 
 interface Made {
 	readonly proofType: PoStProofType;
 	readonly proof: Uint8Array;
-	readonly done: ProofDone;
+	/** Undefined if the timings are not representative. */
+	readonly done: ProofDone | undefined;
 }
 
 const HUNG = 'prover-hung';
+const SLOT_FAULTS: ReadonlySet<string> = new Set(['prover-failed', 'prover-crashed', HUNG]);
 /** The worker's codes for missing or damaged parameter files. */
 const BAD_FILES: ReadonlySet<unknown> = new Set(['no-params', 'bad-params', 'no-key', 'key-refused']);
 
@@ -133,9 +137,8 @@ export class Proving {
 			times.set(work.id, 'prove', proveMs);
 			// Timings are not representative after an engine fallback or a pause.
 			const isTimed = made.alarm === undefined && pausedMs === 0 && isRepresentative({ ...made, ms: proveMs });
-			if (isTimed) {
-				this.#made.set(name, { proofType: work.proofType, done: { ms: proveMs, ...made }, proof: made.proof });
-			}
+			const done = isTimed ? { ms: proveMs, ...made } : undefined;
+			this.#made.set(name, { proofType: work.proofType, done, proof: made.proof });
 			const measure = {
 				...(wasOwn && made.engine === 'stock' && ({ anew: true } as const)),
 				// A worker may pause late or not at all, so the paused time is not exact.
@@ -151,6 +154,7 @@ export class Proving {
 			else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
 			const { message } = code === HUNG && isPosterError(error.cause) ? error.cause : error;
 			if (code !== 'prover-cancelled') progressed.emit('proof-failed', { work: work.id, slot: name, code, message });
+			if (SLOT_FAULTS.has(code)) this.#options.judged?.(name, work.proofType, false);
 			// Delete first: the core may answer the event with the slot's next job.
 			this.#running.delete(name);
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
@@ -202,7 +206,8 @@ export class Proving {
 		for (const [slot, { proof, proofType, done }] of this.#made) {
 			if (Buffer.compare(proof, verified) !== 0) continue;
 			this.#made.delete(slot);
-			if (ok) await this.#options.proofTimes.learn(slot, proofType, done);
+			this.#options.judged?.(slot, proofType, ok);
+			if (ok && done !== undefined) await this.#options.proofTimes.learn(slot, proofType, done);
 		}
 	}
 

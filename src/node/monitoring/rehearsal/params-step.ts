@@ -1,0 +1,183 @@
+/** Checks the verifier and the parameter files of one circuit cheaply, and notices when the files change. */
+import { readFile, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
+import { checkParameterLayout, inspectParameterFile } from '../../../adapters/params/inspect.ts';
+import { sha256Hex } from '../../../codec/work-id.ts';
+import { expected, hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { actorId, type Hex32, sectorNumber } from '../../../domain/ids.ts';
+import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';
+import { type PoStProofType, PROOF_BYTES, proofShape } from '../../../domain/proof.ts';
+import { shellCommand } from '../../../domain/shell.ts';
+import type { VerifyingKey } from '../../../ports/verifier.ts';
+import { minersOfSize, ownProblem, type StepParts } from './parts.ts';
+import { DiskCheck, withTimeout } from './patience.ts';
+import type { Attempt, Problem, Step } from './step.ts';
+import { NO_COMMITMENT } from './stored-sectors.ts';
+import { causeText, workerFacts } from './worker-failure.ts';
+
+export class ParamsStep {
+	/** How often the files have changed since the node started. */
+	changes = 0;
+	readonly #parts: StepParts;
+	readonly #proofType: PoStProofType;
+	readonly #folder: string;
+	readonly #key: ParameterFile;
+	/** Undefined if no built-in slot proves this circuit. */
+	readonly #parameters: ParameterFile | undefined;
+	/** A test key has no published digest, so the first one that works takes that place. */
+	#testKey: Hex32 | undefined;
+	#stamp: string | undefined;
+	/** The result of hashing the parameters, which takes minutes. It holds until the files change. */
+	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
+	readonly #disk = new DiskCheck(() => this.#inspect());
+
+	constructor(parts: StepParts, proofType: PoStProofType, isProven: boolean) {
+		const { params, testParameters = params } = parts.config.proofs;
+		const [key, parameters] = parameterFiles([proofType], isProven);
+		this.#parts = parts;
+		this.#proofType = proofType;
+		this.#folder = testParameters;
+		this.#key = key as ParameterFile;
+		this.#parameters = parameters;
+	}
+
+	steps(): readonly Step[] {
+		const miners = minersOfSize(this.#parts, this.#proofType);
+		const target = circuitName(this.#proofType);
+		return miners.length === 0 ? [] : [{ step: 'params', target, miners, run: (attempt) => this.check(attempt) }];
+	}
+
+	check(attempt: Attempt): Promise<readonly Problem[]> {
+		return withTimeout(this.#parts.clock, attempt, async (signal) => {
+			const found = await this.#disk.run(signal);
+			if (found !== 'hung') return found.length > 0 ? found : this.#askVerifier(signal);
+			const advice = `Restore the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
+			return [this.#unusable(this.#folder, `${this.#folder} does not respond`, advice)];
+		});
+	}
+
+	/**
+	 * Explains a proof that failed although `check` passes. Returns nothing if the parameters have their published
+	 * digest. Test parameters have none, so they get the blame.
+	 */
+	async blame(symptom: string, signal: AbortSignal): Promise<readonly Problem[]> {
+		const file = this.#parameters;
+		if (file === undefined) return [];
+		if (this.#isTest) return [this.#damaged(file, symptom)];
+		const { changes } = this;
+		if (this.#digest?.changes !== changes) {
+			const error = await inspectParameterFile(this.#pathOf(file), file, () => undefined, signal).catch(expected);
+			signal.throwIfAborted();
+			this.#digest = { changes, error: error ?? undefined };
+		}
+		return this.#digest.error === undefined ? [] : [this.#fileProblem(file, this.#digest.error)];
+	}
+
+	get #isTest(): boolean {
+		return this.#parts.config.proofs.testParameters !== undefined;
+	}
+
+	async #inspect(): Promise<readonly Problem[]> {
+		const files = this.#parameters === undefined ? [this.#key] : [this.#key, this.#parameters];
+		const stamp = (await Promise.all(files.map((file) => stampOf(this.#pathOf(file))))).join();
+		if (stamp !== (this.#stamp ?? stamp)) this.changes++;
+		this.#stamp = stamp;
+		const keyPath = this.#pathOf(this.#key);
+		const problem = await this.#inspectKey(keyPath).catch((error: Error) => this.#fileProblem(this.#key, error));
+		if (problem !== undefined || this.#parameters === undefined) return problem === undefined ? [] : [problem];
+		const error = await checkParameterLayout(this.#pathOf(this.#parameters), keyPath).catch(expected);
+		return error instanceof PosterError ? [this.#fileProblem(this.#parameters, error)] : [];
+	}
+
+	async #inspectKey(path: string): Promise<Problem | undefined> {
+		if (!this.#isTest) {
+			await inspectParameterFile(path, this.#key, () => undefined, new AbortController().signal);
+			return undefined;
+		}
+		const digest = sha256Hex(await readFile(path));
+		const isSame = digest === (this.#testKey ?? digest);
+		return isSame ? undefined : this.#damaged(this.#key, 'it differs from the key with which the node started');
+	}
+
+	/** The verifier loads the key before it looks at the proof, so any verdict shows that both work. */
+	async #askVerifier(signal: AbortSignal): Promise<readonly Problem[]> {
+		const { workers, core } = this.#parts;
+		const sectors = [{ number: sectorNumber(0), commR: NO_COMMITMENT }];
+		const statement = { proofType: this.#proofType, miner: actorId(0), randomness: NO_COMMITMENT, sectors };
+		try {
+			await workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES), signal);
+			if (this.#isTest) this.#testKey ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
+			return [];
+		} catch (cause) {
+			const error = expected(cause);
+			const isKey = error.code === 'verifier-no-key' || isBadFile(error.cause);
+			if (isKey) return [this.#damaged(this.#key, causeText(error))];
+			const facts = workerFacts('the verify worker fails', core.nameOf(core.self), error);
+			return [ownProblem(this.#parts, 'rehearsal-failed', 'verifier', facts)];
+		}
+	}
+
+	#digestIn(keys: readonly VerifyingKey[]): Hex32 | undefined {
+		return keys.find(({ proofType }) => proofType === this.#proofType)?.sha256;
+	}
+
+	#fileProblem(file: ParameterFile, error: Error): Problem {
+		const path = this.#pathOf(file);
+		const cause = isPosterError(error) ? error.cause : error;
+		if (hasCode(cause, 'ENOENT')) return this.#unusable(path, `${path} is missing`, this.#replaceAdvice(file, false));
+		if (hasCode(cause, 'EACCES')) {
+			const advice = `Run \`${shellCommand(['chmod', 'a+r', path])}\`, and let the node's user enter its folder.`;
+			return this.#unusable(path, `${path} is unreadable: permission denied`, advice);
+		}
+		if (isPosterError(error) && error.code !== 'params-io') return this.#damaged(file, error.message);
+		const advice = `Repair the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
+		return this.#unusable(
+			path,
+			`${path} is unreadable: ${cause instanceof Error ? cause.message : error.message}`,
+			advice,
+		);
+	}
+
+	#damaged(file: ParameterFile, symptom: string): Problem {
+		const path = this.#pathOf(file);
+		const what = `the ${circuitName(this.#proofType)} ${file.part === 'key' ? 'verifying key' : 'parameter file'}`;
+		return this.#unusable(
+			path,
+			`${what} is damaged: ${symptom.replace(`${path}: `, '').replace(path, 'it')}`,
+			this.#replaceAdvice(file, true),
+		);
+	}
+
+	#replaceAdvice(file: ParameterFile, exists: boolean): string {
+		const path = this.#pathOf(file);
+		if (this.#isTest) return `Copy the file from another member to ${path}. No restart is needed.`;
+		const [size, { kind }] = [sectorSizeOf(this.#proofType), proofShape(this.#proofType)];
+		const use = file.part === 'key' ? 'verify' : 'prove';
+		const fetch = shellCommand(['poster-node', 'params', 'fetch', '--size', size, '--kind', kind, '--for', use]);
+		return `Run ${exists ? `\`${shellCommand(['rm', path])}\` and ` : ''}\`${fetch}\`. No restart is needed.`;
+	}
+
+	#unusable(path: string, reason: string, advice: string): Problem {
+		return ownProblem(this.#parts, 'params-unusable', path, { reason, advice, path });
+	}
+
+	#pathOf({ name }: ParameterFile): string {
+		return join(this.#folder, name);
+	}
+}
+
+/** Whether a worker refused a job because of a parameter file or key. */
+export function isBadFile(error: unknown): boolean {
+	return (
+		isPosterError(error) && ['no-params', 'bad-params', 'no-key', 'key-refused'].includes(String(error.meta['code']))
+	);
+}
+
+/** Differs after the file was replaced or written. */
+function stampOf(path: string): Promise<string> {
+	return stat(path).then(
+		({ ino, size, ctimeMs }) => `${ino}/${size}/${ctimeMs}`,
+		() => 'unreadable',
+	);
+}

@@ -1,0 +1,148 @@
+/** A slot that has made no verified proof lately proves a sample, which gives way to real work and is not timed. */
+import { findReplica } from '../../../adapters/native/replica-files.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import { duration } from '../../../domain/text.ts';
+import type { ProofJob, ProofOutput } from '../../../ports/prover.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { dropJob } from '../../proving/prover/drop-job.ts';
+import type { SlotBenchmark } from '../../proving/prover/measure.ts';
+import type { ProofTimes } from '../../proving/prover/proof-times.ts';
+import { engineEvents } from '../../proving/prover/proving.ts';
+import { takesSamples } from '../../proving/prover/slot-filters.ts';
+import type { ParamsStep } from './params-step.ts';
+import { minersOfSize, type StepParts } from './parts.ts';
+import { withTimeout } from './patience.ts';
+import { checkProof } from './proof-check.ts';
+import type { Attempt, Step, StepResult } from './step.ts';
+import type { StorageStep } from './storage-step.ts';
+
+export interface ProofStepParts extends StepParts, Needs<'enqueue'> {
+	readonly measuring: Pick<SlotBenchmark, 'recordOf' | 'isFree' | 'rehearse'>;
+	readonly proofTimes: Pick<ProofTimes, 'whole'>;
+	readonly storage: Pick<StorageStep, 'ownSample'>;
+}
+
+export interface RehearsedSlot {
+	readonly name: string;
+	/** Set for an external prover. */
+	readonly program: string | undefined;
+	/** The slot may have to wait for a sealing job. */
+	readonly sharesGpu: boolean;
+}
+
+export class ProofStep {
+	readonly #parts: ProofStepParts;
+	readonly #slot: RehearsedSlot;
+	readonly #proofType: PoStProofType;
+	readonly #files: ParamsStep;
+	#waitingSinceMs: number | undefined;
+
+	constructor(parts: ProofStepParts, slot: RehearsedSlot, proofType: PoStProofType, files: ParamsStep) {
+		this.#parts = parts;
+		this.#slot = slot;
+		this.#proofType = proofType;
+		this.#files = files;
+	}
+
+	steps(): readonly Step[] {
+		const { core, config, measuring } = this.#parts;
+		const { name } = this.#slot;
+		const miners = this.#miners();
+		if (miners.length === 0) return [];
+		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
+		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
+		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
+		const inputs = [this.#files.changes, failures, core.slots().some((slot) => slot.name === name)];
+		return [
+			{ ...step, inputs, everyEpochs: config.rehearsal.proofIntervalEpochs, run: (attempt) => this.#run(attempt) },
+		];
+	}
+
+	#miners(): readonly ActorId[] {
+		const { core, slotFilters } = this.#parts;
+		const allowed = slotFilters.find(({ slot }) => slot === this.#slot.name)?.miners;
+		return minersOfSize(this.#parts, this.#proofType).filter(
+			(miner) => core.hasRole('prover', miner) && (allowed?.includes(miner) ?? true),
+		);
+	}
+
+	async #run(attempt: Attempt): Promise<StepResult> {
+		const { core, clock, log, measuring, enqueue } = this.#parts;
+		const { name: slot, program } = this.#slot;
+		this.#waitingSinceMs ??= clock.now();
+		// On a node that is never idle, the proof runs beside those of the other slots.
+		const isAlone = clock.now() - this.#waitingSinceMs < limits.rehearsalQuietEpochs * core.longEpochMs();
+		if (core.load().isDraining || !measuring.isFree(slot, isAlone) || (isAlone && this.#expectsWork())) return 'later';
+		const problems = await this.#files.check(attempt);
+		if (problems.length > 0) return problems;
+		const job = await this.#job(attempt);
+		if (job === undefined) return 'later';
+		const made = await this.#prove(job, isAlone, attempt).finally(() => job.spool.path && dropJob(job, log));
+		if (made === undefined) return 'later';
+		this.#waitingSinceMs = undefined;
+		const result = await checkProof(
+			this.#parts,
+			this.#files,
+			{ slot, program, statement: job.statement, made },
+			attempt,
+		);
+		if (made instanceof PosterError || result === 'later' || result.length > 0) return result;
+		for (const event of engineEvents(slot, this.#proofType, made)) enqueue(event);
+		return result;
+	}
+
+	/** Preempting a proof restarts its worker, which then has to load the parameters again. */
+	#expectsWork(): boolean {
+		const { core, health } = this.#parts;
+		const proofEpochs = (this.#usualMs() ?? 0) / core.shortEpochMs();
+		const isNear = (challenge: number): boolean => challenge > core.epoch() && challenge - core.epoch() <= proofEpochs;
+		const miners: readonly number[] = this.#miners();
+		const deadlines = health
+			.summaries()
+			.flatMap(({ minerId, deadlines }) => (miners.includes(minerId) ? deadlines : []));
+		return core.load().jobs.length > 0 || deadlines.some((one) => one.duePartitions > 0 && isNear(one.challenge));
+	}
+
+	#usualMs(): number | undefined {
+		return this.#parts.proofTimes.whole(this.#slot.name, this.#proofType)?.p95Ms;
+	}
+
+	/** The `spool` step reports a sample that cannot be made. */
+	async #job({ signal }: Attempt): Promise<ProofJob | undefined> {
+		const { workers, slotFilters, storage, config } = this.#parts;
+		if (takesSamples(slotFilters, this.#slot.name, this.#proofType)) {
+			const job = await workers.sample(this.#proofType, signal).catch(expected);
+			return job instanceof PosterError ? undefined : job;
+		}
+		// A prover that reads the files itself gets a challenge that this node's storage has just passed.
+		const sample = storage.ownSample(this.#proofType);
+		const sector = sample?.sectors[0];
+		if (sample === undefined || sector === undefined) return undefined;
+		for (const updated of [true, false]) {
+			const found = await findReplica(config.storage?.paths ?? [], sample.miner, { ...sector, updated }).catch(
+				expected,
+			);
+			if (found instanceof PosterError) continue;
+			return { statement: { ...sample, sectors: [{ ...sector, updated }] }, spool: { path: '', slotOf: () => 0 } };
+		}
+		return undefined;
+	}
+
+	/** Returns undefined if the proof gave way. */
+	#prove(job: ProofJob, isAlone: boolean, attempt: Attempt): Promise<ProofOutput | PosterError | undefined> {
+		const { clock, measuring } = this.#parts;
+		const { name, sharesGpu } = this.#slot;
+		const hungMs = limits.rehearsalHungProofs * (this.#usualMs() ?? limits.measureMs);
+		const timeoutMs = Math.min(limits.measureMs, Math.max(hungMs, attempt.timeoutMs, limits.hedgeLeastMs));
+		const prove = async (signal: AbortSignal): Promise<ProofOutput | PosterError | undefined> => {
+			const made = await measuring.rehearse(name, job, isAlone, signal).catch(expected);
+			if (!(made instanceof PosterError) || !signal.aborted) return made;
+			const advice = 'Check the load of the machine, the disk of the parameters and the GPU.';
+			return sharesGpu ? undefined : new PosterError('prover-hung', `no proof in ${duration(timeoutMs)}`, { advice });
+		};
+		return withTimeout(clock, { ...attempt, timeoutMs }, prove, 'prover-hung');
+	}
+}

@@ -1,0 +1,131 @@
+/** Tests a prover's spool and check worker with a synthetic sector, so that no storage node is needed. */
+import { access, constants, readFile, statfs } from 'node:fs/promises';
+import { expected, hasCode, PosterError } from '../../../domain/errors.ts';
+import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
+import { shellCommand } from '../../../domain/shell.ts';
+import { bytesText } from '../../../domain/text.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import type { Gatherer } from '../../proving/gather/gatherer.ts';
+import type { ProbeResult } from '../../proving/gather/probe.ts';
+import { dropJob } from '../../proving/prover/drop-job.ts';
+import { minersOfSize, ownProblem, provenMiners, type StepParts } from './parts.ts';
+import { DiskCheck, withTimeout } from './patience.ts';
+import type { Problem, Step } from './step.ts';
+import { causeText, workerFacts } from './worker-failure.ts';
+
+export class SpoolStep {
+	readonly #parts: StepParts;
+	readonly #gatherer: Pick<Gatherer, 'probe'>;
+	readonly #folder: string;
+	readonly #disk = new DiskCheck(() => this.#inspect());
+
+	constructor(parts: StepParts, gatherer: Pick<Gatherer, 'probe'>) {
+		this.#parts = parts;
+		this.#gatherer = gatherer;
+		this.#folder = parts.config.spool.path ?? parts.home.paths.spool;
+	}
+
+	steps(): readonly Step[] {
+		const miners = provenMiners(this.#parts);
+		const run: Step['run'] = (attempt) => withTimeout(this.#parts.clock, attempt, (signal) => this.#run(signal));
+		return miners.length === 0 ? [] : [{ step: 'spool', target: 'spool', miners, run }];
+	}
+
+	/** Checks that the folder is writable and has room for a full partition. */
+	async folderProblems(signal: AbortSignal): Promise<readonly Problem[]> {
+		const found = await this.#disk.run(signal);
+		if (found !== 'hung') return found === undefined ? [] : [this.#unusable(found)];
+		const advice = `Restore the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
+		return [this.#unusable({ reason: `${this.#folder} does not respond`, advice })];
+	}
+
+	/** The problems that a probe met on this machine. */
+	localProblems({ localError, waitedFor }: ProbeResult): readonly Problem[] {
+		if (waitedFor === 'checker') {
+			const advice = `The node restarts the worker within a minute. If this repeats, check the memory and the disk of ${this.#folder}.`;
+			return [this.#workerProblem({ reason: 'the check worker does not answer', advice })];
+		}
+		if (localError === undefined) return [];
+		if (!localError.code.startsWith('spool-')) return [this.#workerFailed('the check worker fails', localError)];
+		const advice = `Free space or quota in ${this.#folder}, and make it writable. \`${shellCommand(['df', this.#folder])}\` shows its disk.`;
+		return [this.#unusable({ reason: causeText(localError), advice })];
+	}
+
+	async #run(signal: AbortSignal): Promise<readonly Problem[]> {
+		const { workers, core, log } = this.#parts;
+		const problems = await this.folderProblems(signal);
+		const [proofType] = this.#proofTypes();
+		if (problems.length > 0 || proofType === undefined) return problems;
+		// This also shows that a worker can still be started, which every cancelled proof needs.
+		const job = await workers.sample(proofType, signal).catch(expected);
+		if (job instanceof PosterError) return [this.#workerFailed('a new worker cannot run', job)];
+		const proof = await readFile(job.spool.path).finally(() => dropJob(job, log));
+		const { statement: request } = job;
+		const local = {
+			async *generate() {
+				yield request.sectors.map(({ number }) => ({ sector: number, proof }));
+			},
+		};
+		const result = await this.#gatherer.probe({ peer: core.self, request, local, signal });
+		const found = this.localProblems(result);
+		if (found.length > 0 || result.ok.size > 0) return found;
+		const reason = `the check worker does not accept a valid vanilla proof: ${result.failed[0]?.code ?? 'no verdict'}`;
+		return [this.#workerProblem({ reason, advice: 'Test the memory of this machine.' })];
+	}
+
+	async #inspect(): Promise<AlarmFacts | undefined> {
+		const folder = this.#folder;
+		const { maxBytes } = this.#parts.config.spool;
+		const needed = Math.max(0, ...this.#proofTypes().map(partitionBytes));
+		if (maxBytes < needed) {
+			const reason = `[spool] max_bytes is ${bytesText(maxBytes)}, but a full partition needs ${bytesText(needed)}`;
+			return { reason, advice: 'Raise [spool] max_bytes to "2 GiB", and restart the node.' };
+		}
+		try {
+			await access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+			const { bavail, bsize } = await statfs(folder);
+			if (bavail * bsize >= needed) return undefined;
+			return {
+				reason: `the disk of ${folder} is full: ${bytesText(bavail * bsize)} are free, and a partition needs ${bytesText(needed)}`,
+				advice: `Free space on the disk that \`${shellCommand(['df', folder])}\` shows.`,
+			};
+		} catch (error) {
+			return accessFacts(folder, error as Error);
+		}
+	}
+
+	#proofTypes(): readonly PoStProofType[] {
+		return this.#parts.proofTypes.filter((type) => minersOfSize(this.#parts, type).length > 0);
+	}
+
+	#unusable(facts: AlarmFacts): Problem {
+		return ownProblem(this.#parts, 'spool-unusable', this.#folder, { ...facts, path: this.#folder });
+	}
+
+	#workerFailed(what: string, error: PosterError): Problem {
+		const { core } = this.#parts;
+		return this.#workerProblem(workerFacts(what, core.nameOf(core.self), error));
+	}
+
+	#workerProblem(facts: AlarmFacts): Problem {
+		return ownProblem(this.#parts, 'rehearsal-failed', 'check worker', facts);
+	}
+}
+
+function partitionBytes(proofType: PoStProofType): number {
+	const { partitionSectors, vanillaBytes } = proofShape(proofType);
+	return partitionSectors * vanillaBytes;
+}
+
+function accessFacts(folder: string, error: Error): AlarmFacts {
+	if (hasCode(error, 'ENOENT')) {
+		const advice = `Mount its disk, or run \`${shellCommand(['mkdir', '-p', folder])}\` as the node's user.`;
+		return { reason: `${folder} does not exist`, advice };
+	}
+	if (hasCode(error, 'EACCES')) {
+		const advice = `Run \`${shellCommand(['chmod', 'u+rwx', folder])}\`, and check that the node's user owns it.`;
+		return { reason: `${folder} is not writable: permission denied`, advice };
+	}
+	const reason = hasCode(error, 'EROFS') ? `${folder} is on a read-only file system` : error.message;
+	return { reason, advice: `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors.` };
+}

@@ -1,0 +1,104 @@
+/**
+ * The WinningPoSt prover proves a sample by itself after a start and every hour. This step verifies those proofs, and
+ * makes the prover start over when its parameters change.
+ */
+import { isPosterError } from '../../../domain/errors.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import type { ParamsStep } from './params-step.ts';
+import { minersOfSize, type StepParts } from './parts.ts';
+import { checkProof, type SlotProof } from './proof-check.ts';
+import type { Attempt, Step, StepResult } from './step.ts';
+
+type Latest = Pick<SlotProof, 'statement' | 'made'>;
+
+/** A slot that keeps its latest result of each type. */
+export class ObservedSlot implements ProverSlot {
+	readonly name: string;
+	readonly latest = new Map<PoStProofType, Latest>();
+	readonly #slot: ProverSlot;
+	#coolings = 0;
+
+	constructor(slot: ProverSlot) {
+		this.name = slot.name;
+		this.#slot = slot;
+	}
+
+	get activity(): string | undefined {
+		return this.#slot.activity;
+	}
+
+	get deaths(): number {
+		return (this.#slot.deaths ?? 0) + this.#coolings;
+	}
+
+	/** Reports the loaded parameters as lost, so that the prover warms up again. */
+	cool(): void {
+		this.#coolings++;
+	}
+
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		const { statement } = job;
+		try {
+			const made = await this.#slot.prove(job, onPhase, signal);
+			this.latest.set(statement.proofType, { statement, made });
+			return made;
+		} catch (error) {
+			const made: unknown = signal.aborted ? signal.reason : error;
+			if (isPosterError(made) && made.code !== 'prover-cancelled')
+				this.latest.set(statement.proofType, { statement, made });
+			throw error;
+		}
+	}
+
+	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
+		this.#slot.watch(changed);
+	}
+
+	close(): Promise<void> {
+		return this.#slot.close();
+	}
+}
+
+export class WinningStep {
+	readonly #parts: StepParts;
+	readonly #slot: ObservedSlot;
+	readonly #proofType: PoStProofType;
+	readonly #files: ParamsStep;
+	#changes = 0;
+
+	constructor(parts: StepParts, slot: ObservedSlot, proofType: PoStProofType, files: ParamsStep) {
+		this.#parts = parts;
+		this.#slot = slot;
+		this.#proofType = proofType;
+		this.#files = files;
+	}
+
+	steps(): readonly Step[] {
+		const { core, config } = this.#parts;
+		const miners = minersOfSize(this.#parts, this.#proofType).filter(
+			(miner) => core.hasRole('prover', miner) && (config.winning?.miners?.includes(miner) ?? true),
+		);
+		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
+		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];
+		const everyEpochs = config.rehearsal.proofIntervalEpochs;
+		return miners.length === 0 ? [] : [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt) }];
+	}
+
+	async #run(attempt: Attempt): Promise<StepResult> {
+		if (this.#changes !== this.#files.changes) this.#proveAgain();
+		const latest = this.#slot.latest.get(this.#proofType);
+		if (latest === undefined) return 'later';
+		const proof = { ...latest, slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
+		const result = await checkProof(this.#parts, this.#files, proof, attempt);
+		// Blame for the verifier or its key must not take a working prover out of use.
+		if (result !== 'later' && result.length > 0 && (await this.#files.check(attempt)).length === 0) this.#proveAgain();
+		return result;
+	}
+
+	#proveAgain(): void {
+		this.#changes = this.#files.changes;
+		this.#slot.latest.delete(this.#proofType);
+		this.#slot.cool();
+	}
+}
