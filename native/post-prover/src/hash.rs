@@ -9,11 +9,15 @@ use std::sync::LazyLock;
 
 use blst::{blst_fr, blst_fr_mul, blst_fr_sqr};
 use blstrs::Scalar;
-use ff::Field;
+use ff::{Field, PrimeField};
 use filecoin_hashers::{POSEIDON_CONSTANTS_2, POSEIDON_CONSTANTS_8};
+use frames::{is_canonical, Word};
 use neptune::poseidon::{Arity, PoseidonConstants};
 
 use crate::scalar::{subtract, MODULUS};
+
+#[cfg(target_arch = "x86_64")]
+mod four;
 
 /// The least common multiple of 1 to 25.
 const DENOMINATOR: u64 = 26_771_144_400;
@@ -29,6 +33,26 @@ pub fn hash_children(children: &[Scalar]) -> Scalar {
         2 => BINARY.hash(children),
         _ => OCT.hash(children),
     }
+}
+
+/// Hashes each eight nodes of a Merkle tree row into their parent. Returns `None` if a node is not a field element.
+pub fn hash_row(children: &[Word]) -> Option<Vec<Word>> {
+    assert_eq!(children.len() % 8, 0);
+    if !children.iter().all(is_canonical) {
+        return None;
+    }
+    #[cfg(target_arch = "x86_64")]
+    if children.len() > 8 && is_x86_feature_detected!("avx2") {
+        // SAFETY: the CPU supports the instructions.
+        return Some(unsafe { four::hash_row(children) });
+    }
+    Some(children.chunks(8).map(hash_words).collect())
+}
+
+fn hash_words(children: &[Word]) -> Word {
+    let children: [Scalar; 8] =
+        from_fn(|lane| Scalar::from_repr(children[lane]).expect("the caller checked it"));
+    OCT.hash(&children).to_repr()
 }
 
 struct Hasher<const W: usize> {
@@ -163,6 +187,23 @@ mod tests {
                 children[round % 8] = oct;
             }
         }
+    }
+
+    #[test]
+    fn rows_of_any_length_equal_single_hashes() {
+        let mut row = vec![[0; 32]; 8];
+        row.extend([(-Scalar::ONE).to_repr(); 8]);
+        // Every limb is at its maximum.
+        row.extend([from_fn(|byte| if byte == 31 { 0x3f } else { 0xff }); 8]);
+        while row.len() < 8 * 200 {
+            row.push(hash_words(&row[row.len() - 8..]));
+        }
+        for parents in (0..10).chain([200]) {
+            let row = &row[..8 * parents];
+            assert_eq!(hash_row(row), Some(row.chunks(8).map(hash_words).collect()));
+        }
+        row[77] = [0xff; 32];
+        assert_eq!(hash_row(&row), None);
     }
 
     /// Random inputs need the final subtraction once in 2^30 times.

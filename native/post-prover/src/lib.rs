@@ -38,7 +38,7 @@ pub use density::Density;
 pub use error::ProveError;
 pub use fixed_base::{FixedBase, SetupPoint};
 pub use group::{Affine, G1, G2};
-pub use hash::hash_children;
+pub use hash::{hash_children, hash_row};
 pub use kernels::{Exponent, Fft, Kernels};
 pub use lanes::Arithmetic;
 pub use msm::{msm_g1, msm_g2};
