@@ -29,6 +29,9 @@ resident modes (frames on stdin and stdout, see docs/worker-protocol.md):
   verify --params DIR [--test-params] [--threads N]
 one-shot commands (JSON lines on stdout):
   scan --storage DIR... --miner N
+  repair --storage DIR... --miner N --sector N --proof-type N --comm-r HEX [--p-aux HEX] [--out DIR] [--rows-to-discard N] [--threads N]
+  replicas --storage DIR --miner N
+  p-aux --storage DIR... --miner N --sectors 1,2,3
   params generate-test --dir DIR [--size 2KiB|8MiB|512MiB] [--kind window|winning|both] [--seed N]
   params generate-test --dir DIR --fast [--size 2KiB..64GiB] [--kind KIND] [--seed N] [--vk-only] [--sectors N]
   params verify --dir DIR [--test]
@@ -50,6 +53,9 @@ fn main() -> ExitCode {
         "prove" => resident::start(rest, modes::prove::start),
         "verify" => resident::start(rest, modes::verify::start),
         "scan" => commands::run(rest, commands::scan::run),
+        "repair" => commands::run(rest, commands::repair::run),
+        "replicas" => commands::run(rest, commands::repair::replicas),
+        "p-aux" => commands::run(rest, commands::repair::p_aux),
         "params" => commands::run(rest, commands::params::run),
         "seal" => commands::run(rest, commands::seal::run),
         "self-test" => commands::run(rest, commands::self_test::run),

@@ -3,6 +3,7 @@
 mod fast_setup;
 pub mod params;
 mod params_output;
+pub mod repair;
 pub mod sample_vanilla;
 pub mod scan;
 pub mod seal;
