@@ -1,0 +1,84 @@
+/** `sectors repair` asks the node what to rebuild, and then runs the worker itself, with the rights of its own user. */
+import { limits } from '../../domain/limits.ts';
+import { type RepairRow, repairPlanned } from '../../node/operations/repair/outcome.ts';
+import type { RepairPlan, Suspects } from '../../node/operations/repair/plan.ts';
+import { type ControlClient, connectControl } from '../control-client.ts';
+import { EXIT } from '../exit.ts';
+import { printResult } from '../output.ts';
+import { openLine, type ProgressLine } from '../progress-line.ts';
+import { type RepairReport, renderRepair, renderRepairRow, repairProgress } from '../render/repair.ts';
+import type { MinerOptions } from './deadlines.ts';
+
+export interface RepairOptions extends MinerOptions {
+	readonly out?: string;
+	readonly threads?: number;
+	readonly rowsToDiscard?: number;
+}
+
+const SILENT: ProgressLine = { show: () => undefined, note: () => undefined, done: () => undefined };
+
+export async function repair(numbers: readonly number[], options: RepairOptions): Promise<void> {
+	const line = options.json && !process.stderr.isTTY ? SILENT : openLine(process.stderr);
+	const report = await run(await connectControl(options.home), numbers, options, line).finally(() => line.done());
+	printResult(options.json, report, () => renderRepair(report));
+	// Without numbers, a path that was not searched may hide bad sectors.
+	if (report.failed > 0 || (numbers.length === 0 && report.unsearched.length > 0)) process.exitCode = EXIT.failed;
+}
+
+async function run(
+	node: ControlClient,
+	numbers: readonly number[],
+	options: RepairOptions,
+	line: ProgressLine,
+): Promise<RepairReport> {
+	const { miner } = options;
+	const onlyBad = numbers.length === 0;
+	if (onlyBad) line.show('search', 'Looking for bad sectors on this node', 0);
+	const suspects: Suspects = onlyBad
+		? await node.post('/sectors/repair/suspects', { miner }, limits.repairPlanMs)
+		: { sectors: [...new Set(numbers)], unsearched: [] };
+	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);
+	const unsearched = new Map(suspects.unsearched.map(({ path, reason }) => [path, reason]));
+	const rows: RepairRow[] = [];
+	for (const [position, planned] of plan.sectors.entries()) {
+		const describe = repairProgress(planned.sector, position, plan.sectors.length);
+		const progress = (done: number, total: number): void =>
+			line.show(`sector ${planned.sector}`, describe(done, total, performance.now()), done / total);
+		for (const row of await repairPlanned(plan, planned, { ...options, progress, unsearched })) {
+			rows.push(row);
+			// A long run may be interrupted before its report.
+			if (plan.sectors.length > 1) line.note(renderRepairRow(row));
+		}
+	}
+	const count = (status: RepairRow['status']): number => rows.filter((row) => row.status === status).length;
+	return {
+		miner: plan.miner,
+		node: plan.node,
+		out: options.out ?? null,
+		repaired: count('repaired'),
+		intact: count('intact'),
+		failed: count('failed'),
+		sectors: rows,
+		unsearched: [...unsearched].map(([path, reason]) => ({ path, reason })),
+	};
+}
+
+/** Plans all sectors first, so that a restart of the node does not end a long repair. */
+async function readPlan(
+	node: ControlClient,
+	request: { readonly miner: number | undefined; readonly onlyBad: boolean },
+	sectors: readonly number[],
+	line: ProgressLine,
+): Promise<RepairPlan> {
+	const ask = (from: number): Promise<RepairPlan> => {
+		const body = { ...request, sectors: sectors.slice(from, from + limits.repairPlanSectors) };
+		return node.post('/sectors/repair/plan', body, limits.repairPlanMs);
+	};
+	const plan = await ask(0);
+	const planned = [...plan.sectors];
+	for (let from = limits.repairPlanSectors; from < sectors.length; from += limits.repairPlanSectors) {
+		line.show('check', `Checking: ${from} of ${sectors.length} sectors`, from / sectors.length);
+		planned.push(...(await ask(from)).sectors);
+	}
+	return { ...plan, sectors: planned };
+}

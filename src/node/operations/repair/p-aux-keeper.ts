@@ -1,0 +1,87 @@
+/** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
+import { forEachPath, outageOf, pathsOf } from './storage-paths.ts';
+
+export interface KeeperPorts {
+	readonly store: PAuxStore;
+	readonly source: Pick<VanillaSource, 'folderOf'>;
+	readonly configuredPaths: readonly string[];
+	/** Reads each sector's file from the first path that has it, and omits those that it cannot read. */
+	readonly read: (
+		miner: ActorId,
+		storage: readonly string[],
+		sectors: readonly number[],
+	) => Promise<ReadonlyMap<number, Uint8Array>>;
+}
+
+export class PAuxKeeper {
+	readonly #ports: KeeperPorts;
+	readonly #proven = new Map<ActorId, Map<number, Uint8Array>>();
+	/** By miner and page: the sectors whose file could not be read. */
+	readonly #failed = new Map<string, Bitfield>();
+	/** Pages of holdings that need no reads. A scan keeps the identity of an unchanged page. */
+	#settled = new WeakSet<Bitfield>();
+
+	constructor(ports: KeeperPorts) {
+		this.#ports = ports;
+	}
+
+	/** A vanilla proof ends with the content of `p_aux`, which the worker has checked against CommR. */
+	proven(miner: ActorId, sector: number, proof: Uint8Array): void {
+		const pending = this.#proven.get(miner) ?? new Map<number, Uint8Array>();
+		if (pending.size < limits.pAuxPending) pending.set(sector, new Uint8Array(proof.subarray(-P_AUX_BYTES)));
+		this.#proven.set(miner, pending);
+	}
+
+	async saveProven(): Promise<void> {
+		const batches = [...this.#proven];
+		this.#proven.clear();
+		for (const [miner, copies] of batches) await this.#ports.store.put(miner, copies, 'verified');
+	}
+
+	/** Reads one batch of the files that have no copy, newest sectors first. Returns false if there were none. */
+	async copyNext(miner: ActorId, holdings: Holdings): Promise<boolean> {
+		const { store, source, configuredPaths, read } = this.#ports;
+		const [page, sectors] = (await this.#nextBatch(miner, holdings)) ?? [];
+		if (sectors === undefined) return false;
+		const paths = pathsOf(holdings, configuredPaths);
+		const working = paths.filter((path) => outageOf(holdings, path) === undefined);
+		const byPath = Map.groupBy(sectors, (sector) => paths[source.folderOf(miner, sectorNumber(sector)) ?? -1]);
+		const copies = new Map<number, Uint8Array>();
+		await forEachPath(
+			working.filter((path) => byPath.has(path)),
+			async (path) => {
+				// Lotus may keep a cache on another path than its replica.
+				const storage = [path, ...working.filter((other) => other !== path)];
+				for (const [sector, copy] of await read(miner, storage, byPath.get(path) ?? [])) copies.set(sector, copy);
+			},
+		);
+		await store.put(miner, copies, 'unverified');
+		const [key, failed] = [`${miner}/${page}`, Bitfield.of(sectors.filter((sector) => !copies.has(sector)))];
+		this.#failed.set(key, failed.union(this.#failed.get(key) ?? Bitfield.empty));
+		return true;
+	}
+
+	/** Makes `copyNext` try the unreadable files again. */
+	retry(): void {
+		this.#failed.clear();
+		this.#settled = new WeakSet();
+	}
+
+	async #nextBatch(miner: ActorId, { pages }: Holdings): Promise<[page: number, sectors: number[]] | undefined> {
+		for (const [page, held] of [...pages].sort(([a], [b]) => b - a)) {
+			if (this.#settled.has(held)) continue;
+			const kept = await this.#ports.store.kept(miner, page);
+			const missing = held.subtract(kept).subtract(this.#failed.get(`${miner}/${page}`) ?? Bitfield.empty);
+			await nextTurn();
+			if (missing.size > 0) return [page, [...missing].slice(-limits.pAuxBatchSectors).reverse()];
+			this.#settled.add(held);
+		}
+		return undefined;
+	}
+}

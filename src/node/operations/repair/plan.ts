@@ -1,0 +1,117 @@
+/** Tells `sectors repair` which sectors are bad and what it needs to rebuild them. The node itself never writes to storage. */
+import { listReplicas } from '../../../adapters/native/repair.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Holdings } from '../../../ports/vanilla.ts';
+import { checkBatch, randomChallenge } from '../../monitoring/health/checker.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import type { SectorLocation } from '../../monitoring/health/reports.ts';
+import { COMMITMENTS, INVENTORY, LOCATE, PARTITIONS, type ResponseOf } from '../../monitoring/health/wire.ts';
+import type { PAuxStore } from './p-aux-store.ts';
+import { forEachPath, outageOf } from './storage-paths.ts';
+
+/** The response to `POST /sectors/repair/suspects`. */
+export interface Suspects {
+	/** Live sectors on this node that failed a check, have no cache, or are faulty on chain. */
+	readonly sectors: readonly number[];
+	readonly unsearched: readonly { readonly path: string; readonly reason: string }[];
+}
+
+export interface PlannedSector extends Pick<SectorLocation, 'sector' | 'state' | 'holders'> {
+	/** Null if the sector is not live. */
+	readonly commR: string | null;
+	/** The node's copy, in hex. */
+	readonly pAux: string | null;
+}
+
+/** The response to `POST /sectors/repair/plan`. */
+export interface RepairPlan {
+	readonly node: string;
+	readonly miner: string;
+	readonly minerId: number;
+	readonly proofType: number;
+	/** The worker's command line. */
+	readonly worker: readonly string[];
+	readonly storage: readonly string[];
+	readonly threads: number;
+	readonly sectors: readonly PlannedSector[];
+}
+
+export interface LocalStorage {
+	readonly worker: readonly string[];
+	readonly paths: readonly string[];
+	readonly holdings: Holdings;
+}
+
+export async function findSuspects(
+	health: HealthMonitor,
+	miner: ActorId,
+	{ worker, paths, holdings }: LocalStorage,
+	signal: AbortSignal,
+): Promise<Suspects> {
+	const { queries, members } = health.ports;
+	const held = Bitfield.concat([...holdings.pages].sort(([a], [b]) => a - b).map(([, sectors]) => sectors));
+	const { failed } = await queries.ask(members.self, INVENTORY, { miner, run: '', since: 0 }, { signal });
+	let bad = failed.reduce((all, { sectors }) => all.union(sectors), Bitfield.empty);
+	const unsearched: Suspects['unsearched'][number][] = [];
+	// The index omits a replica that has no cache.
+	await forEachPath(paths, async (path) => {
+		const outage = outageOf(holdings, path);
+		const search = { worker, storage: [path], minerId: miner, timeoutMs: limits.repairLookupMs };
+		const replicas = outage === undefined ? await listReplicas(search, signal) : { reason: outage };
+		if (replicas instanceof Bitfield) bad = bad.union(replicas.subtract(held));
+		else unsearched.push({ path, reason: replicas.reason });
+	});
+	const found: Bitfield[] = [];
+	for (const { index } of (await health.refresh(miner)).deadlines) {
+		for (const { live, faulty } of await health.ask(
+			PARTITIONS,
+			{ miner, deadline: deadlineIndex(index) },
+			{ signal },
+		)) {
+			found.push(live.intersect(bad).union(faulty.intersect(held)));
+		}
+	}
+	return { sectors: found.flatMap((some) => [...some]).sort((a, b) => a - b), unsearched };
+}
+
+/** With `onlyBad`, it omits the sectors that pass a check on this node, and those on a path that does not answer. */
+export async function planSectors(
+	health: HealthMonitor,
+	store: PAuxStore,
+	{ miner, sectors, onlyBad }: { readonly miner: ActorId; readonly sectors: number[]; readonly onlyBad: boolean },
+	signal: AbortSignal,
+): Promise<Pick<RepairPlan, 'proofType' | 'sectors'>> {
+	const located = await health.ask(LOCATE, { miner, sectors }, { signal });
+	const live = located.filter(({ state }) => state !== 'unknown' && state !== 'terminated');
+	const request = { miner, sectors: Bitfield.of(live.map(({ sector }) => sector)) };
+	const commitments = await health.ask(COMMITMENTS, request, { signal });
+	const bad = onlyBad ? await damagedHere(health, miner, commitments, signal) : undefined;
+	const planned: PlannedSector[] = [];
+	for (const { sector, state, holders } of located) {
+		if (bad?.has(sector) === false) continue;
+		const commR = commitments.sectors.find(({ number }) => number === sector)?.commR ?? null;
+		planned.push({ sector, state, holders, commR, pAux: (await store.get(miner, sector))?.toString('hex') ?? null });
+	}
+	return { proofType: commitments.proofType, sectors: planned };
+}
+
+async function damagedHere(
+	{ ports }: HealthMonitor,
+	miner: ActorId,
+	commitments: ResponseOf<typeof COMMITMENTS>,
+	signal: AbortSignal,
+): Promise<Bitfield> {
+	const own = ports.members.storage(miner).filter(({ id }) => id === ports.members.self);
+	const { problems } = await checkBatch(
+		{ ...ports, members: { ...ports.members, storage: () => own } },
+		{ miner, proofType: commitments.proofType, randomness: randomChallenge() },
+		commitments,
+		{ signal },
+	);
+	// A sector without a cache is also `unavailable` while any other path hangs.
+	const listed = own[0]?.listed?.intersect(Bitfield.of(problems.map(({ sector }) => sector)));
+	const damaged = problems.filter(({ sector, cause }) => cause !== 'unavailable' || !listed?.has(sector));
+	return Bitfield.of(damaged.map(({ sector }) => sector));
+}

@@ -1,0 +1,115 @@
+/** Keeps copies of `p_aux` on a storage node, and serves the routes of `sectors repair` on every node. */
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { readPAuxFiles } from '../../../adapters/native/repair.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { type ActorId, actorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import type { Holdings } from '../../../ports/vanilla.ts';
+import { readJson } from '../../base/control/body.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import { chooseMiner } from '../../monitoring/health/reports.ts';
+import type { Storage } from '../../proving/storage/start.ts';
+import { nativeCommand } from '../../proving/workers/native-command.ts';
+import { type KeeperPorts, PAuxKeeper } from './p-aux-keeper.ts';
+import { PAuxStore } from './p-aux-store.ts';
+import { findSuspects, planSectors, type RepairPlan } from './plan.ts';
+import { pathsOf } from './storage-paths.ts';
+
+const number = z.int().min(0);
+const MinerBody = z.strictObject({ miner: number.transform(actorId).optional() });
+const PlanBody = MinerBody.extend({
+	sectors: z.array(number).max(limits.repairPlanSectors),
+	onlyBad: z.boolean().default(false),
+});
+
+type Node = Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control'>;
+
+interface Shared {
+	readonly store: PAuxStore;
+	readonly worker: readonly string[];
+	/** The latest scan of each miner. */
+	readonly scans: ReadonlyMap<ActorId, Holdings>;
+}
+
+/** `storage` is undefined without the storage role. Call `scanned` after each scan. */
+export async function startRepair(
+	node: Node,
+	health: HealthMonitor,
+	storage: Storage | undefined,
+): Promise<{ readonly scanned: (miner: ActorId, holdings: Holdings) => void }> {
+	const { home, config, log, tasks } = node;
+	const scans = new Map<ActorId, Holdings>();
+	const worker = config.storage?.paths.length ? await nativeCommand(config, log, tasks.signal) : [];
+	const shared = { store: new PAuxStore(join(home.paths.root, 'p-aux')), worker, scans };
+	if (storage !== undefined && worker.length > 0) keepCopies(node, storage, shared);
+	repairRoutes(node, health, shared);
+	return { scanned: (miner, holdings) => void scans.set(miner, holdings) };
+}
+
+function keepCopies({ config, clock, log, core, tasks }: Node, { source, vanilla }: Storage, shared: Shared): void {
+	const { store, worker, scans } = shared;
+	const read: KeeperPorts['read'] = async (miner, storage, sectors) => {
+		const search = { worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs };
+		try {
+			return await readPAuxFiles(search, sectors, tasks.signal);
+		} catch (error) {
+			if (!isPosterError(error, 'repair-worker')) throw error;
+			log.warn({ error, miner }, 'cannot copy p_aux files; each copy waits for a vanilla proof of its sector');
+			return new Map();
+		}
+	};
+	const keeper = new PAuxKeeper({ store, source, configuredPaths: config.storage?.paths ?? [], read });
+	vanilla.onProof((miner, sector, proof) => keeper.proven(miner, sector, proof));
+	tasks.every('p-aux/proven', limits.pAuxPollMs, () => keeper.saveProven());
+	let retriedAt = clock.now();
+	tasks.every('p-aux/new', limits.pAuxPollMs, async (signal) => {
+		for (let hasMore = true; hasMore && !signal.aborted; ) {
+			hasMore = false;
+			for (const [miner, holdings] of scans) if (await keeper.copyNext(miner, holdings)) hasMore = true;
+		}
+		if (clock.now() - retriedAt < limits.pAuxRetryEpochs * core.longEpochMs()) return;
+		retriedAt = clock.now();
+		keeper.retry();
+	});
+}
+
+function repairRoutes({ config, roster, core, tasks, control }: Node, health: HealthMonitor, shared: Shared): void {
+	const { store, worker, scans } = shared;
+	const pathsFor = (miner: ActorId): readonly string[] => pathsOf(scans.get(miner), config.storage?.paths ?? []);
+	control.routes.post('/sectors/repair/suspects', async (context) => {
+		const miner = chooseMiner(minerIds(roster()), (await readJson(context, MinerBody)).miner);
+		const [paths, holdings] = [pathsFor(miner), scans.get(miner)];
+		if (paths.length === 0 || !core.hasRole('storage', miner)) {
+			const others = core.members('storage', miner).filter(({ self }) => !self);
+			throw new PosterError('repair-no-storage', `this node has no storage paths for ${minerAddress(miner)}`, {
+				advice: `Run the command on a storage node that mounts the sectors. Others in the roster: ${others.map(({ name }) => name).join(', ') || 'none'}`,
+			});
+		}
+		if (holdings === undefined) {
+			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
+				advice: 'Try again in a moment.',
+			});
+		}
+		const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
+		return context.json(await findSuspects(health, miner, { worker, paths, holdings }, signal));
+	});
+	control.routes.post('/sectors/repair/plan', async (context) => {
+		const body = await readJson(context, PlanBody);
+		const miner = chooseMiner(minerIds(roster()), body.miner);
+		const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
+		return context.json({
+			node: core.nameOf(core.self),
+			miner: minerAddress(miner),
+			minerId: miner,
+			worker,
+			storage: pathsFor(miner),
+			threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : limits.repairCoreShare)),
+			...(await planSectors(health, store, { ...body, miner }, signal)),
+		} satisfies RepairPlan);
+	});
+}
