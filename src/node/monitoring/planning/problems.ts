@@ -19,9 +19,9 @@ export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role; readonly 
 	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
 	'slow-storage': { role: 'storage', text: 'slow storage', fix: 'Reduce the load on that path, run a storage node on its file server, or spread its sectors over more disks.' },
 	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
-	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Give another member the chain role.' },
-	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Give another member the submitter role.' },
-	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Let another storage node serve the same sectors.' },
+	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Restore a chain node, or give another member that role.' },
+	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Restore a submitter, or give another member that role.' },
+	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
 };
 
 export function whyNot({ problems, lostSectors, slowStorage }: Misfit): string {

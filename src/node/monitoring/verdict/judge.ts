@@ -11,7 +11,7 @@ import { PlanWatch } from './plan-watch.ts';
 export interface JudgeOptions extends Needs<'clock' | 'alarms' | 'metrics'> {
 	readonly observe: () => Situation & Omit<Standing, 'planDoubt'>;
 	/** How long a member counts as starting. */
-	readonly startMs: number;
+	readonly startMs: () => number;
 }
 
 export class Judge implements Verdicts {

@@ -13,14 +13,14 @@ import { type Unknown, unknown } from './checks.ts';
 
 export class PlanWatch {
 	readonly #ports: Needs<'clock' | 'alarms'>;
-	readonly #startMs: number;
+	readonly #startMs: () => number;
 	#planned = { key: '', untilMs: 0, misfits: new Map<string, PlannedDeadline[]>() };
 	/** When each miner's plan stopped fitting, by address. */
 	#sinceMs = new Map<string, number>();
 	#raised = new Map<string, AlarmFacts>();
 
 	/** A member counts as starting for `startMs`. */
-	constructor(ports: Needs<'clock' | 'alarms'>, startMs: number) {
+	constructor(ports: Needs<'clock' | 'alarms'>, startMs: () => number) {
 		this.#ports = ports;
 		this.#startMs = startMs;
 	}
@@ -79,7 +79,7 @@ export class PlanWatch {
 		return members.every((member) => {
 			if (member.state !== 'up') return isReportedDown(incidents, member);
 			const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
-			return Math.abs(uptimeMs) >= this.#startMs;
+			return Math.abs(uptimeMs) >= this.#startMs();
 		});
 	}
 }

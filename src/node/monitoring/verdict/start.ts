@@ -1,6 +1,7 @@
 /** Decides the verdicts on every node, and serves them. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { delaysFor } from '../alerts/delays.ts';
 import { type Monitors, situations } from '../planning/start.ts';
 import type { Verdicts } from './api.ts';
 import { Judge } from './judge.ts';
@@ -15,13 +16,14 @@ export function startVerdicts(
 		clock,
 		metrics,
 		alarms,
-		startMs: Math.min(config.alerts.memberDownMs, limits.alertStartMs),
+		startMs: () => delaysFor(core.longEpochMs(), config.alerts.memberDownMs).startMs,
 		observe: () => ({
 			...situation(),
 			inRoster: node.roster().peers.some(({ id }) => id === core.self),
 			synced: core.hasSynced(true),
 		}),
 	});
+	monitors.alerts.follow(judge);
 	node.tasks.every('verdict', limits.verdictMs, () => void judge.decide());
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
 	return judge;

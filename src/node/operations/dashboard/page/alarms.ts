@@ -5,7 +5,7 @@ import type { Snapshot } from '../snapshot.ts';
 import { count, duration } from './format.ts';
 import { card, tag, useFirst, withCode } from './parts.ts';
 
-type Incident = Snapshot['incidents'][number] & { silenced?: { kind: 'ack' | 'mute'; untilWallMs: number } };
+type Incident = Snapshot['incidents'][number];
 
 export function Alarms({ incidents, wallMs }: Snapshot): VNode | null {
 	const causes = incidents.filter(({ causedBy }) => !incidents.some(({ id }) => id === causedBy));

@@ -40,7 +40,7 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 	const state = { ...base, members, inRoster: true, synced: true, outcomes: (id) => steps.get(id) };
 	let reported = [];
 	const observe = () => ({ ...state, incidents: [...reported, ...incidentsOf(alarms.list(), 'chain', String, 0)] });
-	const judge = new Judge({ clock, alarms, metrics, observe, startMs: START_MS });
+	const judge = new Judge({ clock, alarms, metrics, observe, startMs: () => START_MS });
 	return {
 		state,
 		steps,
