@@ -15,6 +15,7 @@ import { ProxySource } from '../../src/compat/storage/proxy-source.ts';
 import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
+import { FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
 import { ADMIN_TOKEN, fakeLotusMiner, READ_TOKEN } from '../support/fakes/lotus-miner.ts';
 import { MINER, recordedCall, recording, STORAGE, sectorsOf, statementOf } from '../support/lotus-recordings.ts';
@@ -22,6 +23,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { until } from '../support/until.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'poster-proxy-'));
 const checker = new NativeChecker(await nativeChild('check'), systemClock);
@@ -34,7 +36,7 @@ const [SUCCESS] = recording('vanilla-success');
 const read = (source, request) => Array.fromAsync(source.generate(request, new AbortController().signal));
 const entry = (sector, files, miner = MINER) => ({ Miner: miner, Number: sector, SectorFileType: files });
 
-const server = new VanillaServer({ source: local, log: silentLog }, { cacheBytes: 0 });
+const server = new VanillaServer({ source: local, log: silentLog, clock: systemClock }, { cacheBytes: 0 });
 const readLeaves = (challenge, sector) => server.readLeaves(challenge, sector);
 
 async function setUp(t, inner?) {
@@ -113,6 +115,26 @@ test('a failing machine is reported and tried last', async (t) => {
 	miner.machines.unshift(`${broken.url}/remote`);
 	assert.deepEqual([await outcome(2), await outcome(3), fail.mock.callCount()], ['proof', 'proof', 1]);
 	assert.equal((await proxy.holdings(MINER)).problems[0].path, broken.url);
+});
+
+test('a copy that hangs, here or on another machine, does not hold up the next copy', async (t) => {
+	const hung = await jsonServer(() => new Promise(() => undefined));
+	t.after(hung.close);
+	const inner = new FakeVanillaSource(MINER, sectorsOf(2));
+	inner.hold();
+	const { miner, clock, outcome } = await setUp(t, inner);
+	miner.machines.unshift(`${hung.url}/remote`);
+	const outcomes = [];
+	void outcome().then((result) => outcomes.push(result));
+	await until(
+		'the third copy has answered',
+		() => {
+			clock.advance(limits.proxyPatienceMs);
+			return outcomes.length > 0;
+		},
+		limits.compatCallMs - 1000,
+	);
+	assert.deepEqual(outcomes, ['proof']);
 });
 
 test('local sectors stay readable while the index is down', async (t) => {

@@ -7,8 +7,9 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { errorText } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
+import { better, firstProof } from './first-proof.ts';
 import { RemoteIndex } from './remote-index.ts';
-import { better, type CheckVanilla, RemoteReader } from './remote-reader.ts';
+import { type CheckVanilla, RemoteReader } from './remote-reader.ts';
 
 /** Local storage paths are numbered below this. */
 const FIRST_REMOTE_PATH = 2 ** 16;
@@ -32,14 +33,17 @@ export class ProxySource implements VanillaSource {
 
 	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
 		for (const sector of request.sectors) {
-			const [inner] = await Array.fromAsync(this.#inner?.generate({ ...request, sectors: [sector] }, signal) ?? []);
+			const remote = (): Promise<VanillaResult> => this.#read(request, sector, signal);
+			if (this.#inner === undefined) {
+				yield await remote();
+				continue;
+			}
+			const results = Array.fromAsync(this.#inner.generate({ ...request, sectors: [sector] }, signal));
+			const inner = results.then(([result]) => result as VanillaResult);
 			const isOtherMiner = this.#index.isLoaded && this.#index.pages(request.miner).size === 0;
 			// Explicit challenges come from a Lotus or Curio machine. Passing them back could loop.
-			if (inner !== undefined && ('proof' in inner || isOtherMiner || request.challenges !== undefined)) yield inner;
-			else {
-				const remote = await this.#read(request, sector, signal);
-				yield inner === undefined ? remote : better(remote, inner);
-			}
+			const isLocalOnly = isOtherMiner || request.challenges !== undefined;
+			yield await (isLocalOnly ? inner : firstProof(this.#clock, request, inner, remote));
 		}
 	}
 

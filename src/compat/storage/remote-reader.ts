@@ -7,12 +7,13 @@ import { limits } from '../../domain/limits.ts';
 import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import { SECTOR_FAILURES, type SectorChallenge, type SectorFailure } from '../../domain/vanilla.ts';
+import type { SectorChallenge, SectorFailure } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
 import { encodeSector } from '../lotus/wire.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import { postJson } from '../rpc-client.ts';
+import { firstProof } from './first-proof.ts';
 
 /** Lotus does not compare a sector's files with its comm_r, so every fetched proof needs a full check. */
 export type CheckVanilla = (
@@ -26,12 +27,6 @@ export const SEALED_FILES = 2 | 4;
 export const UPDATE_FILES = 8 | 16;
 
 const FOUND = z.array(z.object({ BaseURLs: z.array(z.string()).nullish() })).nullish();
-
-/** Prefers a proof, then the failure that ranks highest. `unavailable` does, because that copy may be good. */
-export function better(a: VanillaResult, b: VanillaResult): VanillaResult {
-	if ('proof' in a || 'proof' in b) return 'proof' in a ? a : b;
-	return SECTOR_FAILURES.indexOf(a.failure) > SECTOR_FAILURES.indexOf(b.failure) ? a : b;
-}
 
 export class RemoteReader {
 	readonly #index: RpcClient;
@@ -61,12 +56,12 @@ export class RemoteReader {
 			.filter((url) => /^https?:/.test(url) && URL.canParse(url))
 			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
 		const detail = `not in the index of ${this.#index.label}`;
-		let result: VanillaResult = { sector: sector.number, failure: 'missing', detail };
-		for (const url of urls) {
-			result = better(result, await this.#readFrom(url, challenge, sector, signal));
-			if ('proof' in result) break;
-		}
-		return result;
+		const readFrom = async ([url, ...others]: readonly string[]): Promise<VanillaResult> => {
+			if (url === undefined) return { sector: sector.number, failure: 'missing', detail };
+			const read = this.#readFrom(url, challenge, sector, signal);
+			return others.length === 0 ? read : firstProof(this.#clock, challenge, read, () => readFrom(others));
+		};
+		return readFrom(urls);
 	}
 
 	async #readFrom(

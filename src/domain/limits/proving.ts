@@ -69,6 +69,8 @@ export const provingLimits = {
 	vanillaAsked: 1024,
 	/** A response without a finished read for this long ends if it may block others. The prover then asks again. */
 	vanillaStallMs: 10_000,
+	/** Proxy storage also asks the next copy of a WindowPoSt sector after this long without an answer. */
+	proxyPatienceMs: 5_000,
 	/** Sectors remembered as being read during a worker crash. They are retried one at a time. */
 	vanillaDeaths: 4096,
 	/** Failed sectors remembered for the rest of the epoch; beyond that they are read again when asked for. */

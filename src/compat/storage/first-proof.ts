@@ -1,0 +1,33 @@
+/** Reads a sector from the first of several places that can prove it, without waiting out one that hangs. */
+import { limits } from '../../domain/limits.ts';
+import { isWindowProofType } from '../../domain/proof.ts';
+import { SECTOR_FAILURES, type SectorChallenge } from '../../domain/vanilla.ts';
+import type { Clock } from '../../ports/clock.ts';
+import type { VanillaResult } from '../../ports/vanilla.ts';
+
+/** Prefers a proof, then the failure that ranks highest. `unavailable` does, because that copy may be good. */
+export function better(a: VanillaResult, b: VanillaResult): VanillaResult {
+	if ('proof' in a || 'proof' in b) return 'proof' in a ? a : b;
+	return SECTOR_FAILURES.indexOf(a.failure) > SECTOR_FAILURES.indexOf(b.failure) ? a : b;
+}
+
+/**
+ * Starts `second` when `first` fails or is slow. The slower read runs on until its own timeout, which is how a place
+ * becomes known as unavailable.
+ */
+export async function firstProof(
+	clock: Clock,
+	{ proofType }: SectorChallenge,
+	first: Promise<VanillaResult>,
+	second: () => Promise<VanillaResult>,
+): Promise<VanillaResult> {
+	const slow = Promise.withResolvers<undefined>();
+	const patienceMs = isWindowProofType(proofType) ? limits.proxyPatienceMs : limits.winningPatienceMs;
+	const early = await Promise.race([first, slow.promise]).finally(
+		clock.after(patienceMs, () => slow.resolve(undefined)),
+	);
+	if (early !== undefined && 'proof' in early) return early;
+	const other = second();
+	const sooner = await Promise.race([first, other]);
+	return 'proof' in sooner ? sooner : better(await other, await first);
+}
