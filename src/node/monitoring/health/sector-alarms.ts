@@ -3,6 +3,7 @@
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { isDenied, permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type Copies, FILES_GONE, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
@@ -52,7 +53,7 @@ export function riskAlarm(
 		subject: place === null ? miner : `${miner} ${placeText(place)}`,
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
-			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}. ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: `${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
 			miner,
 			sectors,
@@ -146,14 +147,15 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	if (inventory.outage !== null)
 		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
 	const where = `${path ?? 'the storage'} on ${node}`;
-	const cause = inventory.failed.find((group) => group.sectors.has(sector))?.cause;
+	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
+	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);
 	const isPathDown = inventory.paths.some((one) => one.path === path && one.problem !== null);
 	if (isPathDown || cause === 'unavailable') return `Restore the mount or disk of ${where}.`;
-	if (cause === 'unreadable') return `Check the permissions and the disk of ${where}.`;
+	if (cause === 'unreadable') return `Check the disk of ${where} for errors (dmesg).`;
 	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
 	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
 	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
-	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. A lost or damaged replica must be restored to ${path ?? 'its path'}.`;
+	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;
 }
 
 function explain(

@@ -91,7 +91,8 @@ export class HoldingsWatch {
 				// The last reported holdings stay valid until a scan succeeds.
 				if (!isPosterError(error)) throw error;
 				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
-				failure = { reason: error.message, advice: error.advice ?? WORKER_ADVICE, node };
+				const cause = error.cause instanceof Error ? `: ${error.cause.message}` : '';
+				failure = { reason: `${error.message}${cause}`, advice: error.advice ?? WORKER_ADVICE, node };
 			}
 		}
 		const { unavailable, slow } = pathAlarms(node, scans);

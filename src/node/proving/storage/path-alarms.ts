@@ -1,7 +1,7 @@
 /** Describes the storage paths that are unavailable or slow. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { Holdings } from '../../../ports/vanilla.ts';
+import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 
 /** The facts by path. `count` is the number of sectors that were last seen there. */
@@ -17,20 +17,30 @@ export function pathAlarms(
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
-		const advice = adviceFor(node, path, kind, count);
+		const advice = adviceFor(node, { path, kind, reason }, count);
 		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, advice, node, path, ...size });
 	}
 	return alarms;
 }
 
-function adviceFor(node: string, path: string, kind: string, count: number): string {
+function adviceFor(node: string, { path, kind, reason }: StorageProblem, count: number): string {
 	if (kind === 'slow') {
 		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
 	}
 	// Proxy storage names the URL of a Lotus or Curio machine.
 	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}, then run \`poster-node doctor\` there.`;
+	if (isDenied(reason)) return permissionAdvice(node, path);
 	const ifNew = count === 0 ? ` If the path is new, create ${path}/sealed.` : '';
 	return `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good, remove it from storage.paths.${ifNew}`;
+}
+
+/** Recognizes EACCES and EPERM in the worker's text. */
+export function isDenied(reason: string): boolean {
+	return /Permission denied|Operation not permitted/.test(reason);
+}
+
+export function permissionAdvice(node: string, path: string): string {
+	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`chmod -R g+rX ${path}\` and membership of their group.`;
 }
 
 function sectorsOn({ paths = [], copies }: Holdings, path: string): number {

@@ -157,10 +157,11 @@ test('the advice fits the cause, and names the node, the path and the sectors to
 		store.disk.read = async () => ({ failure, detail: 'test' });
 		await world.onChain.check(MINER, Bitfield.of([1, 2]), world);
 	};
-	const repair = /^On s1, `poster-node sectors repair 1 2 --miner f01000` .* to \/a\./;
+	const repair = /^On s1, `poster-node sectors repair 1 2 --miner f01000` .* s-t01000-1 to \/a /;
 	const causes = [
 		[failing('short'), repair],
-		[failing('unreadable'), /^Check the permissions and the disk of \/a on s1/],
+		[failing('unreadable'), /^Check the disk of \/a on s1/],
+		[(_, store) => store.scan({ ...a, problem: 'Permission denied' }, b), /^On s1, .* `chmod -R g\+rX \/a`/],
 		[(_, store) => store.scan({ ...a, sectors: [] }, b), repair],
 		[(_, store) => store.scan({ ...a, problem: 'hung' }, b), /^Restore the mount or disk of \/a on s1/],
 		[(world) => world.stores.set('s1', { reachable: false, listed: null }), /^Run `poster-node start` on s1/],
