@@ -76,8 +76,6 @@ async function main() {
 		console.log(USAGE);
 		return 0;
 	}
-	// The nodes and their workers inherit this setting of rust-fil-proofs.
-	process.env['FIL_PROOFS_ROWS_TO_DISCARD'] = String(options.rowsToDiscard);
 	const scratch = await openScratch('poster-rehearsal-', options.dir);
 	// Without this, the next run would delete the logs and proofs of one that was killed.
 	await scratch.keep();

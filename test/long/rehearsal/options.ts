@@ -20,8 +20,7 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
   --sectors N            sectors that are indexed but not due (default 1300000)
   --partitions N         partitions in the deadline (default 4, or 1 with --snark real)
   --partition-sectors N  sectors per partition (default ${SHAPE.partitionSectors})
-  --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 1, because one machine runs all
-                         storage nodes; rust-fil-proofs seals with 2, which needs more hashing)
+  --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 2, as rust-fil-proofs seals)
   --delay-ms N           minimum time of a stand-in proof (default 0)
   --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real
                          and --lose-disk)
@@ -74,7 +73,7 @@ export function parseOptions(args: string[]) {
 		sectors: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
 		partitions,
 		partitionSectors: integer('partition-sectors', SHAPE.partitionSectors, 8, SHAPE.partitionSectors),
-		rowsToDiscard: integer('rows-to-discard', 1, 1, 2),
+		rowsToDiscard: integer('rows-to-discard', 2, 1, 2),
 		delayMs: integer('delay-ms', 0, 0, 3_600_000),
 		benchmarks: !real && !loseDisk && !values['skip-benchmarks'],
 		dir: resolve(values.dir),
