@@ -15,6 +15,7 @@ import { addMonitoringCommands } from './program/monitoring.ts';
 import { addMaintenanceCommands, addReportCommands } from './program/operations.ts';
 import { addParamsCommands } from './program/params.ts';
 import { addRecoverCommand } from './program/recover.ts';
+import { addRepairCommand } from './program/repair.ts';
 import { addRosterCommands } from './program/roster.ts';
 import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 
@@ -22,7 +23,7 @@ import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 const HELP_GROUPS = [
 	['Set up:', addHomeCommands, addRosterCommands, addParamsCommands, addBenchCommands],
 	['Watch the mesh:', addMonitoringCommands, addReportCommands],
-	['Check and recover sectors:', addHealthCommands, addRecoverCommand],
+	['Check and recover sectors:', addHealthCommands, addRepairCommand, addRecoverCommand],
 	['Plan and make changes:', addMaintenanceCommands, addModeCommand],
 	['Troubleshoot:', addTroubleshootingCommands],
 	['Try it without a miner:', addDevnetCommands],

@@ -23,6 +23,7 @@ import { startStatus } from '../operations/control/status.ts';
 import { startStop } from '../operations/control/stop.ts';
 import { startDashboard } from '../operations/dashboard/start.ts';
 import { startRecovery } from '../operations/recovery/start.ts';
+import { startRepair } from '../operations/repair/start.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import { watchHoldings } from '../proving/storage/start.ts';
 import { startSetup } from '../setup/start.ts';
@@ -78,6 +79,7 @@ export async function runNode(
 	const members = new MemberDirectory(node);
 	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
 	startCompute(node, health, chain);
+	const repair = await startRepair(node, health, storage);
 
 	// The network, and the parts of the proving path that need it.
 	keeper.apply();
@@ -88,7 +90,12 @@ export async function runNode(
 	});
 	shutdown.check();
 	watchClones(node);
-	const holdings = storage && watchHoldings(node, storage.source, net.directory, scanned);
+	const holdings =
+		storage &&
+		watchHoldings(node, storage.source, net.directory, (...scan) => {
+			scanned(...scan);
+			repair.scanned(...scan);
+		});
 	holdings?.start(fatal);
 	keeper.onChange(() => holdings?.rescan());
 	stack.defer(() => holdings?.stop());
