@@ -1,23 +1,76 @@
-/** `alerts` and `alerts test`. */
+/** `alerts` and its subcommands. */
 
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport, ReceiverRow } from '../../node/monitoring/alerts/alerts.ts';
+import type { SilenceReport } from '../../node/monitoring/alerts/silence-routes.ts';
 import { connectControl } from '../control-client.ts';
-import { EXIT } from '../exit.ts';
-import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
-import { renderIncidents } from '../render/alarms.ts';
+import { EXIT, usageError } from '../exit.ts';
+import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
+import { renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
+import { renderVerdicts } from '../render/verdict.ts';
+
+interface SilenceOptions extends CommonOptions {
+	readonly all?: boolean;
+	readonly for?: number;
+	readonly reason?: string;
+	readonly node?: string;
+	readonly code?: string;
+}
 
 export async function alertsShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const report = await node.get<AlertsReport>('/alerts');
 	if (options.json) return printJson(report);
-	const { incidents, notifiers, receivers } = report;
+	// Nodes before release 0.4 report neither verdicts nor silences.
+	const { incidents, notifiers, receivers, verdicts = [], silences = [] } = report;
 	const alarms = incidents.length === 0 ? ['The mesh has no alarms.'] : renderIncidents(incidents, Date.now());
 	const senders =
 		notifiers.length === 0
 			? 'No running node sends notifications. Set webhook or alertmanager under [alerts] (docs/monitoring.md).'
 			: `Nodes that send notifications: ${notifiers.join(', ')}`;
-	printText([...alarms, '', senders, ...receivers.map(receiverText)].join('\n'));
+	const parts = [
+		renderVerdicts(verdicts),
+		alarms,
+		silences.map(silenceText),
+		[senders, ...receivers.map(receiverText)],
+	];
+	printText(parts.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n'));
+}
+
+export async function alertsAck(options: SilenceOptions, target: string | undefined): Promise<void> {
+	requireOne(options, target, 'an incident');
+	const report = await post(options, 'ack', { target, forMs: options.for, reason: options.reason });
+	printResult(options.json, report, () => report.silences.map(silenceText).join('\n') || 'The mesh has no alarms.');
+}
+
+export async function alertsMute(options: SilenceOptions): Promise<void> {
+	const { node, code, reason } = options;
+	if (!options.all && node === undefined && code === undefined) {
+		throw usageError('say what to mute', 'Pass --node, --code or both, or --all.');
+	}
+	const report = await post(options, 'mute', { node, code, forMs: options.for, reason });
+	const undo = `To end it early, run \`poster-node alerts unmute ${report.silences[0]?.id.slice(0, limits.incidentIdChars)}\`.`;
+	printResult(options.json, report, () => [...report.silences.map(silenceText), undo].join('\n'));
+}
+
+export async function alertsEnd(
+	options: SilenceOptions,
+	kind: 'ack' | 'mute',
+	target: string | undefined,
+): Promise<void> {
+	requireOne(options, target, kind === 'ack' ? 'an ack' : 'a mute');
+	const report = await post(options, `un${kind}`, { target });
+	const lines = report.silences.map((silence) => `Ended the ${kind} of ${silenceTarget(silence)}.`);
+	printResult(options.json, report, () => lines.join('\n') || `No ${kind} is in force.`);
+}
+
+function requireOne({ all = false }: SilenceOptions, target: string | undefined, what: string): void {
+	if (all === (target === undefined) && target !== '') return;
+	throw usageError(`name ${what} or pass --all${all ? ', but not both' : ''}`, '`poster-node alerts` lists the ids.');
+}
+
+async function post({ home }: CommonOptions, action: string, body: object): Promise<SilenceReport> {
+	return (await connectControl(home)).post<SilenceReport>(`/alerts/${action}`, body);
 }
 
 export async function alertsTest(options: CommonOptions): Promise<void> {

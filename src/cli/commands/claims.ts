@@ -2,11 +2,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
-import { isPosterError } from '../../domain/errors.ts';
+import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { AlertsReport } from '../../node/monitoring/alerts/alerts.ts';
 import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
-import { type CommonOptions, printJson, printRemark, printResult, printText, safeScreen } from '../output.ts';
+import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { renderClaims } from '../render/claims.ts';
 
 export interface ClaimsOptions extends CommonOptions {
@@ -18,17 +19,18 @@ export interface ClaimsOptions extends CommonOptions {
 export async function claims(options: ClaimsOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const path = `/claims?all=${options.all ?? false}&detail=${options.detail ?? false}`;
-	if (!options.watch) {
-		const report = await node.get<ClaimsReport>(path);
-		printResult(options.json, report, () => renderClaims(report, process.stdout.columns));
-		return;
-	}
+	const print = options.watch ? liveTable() : printText;
+	const show = async (from: ControlClient): Promise<void> => {
+		const report = await from.get<ClaimsReport>(path);
+		if (options.json) return printJson(report);
+		print(renderClaims(report, process.stdout.columns, await incidentsOf(from)));
+	};
+	if (!options.watch) return show(node);
 	const ending = new AbortController();
 	process.once('SIGINT', () => ending.abort());
-	const show = options.json ? printJson : liveTable();
 	let shown: ControlClient | undefined = node;
 	while (!ending.signal.aborted) {
-		shown = await refresh(shown, options.home, path, show);
+		shown = await refresh(shown, options.home, show);
 		await sleep(limits.watchMs, undefined, { signal: ending.signal }).catch(ignoreAbort);
 	}
 }
@@ -37,12 +39,11 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 async function refresh(
 	node: ControlClient | undefined,
 	home: string,
-	path: string,
-	show: (report: ClaimsReport) => void,
+	show: (node: ControlClient) => Promise<void>,
 ): Promise<ControlClient | undefined> {
 	try {
 		const found = node ?? (await findControl(home));
-		if (found !== undefined) show(await found.get<ClaimsReport>(path));
+		if (found !== undefined) await show(found);
 		return found;
 	} catch (error) {
 		if (!isPosterError(error, 'node-not-running', 'control-token')) throw error;
@@ -51,11 +52,17 @@ async function refresh(
 	}
 }
 
+/** Undefined for a node of release 0.1, which lacks the route. */
+async function incidentsOf(node: ControlClient): Promise<AlertsReport['incidents'] | undefined> {
+	const report = await node.get<AlertsReport>('/alerts').catch(expected);
+	return report instanceof Error ? undefined : report.incidents;
+}
+
 /** Redraws the table on a terminal, and appends it elsewhere. */
-function liveTable(): (report: ClaimsReport) => void {
-	if (!process.stdout.isTTY) return (report) => printText(`${renderClaims(report)}\n`);
+function liveTable(): (text: string) => void {
+	if (!process.stdout.isTTY) return (text) => printText(`${text}\n`);
 	const update = createLogUpdate(process.stdout);
-	return (report) => update(safeScreen(renderClaims(report, process.stdout.columns)));
+	return (text) => update(safeScreen(text));
 }
 
 function ignoreAbort(error: unknown): void {

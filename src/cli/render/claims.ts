@@ -2,9 +2,10 @@
 
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, epochText } from '../../domain/text.ts';
+import type { Incident } from '../../node/monitoring/alerts/incident.ts';
 import type { Attempt } from '../../node/operations/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
-import { renderAlarms } from './alarms.ts';
+import { renderAlarms, renderIncidents } from './alarms.ts';
 import { dateText } from './date.ts';
 import { notReadyReason } from './readiness.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
@@ -118,7 +119,7 @@ const attemptColumns: readonly Column<Attempt>[] = [
 ];
 
 /** `width` is the terminal's width, or undefined without a terminal. */
-export function renderClaims(report: ClaimsReport, width?: number): string {
+export function renderClaims(report: ClaimsReport, width?: number, incidents?: readonly Incident[]): string {
 	const { claims } = report;
 	const attempts = claims.flatMap(({ detail }) => detail?.log ?? []);
 	const isIdle = claims.every(isFinished);
@@ -127,7 +128,7 @@ export function renderClaims(report: ClaimsReport, width?: number): string {
 		claims.length === 0 ? '' : renderTable(columns, claims, width),
 		attempts.length === 0 ? '' : renderTable(attemptColumns, attempts),
 		isIdle ? idleText(report) : '',
-		renderAlarms(report.alarms).join('\n'),
+		(incidents ? renderIncidents(incidents, Date.now()) : renderAlarms(report.alarms)).join('\n'),
 	];
 	return parts.filter((part) => part !== '').join('\n\n');
 }

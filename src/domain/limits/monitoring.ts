@@ -4,6 +4,8 @@ export const monitoringLimits = {
 	alertTickMs: 1_000,
 	/** Incidents that a node shows and notifies. Critical ones come first. */
 	incidents: 512,
+	/** Digits of an incident's id that commands print. */
+	incidentIdChars: 8,
 	/** Length of each text in an incident. */
 	incidentTextChars: 600,
 	/** Minimum interval between two statements that differ only in an alarm's figures. */
