@@ -1,5 +1,5 @@
 /** Roster changes that an operator makes by mistake, or leaves half done. */
-import { LEAN, MINER, SECOND_MINER } from '../layouts.ts';
+import { LEAN, LONG_EPOCHS, MINER, SECOND_MINER } from '../layouts.ts';
 import { command } from '../operator.ts';
 import type { Fault } from '../trial.ts';
 
@@ -33,7 +33,7 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 		},
 	},
 	'miner-mistyped': {
-		layout: LEAN,
+		layout: LONG_EPOCHS,
 		codes: ['miner-unread'],
 		names: () => ['f09999'],
 		async inject(rig) {
