@@ -27,7 +27,7 @@ const BY_CODE: readonly (readonly [pattern: RegExp, exit: number])[] = [
 		/^(roster-signature|roster-older|operator-(only|signature)|invite-(used|expired|revoked|altered)|not-in-roster|control-token|control-host|chain-permission|key-mode|wallet-.*)$/,
 		EXIT.refused,
 	],
-	[/^(recover|check|compute|commitments|locate|select|dry-run|cancel-dry-run)-refused$/, EXIT.refused],
+	[/^(recover|give-up|check|compute|commitments|locate|select|dry-run|cancel-dry-run)-refused$/, EXIT.refused],
 	[/^(config|home|key|roster|store|file|invite)-/, EXIT.home],
 	[
 		/^(mesh-cloned|prover-(memory|gpu-memory|cores)|node-open-files|native-(missing|refused|no-cargo|no-nvcc))$/,

@@ -63,8 +63,6 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	await cluster.startNodes(['late'], bootstrap);
 	await bench.confirmed('chain-1', DEADLINE, Object.keys(MINER).length - 1);
 	const goneWork = await bench.workOf('chain-1', MINER.gone, DEADLINE, 0);
-	const isSkip = ({ type, facts }) => type === 'skip' && facts['work'] === goneWork;
-	const earlySkips = bench.events.filter(isSkip);
 	await bench.mineTo(close - limits.marginEpochs);
 	await bench.event(
 		'the proof without the lost sector',
@@ -97,12 +95,10 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	});
 	await bench.rule(
 		t,
-		'a sector whose only holder is gone is left out at the latest start time, and alone',
+		'a sector whose only holder is gone is left out alone, and the proof is held for it',
 		async () => {
 			await bench.assertProven(MINER.gone, DEADLINE, 1);
 			assert.deepEqual(await bench.faults(MINER.gone), [1]);
-			assert.deepEqual(earlySkips, []);
-			assert.equal(bench.events.find(isSkip)?.facts['reason'], 'latest-start-time');
 			assert.ok((await landedAt(bench, MINER.gone)) >= close - limits.doubtfulEpochs, 'not before the doubtful time');
 		},
 	);

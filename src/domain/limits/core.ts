@@ -178,6 +178,8 @@ export const coreLimits = {
 	 * the latest start ends near `marginEpochs`, and the rest still allows two replacements of the message.
 	 */
 	improvingEpochs: 6,
+	/** Longest interval between a submitter's looks at the proofs that it holds. */
+	heldPollMs: 5_000,
 	manySkips: 10,
 	manySkipsPermille: 10,
 	/** Sectors of one partition that a node objects to at a time. One is enough to reopen it. */

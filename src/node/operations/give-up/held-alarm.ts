@@ -1,0 +1,84 @@
+/** Raises `proof-held` on a submitter: which sectors are skipped, where they were, and when the proof is sent. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { Bitfield } from '../../../domain/bitfield.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import type { Place } from '../../monitoring/health/copies.ts';
+import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import { placeText, rangesText } from '../../monitoring/health/text.ts';
+import { LOCATE } from '../../monitoring/health/wire.ts';
+import { type HeldDeadline, heldDeadlines, sectorSet } from './reports.ts';
+
+/** Places named in the text. The fact `path` is the first. */
+const PLACES_NAMED = 2;
+
+export class HeldAlarm {
+	readonly #node: Needs<'core' | 'alarms'>;
+	readonly #health: Pick<HealthMonitor, 'ask' | 'summaries'>;
+	/** By alarm subject. */
+	readonly #located = new Map<string, { readonly sectors: Bitfield; readonly places: readonly Place[] }>();
+
+	constructor(node: Needs<'core' | 'alarms'>, health: Pick<HealthMonitor, 'ask' | 'summaries'>) {
+		this.#node = node;
+		this.#health = health;
+	}
+
+	async update(signal: AbortSignal): Promise<void> {
+		const { core, alarms } = this.#node;
+		const held = core.hasRole('submitter') ? heldDeadlines(core) : [];
+		const raised = new Map<string, AlarmFacts>();
+		for (const one of held.filter(({ miner }) => core.hasRole('submitter', miner))) {
+			const subject = `${minerAddress(one.miner)}/${one.deadline}`;
+			raised.set(subject, this.#facts(one, await this.#places(subject, one, signal)));
+		}
+		for (const subject of this.#located.keys()) if (!raised.has(subject)) this.#located.delete(subject);
+		alarms.replace('proof-held', raised);
+	}
+
+	/** The places of a sample of the sectors. If no chain node answers, the holdings name the nodes. */
+	async #places(subject: string, { miner, sectors }: HeldDeadline, signal: AbortSignal): Promise<readonly Place[]> {
+		const known = this.#located.get(subject);
+		if (known?.sectors.equals(sectors)) return known.places;
+		const step = Math.ceil(sectors.size / limits.sectorsLocated);
+		const request = { miner, sectors: [...sectors].filter((_, i) => i % step === 0) };
+		const found = await this.#health.ask(LOCATE, request, { signal, timeoutMs: limits.healthAskMs }).catch(expected);
+		const { core } = this.#node;
+		if (found instanceof PosterError)
+			return core.holdersOf(miner, sectors).map((id) => ({ node: core.nameOf(id), path: null }));
+		const copies = found.flatMap(({ holders }) => holders);
+		const places = [...new Map(copies.map((copy) => [placeText(copy), copy])).values()];
+		this.#located.set(subject, { sectors, places });
+		return places;
+	}
+
+	#facts(held: HeldDeadline, places: readonly Place[]): AlarmFacts {
+		const { core } = this.#node;
+		const { deadline, sendEpoch, returning } = held;
+		const { miner, count, powerBytes } = sectorSet(this.#health, held.miner, held.sectors);
+		const sectors = rangesText(Iterator.from(held.sectors).take(limits.sectorsNamed).toArray(), count);
+		const epochsLeft = sendEpoch - core.epoch();
+		const [first] = places;
+		const named = places.slice(0, PLACES_NAMED).map(placeText).join(', ');
+		const where = first === undefined ? '' : ` on ${named}${places.length > PLACES_NAMED ? ' and elsewhere' : ''}`;
+		const cost = powerBytes === null ? '' : ` They then become faulty, which costs ${powerText(powerBytes)} of power.`;
+		const when = `epoch ${sendEpoch}, in ${coarseDuration(epochsLeft * core.longEpochMs())}`;
+		return {
+			reason: `The proof of ${miner} deadline ${deadline} is held until ${when}. It skips ${countOf(count, 'sector')} (${sectors})${where}.${cost}`,
+			advice: returning
+				? `Some of the sectors are readable again. Follow the better proof with \`poster-node claims\`.`
+				: `Restore the storage, and a full proof replaces this one. If the sectors are lost, send it now with \`poster-node sectors give-up --miner ${miner} --deadline ${deadline}\`.`,
+			miner,
+			deadline,
+			sectors,
+			count,
+			...(first !== undefined && { node: first.node }),
+			...(first?.path != null && { path: first.path }),
+			...(powerBytes !== null && { powerBytes }),
+			epochsLeft,
+			sendEpoch,
+		};
+	}
+}
