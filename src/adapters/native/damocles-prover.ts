@@ -3,7 +3,7 @@ import { hexToBytes } from '@noble/hashes/utils.js';
 import { FIRST_WINDOW_TYPE, SECTOR_SIZES } from '../../domain/parameters.ts';
 import type { ProofJob } from '../../ports/prover.ts';
 import type { ProverDialect } from './prover.ts';
-import { findReplica } from './replica-files.ts';
+import { findReplicas } from './replica-files.ts';
 
 const NO_BODY = new Uint8Array(0);
 
@@ -17,12 +17,12 @@ export function damoclesDialect(folders: readonly string[]): ProverDialect {
 
 async function taskOf(folders: readonly string[], { statement }: ProofJob): Promise<object> {
 	const { miner, proofType, randomness, sectors } = statement;
-	const replicas: object[] = [];
-	for (const sector of sectors) {
-		const { sealedFile, cacheDir } = await findReplica(folders, miner, sector);
-		const comm_r = [...hexToBytes(sector.commR)];
-		replicas.push({ sector_id: sector.number, comm_r, cache_dir: cacheDir, sealed_file: sealedFile });
-	}
+	const replicas = (await findReplicas(folders, miner, sectors)).map(({ number, commR, sealedFile, cacheDir }) => ({
+		sector_id: number,
+		comm_r: [...hexToBytes(commR)],
+		cache_dir: cacheDir,
+		sealed_file: sealedFile,
+	}));
 	const proof_type = `StackedDrgWindow${SECTOR_SIZES[proofType - FIRST_WINDOW_TYPE]}V1_2`;
 	return { miner_id: miner, proof_type, replicas, seed: [...hexToBytes(randomness)] };
 }

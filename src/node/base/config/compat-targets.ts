@@ -1,6 +1,7 @@
 /** Resolves the addresses and secrets that the adapters' config refers to. */
-import { stat } from 'node:fs/promises';
+
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { existingPaths } from '../../../adapters/native/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { minerPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -43,8 +44,7 @@ export async function localMinerPaths(miner: {
 	const token = miner.tokenFile && (await readToken(miner.tokenFile));
 	const targets = minerTargets('storage.lotus_miner', [miner.url], token);
 	const paths = (await Promise.all(targets.map((target) => minerPaths(new RpcClient(target))))).flat();
-	const found = await Promise.allSettled(paths.map((path) => stat(path)));
-	return paths.filter((_, i) => found[i]?.status === 'fulfilled');
+	return existingPaths(paths);
 }
 
 /** Accepts the bare base64 value or the line from Curio's config. Rejects `config-path`, `key-mode`. */
