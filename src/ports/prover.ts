@@ -92,6 +92,8 @@ export interface ProverSlot {
 	readonly activity?: string | undefined;
 	/** How often the worker has exited, if known. An exit discards its loaded parameters. */
 	readonly deaths?: number;
+	/** How often the worker has crashed or was killed without a job, if known. */
+	readonly idleCrashes?: number | undefined;
 	/**
 	 * Pauses the worker, immediately or after its current step, until the returned function is called. Absent, or returns
 	 * undefined, if the worker cannot pause.

@@ -177,6 +177,10 @@ class GpuSlot implements ProverSlot {
 		return this.#slot.gpu;
 	}
 
+	get idleCrashes(): number | undefined {
+		return this.#slot.idleCrashes;
+	}
+
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		return this.#device.prove(job, (until) => this.#slot.prove(job, onPhase, until), onPhase, signal);
 	}

@@ -63,6 +63,7 @@ export class NativeChild {
 	#failures = 0;
 	#lastJob = 0;
 	#deaths = 0;
+	#idleCrashes = 0;
 	#inService = true;
 	/** Resume functions of the active pauses. Slots that share the process pause it independently. */
 	readonly #pauses = new Set<() => void>();
@@ -93,6 +94,10 @@ export class NativeChild {
 	/** How often a ready process has exited, for any reason. */
 	get deaths(): number {
 		return this.#deaths;
+	}
+
+	get idleCrashes(): number {
+		return this.#idleCrashes;
 	}
 
 	/**
@@ -251,6 +256,7 @@ export class NativeChild {
 		// A kill that cancels a proof does not count as a failure.
 		const wasCancelled = cause.code === CANCELLED;
 		if (wasCancelled) this.#failures = 0;
+		else if (lost.length === 0 && cause.meta['exitCode'] !== 0) this.#idleCrashes++;
 		if (!this.#closing.signal.aborted) {
 			// The worker exits with code 0 to cancel a proof.
 			if (cause.meta['exitCode'] === 0 || wasCancelled) this.#log.info({ jobs: lost.length }, 'native worker ended');

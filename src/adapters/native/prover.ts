@@ -77,6 +77,10 @@ export class NativeProverSlot implements ProverSlot {
 		return this.#child.deaths;
 	}
 
+	get idleCrashes(): number {
+		return this.#child.idleCrashes;
+	}
+
 	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
 		this.#child.watch(changed);
 	}

@@ -106,7 +106,8 @@ export class ParamsStep {
 		const sectors = [{ number: sectorNumber(0), commR: NO_COMMITMENT }];
 		const statement = { proofType: this.#proofType, miner: actorId(0), randomness: NO_COMMITMENT, sectors };
 		try {
-			await workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES), signal);
+			// The request outlives the signal, because its own timeout replaces a hung worker.
+			await raceSignal(workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES)), signal);
 			if (this.#isTest) this.#testKey ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
 			return [];
 		} catch (cause) {

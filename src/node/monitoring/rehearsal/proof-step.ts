@@ -1,5 +1,5 @@
 /** A slot that has made no verified proof lately proves a sample, which gives way to real work and is not timed. */
-import { findReplica } from '../../../adapters/native/replica-files.ts';
+import { findReplicas } from '../../../adapters/native/replica-files.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -18,6 +18,8 @@ import { withTimeout } from './patience.ts';
 import { checkProof } from './proof-check.ts';
 import type { Attempt, Step, StepResult } from './step.ts';
 import type { StorageStep } from './storage-step.ts';
+
+const NO_SPOOL: ProofJob['spool'] = { path: '', slotOf: () => 0 };
 
 export interface ProofStepParts extends StepParts, Needs<'enqueue'> {
 	readonly measuring: Pick<SlotBenchmark, 'recordOf' | 'isFree' | 'rehearse'>;
@@ -48,14 +50,16 @@ export class ProofStep {
 	}
 
 	steps(): readonly Step[] {
-		const { core, config, measuring } = this.#parts;
+		const { core, config, measuring, workers } = this.#parts;
 		const { name } = this.#slot;
 		const miners = this.#miners();
 		if (miners.length === 0) return [];
 		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
 		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
 		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
-		const inputs = [this.#files.changes, failures, core.slots().some((slot) => slot.name === name)];
+		const isInService = core.slots().some((slot) => slot.name === name);
+		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
+		const inputs = [this.#files.changes, failures, isInService, crashes];
 		return [
 			{ ...step, inputs, everyEpochs: config.rehearsal.proofIntervalEpochs, run: (attempt) => this.#run(attempt) },
 		];
@@ -80,7 +84,7 @@ export class ProofStep {
 		if (problems.length > 0) return problems;
 		const job = await this.#job(attempt);
 		if (job === undefined) return 'later';
-		const made = await this.#prove(job, isAlone, attempt).finally(() => job.spool.path && dropJob(job, log));
+		const made = await this.#prove(job, isAlone, attempt).finally(() => job.spool !== NO_SPOOL && dropJob(job, log));
 		if (made === undefined) return 'later';
 		this.#waitingSinceMs = undefined;
 		const result = await checkProof(
@@ -90,6 +94,7 @@ export class ProofStep {
 			attempt,
 		);
 		if (made instanceof PosterError || result === 'later' || result.length > 0) return result;
+		enqueue({ type: 'measure-passed', slot });
 		for (const event of engineEvents(slot, this.#proofType, made)) enqueue(event);
 		return result;
 	}
@@ -122,11 +127,9 @@ export class ProofStep {
 		const sector = sample?.sectors[0];
 		if (sample === undefined || sector === undefined) return undefined;
 		for (const updated of [true, false]) {
-			const found = await findReplica(config.storage?.paths ?? [], sample.miner, { ...sector, updated }).catch(
-				expected,
-			);
-			if (found instanceof PosterError) continue;
-			return { statement: { ...sample, sectors: [{ ...sector, updated }] }, spool: { path: '', slotOf: () => 0 } };
+			const sectors = [{ ...sector, updated }];
+			const found = await findReplicas(config.storage?.paths ?? [], sample.miner, sectors).catch(expected);
+			if (!(found instanceof PosterError)) return { statement: { ...sample, sectors }, spool: NO_SPOOL };
 		}
 		return undefined;
 	}

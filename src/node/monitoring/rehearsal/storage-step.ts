@@ -7,7 +7,6 @@ import { expected } from '../../../domain/errors.ts';
 import { type ActorId, type NodeId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import { duration } from '../../../domain/text.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../domain/vanilla.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
@@ -120,7 +119,7 @@ export class StorageStep {
 		if (holder.member.self && result.ok.size === request.sectors.length)
 			this.#ownSamples.set(request.proofType, request);
 		if (result.streamError === 'stream-busy') return 'later';
-		const facts = this.#linkFacts(holder, result, attempt.timeoutMs);
+		const facts = this.#linkFacts(holder, result);
 		if (facts === undefined) return this.#sectorProblems(holder, request, result, search);
 		const { name } = holder.member;
 		return [
@@ -149,8 +148,8 @@ export class StorageStep {
 		};
 	}
 
-	/** Undefined if the storage node answered, and sent nothing invalid. */
-	#linkFacts({ member }: Holder, result: ProbeResult, timeoutMs: number): AlarmFacts | undefined {
+	/** Undefined if the link works. */
+	#linkFacts({ member }: Holder, result: ProbeResult): AlarmFacts | undefined {
 		const { core } = this.#parts;
 		const { streamError, waitedFor, failed, ok } = result;
 		const [prover, storage] = [core.nameOf(core.self), member.name];
@@ -169,10 +168,11 @@ export class StorageStep {
 				advice: `Allow TCP between ${prover} and ${storage} in both directions, on the ports that \`poster-node nodes\` shows. Check firewalls, routes and [network] announce.`,
 			};
 		}
-		const what = streamError === null ? `no answer in ${duration(timeoutMs)}` : streamError;
+		// Pings close a connection that loses packets, so silence on an open one is the fault of the disks.
+		if (streamError === null || streamError === 'stream-timeout') return undefined;
 		return {
-			reason: `${prover} is connected to ${storage}, but receives no vanilla proofs: ${what}`,
-			advice: `Run \`poster-node doctor\` on ${storage} to check its disks. If they work, check the firewall and the MTU between ${prover} and ${storage}.`,
+			reason: `${prover} connects to ${storage}, but the stream of vanilla proofs breaks: ${streamError}`,
+			advice: `Read the log of ${storage}. Check the firewall and the MTU between ${prover} and ${storage}.`,
 		};
 	}
 
@@ -184,11 +184,17 @@ export class StorageStep {
 	): Promise<readonly Problem[]> {
 		const { clock, core, health, pools } = this.#parts;
 		const { miner, randomness } = request;
-		const failed = result.failed.filter(({ sector }) => sector !== ABSENT_SECTOR.number);
+		const silent = numbersOf(request.sectors)
+			.subtract(result.ok)
+			.subtract(Bitfield.of(result.failed.map(({ sector }) => sector)));
+		const failed = [
+			...result.failed.filter(({ sector }) => sector !== ABSENT_SECTOR.number),
+			...[...silent].map((sector) => ({ sector: sectorNumber(sector), code: 'no answer' })),
+		];
 		holder.damaged = undefined;
 		if (failed.length === 0) return [];
 		pools.forget(holder.member.id, miner);
-		if (core.members('chain', miner).length > 0) {
+		if (core.members('chain', miner).length > 0 && silent.size === 0) {
 			// The storage node remembers the sectors that fail this check, and `sectors-at-risk` then names their path.
 			const sectors = Bitfield.of(failed.map(({ sector }) => sector));
 			await withTimeout(clock, attempt, (signal) =>
@@ -198,7 +204,7 @@ export class StorageStep {
 			const sectors = request.sectors.filter(({ number }) =>
 				failed.some(({ sector, code }) => sector === number && DAMAGE.has(code)),
 			);
-			if (sectors.length > 0) holder.damaged = { ...request, sectors };
+			if (sectors.length > 0 && silent.size === 0) holder.damaged = { ...request, sectors };
 		}
 		return result.ok.size > 0 && holder.damaged === undefined ? [] : [badSectors(holder.member.name, miner, failed)];
 	}
