@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { ProofStep } from '../../../../../src/node/monitoring/rehearsal/proof-step.ts';
+import { ObservedSlot, WinningStep } from '../../../../../src/node/monitoring/rehearsal/winning-step.ts';
+import { SlotBenchmark } from '../../../../../src/node/proving/prover/measure.ts';
+import { MINER } from '../../../../support/core.ts';
+import { fakeCommR, fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
+import { FakeProverSlot, FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { memoryMetrics } from '../../../../support/memory-metrics.ts';
+import { silentLog as log } from '../../../../support/silent-log.ts';
+import { until } from '../../../../support/until.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'poster-proof-step-'));
+after(() => rm(root, { recursive: true, force: true }));
+const EPOCH_MS = 30_000;
+const attempt = { signal: new AbortController().signal, timeoutMs: 3 * EPOCH_MS };
+const ignore = () => undefined;
+
+let spools = 0;
+async function sample(proofType: number) {
+	const sectors = [{ number: 1, commR: fakeCommR(MINER, 1) }];
+	const statement = { proofType, miner: MINER, randomness: '33'.repeat(32), sectors };
+	const path = join(root, String(spools++));
+	await writeFile(path, fakeVanilla(statement, sectors[0]));
+	return { statement, spool: { path, slotOf: () => 0 } };
+}
+
+async function world(slot = {}) {
+	const clock = new ManualClock();
+	const fakes = [new FakeProverSlot('cpu-0'), new FakeProverSlot('cpu-1')];
+	const jobs = [];
+	const prove = fakes[0].prove.bind(fakes[0]);
+	fakes[0].prove = (job, ...rest) => jobs.push(job) && prove(job, ...rest);
+	const workers = { slots: fakes, verifier: new FakeVerifier(), sample };
+	const events = [];
+	const enqueue = (event) => events.push(event.type);
+	const measuring = new SlotBenchmark(
+		{ ...workers, clock, log, metrics: memoryMetrics() },
+		{ proofTypes: [], known: [], enqueue },
+	);
+	measuring.start(assert.ifError);
+	await until('the benchmark has ended', () => measuring.isFree('cpu-0', true));
+	const deadlines = [];
+	const core = {
+		self: 'self',
+		nameOf: () => 'prover-1',
+		hasRole: () => true,
+		slots: () => fakes,
+		load: () => ({ jobs: [], isDraining: false }),
+		epoch: () => 100,
+		shortEpochMs: () => EPOCH_MS,
+		longEpochMs: () => EPOCH_MS,
+	};
+	const parts = {
+		...{ clock, log, core, workers, measuring, enqueue, slotFilters: [] },
+		config: { rehearsal: { proofIntervalEpochs: 2880 } },
+		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
+		health: { summaries: () => [{ minerId: MINER, proofType: 10, deadlines }] },
+		proofTimes: { whole: () => ({ p95Ms: 10 * EPOCH_MS }) },
+	};
+	const files = { changes: 0, check: async () => [], blame: async () => [{ code: 'params-unusable' }] };
+	const step = new ProofStep(parts, { name: 'cpu-0', sharesGpu: false, ...slot }, 10, files);
+	const current = () => step.steps()[0];
+	return { clock, fakes, jobs, events, measuring, deadlines, parts, files, current, run: () => current().run(attempt) };
+}
+
+test('a verified sample passes, runs in the background, and reports no timing', async () => {
+	const { run, events, jobs } = await world();
+	assert.deepEqual(await run(), []);
+	assert.deepEqual([events, jobs[0].background], [['measure-passed'], true]);
+});
+
+test('real work in any slot preempts the sample, until the node has been busy for too long', async () => {
+	const { clock, run, fakes, jobs, measuring } = await world();
+	for (const fake of fakes) fake.hold();
+	const first = run();
+	await until('the sample runs', () => jobs.length === 1);
+	const real = measuring.slots[1].prove(await sample(10), ignore, attempt.signal);
+	assert.deepEqual([await first, await run()], ['later', 'later']);
+	fakes[0].release();
+	clock.advance(120 * EPOCH_MS);
+	assert.deepEqual(await run(), []);
+	fakes[1].release();
+	await real;
+});
+
+test('no sample starts if it would still run at the next challenge', async () => {
+	const { run, deadlines } = await world();
+	deadlines.push({ duePartitions: 1, challenge: 105 });
+	assert.equal(await run(), 'later');
+	deadlines[0].challenge = 115;
+	assert.deepEqual(await run(), []);
+});
+
+test('a verified real proof counts as a run, and a failed one or a changed file asks for a new run', async () => {
+	const { measuring, current, files, clock } = await world();
+	clock.advance(5);
+	measuring.judged('cpu-0', 10, true);
+	const { passedMs, inputs } = current();
+	assert.equal(passedMs, 5);
+	measuring.judged('cpu-0', 10, false);
+	const failed = current().inputs;
+	files.changes++;
+	assert.notDeepEqual(failed, inputs);
+	assert.notDeepEqual(current().inputs, failed);
+});
+
+test('a failure is blamed on the memory, the parameters or the external prover', async () => {
+	const killed = new PosterError('native-exited', 'ended by SIGKILL', { meta: { signal: 'SIGKILL' } });
+	const badFile = (message) => new PosterError('prover-failed', message, { meta: { code: 'bad-params' } });
+	const blamed = async (error, slot?) => {
+		const { run, fakes, events } = await world(slot);
+		fakes[0].failNext.push(error);
+		const [{ code, facts }] = await run();
+		assert.deepEqual(events, []);
+		return `${code} ${facts?.reason}`;
+	};
+	assert.match(
+		await blamed(new PosterError('prover-crashed', 'died', { cause: killed })),
+		/^rehearsal-failed .*lack of memory/,
+	);
+	assert.match(await blamed(badFile('mmap: Cannot allocate memory')), /^rehearsal-failed .*lack of memory/);
+	assert.match(await blamed(badFile('a point is not on the curve')), /^params-unusable/);
+	assert.match(await blamed(badFile('no file'), { program: '/opt/prover' }), /external prover \/opt\/prover/);
+});
+
+test('a sample that never ends is a failure, unless it may be waiting for a shared GPU', async () => {
+	for (const sharesGpu of [false, true]) {
+		const { clock, run, fakes, jobs } = await world({ sharesGpu });
+		fakes[0].hold();
+		const result = run();
+		await until('the sample runs', () => jobs.length === 1);
+		clock.advance(40 * 60_000);
+		if (sharesGpu) assert.equal(await result, 'later');
+		else assert.match((await result)[0].facts.reason, /no proof in 40m/);
+	}
+});
+
+test('the WinningPoSt prover’s own proofs are verified, and it warms up again after a wrong proof or a new file', async () => {
+	const { parts, files } = await world();
+	const slot = new ObservedSlot(new FakeProverSlot('winning'));
+	const step = new WinningStep(parts, slot, 0, files);
+	const run = () => step.steps()[0].run(attempt);
+	const prove = async () => slot.prove(await sample(0), ignore, attempt.signal);
+	assert.equal(await run(), 'later');
+	await prove();
+	assert.deepEqual([await run(), slot.deaths], [[], 0]);
+	files.changes++;
+	assert.deepEqual([await run(), slot.deaths], ['later', 1]);
+	(await prove()).proof.fill(0);
+	assert.deepEqual([await run(), slot.deaths], [[{ code: 'params-unusable' }], 2]);
+});
