@@ -15,6 +15,7 @@ const BENCHMARKS = new Map<string, readonly [string, string, ...string[]]>([
 	['flood', ['a node that a member floods', 'flood.ts']],
 	['requests', ['requested proofs through the Curio adapter', 'requests.ts']],
 	['recovery', ['checking and declaring 100,000 faulty sectors', 'recovery.ts']],
+	['rehearsal', ['the continuous rehearsal with 50 members', 'rehearsal.ts']],
 	['recorder', ['the flight recorder', 'recorder.ts']],
 	['dashboard', ['the dashboard', 'dashboard.ts']],
 	['commands', ['the report commands', 'commands.ts']],
