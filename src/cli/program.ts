@@ -8,6 +8,7 @@ import { printJson, printText } from './output.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
 import { addExtProverCommands } from './program/ext-prover.ts';
+import { addGiveUpCommand } from './program/give-up.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
 import { addModeCommand } from './program/mode.ts';
@@ -23,7 +24,7 @@ import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 const HELP_GROUPS = [
 	['Set up:', addHomeCommands, addRosterCommands, addParamsCommands, addBenchCommands],
 	['Watch the mesh:', addMonitoringCommands, addReportCommands],
-	['Check and recover sectors:', addHealthCommands, addRepairCommand, addRecoverCommand],
+	['Check and recover sectors:', addHealthCommands, addRepairCommand, addGiveUpCommand, addRecoverCommand],
 	['Plan and make changes:', addMaintenanceCommands, addModeCommand],
 	['Troubleshoot:', addTroubleshootingCommands],
 	['Try it without a miner:', addDevnetCommands],

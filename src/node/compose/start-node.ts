@@ -22,6 +22,7 @@ import { startClaims } from '../operations/control/claims.ts';
 import { startStatus } from '../operations/control/status.ts';
 import { startStop } from '../operations/control/stop.ts';
 import { startDashboard } from '../operations/dashboard/start.ts';
+import { startGiveUp } from '../operations/give-up/start.ts';
 import { startRecovery } from '../operations/recovery/start.ts';
 import { startRepair } from '../operations/repair/start.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
@@ -118,6 +119,7 @@ export async function runNode(
 
 	// Operations.
 	startRecovery(node, health, chain);
+	startGiveUp(node, health);
 	const claims = startClaims(node, monitors, requests);
 	await startDashboard(node, monitors, claims);
 	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
