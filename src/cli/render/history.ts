@@ -1,5 +1,6 @@
 /** The table and the CSV of `poster-node history`. */
 import { countOf, duration } from '../../domain/text.ts';
+import type { PastEvent } from '../../node/monitoring/history/events.ts';
 import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/history/row.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
@@ -28,6 +29,17 @@ const columns: readonly Column<HistoryRow>[] = [
 const lead: Column<HistoryRow> = { title: 'Lead', align: 'right', cell: ({ leadMs }) => time(leadMs) };
 const message: Column<HistoryRow> = { title: 'Message', align: 'left', cell: (row) => row.message ?? '-' };
 
+const eventColumns: readonly Column<PastEvent>[] = [
+	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
+	{ title: 'Event', align: 'left', cell: ({ kind, code }) => code ?? kind },
+	{
+		title: 'Lasted',
+		align: 'right',
+		cell: (one) => (one.kind === 'incident' ? duration(one.endWallMs - one.wallMs) : '-'),
+	},
+	{ title: 'Details', align: 'left', cell: eventText },
+];
+
 const csvColumns: CsvColumns<HistoryRow> = {
 	time: ({ wallMs }) => new Date(wallMs).toISOString(),
 	miner: (row) => row.miner,
@@ -55,7 +67,21 @@ const csvColumns: CsvColumns<HistoryRow> = {
 	work: (row) => row.work,
 };
 
-export function renderHistory({ totals, rows }: HistoryReport): string {
+export function renderHistory(report: HistoryReport): string {
+	const { events = [] } = report;
+	return partitionsText(report) + (events.length === 0 ? '' : `\n\n${renderTable(eventColumns, events)}`);
+}
+
+function eventText({ kind, id, summary, sectors, cause }: PastEvent): string {
+	const notes = [
+		kind === 'incident' ? [] : id,
+		sectors === undefined ? [] : countOf(sectors, 'sector'),
+		cause === undefined ? [] : `caused by ${cause}`,
+	].flat();
+	return notes.length === 0 ? summary : `${summary} (${notes.join(', ')})`;
+}
+
+function partitionsText({ totals, rows }: HistoryReport): string {
 	if (rows.length === 0) return 'No partition was proven or missed in this period.';
 	const { landed, posted, proven, missed } = totals;
 	const total = landed + posted + proven + missed;

@@ -72,6 +72,9 @@ export const monitoringLimits = {
 	muteMs: 3_600_000,
 	silenceMaxMs: 30 * 86_400_000,
 	silenceReasonChars: 100,
+	/** Past incidents, recoveries and removals that the history keeps, and how many one request replicates. */
+	historyEvents: 2_000,
+	historyEventPage: 100,
 	/** Interval at which the metrics listener and the dashboard try again to bind their addresses. */
 	listenRetryMs: 5_000,
 	/** Open dashboards share a snapshot for at least this long. */

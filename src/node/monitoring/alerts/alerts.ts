@@ -8,7 +8,8 @@ import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { InTurn } from '../inventory/members.ts';
 import type { Verdict, Verdicts } from '../verdict/api.ts';
-import { headline, type Incident, type ReportedAlarm } from './incident.ts';
+import type { Incident, ReportedAlarm } from './incident.ts';
+import { Journal, type JournalPorts } from './journal.ts';
 import { MeshAlarms, type MeshStatus, type Observation } from './mesh-alarms.ts';
 import { type Notification, withVerdicts } from './notification.ts';
 import { Notifier } from './notifier.ts';
@@ -16,7 +17,7 @@ import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
 import { type Silence, Silences } from './silences.ts';
 
-export interface AlertsOptions extends Needs<'clock' | 'log' | 'metrics'> {
+export interface AlertsOptions extends Needs<'clock' | 'metrics'>, JournalPorts {
 	readonly self: NodeId;
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
@@ -54,9 +55,9 @@ export class Alerts {
 	readonly silences: Silences;
 	readonly #options: AlertsOptions;
 	readonly #mesh: MeshAlarms;
+	readonly #journal: Journal;
 	readonly #channels: readonly Channel[];
 	#verdicts: Pick<Verdicts, 'list' | 'severityOf'> = { list: () => [], severityOf: () => undefined };
-	#logged: readonly Incident[] = [];
 	#heartbeatMs = 0;
 
 	constructor(options: AlertsOptions) {
@@ -64,6 +65,7 @@ export class Alerts {
 		this.#options = options;
 		const notifies = receivers.some(({ kind }) => kind !== 'heartbeat');
 		this.#mesh = new MeshAlarms({ self, clock, values, notifies });
+		this.#journal = new Journal(options);
 		this.silences = new Silences(values, clock);
 		const byId = new Map(receivers.map((receiver) => [receiver.id, receiver]));
 		this.#channels = [...byId.values()].map((receiver) => this.#open(receiver));
@@ -128,7 +130,7 @@ export class Alerts {
 		const { clock, config, observe, isRelieved } = this.#options;
 		const observation = observe();
 		const mesh = this.#update(observation);
-		this.#log(mesh.incidents);
+		this.#journal.update(mesh.incidents);
 		if (observation.synced) this.silences.endAcks(mesh);
 		// The other members ignore a node that was removed, so all that it sees is wrong.
 		const isMember = observation.roster.peers.some(({ id }) => id === this.#options.self);
@@ -160,18 +162,6 @@ export class Alerts {
 		const alarms = [...observation.alarms, ...undelivered];
 		const mesh = this.#mesh.update({ ...observation, alarms }, (id) => this.#verdicts.severityOf(id));
 		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
-	}
-
-	#log(incidents: readonly Incident[]): void {
-		const logMissing = (from: readonly Incident[], known: readonly Incident[], message: string): void => {
-			const ids = new Set(known.map(({ id }) => id));
-			for (const incident of from.filter(({ id }) => !ids.has(id))) {
-				this.#options.log.info({ incident: incident.code, summary: headline(incident) }, message);
-			}
-		};
-		logMissing(incidents, this.#logged, 'incident began');
-		logMissing(this.#logged, incidents, 'incident ended');
-		this.#logged = incidents;
 	}
 
 	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {

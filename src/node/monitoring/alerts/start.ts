@@ -14,7 +14,18 @@ import { silenceRoutes } from './silence-routes.ts';
 
 export function startAlerts(
 	node: Needs<
-		'config' | 'clock' | 'log' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'queries' | 'control'
+		| 'config'
+		| 'clock'
+		| 'log'
+		| 'metrics'
+		| 'roster'
+		| 'core'
+		| 'alarms'
+		| 'tasks'
+		| 'values'
+		| 'queries'
+		| 'control'
+		| 'hub'
 	>,
 	members: MemberDirectory,
 	status: () => { readonly isChainLost: boolean; readonly storeStalledMs: number },

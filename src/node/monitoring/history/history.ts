@@ -129,10 +129,10 @@ export class History {
 	}
 }
 
-function read<T>(schema: z.ZodType<T>, value: Uint8Array = new Uint8Array()): T | undefined {
+export function read<T>(schema: z.ZodType<T>, value: Uint8Array = new Uint8Array()): T | undefined {
 	return schema.safeParse(parseJson(Buffer.from(value).toString())).data;
 }
 
-function writeOf(key: string, value: object | undefined): Write {
+export function writeOf(key: string, value: object | undefined): Write {
 	return value === undefined ? { type: 'del', key } : { type: 'put', key, value: Buffer.from(JSON.stringify(value)) };
 }

@@ -27,8 +27,10 @@ export class OutcomeObserver {
 	readonly #notes = new WeakMap<PartitionView, Notes>();
 	/** New proofs whose step times have not been fetched. */
 	readonly #untimed = new Map<string, { readonly row: HistoryRow; readonly prover: NodeId }>();
+	readonly #nameOf: (id: NodeId) => string;
 
-	constructor(core: CoreReader, clock: Clock, history: History) {
+	constructor(core: CoreReader, clock: Clock, history: History, nameOf = (id: NodeId): string => core.nameOf(id)) {
+		this.#nameOf = nameOf;
 		this.#core = core;
 		this.#clock = clock;
 		this.#history = history;
@@ -125,8 +127,8 @@ export class OutcomeObserver {
 			outcome,
 			sectors: item.sectorCount,
 			skipped: (landed ?? result)?.skipped ?? null,
-			prover: result && core.nameOf(result.prover),
-			signer: message?.signer ? core.nameOf(message.signer) : null,
+			prover: result && this.#nameOf(result.prover),
+			signer: message?.signer ? this.#nameOf(message.signer) : null,
 			proveMs: result && Math.round(result.proveMs),
 			stepMs: null,
 			message: message?.cid ?? null,

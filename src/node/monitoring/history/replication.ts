@@ -1,11 +1,12 @@
 /** Every node keeps the whole history. It fetches changes from a few members that see the chain. */
 import { z } from 'zod';
-import { isPosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import { type Member, serves } from '../inventory/members.ts';
+import { type EventChanges, type EventLog, PastEvent } from './events.ts';
 import type { Changes, History } from './history.ts';
 import { HistoryRow } from './row.ts';
 
@@ -22,6 +23,13 @@ export const HISTORY_CHANGES: Query<number, Changes> = {
 		),
 		cursor: u53,
 	}),
+};
+
+export const EVENT_CHANGES: Query<number, EventChanges> = {
+	name: 'history-events',
+	callers: 'members',
+	request: u53,
+	response: z.object({ events: list(PastEvent, limits.historyEventPage), cursor: u53 }),
 };
 
 /** Submitters know the most about a partition's fate. A mesh that only serves outside requests has only provers. */
@@ -54,4 +62,18 @@ export async function fetchChanges(
 	} catch (error) {
 		if (!isPosterError(error)) throw error;
 	}
+}
+
+/** Fetches one page and returns the next cursor. Releases before 0.4 do not know the query. */
+export async function fetchEvents(
+	events: EventLog,
+	queries: Queries,
+	from: NodeId,
+	cursor: number,
+	signal: AbortSignal,
+): Promise<number> {
+	const changes = await queries.ask(from, EVENT_CHANGES, cursor, { signal }).catch(expected);
+	if (changes instanceof Error) return cursor;
+	for (const event of changes.events) events.add(event);
+	return changes.cursor;
 }

@@ -1,5 +1,6 @@
 /** One partition's entry in the history, and how the entries of two members combine. */
 import { z } from 'zod';
+import type { PastEvent } from './events.ts';
 
 /**
  * In order of precedence. `proven`: a valid proof exists. `missed`: the deadline closed without a proof on chain.
@@ -59,6 +60,8 @@ export interface HistoryReport {
 	readonly totals: Readonly<Record<HistoryRow['outcome'], number>>;
 	/** Oldest first. */
 	readonly rows: readonly HistoryRow[];
+	/** Oldest first. Only `GET /history` of release 0.4 or later has them. */
+	readonly events?: readonly PastEvent[];
 }
 
 /** A reorg gives a partition a new work id, but not a second row. */

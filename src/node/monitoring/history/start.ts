@@ -3,6 +3,7 @@ import { ReadableStream as NodeStream } from 'node:stream/web';
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,9 +13,11 @@ import type { Needs } from '../../base/node-base.ts';
 import { fetchStepTimes, type StepMs } from '../../base/runtime/step-times.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
+import { EventSources } from './event-sources.ts';
+import { EventLog } from './events.ts';
 import { History } from './history.ts';
 import { OutcomeObserver } from './observer.ts';
-import { fetchChanges, HISTORY_CHANGES, historySources } from './replication.ts';
+import { EVENT_CHANGES, fetchChanges, fetchEvents, HISTORY_CHANGES, historySources } from './replication.ts';
 import type { HistoryReport } from './row.ts';
 
 const HistoryQuery = z
@@ -41,12 +44,15 @@ export function startHistory(
 ): History {
 	const { clock, log, roster, core, tasks, queries, stack } = node;
 	const history = new History(node.store, clock);
-	const observer = new OutcomeObserver(core, clock, history);
+	const events = new EventLog(node.store, clock);
+	const sources = new EventSources(node, events);
+	const eventCursors = new Map<NodeId, number>();
+	const observer = new OutcomeObserver(core, clock, history, (id) => sources.nameOf(id));
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
 	let loading: Promise<void> | undefined;
 	const load = async (): Promise<void> => {
-		loading ??= history.load().catch(warn);
+		loading ??= Promise.all([history.load(), events.load(), sources.load()]).then(() => undefined, warn);
 		await loading.catch((error: unknown) => {
 			loading = undefined;
 			throw error;
@@ -62,17 +68,24 @@ export function startHistory(
 	};
 	const save = (): Promise<void> => {
 		observer.record();
-		return history.save().catch(warn);
+		return history
+			.save()
+			.then(() => sources.save())
+			.catch(warn);
 	};
 	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
+	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => sources.onEvent(event))));
 	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
 	every('chain', limits.operationsPollMs, () => observer.watchChain());
 	every('times', limits.operationsPollMs, () => observer.addTimes(timesOf));
 	every('exchange', limits.historyPollMs, async (signal) => {
 		const others = members.list().filter(({ self }) => !self);
-		await Promise.all(
-			[...historySources(others, minerIds(roster()))].map((id) => fetchChanges(history, queries, id, signal)),
-		);
+		const fetchFrom = async (id: NodeId): Promise<void> => {
+			await fetchChanges(history, queries, id, signal);
+			const cursor = await fetchEvents(events, queries, id, eventCursors.get(id) ?? 0, signal);
+			setBounded(eventCursors, id, cursor, limits.rosterPeers);
+		};
+		await Promise.all([...historySources(others, minerIds(roster()))].map(fetchFrom));
 	});
 	every('save', limits.historyPollMs, save);
 	stack.defer(() =>
@@ -81,11 +94,14 @@ export function startHistory(
 			.catch((error: unknown) => log.error({ error }, 'cannot save the history')),
 	);
 	queries.handle(HISTORY_CHANGES, (cursor) => load().then(() => history.changesAfter(cursor)));
+	queries.handle(EVENT_CHANGES, (cursor) => load().then(() => events.changesAfter(cursor)));
 	node.control.routes.get('/history', async (context) => {
 		const filter = readQuery(context, HistoryQuery);
 		await load();
 		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
-		const body = NodeStream.from(jsonChunks(history.report(filter))) as ReadableStream;
+		const body = NodeStream.from(
+			jsonChunks({ ...history.report(filter), events: events.list(filter) }),
+		) as ReadableStream;
 		return context.body(body, 200, { 'content-type': 'application/json' });
 	});
 	return history;
@@ -100,8 +116,8 @@ function requireKnownMiner(history: History, miners: readonly string[], wanted: 
 }
 
 /** Serializing the whole history at once would delay heartbeats. */
-async function* jsonChunks({ totals, rows }: HistoryReport): AsyncGenerator<Uint8Array> {
-	yield Buffer.from(`{"totals":${JSON.stringify(totals)},"rows":[`);
+async function* jsonChunks({ totals, rows, events }: HistoryReport): AsyncGenerator<Uint8Array> {
+	yield Buffer.from(`{"totals":${JSON.stringify(totals)},"events":${JSON.stringify(events)},"rows":[`);
 	for (let i = 0; i < rows.length; i += limits.historyPage) {
 		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));
 		await yieldToLoop();

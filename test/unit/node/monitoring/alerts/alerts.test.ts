@@ -71,7 +71,18 @@ class Mesh {
 		const receivers = name === 'disks' ? [] : [{ kind, id: 'r', label: 'receiver', send }];
 		this.nodes.set(
 			name,
-			new Alerts({ self, clock, values, config, receivers, observe, inTurn, log: silentLog, metrics: { count() {} } }),
+			new Alerts({
+				self,
+				clock,
+				values,
+				config,
+				receivers,
+				observe,
+				inTurn,
+				log: silentLog,
+				hub: { emit() {} },
+				metrics: { count() {} },
+			}),
 		);
 	}
 
