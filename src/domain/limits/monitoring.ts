@@ -82,10 +82,6 @@ export const monitoringLimits = {
 	/** A large response is reused for longer, by this much per partition or history row. That bounds the CPU share. */
 	dashboardMsPerPartition: 6,
 	dashboardMsPerRow: 0.5,
-	/** The dashboard does not call power safe if a miner's state is older than this. */
-	dashboardStaleEpochs: 20,
-	/** How long the dashboard reuses a plan of the coming deadlines. */
-	dashboardPlanMs: 10_000,
 	/** Points per series in a dashboard plot. */
 	dashboardPoints: 400,
 } as const;

@@ -53,6 +53,8 @@ export type NodeAlarmCode =
 	| 'storage-unavailable'
 	/** A prover cannot fetch vanilla proofs from a running storage node. */
 	| 'storage-unreachable'
+	/** A node cannot write its store, or its home is nearly full. */
+	| 'store-stalled'
 	/** A submitter's trial signature or gas estimate fails. */
 	| 'submitter-fails'
 	/** A background task threw an unexpected error. */

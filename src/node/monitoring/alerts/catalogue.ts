@@ -2,13 +2,7 @@
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 
 /** Alarms derived from a node's status. They stay out of `poster_alarms`, because other metrics cover them. */
-export type DerivedAlarmCode =
-	| 'alert-delivery'
-	| 'chain-lost'
-	| 'deadline-at-risk'
-	| 'member-down'
-	| 'node-isolated'
-	| 'store-stalled';
+export type DerivedAlarmCode = 'alert-delivery' | 'chain-lost' | 'deadline-at-risk' | 'member-down' | 'node-isolated';
 
 /** `critical`: power is lost, or will be unless the operator acts. */
 export type Severity = 'critical' | 'warning';

@@ -96,8 +96,8 @@ const RULES: readonly Rule[] = [
 	// Members
 	[['member-down'], ['store-stalled'], sameMember],
 	[['member-down'], ['node-isolated']],
-	['any', ['store-stalled'], onlyThere, afterwards, notStalled],
-	[['spool-unusable', 'task-failed'], ['store-stalled'], sameMember, together],
+	['any', ['store-stalled'], onlyThere, together, notStalled],
+	[['spool-unusable', 'task-failed'], ['store-stalled'], sameMember, afterwards],
 	[['storage-unreachable', 'rehearsal-failed'], ['store-stalled', 'member-down'], sameMember, afterwards],
 	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['store-stalled', 'member-down'], sameMember],
 	// A node can raise an alarm while it stops, and then cannot take it back.
@@ -134,7 +134,8 @@ const RULES: readonly Rule[] = [
 	[['many-skips'], ['unbacked-skip'], sameDeadline],
 	// The whole proving path
 	[[...CAPACITY, ...DEADLINE, 'verdict-unknown', 'precheck-behind'], OUTAGES, critical, sameMiner],
-	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'sectors-at-risk', 'storage-slow', 'own-prover'], sameMiner, together],
+	[['plan-does-not-fit'], ['sectors-at-risk'], sameMiner],
+	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'storage-slow', 'own-prover'], sameMiner, together],
 	[['verdict-unknown'], [...OUTAGES, 'clock-skew', 'task-failed'], sameMiner],
 	[['infeasible'], ['plan-does-not-fit']],
 	[DEADLINE, [...SKIPS, 'sectors-at-risk', 'crashing-partition', 'submission-refused', 'submission-fails'], sameDeadline],

@@ -10,6 +10,8 @@ export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 export interface OwnStatus {
 	readonly self: string;
 	readonly isChainLost: boolean;
+	/** Why the full node is unreachable. */
+	readonly chainError?: string | undefined;
 	readonly isStoreStalled: boolean;
 	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
@@ -17,10 +19,16 @@ export interface OwnStatus {
 }
 
 /** Returns the node's alarms together with the derived ones. */
-export function withDerivedAlarms({ self, isChainLost, isStoreStalled, items, alarms }: OwnStatus): ReportedAlarm[] {
+export function withDerivedAlarms(status: OwnStatus): ReportedAlarm[] {
+	const { self, isChainLost, chainError = 'no full node answers', isStoreStalled, items, alarms } = status;
 	const all = [...alarms];
-	if (isStoreStalled) all.push({ code: 'store-stalled', subject: self, facts: {} });
-	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: {} }];
+	if (isStoreStalled)
+		all.push({
+			code: 'store-stalled',
+			subject: self,
+			facts: { reason: 'writes fail or hang, so it neither claims nor submits' },
+		});
+	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: { reason: chainError } }];
 	// The alarm lasts until `deadline-missed` replaces it, so that a miss never looks like a recovery.
 	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
 	for (const { work, miner, deadline, partition, posted, result } of items) {

@@ -18,6 +18,8 @@ export const incidentSchema = z.object({
 	code: text,
 	subject: text,
 	severity: z.enum(['critical', 'warning']),
+	/** The severity that its raiser gave it, if the verdict has changed that. */
+	raisedSeverity: z.enum(['critical', 'warning']).optional(),
 	scope: z.enum(['node', 'mesh']),
 	/** The names of the members that report it. */
 	nodes: z.array(text),
@@ -152,7 +154,7 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 	const sorted = reports.toSorted((a, b) => a.severity.localeCompare(b.severity) || a.sinceWallMs - b.sinceWallMs);
 	return [...Map.groupBy(sorted, ({ id }) => id).values()]
 		.slice(0, limits.incidents)
-		.map((group) => ({ ...(group[0] as Incident), nodes: group.flatMap(({ nodes }) => nodes).sort() }));
+		.map((group) => ({ ...(group[0] as Incident), nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort() }));
 }
 
 /** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */

@@ -79,6 +79,8 @@ export interface Observation {
 	readonly roster: Roster;
 	readonly synced: boolean;
 	readonly delays: Delays;
+	/** The node takes in no heartbeats meanwhile, so it cannot tell who is absent. */
+	readonly isStoreStalled?: boolean;
 	/** The incidents that members told this node directly, because they cannot publish. */
 	readonly relayed?: readonly Incident[];
 	/** True for another member's incident that this node knows to be a past event. */
@@ -113,9 +115,7 @@ export class MeshAlarms {
 		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));
 		const nameOf = (id: string): string => members.get(id)?.name ?? id;
 		const shared = values.list(REPORT).filter(({ author }) => author !== self);
-		// A node that cannot write its store takes in no heartbeats.
-		const isStalled = alarms.some(({ code }) => code === 'store-stalled');
-		const absentMs = this.#findAbsent(isStalled ? [] : peers);
+		const absentMs = this.#findAbsent(observation.isStoreStalled ? [] : peers);
 		const witnesses = shared.flatMap(({ author, value }) => (absentMs.has(author) ? [] : [value.absent]));
 		const isMissed = (id: NodeId): boolean => witnesses.every((absent) => absent?.includes(id) ?? true);
 		const absentFor = (ms: number): NodeId[] => [...absentMs].filter(([, age]) => age >= ms).map(([id]) => id);
@@ -153,11 +153,13 @@ export class MeshAlarms {
 		const reported = shared
 			.flatMap(({ author, value }) => value.incidents.filter(({ scope }) => scope === 'node' || !isReplaced(author)))
 			.filter((incident) => !isPast?.(incident));
-		const judged = escalateChainLoss([...own, ...reported, ...relayed], up).map((incident) => ({
-			...incident,
-			severity: severityOf(incident.id) ?? incident.severity,
-		}));
-		this.#incidents = explain(mergeIncidents(judged), this.#incidents, delays);
+		const judge = (incident: Incident): Incident => {
+			const severity = severityOf(incident.id) ?? incident.severity;
+			return severity === incident.severity ? incident : { ...incident, severity, raisedSeverity: incident.severity };
+		};
+		const merged = mergeIncidents(escalateChainLoss([...own, ...reported, ...relayed], up));
+		// Merging again restores the order.
+		this.#incidents = explain(mergeIncidents(merged.map(judge)), this.#incidents, delays);
 		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
 			reports.filter(({ author, value }) => value[flag] && !down.has(author)).map(({ author }) => nameOf(author));
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));

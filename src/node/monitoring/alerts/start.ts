@@ -5,7 +5,7 @@ import { nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
 import { Alerts } from './alerts.ts';
 import { type Delays, delaysFor } from './delays.ts';
-import { closingSoon, withDerivedAlarms } from './derived.ts';
+import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { isPastAlarm, isPastIncident } from './past.ts';
 import { httpReceivers } from './receivers.ts';
@@ -28,7 +28,7 @@ export function startAlerts(
 		| 'hub'
 	>,
 	members: MemberDirectory,
-	status: () => { readonly isChainLost: boolean; readonly storeStalledMs: number },
+	status: () => Pick<OwnStatus, 'isChainLost' | 'chainError'> & { readonly storeStalledMs: number },
 ): Alerts {
 	const { clock, core, tasks, control } = node;
 	const { self, network } = core.config;
@@ -50,6 +50,7 @@ export function startAlerts(
 			synced: view.synced,
 			roster: node.roster(),
 			delays: delays(),
+			isStoreStalled: isStoreStalled(),
 			relayed: relay.list(),
 			isPast: (incident) => isPastIncident(core, incident),
 		};
@@ -60,9 +61,11 @@ export function startAlerts(
 	// A bug in alerting may keep its own alarm from being sent. It also stops the heartbeat, which the operator notices.
 	const notify = tasks.guard('alerts', () => alerts.notify());
 	tasks.every('alerts/timer', limits.alertTickMs, () => notify());
-	const pauseMs = (): number => (isStoreStalled() ? limits.storeRelayMs : limits.alertTickMs);
+	const hasStoreAlarm = (): boolean =>
+		isStoreStalled() || node.alarms.list().some(({ code }) => code === 'store-stalled');
+	const pauseMs = (): number => (hasStoreAlarm() ? limits.storeRelayMs : limits.alertTickMs);
 	tasks.every('alerts/relay', pauseMs, () => {
-		const incidents = isStoreStalled() ? alerts.report().incidents : [];
+		const incidents = hasStoreAlarm() ? alerts.report().incidents : [];
 		return relay.tell(incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self)));
 	});
 	control.routes.get('/alerts', (context) => context.json(alerts.report()));
