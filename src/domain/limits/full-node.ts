@@ -50,9 +50,4 @@ export const fullNodeLimits = {
 	headBehindEpochs: 2,
 	/** Two full nodes are on different forks if their chains differ this far below the lower head. */
 	headForkEpochs: 3,
-	/** A wall clock is wrong if it differs from the others by more than this. Proving does not use it, but invitations, history and stall detection do. */
-	clockToleranceMs: 5_000,
-	/** Each node compares its wall clock with this many random members, at this interval. */
-	clockPeers: 3,
-	clockCheckEpochs: 4,
 } as const;

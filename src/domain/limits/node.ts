@@ -176,4 +176,11 @@ export const nodeLimits = {
 	recorderSliceBytes: 256 * KIB,
 	/** The epoch duration of public networks, used as the initial estimate. */
 	epochSecondsGuess: 30,
+	/** Below this much free space in the home, the store may fail at the next deadline. */
+	homeFreeBytes: 32 * 1024 * KIB,
+	/** A wall clock is wrong if it differs from the others by more than this. Proving does not use it, but invitations, history and stall detection do. */
+	clockToleranceMs: 5_000,
+	/** Each node compares its wall clock with this many random members, at this interval. */
+	clockPeers: 3,
+	clockCheckEpochs: 4,
 } as const;

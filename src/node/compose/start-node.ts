@@ -14,6 +14,7 @@ import { MemberDirectory } from '../monitoring/inventory/members.ts';
 import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
+import { homeSteps } from '../monitoring/rehearsal/home.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
 import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
@@ -109,7 +110,7 @@ export async function runNode(
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
 	watchClocks(node, members);
-	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain)]);
+	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), homeSteps(node)]);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
 	const alerts = startAlerts(node, members, ownStatus);

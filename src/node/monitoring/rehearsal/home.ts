@@ -1,0 +1,49 @@
+/** Rehearses a write to the home. An idle node writes nothing, so a full or read-only disk would first fail at a deadline. */
+import { rm, statfs, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { limits } from '../../../domain/limits.ts';
+import { bytesText } from '../../../domain/text.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { Step, StepSource } from './step.ts';
+
+const TEST_FILE = 'write-test';
+const TEST_BYTES = 4096;
+
+export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'>): StepSource {
+	const path = home.paths.root;
+	/** A hung write is awaited again instead of repeated, because each one would block a thread. */
+	let writing: Promise<string | null> | undefined;
+	const step: Step = {
+		step: 'home',
+		target: path,
+		miners: [],
+		async run({ signal, timeoutMs }) {
+			writing ??= testWrite(path).finally(() => {
+				writing = undefined;
+			});
+			const timer = new AbortController();
+			const hung = clock.sleep(timeoutMs, AbortSignal.any([signal, timer.signal])).then(() => 'a test write hangs');
+			const problem = await Promise.race([writing, hung]).finally(() => timer.abort());
+			if (problem === null) return [];
+			const node = core.nameOf(core.self);
+			const reason = `The home ${path} cannot take the next proof or message: ${problem}.`;
+			const advice = `Free space on ${node} and keep the home writable. Check with \`df -h ${path}\` and \`ls -ld ${path}\`.`;
+			return [{ code: 'store-stalled', subject: core.self, facts: { reason, advice, node, path } }];
+		},
+	};
+	return () => [step];
+}
+
+/** Returns the problem, or null. */
+async function testWrite(root: string): Promise<string | null> {
+	const file = join(root, TEST_FILE);
+	try {
+		const { bavail, bsize } = await statfs(root);
+		if (bavail * bsize < limits.homeFreeBytes) return `its disk has only ${bytesText(bavail * bsize)} free`;
+		await writeFile(file, new Uint8Array(TEST_BYTES), { flush: true, mode: 0o600 });
+		await rm(file);
+		return null;
+	} catch (error) {
+		return `a test write failed (${(error as Error).message})`;
+	}
+}
