@@ -112,7 +112,11 @@ export async function runNode(
 	watchClocks(node, members);
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), homeSteps(node)]);
 	const history = startHistory(node, members);
-	const ownStatus = () => ({ isChainLost: follower?.isUnreachable === true, storeStalledMs: loop.stalledMs() });
+	const ownStatus = () => ({
+		isChainLost: follower?.isUnreachable === true,
+		chainError: follower?.error,
+		storeStalledMs: loop.stalledMs(),
+	});
 	const alerts = startAlerts(node, members, ownStatus);
 	const sources = { members, health, history, alerts, modes };
 	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };

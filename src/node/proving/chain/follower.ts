@@ -54,7 +54,7 @@ export class ChainFollower {
 	 */
 	readonly #lastRead = new Map<ActorId, TipSet | null>();
 	#lost = true;
-	#hasFailed = false;
+	#lastError: string | undefined;
 	#tasks: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
@@ -69,7 +69,12 @@ export class ChainFollower {
 
 	/** Unlike `status`, this is false while the first read is still running. */
 	get isUnreachable(): boolean {
-		return this.#lost && this.#hasFailed;
+		return this.error !== undefined;
+	}
+
+	/** Why the full node is unreachable. It holds no token. */
+	get error(): string | undefined {
+		return this.#lost ? this.#lastError : undefined;
 	}
 
 	follows(id: ActorId): boolean {
@@ -212,7 +217,7 @@ export class ChainFollower {
 			const isDisk = error.code.startsWith('store-');
 			const message = isDisk ? 'failed to store chain state' : 'failed to read from the full node';
 			this.#ports.log.warn({ what, code: error.code, error }, message);
-			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost();
+			if (isPosterError(error, 'chain-unreachable', 'chain-timeout', 'chain-network')) this.#markLost(error.message);
 			return false;
 		}
 	}
@@ -226,10 +231,10 @@ export class ChainFollower {
 		this.#lastContactAt = this.#ports.clock.now();
 	}
 
-	#markLost(): void {
+	#markLost(reason: string): void {
 		if (!this.#lost) this.#ports.log.error({}, 'the full node is unreachable; signing is paused');
 		this.#lost = true;
-		this.#hasFailed = true;
+		this.#lastError = reason;
 		this.#invalidateViews();
 	}
 
