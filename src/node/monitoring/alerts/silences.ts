@@ -127,7 +127,11 @@ export class Silences {
 	#write(silence: Silence): Silence {
 		const old = this.#known.get(silence.id);
 		const changedWallMs = Math.max(this.#clock.wallMs(), (old?.changedWallMs ?? 0) + 1);
-		const next = { ...silence, changedWallMs, keptWallMs: Math.max(silence.untilWallMs, old?.keptWallMs ?? 0) };
+		const next = {
+			...silence,
+			changedWallMs,
+			keptWallMs: Math.max(silence.untilWallMs, silence.keptWallMs, old?.keptWallMs ?? 0),
+		};
 		this.#merge([next]);
 		return next;
 	}

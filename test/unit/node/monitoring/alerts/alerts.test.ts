@@ -1,22 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { setImmediate as settle } from 'node:timers/promises';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
-import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { Alerts } from '../../../../../src/node/monitoring/alerts/alerts.ts';
-import { delaysFor } from '../../../../../src/node/monitoring/alerts/delays.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alerts/derived.ts';
-import type { Notification } from '../../../../../src/node/monitoring/alerts/notification.ts';
-import { ManualClock } from '../../../../support/manual-clock.ts';
-import { silentLog } from '../../../../support/silent-log.ts';
+import { AlertMesh } from '../../../../support/alert-mesh.ts';
 import { item } from '../../../../support/views.ts';
 
-const ROLES = { a: ['chain', 'submitter'], b: ['chain', 'submitter'], c: ['prover'], disks: ['storage'] };
-const roster = {
-	miners: [{ miner: 1000 }],
-	peers: Object.entries(ROLES).map(([name, roles]) => ({ id: `id-${name}`, name, roles, miners: [] })),
-};
 const unmounted = {
 	code: 'storage-unavailable',
 	subject: '/mnt/1',
@@ -28,83 +17,8 @@ const missed = (partition) => ({
 	facts: { miner: 'f01000', deadline: 7, partition },
 });
 
-/** Four nodes, of which all but `disks` have the receiver. A shared value takes one second to arrive. */
-class Mesh {
-	clock = new ManualClock();
-	nodes = new Map();
-	statements = new Map();
-	alarms = {};
-	epochMs = 30_000;
-	received: (Notification & { name: string })[] = [];
-	/** Returns the failure of a request, or null. */
-	answer = (_sender, _notifications): string | null | Promise<null> => null;
-
-	constructor(kind = 'webhook', minSeverity = 'warning') {
-		this.kind = kind;
-		this.config = { heartbeatMs: 60_000, memberDownMs: 45_000, minSeverity };
-		for (const name of Object.keys(ROLES)) this.start(name);
-	}
-
-	start(name) {
-		const { clock, statements, kind, config } = this;
-		const self = `id-${name}`;
-		const publish = (type, subject, value) => {
-			assert.ok(encodeCbor(type.schema.encode(value)).length <= limits.extensionBytes);
-			clock.after(1000, () =>
-				statements.set(`${self}/${type.name}/${subject}`, { type, author: self, subject, value }),
-			);
-		};
-		const values = { publish, list: (wanted) => [...statements.values()].filter(({ type }) => type === wanted) };
-		const send = async (notifications) => {
-			const failure = await this.answer(name, notifications);
-			if (failure === null) this.received.push(...notifications.map((one) => ({ ...one, name })));
-			return failure;
-		};
-		const observe = () => ({
-			alarms: this.alarms[name] ?? [],
-			peers: roster.peers.map((peer) => ({ id: peer.id, isUp: this.nodes.has(peer.name), silentMs: null })),
-			roster,
-			synced: true,
-			delays: delaysFor(this.epochMs, config.memberDownMs),
-		});
-		const inTurn = (_key, ids) => ids.toSorted();
-		const receivers = name === 'disks' ? [] : [{ kind, id: 'r', label: 'receiver', send }];
-		this.nodes.set(
-			name,
-			new Alerts({
-				self,
-				clock,
-				values,
-				config,
-				receivers,
-				observe,
-				inTurn,
-				log: silentLog,
-				hub: { emit() {} },
-				metrics: { count() {} },
-			}),
-		);
-	}
-
-	kill(name) {
-		this.nodes.delete(name);
-	}
-
-	/** Returns what the receiver accepted during this time. */
-	async run(seconds = 150) {
-		for (let second = 0; second < seconds; second++) {
-			this.clock.advance(1000);
-			for (const alerts of this.nodes.values()) void alerts.notify();
-			await settle();
-		}
-		return this.received.splice(0).map(({ name, status, incident }) => `${name}: ${status} ${incident.subject}`);
-	}
-
-	shown = (name) => this.nodes.get(name).report().incidents;
-}
-
 test("a storage node's alarm shows on every node with its fix, fires once and resolves once, each time", async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	for (let round = 0; round < 2; round++) {
 		mesh.alarms.disks = [unmounted];
 		assert.deepEqual(await mesh.run(), ['a: firing /mnt/1']);
@@ -116,7 +30,7 @@ test("a storage node's alarm shows on every node with its fix, fires once and re
 });
 
 test("a deadline's partitions on several nodes are one incident, but equal paths on two nodes are two, with one notification", async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms = { a: [missed(0), missed(1)], b: [missed(1)], c: [unmounted], disks: [unmounted] };
 	assert.deepEqual((await mesh.run()).sort(), ['a: firing /mnt/1', 'a: firing f01000 deadline 7']);
 	assert.equal(mesh.shown('a').length, 3);
@@ -125,14 +39,14 @@ test("a deadline's partitions on several nodes are one incident, but equal paths
 test("a recovery's alarm names its miner and deadline, and not its job id", () => {
 	const facts = { miner: 'f01000', deadline: 3, method: 'DeclareFaultsRecovered' };
 	const alarm = { code: 'submission-refused', subject: 'ab'.repeat(32), facts };
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.a = [alarm];
 	assert.equal(mesh.shown('a')[0].subject, 'f01000 deadline 3');
 	assert.match(renderAlarms([alarm])[0], /submission-refused: f01000 deadline 3 method=DeclareFaultsRecovered/);
 });
 
 test('when the sender dies, the next node reports the death and resolves its incidents, and nothing repeats', async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.disks = [unmounted];
 	await mesh.run();
 	mesh.kill('a');
@@ -154,7 +68,7 @@ test('a sender that just died, fails or hangs delays a notification by one turn'
 		(mesh) => Object.assign(mesh, { answer: (name) => (name === 'a' ? 'no route' : null) }),
 		(mesh) => Object.assign(mesh, { answer: (name) => (name === 'a' ? new Promise(() => {}) : null) }),
 	]) {
-		const mesh = new Mesh();
+		const mesh = new AlertMesh();
 		await mesh.run(5);
 		disable(mesh);
 		mesh.alarms.disks = [unmounted];
@@ -163,7 +77,7 @@ test('a sender that just died, fails or hangs delays a notification by one turn'
 });
 
 test("neither a restart nor the reporter's death resolves or repeats an incident", async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.disks = [unmounted];
 	await mesh.run();
 	for (const name of ['a', 'disks']) {
@@ -179,7 +93,7 @@ test("neither a restart nor the reporter's death resolves or repeats an incident
 });
 
 test('a receiver that was down raises an alarm and then gets what it missed, once', async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.answer = () => 'HTTP 503';
 	mesh.alarms.disks = [unmounted];
 	await mesh.run();
@@ -195,7 +109,7 @@ test('a receiver that was down raises an alarm and then gets what it missed, onc
 });
 
 test('a storm of alarms that overflows a statement sends no incident twice', async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
 		Array.from({ length: 70 }, (_, path) => ({ code: 'holdings-too-large', subject: `/${name}/${path}`, facts }));
@@ -206,7 +120,7 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 });
 
 test('a lost member or full node is critical only without a substitute', async () => {
-	const mesh = new Mesh('webhook', 'critical');
+	const mesh = new AlertMesh('webhook', 'critical');
 	mesh.kill('b');
 	assert.deepEqual(await mesh.run(), []);
 	mesh.kill('c');
@@ -216,7 +130,7 @@ test('a lost member or full node is critical only without a substitute', async (
 });
 
 test('Alertmanager gets a firing alert repeatedly, and nothing after the resolve', async () => {
-	const mesh = new Mesh('alertmanager');
+	const mesh = new AlertMesh('alertmanager');
 	mesh.alarms.disks = [unmounted];
 	await mesh.run();
 	assert.ok((await mesh.run(61)).includes('a: firing /mnt/1'));
@@ -225,7 +139,7 @@ test('Alertmanager gets a firing alert repeatedly, and nothing after the resolve
 });
 
 test('the heartbeat is sent at its interval until the node stops', async () => {
-	const mesh = new Mesh('heartbeat');
+	const mesh = new AlertMesh('heartbeat');
 	const beats = [];
 	mesh.answer = (name) => beats.push(name) && null;
 	await mesh.run(150);
@@ -235,7 +149,7 @@ test('the heartbeat is sent at its interval until the node stops', async () => {
 });
 
 test('control characters in an alarm do not reach a terminal', () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.a = [{ ...unmounted, subject: '/mnt/\u001b[2J\nx' }];
 	assert.equal(mesh.shown('a')[0].subject, '/mnt/\\u001b[2J x');
 });
@@ -250,7 +164,7 @@ test('a partition is at risk until it is posted or reported as missed, if the no
 });
 
 test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.a = [unmounted];
 	mesh.kill('c');
 	await mesh.run(60);
@@ -262,7 +176,7 @@ test('a restarted sender with a long member_down_ms resolves what is fixed, but 
 });
 
 test('a critical alarm that lasts a few seconds is not sent', async () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.disks = [unmounted];
 	assert.deepEqual(await mesh.run(8), []);
 	mesh.alarms.disks = [];
@@ -271,7 +185,7 @@ test('a critical alarm that lasts a few seconds is not sent', async () => {
 
 test('a warning that turns critical is sent again, and Alertmanager drops the warning', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
-		const mesh = new Mesh(kind);
+		const mesh = new AlertMesh(kind);
 		const told = [];
 		mesh.answer = (_, all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
 		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
@@ -287,7 +201,7 @@ test('a warning that turns critical is sent again, and Alertmanager drops the wa
 });
 
 test("an incident carries the facts of its alarms, added up over a deadline's partitions", () => {
-	const mesh = new Mesh();
+	const mesh = new AlertMesh();
 	mesh.alarms.a = [0, 1].map((partition) => ({
 		...missed(partition),
 		facts: { ...missed(partition).facts, node: 'id-disks', count: 2, powerBytes: 2 ** 60, epochsLeft: 9 - partition },
