@@ -142,11 +142,11 @@ export class SenderCheck {
 	}
 }
 
-/** Passes on the errors that have their own alarms. A timeout is a fault, because a remote wallet may hang. */
+/** A timeout is a fault, because a remote wallet may hang. Errors of the connection, token, key and verifier have their own alarms. */
 async function trialFault(trial: Promise<void>, what: string, advice: string): Promise<SenderFault | null> {
 	const error = await trial.catch(expected);
 	if (!error) return null;
-	if (['chain-unreachable', 'chain-permission', 'chain-network', 'wallet-no-key'].includes(error.code)) throw error;
+	if (!['chain-rpc', 'chain-timeout', 'chain-bad-answer', 'wallet-not-allowed'].includes(error.code)) throw error;
 	return { reason: `${what}: ${error.message}`, advice };
 }
 

@@ -134,8 +134,10 @@ test('a trial message shows a hung wallet and a failing estimate', async (t) => 
 	assert.equal(await rehearse(), `${worker} cannot sign: the remote wallet hangs`);
 	[trouble, world.estimateError] = [undefined, new PosterError('chain-rpc', 'method not allowed')];
 	assert.equal(await rehearse(), 'Gas estimation fails: method not allowed');
-	trouble = new PosterError('chain-unreachable', 'the full node is down');
-	await assert.rejects(rehearse(), trouble);
+	for (const code of ['chain-unreachable', 'verifier-unavailable']) {
+		trouble = new PosterError(code, 'not the fault of the wallet');
+		await assert.rejects(rehearse(), trouble);
+	}
 });
 
 test('a key that a trial message finds missing is a fault within the same proving period', async (t) => {
