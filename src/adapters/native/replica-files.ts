@@ -48,11 +48,3 @@ export async function findReplicas(
 		return { ...sector, sealedFile: find(sealed, sector), cacheDir: find(cache, sector) };
 	});
 }
-
-export async function findReplica(
-	folders: readonly string[],
-	miner: ActorId,
-	sector: ProvenSector,
-): Promise<ReplicaFiles> {
-	return (await findReplicas(folders, miner, [sector]))[0] as ReplicaFiles;
-}

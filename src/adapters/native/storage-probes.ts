@@ -11,7 +11,7 @@ export interface ProbeRequest {
 	readonly name: keyof Probes;
 	readonly args: readonly unknown[];
 	readonly timeoutMs: number;
-	/** Paths that an earlier process still waits for. They count as hung without another try. */
+	/** Paths that an earlier process still waits for. They and their contents count as hung without another try. */
 	readonly hung: readonly string[];
 }
 
@@ -160,7 +160,7 @@ function each<T>(paths: readonly string[], run: (path: string) => Promise<T>): P
 }
 
 async function within<T>(path: string, run: () => Promise<T>): Promise<T | null> {
-	if (request.hung.includes(path)) return null;
+	if (request.hung.some((hung) => `${path}${sep}`.startsWith(`${hung}${sep}`))) return null;
 	waiting.add(path);
 	return Promise.race([run().finally(() => waiting.delete(path)), sleep(request.timeoutMs, null)]);
 }
