@@ -180,6 +180,7 @@ export const coreLimits = {
 	improvingEpochs: 6,
 	/** Longest interval between a submitter's looks at the proofs that it holds. */
 	heldPollMs: 5_000,
+	/** A result has many skips if they exceed this number, or this share of its sectors. */
 	manySkips: 10,
 	manySkipsPermille: 10,
 	/** Sectors of one partition that a node objects to at a time. One is enough to reopen it. */
