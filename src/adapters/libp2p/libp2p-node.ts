@@ -33,6 +33,12 @@ import type { Violations } from './limits/violations.ts';
 import type { YamuxGuard } from './limits/yamux-guard.ts';
 import { componentLogger } from './logger.ts';
 
+/**
+ * libp2p's adaptive timeouts weigh their samples by the wall clock. If it steps back by an hour, their average overflows
+ * to NaN, and every later request fails. An infinite interval gives new samples no weight.
+ */
+const NOT_ADAPTIVE = { interval: Number.POSITIVE_INFINITY };
+
 const MESH_KEY_BYTES = 32;
 const KAD_PROTOCOL = '/poster/kad/1.0.0';
 /** Two connections to one peer may identify at once, and gossip repair may add a third request. */
@@ -125,7 +131,7 @@ export async function createNode(
 		},
 		connectionMonitor: {
 			pingInterval: limits.pingIntervalMs,
-			pingTimeout: { minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
+			pingTimeout: { ...NOT_ADAPTIVE, minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
 		},
 		services: {
 			watch: ({ upgrader, peerStore, peerId, registrar }) => {
@@ -154,6 +160,9 @@ function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 		clientMode: false,
 		peerInfoMapper: passthroughMapper,
 		allowQueryWithZeroPeers: true,
+		networkDialTimeout: NOT_ADAPTIVE,
+		pingOldContactTimeout: NOT_ADAPTIVE,
+		pingNewContactTimeout: NOT_ADAPTIVE,
 		// kad-dht reprovides 10 keys at a time, which exceeds the peers' quotas. `DhtDirectory` paces renewals instead.
 		reprovide: { interval: NEVER_MS },
 	});
