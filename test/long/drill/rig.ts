@@ -1,13 +1,15 @@
 /** A running mesh whose links, disks and machines the drill can break, and the webhook that hears of it. */
 import assert from 'node:assert/strict';
+import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { cp, readFile, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
 import { PERMISSIONS } from '../../../src/devnet/rpc/method.ts';
 import { alertReceiver } from '../../support/fakes/alert-receiver.ts';
-import { freePort } from '../../support/free-port.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, prepareStandInKey } from '../../support/mesh-bench.ts';
 import { FAST, type SlowMount, slowMount, WITHOUT_FUSE } from '../../support/slow-mount.ts';
 import { LinkProxy } from '../chaos/link-proxy.ts';
@@ -176,7 +178,7 @@ export class Rig {
 		const members: MemberPlan[] = [];
 		const addresses = new Map<string, string>();
 		for (const name of this.names) {
-			const port = await freePort();
+			const port = await privatePort();
 			addresses.set(name, `/ip4/127.0.0.1/tcp/${await links.open(name, port)}`);
 			const { config, ...member } = await this.#role(name, fullNode.href);
 			const network = { listen: [`/ip4/127.0.0.1/tcp/${port}`], announce: [addresses.get(name)] };
@@ -212,4 +214,19 @@ export class Rig {
 		};
 		return { example: 'chain-submitter', roles: ['chain', 'submitter'], config };
 	}
+}
+
+let lastPort = randomInt(10_000, 30_000);
+
+/** A free port below the kernel's ephemeral range, so that no other socket takes it while its node is down. */
+async function privatePort(): Promise<number> {
+	const port = ++lastPort;
+	const server = createServer().listen(port, '127.0.0.1');
+	try {
+		await once(server, 'listening');
+	} catch {
+		return privatePort();
+	}
+	await once(server.close(), 'close');
+	return port;
 }

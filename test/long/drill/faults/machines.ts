@@ -19,11 +19,11 @@ function killed(node: string, layout: Layout): Fault {
 	};
 }
 
-function outOfMemory(node: string, mode: WorkerMode, layout: Layout, codes: readonly string[]): Fault {
+function outOfMemory(node: string, mode: WorkerMode, layout: Layout, code: string, worker: RegExp): Fault {
 	return {
 		layout,
-		codes,
-		names: () => [node, /memory/i],
+		codes: [code, 'rehearsal-failed'],
+		names: () => [node, worker, /memory/i],
 		async inject(rig) {
 			await rig.machine(node).limitMemory(mode);
 			await killWorkers(rig.node(node).process.pid, mode);
@@ -68,12 +68,12 @@ export const MACHINE_FAULTS: Record<string, Fault> = {
 			return (operator) => operator.runs('roster remove', 'chain-1');
 		},
 	},
-	'prover-out-of-memory': outOfMemory('prover-1', 'prove', BUILT_IN, ['slot-out-of-service', 'slot-fails']),
-	'verifier-out-of-memory': outOfMemory('chain-1', 'verify', LEAN, ['verifier-unavailable']),
-	'reader-out-of-memory': outOfMemory('storage-1', 'vanilla', LEAN, ['storage-unavailable']),
+	'prover-out-of-memory': outOfMemory('prover-1', 'prove', BUILT_IN, 'slot-out-of-service', /cpu-0/),
+	'verifier-out-of-memory': outOfMemory('chain-1', 'verify', LEAN, 'verifier-unavailable', /verif/),
+	'reader-out-of-memory': outOfMemory('storage-1', 'vanilla', LEAN, 'storage-unavailable', /worker/),
 	'worker-not-executable': {
 		layout: BUILT_IN,
-		codes: ['slot-out-of-service', 'slot-fails'],
+		codes: ['slot-out-of-service', 'rehearsal-failed'],
 		names: (rig) => ['prover-1', rig.machine('prover-1').worker],
 		async inject(rig) {
 			const { worker } = rig.machine('prover-1');
