@@ -32,31 +32,63 @@ pub const VERIFY_QUEUE_MAX: usize = 64;
 /// Pairs of replica and cache that are tried for one sector. More copies of one sector are a misconfiguration.
 pub const CANDIDATES_MAX: usize = 16;
 
-/// Timeout for a metadata lookup. A storage path that exceeds it is skipped until it responds.
+/// Timeout for a scan's lookups outside its storage path, and for the inspection of each path at start.
 pub const LOOK_PATIENCE: Duration = Duration::from_secs(5);
-
-/// Timeout for reading a sector's challenges. The 66 challenges of a WinningPoSt take about 10 s on a busy disk.
-pub const READ_PATIENCE: Duration = Duration::from_secs(15);
-
-/// How many timeouts a read may outlast while other reads of the same path succeed. A slow disk serves threads in turn.
-/// A hung sector blocks one thread for this many timeouts.
-pub const PATIENCE_TURNS_MAX: u32 = 6;
 
 /// Timeout per entry when listing a storage path. A busy network mount can take most of a minute to return the first of
 /// 100,000 entries. Only the scan waits for it.
 pub const LIST_PATIENCE: Duration = Duration::from_secs(60);
 
-/// Concurrent sector reads per storage path, also capped at half the threads. More reads would slow a single disk until
-/// all of them time out, and would take threads from other disks.
-pub const FOLDER_READS_MAX: usize = 8;
+/// A sector is answered as `unavailable` after this long without progress. A disk needs up to 20 s to spin up.
+pub const READ_PATIENCE: Duration = Duration::from_secs(30);
 
-/// Each read faster than this raises the path's concurrency by one, until a read is slower. This keeps a multi-disk
-/// mount busy. A single hard disk takes 0.4 s for one sector, and 3 s each for eight at once.
-pub const QUICK_READ: Duration = Duration::from_secs(1);
+/// All waiting sectors are answered as `unavailable` after this long without any answer. The node restarts a worker that is silent for 120 s.
+pub const ANSWER_PATIENCE: Duration = Duration::from_secs(90);
 
-/// Hung reads after which the whole storage path is skipped. Each blocks four threads, but a few bad sectors should not
-/// disable a disk.
+/// A slower sector or a call that is stuck for longer is reported as a problem of its path, and other copies are tried.
+pub const SLOW_SECTOR: Duration = Duration::from_secs(15);
+
+/// A file system call that takes longer may be stuck. It then stops counting towards the I/O depth.
+pub const STALL: Duration = Duration::from_secs(2);
+
+/// The next copy of a sector is started after this long, if the read is for a WinningPoSt or its path has a stuck call.
+pub const HEDGE_DELAY: Duration = Duration::from_millis(500);
+
+/// Stalled sectors after which a storage path gets no more. A few bad sectors should not disable a disk.
 pub const STUCK_READS_MAX: usize = 32;
+
+/// Proofs that arrived after their answer and wait for the next request, 13 MB in all.
+pub const LATE_PROOFS_MAX: usize = 512;
+
+/// Sectors in progress, not counting stalled ones. Each storage path may always have two.
+pub const SECTORS_AT_ONCE: usize = 64;
+
+/// The bytes that one sector may have in flight. All reads of a usual 32 GiB sector fit. A WinningPoSt gets eight times as much.
+pub const SECTOR_BYTES_MAX: usize = 1 << 20;
+
+/// Two reads of one file are merged across a gap of this size. A hard disk transfers it in a tenth of the time of a seek.
+pub const READ_GAP_BYTES_MAX: u64 = 128 << 10;
+
+/// The longest merged read.
+pub const READ_BYTES_MAX: u64 = 256 << 10;
+
+/// The initial and lowest number of concurrent calls per storage path. It lets a single disk reorder its seeks.
+pub const DEPTH_MIN: usize = 4;
+
+/// The highest I/O depth per storage path. At 20 ms per read it delivers a partition in 15 s.
+pub const DEPTH_MAX: usize = 128;
+
+/// Concurrent WinningPoSt calls per storage path, regardless of its depth.
+pub const URGENT_DEPTH: usize = 64;
+
+/// I/O threads per storage path, including stuck ones. A WinningPoSt may add [`URGENT_DEPTH`].
+pub const PATH_THREADS_MAX: usize = DEPTH_MAX + 2 * STUCK_READS_MAX;
+
+/// I/O threads of all paths, about 20 KB each. Beyond it, a path gets only [`PATH_THREADS_MIN`].
+pub const IO_THREADS_MAX: usize = 1024;
+
+/// The I/O threads that a storage path can have however many are stuck on other paths.
+pub const PATH_THREADS_MIN: usize = 16;
 
 /// Largest signed payload: the chain's maximum message size.
 pub const SIGNED_BYTES_MAX: usize = 64 << 10;

@@ -4,6 +4,7 @@ mod common;
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -11,7 +12,7 @@ use common::{
     open_all, recorded_sectors, request, seal, text, vanilla_len, vectors, with, Client, MINER,
     RANDOMNESS, WINDOW, WINNING,
 };
-use frames::limits::FOLDER_READS_MAX;
+use frames::limits::{CANDIDATES_MAX, STUCK_READS_MAX};
 use frames::{encode_sector_list, Sector};
 use serde_json::{json, Value};
 
@@ -251,96 +252,180 @@ fn make_slow(folder: &Path, sector: u64) -> PathBuf {
     path
 }
 
-/// One disk serves `quick` sectors and then hangs on more sectors than there are threads. A sector on another disk must
-/// still be served.
-fn open_beside_slow_disk(threads: u64, quick: u64) {
-    let [slow, good] = [(); 2].map(|()| tempfile::tempdir().unwrap());
-    let last = quick + threads;
-    let mut sectors = seal(slow.path(), &format!("0-{last}"), &[]);
-    let mut others = sectors.split_off(quick as usize);
-    for sector in quick..=last {
-        make_slow(slow.path(), sector);
+/// Starts a worker that has indexed the storage paths.
+fn scanned(storage: &[&Path]) -> Client {
+    let mut words = vec!["vanilla", "--threads", "1"];
+    for folder in storage {
+        words.extend(["--storage", text(folder)]);
     }
-    others.extend(seal(good.path(), "100", &[]));
-    // Only the replica's path counts for the limit.
-    let cache = format!("cache/s-t0{MINER}-100");
-    fs::rename(good.path().join(&cache), slow.path().join(&cache)).unwrap();
-    let folders = [slow.path(), good.path()].map(text);
-    let mut client = Client::start(&[
-        "vanilla",
-        "--storage",
-        folders[0],
-        "--storage",
-        folders[1],
-        "--threads",
-        &threads.to_string(),
-    ]);
+    let mut client = Client::start(&words);
     client.send(json!({"type": "scan", "job": 1, "minerId": MINER}), &[]);
     client.until("holdings");
-    if quick > 0 {
-        client.send(request("open", 2, WINDOW), &encode_sector_list(&sectors));
-        client.until("done");
+    client
+}
+
+/// The sector's failure code, or "proof".
+fn outcome(client: &mut Client, sector: Sector) -> String {
+    client.send(request("open", 9, WINDOW), &encode_sector_list(&[sector]));
+    let (answer, _) = client.until("done").swap_remove(0);
+    answer["code"].as_str().unwrap_or("proof").to_string()
+}
+
+#[test]
+fn a_hung_disk_does_not_delay_other_disks() {
+    let [slow, good] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let mut sectors = seal(slow.path(), &format!("0-{STUCK_READS_MAX}"), &[]);
+    for sector in &sectors {
+        make_slow(slow.path(), sector.number);
     }
-    client.send(request("open", 3, WINDOW), &encode_sector_list(&others));
+    sectors.extend(seal(good.path(), "100", &[]));
+    let mut client = scanned(&[slow.path(), good.path()]);
+    client.send(request("open", 3, WINDOW), &encode_sector_list(&sectors));
     assert_eq!(client.next()["sector"], 100);
     client.finish();
 }
 
 #[test]
-fn a_slow_disk_leaves_threads_for_other_disks() {
-    for threads in [2, FOLDER_READS_MAX as u64 + 1] {
-        open_beside_slow_disk(threads, 0);
-    }
-}
-
-#[test]
-fn one_fast_read_does_not_give_a_disk_all_threads() {
-    open_beside_slow_disk(2 * FOLDER_READS_MAX as u64, 1);
-}
-
-#[test]
-fn each_fast_read_raises_the_limit_of_its_path_by_one() {
+fn a_few_hung_sectors_do_not_disable_their_disk() {
     let folder = tempfile::tempdir().unwrap();
-    let slow = FOLDER_READS_MAX as u64;
-    let sectors = seal(folder.path(), &format!("0-{}", slow + 1), &[]);
-    for sector in 0..slow {
+    let sectors = seal(folder.path(), "0-4", &[]);
+    for sector in 0..4 {
         make_slow(folder.path(), sector);
     }
-    let threads = (2 * FOLDER_READS_MAX).to_string();
-    let storage = text(folder.path());
-    let mut client = Client::start(&["vanilla", "--storage", storage, "--threads", &threads]);
-    client.send(json!({"type": "scan", "job": 1, "minerId": MINER}), &[]);
-    client.until("holdings");
-    let [first, last] = [slow, slow + 1].map(|number| number as usize);
-    client.send(
-        request("open", 2, WINDOW),
-        &encode_sector_list(&sectors[first..last]),
+    let mut client = scanned(&[folder.path()]);
+    client.send(request("open", 3, WINDOW), &encode_sector_list(&sectors));
+    let first = client.next();
+    assert_eq!(
+        (&first["type"], &first["sector"]),
+        (&json!("sector"), &json!(4))
     );
-    client.until("done");
-    let others = [&sectors[..first], &sectors[last..]].concat();
-    client.send(request("open", 3, WINDOW), &encode_sector_list(&others));
-    assert_eq!(client.next()["sector"], slow + 1);
+    client.finish();
+}
+
+#[test]
+fn a_link_to_a_hung_cache_gives_way_to_a_cache_on_another_path() {
+    let [first, second, mount] = [(); 3].map(|()| tempfile::tempdir().unwrap());
+    let sectors = seal(first.path(), "0", &[]);
+    seal(second.path(), "0", &[]);
+    seal(mount.path(), "0", &[]);
+    let [replica, cache] = ["sealed", "cache"].map(|name| format!("{name}/s-t0{MINER}-0"));
+    fs::remove_file(second.path().join(replica)).unwrap();
+    fs::remove_dir_all(first.path().join(&cache)).unwrap();
+    symlink(mount.path().join(&cache), first.path().join(&cache)).unwrap();
+    let mut client = scanned(&[first.path(), second.path()]);
+    make_slow(mount.path(), 0);
+    assert_eq!(outcome(&mut client, sectors[0]), "proof");
+    client.finish();
+}
+
+#[test]
+fn a_damaged_cache_gives_way_to_a_cache_on_another_path() {
+    let [first, second] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let sectors = seal(first.path(), "0-2", &[]);
+    seal(second.path(), "0-2", &[]);
+    fs::remove_dir_all(second.path().join("sealed")).unwrap();
+    let tree = |n| {
+        first
+            .path()
+            .join(format!("cache/s-t0{MINER}-{n}/sc-02-data-tree-r-last.dat"))
+    };
+    fs::remove_file(tree(0)).unwrap();
+    edit(&tree(1), |bytes| bytes.truncate(1));
+    edit(&tree(2), |bytes| bytes[0] ^= 1);
+    let mut client = scanned(&[first.path(), second.path()]);
+    for sector in sectors {
+        assert_eq!(outcome(&mut client, sector), "proof");
+    }
+    client.finish();
+}
+
+#[test]
+fn the_indexed_path_is_tried_first() {
+    let folders = Vec::from_iter((0..=CANDIDATES_MAX).map(|_| tempfile::tempdir().unwrap()));
+    let paths = Vec::from_iter(folders.iter().map(|folder| folder.path()));
+    let sectors = seal(paths[CANDIDATES_MAX], "0", &[]);
+    let mut client = scanned(&paths);
+    // Enough corrupt copies in earlier paths to use up all attempts.
+    for path in &paths[..CANDIDATES_MAX] {
+        seal(path, "0", &[]);
+        fs::write(path.join(format!("sealed/s-t0{MINER}-0")), [1; 2048]).unwrap();
+    }
+    assert_eq!(outcome(&mut client, sectors[0]), "proof");
+    client.finish();
+}
+
+#[test]
+fn unreadable_paths_do_not_use_up_attempts() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut sectors = seal(folder.path(), "0", &[]);
+    sectors.push(Sector {
+        number: 9,
+        ..sectors[0]
+    });
+    let refuses = folder.path().join("refuses");
+    symlink(&refuses, &refuses).unwrap();
+    let mut paths = vec![refuses.as_path(); CANDIDATES_MAX];
+    paths.push(folder.path());
+    assert_eq!(
+        failures(&paths, &sectors),
+        [(9, "unreadable".into())].into()
+    );
+}
+
+#[test]
+fn the_sectors_of_an_unmounted_path_are_unavailable_not_missing() {
+    let [disk, folder] = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let held = seal(disk.path(), "0", &[])[0];
+    let root = folder.path().join("mount");
+    symlink(disk.path(), &root).unwrap();
+    let mut client = scanned(&[&root]);
+    fs::remove_file(&root).unwrap();
+    fs::create_dir(&root).unwrap();
+    assert_eq!(outcome(&mut client, held), "unavailable");
+    assert_eq!(
+        outcome(&mut client, Sector { number: 9, ..held }),
+        "missing"
+    );
+    fs::create_dir(root.join("sealed")).unwrap();
+    assert_eq!(outcome(&mut client, held), "missing");
+    client.finish();
+}
+
+#[test]
+fn a_mismatch_names_the_comm_r_of_the_files() {
+    let folder = tempfile::tempdir().unwrap();
+    let sector = seal(folder.path(), "0", &[])[0];
+    let mut client = scanned(&[folder.path()]);
+    let other = Sector {
+        comm_r: [0; 32],
+        ..sector
+    };
+    client.send(request("open", 2, WINDOW), &encode_sector_list(&[other]));
+    let ending = format!("comm_r {}", frames::to_hex(&sector.comm_r));
+    assert!(client.next()["detail"].as_str().unwrap().ends_with(&ending));
     client.finish();
 }
 
 #[test]
 fn a_winning_post_sector_does_not_wait_for_others() {
     let folder = tempfile::tempdir().unwrap();
-    let sectors = seal(folder.path(), "0-2", &[]);
-    let slow = make_slow(folder.path(), 0);
+    let sectors = seal(folder.path(), "0-8", &[]);
+    // More than the initial I/O depth.
+    let slow = Vec::from_iter((0..8).map(|sector| make_slow(folder.path(), sector)));
     let storage = text(folder.path());
     let mut client = Client::start(&["vanilla", "--storage", storage, "--threads", "1"]);
     client.send(
         request("open", 1, WINDOW),
-        &encode_sector_list(&sectors[..2]),
+        &encode_sector_list(&sectors[..8]),
     );
-    let block = encode_sector_list(&sectors[2..]);
+    let block = encode_sector_list(&sectors[8..]);
     client.send(request("open", 2, WINNING), &block);
     let answers = client.until("done");
     assert!(answers.iter().all(|(header, _)| header["job"] == 2));
-    fs::write(&slow, []).unwrap();
+    assert_eq!(answers[0].0["type"], "sector");
+    slow.iter().for_each(|p_aux| fs::write(p_aux, []).unwrap());
     let (done, _) = client.until("done").pop().unwrap();
-    assert_eq!((&done["opened"], &done["failed"]), (&json!(1), &json!(1)));
+    assert_eq!((&done["opened"], &done["failed"]), (&json!(0), &json!(8)));
     client.finish();
 }
 

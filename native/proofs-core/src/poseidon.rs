@@ -5,7 +5,7 @@ use std::fmt;
 
 use ff::{Field, PrimeField};
 use frames::{Sector, Vanilla, Word};
-use post_prover::hash_children;
+use post_prover::{hash_children, hash_row};
 
 use blstrs::Scalar;
 
@@ -33,6 +33,7 @@ pub fn warm_up() {
     let zero = [Scalar::ZERO; 8];
     hash_children(&zero[..2]);
     hash_children(&zero);
+    hash_row(&[[0; 32]; 32]);
 }
 
 /// comm_r = Poseidon(comm_c, comm_r_last). Returns `None` if an input is not a field element.
@@ -46,33 +47,47 @@ pub fn check_merkle(vanilla: &Vanilla<'_>, sector: &Sector) -> Result<(), Merkle
     if comm_r(vanilla.comm_c, vanilla.comm_r_last) != Some(sector.comm_r) {
         return Err(MerkleError::CommR);
     }
-    let mut hashed = BTreeMap::<(usize, usize), (Vec<Scalar>, Scalar)>::new();
-    for (position, inclusion) in vanilla.inclusions.iter().enumerate() {
-        let mut node = scalar(inclusion.leaf).ok_or(MerkleError::Path(position))?;
-        for (height, level) in inclusion.levels.iter().enumerate() {
-            let mut row = Vec::with_capacity(level.siblings.len() + 1);
-            for sibling in &level.siblings {
-                row.push(scalar(sibling).ok_or(MerkleError::Path(position))?);
-            }
-            row.insert(level.index, node);
-            // Paths merge towards the root. A shared node is hashed once if its children are equal.
-            let above = &inclusion.levels[height + 1..];
+    let inclusions = &vanilla.inclusions;
+    let mut nodes: Vec<Word> = inclusions.iter().map(|path| *path.leaf).collect();
+    for height in 0..inclusions.first().map_or(0, |path| path.levels.len()) {
+        // Paths merge towards the root. A shared node is hashed once if its children are equal.
+        let mut groups = BTreeMap::<(usize, Vec<Word>), Vec<usize>>::new();
+        for (position, path) in inclusions.iter().enumerate() {
+            let level = &path.levels[height];
+            let mut children: Vec<Word> = level.siblings.iter().map(|word| **word).collect();
+            children.insert(level.index, nodes[position]);
+            let above = &path.levels[height + 1..];
             let index = above.iter().fold(0, |index, up| index * 8 + up.index);
-            let (children, parent) = hashed.entry((height, index)).or_default();
-            if *children != row {
-                *parent = hash_children(&row);
-                *children = row;
-            }
-            node = *parent;
+            groups.entry((index, children)).or_default().push(position);
         }
-        if &node.to_repr() != vanilla.comm_r_last {
-            return Err(MerkleError::Path(position));
+        let children = groups.keys().map(|(_, children)| children);
+        let parents = match inclusions[0].levels[height].siblings.len() {
+            1 => children.map(|pair| comm_r(&pair[0], &pair[1])).collect(),
+            _ => hash_nodes(&Vec::from_iter(children.flatten().copied())),
+        };
+        // The parser has checked that every word is a field element.
+        for (positions, parent) in groups.values().zip(parents.ok_or(MerkleError::Path(0))?) {
+            positions
+                .iter()
+                .for_each(|&position| nodes[position] = parent);
         }
     }
-    Ok(())
+    match nodes.iter().position(|root| root != vanilla.comm_r_last) {
+        Some(position) => Err(MerkleError::Path(position)),
+        None => Ok(()),
+    }
 }
 
-pub(crate) fn scalar(word: &Word) -> Option<Scalar> {
+/// The parents of a row: of each eight nodes, or of the two at the top of a 64 GiB tree. Returns `None` if a node is not
+/// a field element.
+pub(crate) fn hash_nodes(row: &[Word]) -> Option<Vec<Word>> {
+    match row {
+        [left, right] => Some(vec![comm_r(left, right)?]),
+        _ => hash_row(row),
+    }
+}
+
+fn scalar(word: &Word) -> Option<Scalar> {
     Scalar::from_repr(*word).into()
 }
 

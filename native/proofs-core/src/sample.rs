@@ -26,7 +26,7 @@ pub fn sample_vanilla(
     let leaves = challenges(proof_type, randomness, number);
     let arities = arities(proof_type);
     let rows = partial_tree(&leaves, &arities, number);
-    let root = rows[arities.len()][&0].to_repr();
+    let root = rows[arities.len()][&0];
     let sector = Sector {
         number,
         comm_r: comm_r(&COMM_C, &root).expect("both are field elements"),
@@ -50,18 +50,18 @@ pub(crate) fn encode_vanilla(
     sector: &Sector,
     comm_c: Word,
     leaves: &[u64],
-    rows: &[BTreeMap<u64, Scalar>],
+    rows: &[BTreeMap<u64, Word>],
 ) -> Vec<u8> {
     let layout = proof_type.layout();
     let (shape, arities) = (layout.shape, arities(proof_type));
-    let root = rows[arities.len()][&0].to_repr();
+    let root = rows[arities.len()][&0];
     let mut bytes = Vec::with_capacity(layout.vanilla_len());
     put(&mut bytes, sector.number);
     bytes.extend(sector.comm_r);
     put(&mut bytes, 1);
     put(&mut bytes, leaves.len() as u64);
     for mut node in leaves.iter().copied() {
-        let root_and_leaf = [root, rows[0][&node].to_repr()].concat();
+        let root_and_leaf = [root, rows[0][&node]].concat();
         bytes.extend((u32::from(shape.sub) + u32::from(shape.top)).to_le_bytes());
         if !shape.sub {
             bytes.extend(&root_and_leaf);
@@ -75,7 +75,7 @@ pub(crate) fn encode_vanilla(
             put(&mut bytes, arity - 1);
             let first = node - node % arity;
             for sibling in (first..first + arity).filter(|&index| index != node) {
-                bytes.extend(rows[level][&sibling].to_repr());
+                bytes.extend(rows[level][&sibling]);
             }
             put(&mut bytes, node % arity);
             node /= arity;
@@ -89,7 +89,7 @@ pub(crate) fn encode_vanilla(
 }
 
 /// The nodes on the paths of `leaves` and their siblings, by level and index.
-fn partial_tree(leaves: &[u64], arities: &[u64], seed: u64) -> Vec<BTreeMap<u64, Scalar>> {
+fn partial_tree(leaves: &[u64], arities: &[u64], seed: u64) -> Vec<BTreeMap<u64, Word>> {
     let mut rng = ChaCha20Rng::seed_from_u64(seed);
     let mut rows = vec![BTreeMap::new(); arities.len() + 1];
     let mut nodes = leaves.to_vec();
@@ -110,7 +110,8 @@ fn partial_tree(leaves: &[u64], arities: &[u64], seed: u64) -> Vec<BTreeMap<u64,
             rows[level + 1].insert(*node, hash);
         }
     }
-    rows
+    let words = |row: BTreeMap<u64, Scalar>| row.into_iter().map(|(i, node)| (i, node.to_repr()));
+    rows.into_iter().map(|row| words(row).collect()).collect()
 }
 
 fn put(bytes: &mut Vec<u8>, number: u64) {

@@ -1,77 +1,86 @@
-//! Reads Merkle paths from a sector that was sealed with any `FIL_PROOFS_ROWS_TO_DISCARD`.
-//! rust-fil-proofs has one value per process, and its merkletree crate cannot prove with more than 2.
+//! Builds a vanilla proof from planned reads, for a sector that was sealed with any `FIL_PROOFS_ROWS_TO_DISCARD`.
+//! The caller does the I/O, in any order and on any threads.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::unix::fs::FileExt;
-use std::path::Path;
 
-use anyhow::Context;
-use blstrs::Scalar;
-use ff::PrimeField;
-use post_prover::hash_children;
-use rayon::prelude::*;
+use frames::{parse_vanilla, Expected, ProofType, Sector, Word};
 
-use crate::poseidon::scalar;
+use crate::poseidon::{check_merkle, hash_nodes};
+use crate::read_plan::{plan_reads, PlannedRead, RUN_LEVELS_MAX};
 use crate::sample::encode_vanilla;
-use crate::sector_files::{tree_files, VanillaRequest};
 
-/// Does not check the paths against the root.
-pub(crate) fn read_vanilla(
-    request: &VanillaRequest<'_>,
-    discarded: usize,
-) -> anyhow::Result<Vec<u8>> {
-    let shape = request.proof_type.size.shape();
-    let levels = shape.base_levels;
-    let files = tree_files(request.proof_type.size, discarded);
-    let width = |level: usize| 8u64.pow((levels - level) as u32);
-    // A tree file holds the levels above `discarded`, lowest first. Level 0 is the replica.
-    let stored = |level: usize, first: u64, count: u64| {
-        let (name, _) = &files[(first / width(level)) as usize];
-        let below: u64 = (discarded + 1..level).map(width).sum();
-        read_nodes(
-            &request.cache.join(name),
-            below + first % width(level),
-            count,
-        )
-    };
-    let mut rows = vec![BTreeMap::new(); levels];
-    for &leaf in request.challenges {
-        let segment = 8u64.pow(discarded as u32 + 1);
-        let mut nodes = read_nodes(request.replica, leaf - leaf % segment, segment)?;
-        for (level, row) in rows.iter_mut().enumerate() {
-            let first = (leaf >> (3 * level)) / 8 * 8;
-            if level > discarded {
-                nodes = stored(level, first, 8)?;
-            } else if level > 0 {
-                nodes = nodes.par_chunks(8).map(hash_children).collect();
-            }
-            let siblings = &nodes[first as usize % nodes.len()..][..8];
-            row.extend((first..).zip(siblings.iter().copied()));
-        }
-    }
-    let mut nodes = Vec::new();
-    for tree in 0..files.len() {
-        nodes.extend(stored(levels, tree as u64, 1)?);
-    }
-    while nodes.len() > 1 {
-        rows.push((0..).zip(nodes.iter().copied()).collect());
-        nodes = nodes.chunks(8).map(hash_children).collect();
-    }
-    rows.push(BTreeMap::from([(0, nodes[0])]));
-    let comm_c = read_nodes(&request.cache.join("p_aux"), 0, 1)?[0].to_repr();
-    Ok(encode_vanilla(
-        request.proof_type,
-        &request.sector,
-        comm_c,
-        request.challenges,
-        &rows,
-    ))
+/// Nodes of the tree, as level, index and value.
+pub type Nodes = Vec<(usize, u64, Word)>;
+
+/// Reads the Merkle paths of one sector.
+#[derive(Clone, Copy, Debug)]
+pub struct TreeReader<'a> {
+    /// Decides the tree's shape and the proof's layout.
+    pub proof_type: ProofType,
+    /// Number and comm_r that the proof carries.
+    pub sector: Sector,
+    /// Leaf indexes, from [`frames::challenges`].
+    pub challenges: &'a [u64],
+    /// From [`crate::rows_of_length`].
+    pub discarded: usize,
 }
 
-fn read_nodes(path: &Path, first: u64, count: u64) -> anyhow::Result<Vec<Scalar>> {
-    let mut words = vec![[0; 32]; count as usize];
-    File::open(path)?.read_exact_at(words.as_flattened_mut(), first * 32)?;
-    let nodes: Option<Vec<_>> = words.iter().map(scalar).collect();
-    nodes.with_context(|| format!("{} contains an invalid field element", path.display()))
+impl TreeReader<'_> {
+    /// Every read that the proof needs, except that of p_aux.
+    pub fn plan(&self) -> Vec<PlannedRead> {
+        plan_reads(
+            self.proof_type.size.shape(),
+            self.discarded,
+            self.challenges,
+        )
+    }
+
+    /// The needed nodes among a read's bytes and in the discarded rows above them. Returns `None` if a leaf is not a
+    /// field element. Nearly all hashing happens here.
+    pub fn decode(&self, read: &PlannedRead, bytes: &[u8]) -> Option<Nodes> {
+        let mut nodes = Nodes::new();
+        for run in &read.runs {
+            let (words, _) = bytes[(run.offset - read.offset) as usize..].as_chunks();
+            let mut row: Vec<Word> = words[..run.count as usize].to_vec();
+            let (mut level, mut first) = (run.level, run.first);
+            while level < self.discarded.min(RUN_LEVELS_MAX) {
+                for leaf in self.challenges {
+                    let group = (leaf >> (3 * level)) / 8 * 8;
+                    if (first..first + row.len() as u64).contains(&group) {
+                        let siblings = &row[(group - first) as usize..][..8];
+                        nodes.extend((group..).zip(siblings).map(|(i, node)| (level, i, *node)));
+                    }
+                }
+                (row, level, first) = (hash_nodes(&row)?, level + 1, first / 8);
+            }
+            nodes.extend((first..).zip(row).map(|(i, node)| (level, i, node)));
+        }
+        Some(nodes)
+    }
+
+    /// The checked proof from the nodes of all reads, or `None` if the sector is corrupt.
+    pub fn finish(&self, comm_c: Word, nodes: Nodes) -> Option<Vec<u8>> {
+        let layout = self.proof_type.layout();
+        let shape = layout.shape;
+        let height = shape.base_levels + usize::from(shape.sub) + usize::from(shape.top);
+        let mut rows = vec![BTreeMap::new(); height + 1];
+        for (level, index, node) in nodes {
+            rows[level].insert(index, node);
+        }
+        // No file holds these levels, and no single read spans them.
+        for level in (RUN_LEVELS_MAX..self.discarded).chain(shape.base_levels..height) {
+            let parents = hash_nodes(&Vec::from_iter(rows[level].values().copied()))?;
+            let indexes = rows[level].keys().step_by(8).map(|index| index / 8);
+            rows[level + 1] = indexes.zip(parents).collect();
+        }
+        let (sector, challenges) = (self.sector, self.challenges);
+        let proof = encode_vanilla(self.proof_type, &sector, comm_c, challenges, &rows);
+        let expected = Expected {
+            layout,
+            sector,
+            challenges,
+        };
+        check_merkle(&parse_vanilla(&expected, &proof).ok()?, &sector).ok()?;
+        Some(proof)
+    }
 }

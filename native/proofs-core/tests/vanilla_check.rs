@@ -49,7 +49,7 @@ fn comm_r_and_path_errors_are_distinct() {
 }
 
 #[test]
-fn the_library_makes_the_recorded_proof() {
+fn the_reader_makes_the_recorded_proof() {
     let recorded = Recorded::load();
     let storage = vectors().join("storage");
     let request = VanillaRequest {

@@ -63,7 +63,7 @@ impl Directory {
     }
 
     /// Keeps the known sectors after a timeout or a transient error.
-    pub fn refresh(&mut self, reader: &mut Reader, path: &Path, miner: u64) -> io::Result<()> {
+    pub fn refresh(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
         match self.update_names(reader, path, miner) {
             Ok(()) => self.check_entries(reader, path, miner),
             Err(error) if is_definite(&error) => {
@@ -81,7 +81,7 @@ impl Directory {
         }
     }
 
-    fn update_names(&mut self, reader: &mut Reader, path: &Path, miner: u64) -> io::Result<()> {
+    fn update_names(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
         let (stamp, interval) = scan_call(reader, path, |path, _| {
             let m = fresh_metadata(path)?;
             let times = [m.mtime(), m.mtime_nsec(), m.ctime(), m.ctime_nsec()];
@@ -109,7 +109,7 @@ impl Directory {
         Ok(())
     }
 
-    fn check_entries(&mut self, reader: &mut Reader, path: &Path, miner: u64) -> io::Result<()> {
+    fn check_entries(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
         let mut due = self.incomplete.clone();
         let audited = self.names.iter_from(self.next_audit);
         for sector in audited.chain(self.names.iter_from(0)).take(AUDITS) {
@@ -127,7 +127,7 @@ impl Directory {
                 true => LIST_PATIENCE,
                 false => LOOK_PATIENCE,
             };
-            let checked = reader.collect(&[&target], timeout, move |results| {
+            let checked = reader.collect(&target, timeout, move |results| {
                 let _ = entries.iter().try_for_each(|(sector, entry)| {
                     results.send((*sector, is_complete(entry, is_cache)))
                 });
@@ -148,8 +148,8 @@ impl Directory {
 
 /// Runs `call` with a timeout that restarts whenever it ticks. A timeout marks the sibling `*` of
 /// `path` as hung, which suspends scans of the storage path but not reads of its sectors.
-pub fn scan_call<T: Send + 'static>(
-    reader: &mut Reader,
+fn scan_call<T: Send + 'static>(
+    reader: &Reader,
     path: &Path,
     call: impl FnOnce(&Path, &dyn Fn()) -> io::Result<T> + Send + 'static,
 ) -> io::Result<T> {
@@ -158,7 +158,7 @@ pub fn scan_call<T: Send + 'static>(
         let result = call(&owned, &|| drop(results.send(None)));
         let _ = results.send(Some(result));
     };
-    let results = reader.collect(&[&path.with_file_name("*")], LIST_PATIENCE, run);
+    let results = reader.collect(&path.with_file_name("*"), LIST_PATIENCE, run);
     let last = results.and_then(|mut results| results.pop()?);
     last.unwrap_or_else(|| Err(ErrorKind::TimedOut.into()))
 }
@@ -222,8 +222,8 @@ mod tests {
     use super::*;
 
     fn refresh(directory: &mut Directory, path: &Path) -> Vec<u64> {
-        let mut reader = Reader::new(&Storage::new(Vec::new()));
-        directory.refresh(&mut reader, path, 1000).unwrap();
+        let reader = Reader::new(&Storage::new(Vec::new()));
+        directory.refresh(&reader, path, 1000).unwrap();
         directory.sectors().iter_from(0).collect()
     }
 

@@ -1,7 +1,6 @@
 //! Why a sector has no vanilla proof. Every code except `unavailable` counts towards a refusal,
 //! after which the sector is skipped and becomes faulty.
 
-use std::fmt::Display;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
@@ -47,13 +46,15 @@ const TRANSIENT: [i32; 14] = [
 /// A bad block on a local disk, but a timeout on an NFS mount with the `soft` option.
 const EIO: i32 = 5;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct OpenFailure {
     pub code: OpenCode,
     /// Includes the path.
     pub detail: String,
-    /// The file that returned a transient error.
-    pub outage: Option<PathBuf>,
+    /// The file at fault, if it is known.
+    pub file: Option<PathBuf>,
+    /// Whether `file` returned a transient error.
+    pub is_outage: bool,
 }
 
 impl OpenFailure {
@@ -61,71 +62,65 @@ impl OpenFailure {
         Self {
             code,
             detail: detail.into(),
-            outage: None,
+            file: None,
+            is_outage: false,
+        }
+    }
+
+    /// `predicate` completes a sentence about the file.
+    pub fn in_file(code: OpenCode, file: &Path, predicate: &str) -> Self {
+        Self {
+            file: Some(file.to_path_buf()),
+            ..Self::new(code, format!("{} {predicate}", file.display()))
         }
     }
 
     pub fn timeout(path: &Path) -> Self {
-        let detail = format!("{} is not responding", path.display());
-        Self::new(OpenCode::Unavailable, detail)
+        Self::in_file(OpenCode::Unavailable, path, "is not responding")
     }
 
+    /// May block, so call it in an `IoQueue`.
     pub fn io(path: &Path, error: &io::Error) -> Self {
+        let is_outage = match error.raw_os_error() {
+            Some(EIO) => !is_local(path),
+            errno => errno.is_some_and(|errno| TRANSIENT.contains(&errno)),
+        };
         let code = match error.kind() {
+            _ if is_outage => OpenCode::Unavailable,
             ErrorKind::NotFound => OpenCode::Missing,
+            ErrorKind::UnexpectedEof => OpenCode::Short,
             _ => OpenCode::Unreadable,
         };
-        Self::classify(code, &[path], error)
-    }
-
-    /// Uses `code` unless the error in reading `files` is transient. Matches on text, because
-    /// rust-fil-proofs wraps I/O errors or panics with them. May block, so call it in a `Reader`.
-    pub fn classify(code: OpenCode, files: &[&Path], reason: &dyn Display) -> Self {
-        let detail = format!("{}: {reason}", files[0].display());
-        let has_errno = |errno: &i32| {
-            detail.contains(&format!("(os error {errno})"))
-                || detail.contains(&format!("Os {{ code: {errno},"))
-        };
-        let outage = match has_errno(&EIO) {
-            true => files.iter().find(|file| !is_local(file)),
-            false => files.first().filter(|_| TRANSIENT.iter().any(has_errno)),
-        };
         Self {
-            code: outage.map_or(code, |_| OpenCode::Unavailable),
-            outage: outage.map(|file| file.to_path_buf()),
-            detail,
+            code,
+            detail: format!("{}: {error}", path.display()),
+            file: Some(path.to_path_buf()),
+            is_outage,
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::OpenCode::{Failed, Unavailable, Unreadable};
+    use super::OpenCode::{Unavailable, Unreadable};
     use super::*;
 
-    /// The codes of a direct error, a wrapped error and a panic.
-    fn codes(path: &str, errno: i32) -> [OpenCode; 3] {
-        let (path, error) = (Path::new(path), io::Error::from_raw_os_error(errno));
-        let of_text = |text: String| OpenFailure::classify(Failed, &[path], &text).code;
-        [
-            OpenFailure::io(path, &error).code,
-            of_text(format!("cannot open the tree: {error}")),
-            of_text(format!("failed to read: {error:?}")),
-        ]
+    fn code(path: &str, errno: i32) -> OpenCode {
+        OpenFailure::io(Path::new(path), &io::Error::from_raw_os_error(errno)).code
     }
 
     #[test]
     fn a_transient_error_is_not_damage() {
         for errno in TRANSIENT {
-            assert_eq!(codes("/dev/shm", errno), [Unavailable; 3], "{errno}");
+            assert_eq!(code("/dev/shm", errno), Unavailable, "{errno}");
         }
     }
 
     #[test]
     fn eio_is_damage_only_on_a_local_file_system() {
-        assert_eq!(codes("/dev/shm", EIO), [Unreadable, Failed, Failed]);
+        assert_eq!(code("/dev/shm", EIO), Unreadable);
         // Like NFS, procfs is not a known local type. On a dead mount, statfs itself fails.
-        assert_eq!(codes("/proc", EIO), [Unavailable; 3]);
-        assert_eq!(codes("/no/such/mount", EIO), [Unavailable; 3]);
+        assert_eq!(code("/proc", EIO), Unavailable);
+        assert_eq!(code("/no/such/mount", EIO), Unavailable);
     }
 }

@@ -6,7 +6,9 @@ use std::mem;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use super::directory::{scan_call, Directory};
+use frames::limits::READ_PATIENCE;
+
+use super::directory::Directory;
 use super::locate::{looks_unmounted, DIRECTORIES, UNMOUNTED};
 use super::reader::Reader;
 use super::storage::Contents;
@@ -57,13 +59,14 @@ impl PathIndex {
     }
 
     /// Refreshes every directory and returns the first error.
-    pub fn refresh(&mut self, reader: &mut Reader) -> Result<(), String> {
-        let failed = |path: &Path, error| format!("cannot list {}: {error}", path.display());
+    pub fn refresh(&mut self, reader: &Reader) -> Result<(), String> {
+        let failed =
+            |path: &Path, error: io::Error| format!("cannot list {}: {error}", path.display());
         let root = self.root.clone();
-        let probe = scan_call(reader, &root.join("*"), move |_, _| {
-            Ok((looks_unmounted(&root), storage_id(&root)))
-        });
-        let (is_unmounted, id) = probe.map_err(|error| failed(&self.root, error))?;
+        let probe = move || (looks_unmounted(&root), storage_id(&root));
+        let probed = reader.call(&self.root.join("*"), READ_PATIENCE, probe);
+        let (is_unmounted, id) =
+            probed.ok_or_else(|| failed(&self.root, ErrorKind::TimedOut.into()))?;
         // Only sectorstore.json tells a new path from an empty mount point.
         let is_new_path = id.is_some() && self.directories.iter().all(Directory::is_empty);
         if is_unmounted && !is_new_path {

@@ -53,19 +53,25 @@ fn decimal(text: &str) -> Option<u64> {
 /// The subdirectory (`sealed`, `cache`, …) and the path of one of a sector's entries.
 pub type Entry = (&'static str, PathBuf);
 
-/// Looks up all entries of a sector in one storage path.
-pub fn entries(root: &Path, miner: u64, sector: u64) -> Vec<Result<Entry, OpenFailure>> {
+/// Looks up all entries of a sector in one storage path, or only the first one in each of the `indexed` subdirectories.
+pub fn entries(
+    root: &Path,
+    miner: u64,
+    sector: u64,
+    indexed: Option<&[&'static str]>,
+) -> Vec<Result<Entry, OpenFailure>> {
     let names = sector_names(miner, sector);
-    DIRECTORIES
-        .into_iter()
-        .flat_map(|folder| names.iter().map(move |name| (folder, name)))
-        .map(|(folder, name)| (folder, root.join(folder).join(name)))
-        .filter_map(|(folder, path)| match resolve_link(&path) {
+    let in_folder = |&folder: &&'static str| {
+        let paths = names.iter().map(move |name| root.join(folder).join(name));
+        let found = paths.filter_map(move |path| match resolve_link(&path) {
             Ok(target) => Some(Ok((folder, target))),
             Err(error) if error.kind() == ErrorKind::NotFound => None,
             Err(error) => Some(Err(OpenFailure::io(&path, &error))),
-        })
-        .collect()
+        });
+        found.take(indexed.map_or(names.len(), |_| 1))
+    };
+    let folders = indexed.unwrap_or(&DIRECTORIES);
+    folders.iter().flat_map(in_folder).collect()
 }
 
 /// Returns a link's target without accessing it, because the target may be on a hung mount.

@@ -1,24 +1,31 @@
 //! Mode `vanilla`: indexes the storage paths and generates vanilla proofs from their sectors.
 
+mod depth;
 mod directory;
 mod failure;
 mod filesystem;
 mod holdings;
 mod index;
+mod io_queue;
+mod jobs;
 mod locate;
 mod open;
 mod reader;
 mod scan;
 mod scheduler;
+mod search;
 mod sector_set;
+mod speed;
 mod storage;
 
-use std::sync::mpsc::{sync_channel, SyncSender, TrySendError};
+use std::sync::mpsc::{channel, sync_channel, Sender, SyncSender, TrySendError};
 use std::sync::Arc;
 
 use frames::limits::OPEN_SECTORS_MAX;
 use frames::PostKind;
-use proofs_core::warm_up;
+use proofs_core::{warm_up, CoreError};
+use rayon::ThreadPoolBuilder;
+use rustix::process::{getrlimit, setrlimit, Resource};
 use serde::Deserialize;
 use serde_json::Map;
 
@@ -28,18 +35,19 @@ use crate::output::Output;
 use crate::request::{self, Request};
 use crate::resident::{prepare, Mode, Refusal, Started};
 use crate::system::spawn_essential;
-use open::OpenJob;
-use reader::Reader;
-use scan::ScanRequest;
-pub use scan::Scanner;
-use scheduler::Scheduler;
-pub use storage::Storage;
+use jobs::{JobNumbers, Jobs};
+use open::Challenge;
+use scan::{ScanRequest, Scanner};
+use scheduler::{Event, Scheduler};
+use search::Context;
+use storage::Storage;
 
 /// Queued scans. A well-behaved parent sends one at a time.
 const SCANS_MAX: usize = 16;
 
 struct Vanilla {
-    scheduler: Arc<Scheduler>,
+    numbers: Arc<JobNumbers>,
+    events: Sender<Event>,
     scans: SyncSender<(u32, ScanRequest)>,
 }
 
@@ -58,15 +66,29 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
     let roots = arguments.folders("storage").map_err(Failure::arguments)?;
     let storage = Storage::new(roots);
     warm_up();
-    let scheduler = Scheduler::new(Arc::clone(output), Arc::clone(&storage), threads);
-    let scheduler = Arc::new(scheduler);
-    for number in 0..=threads {
-        let (scheduler, reader) = (Arc::clone(&scheduler), Reader::new(&storage));
-        spawn_essential(move || scheduler.work(reader, number == threads));
-    }
+    allow_many_open_files();
+    let hashers = || {
+        let pool = ThreadPoolBuilder::new().num_threads(threads).build();
+        pool.map(Arc::new)
+            .map_err(|error| Failure::threads(&CoreError::Library(error.to_string())))
+    };
+    let (events, received) = channel();
+    let context = Context {
+        storage: Arc::clone(&storage),
+        events: events.clone(),
+        hashers: [hashers()?, hashers()?],
+        down: Vec::new(),
+    };
+    let numbers = Arc::<JobNumbers>::default();
+    let scheduler = Scheduler::new(context, Jobs::new(Arc::clone(output), Arc::clone(&numbers)));
+    spawn_essential(move || scheduler.run(&received));
     let scans = spawn_scanner(storage, Arc::clone(output));
     Ok(Started {
-        mode: Box::new(Vanilla { scheduler, scans }),
+        mode: Box::new(Vanilla {
+            numbers,
+            events,
+            scans,
+        }),
         name: "vanilla",
         threads,
         ready: Map::new(),
@@ -76,8 +98,15 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
 impl Mode for Vanilla {
     fn handle(&self, request: Request) -> Result<(), Refusal> {
         match request.kind.as_str() {
-            "open" => self.scheduler.add(request.job, open_job(&request)?)?,
-            "cancel" => self.scheduler.cancel(request.job),
+            "open" => {
+                let event = open_event(&request)?;
+                self.numbers.open(request.job)?;
+                self.schedule(event);
+            }
+            "cancel" if self.numbers.cancel(request.job) => {
+                self.schedule(Event::Cancel(request.job))
+            }
+            "cancel" => (),
             "scan" => self.scan(&request)?,
             _ => return Err(Refusal::UnknownType),
         }
@@ -86,6 +115,11 @@ impl Mode for Vanilla {
 }
 
 impl Vanilla {
+    fn schedule(&self, event: Event) {
+        // The process exits if the scheduler ends.
+        let _ = self.events.send(event);
+    }
+
     fn scan(&self, request: &Request) -> Result<(), JobError> {
         let fields: ScanRequest = request.fields()?;
         request::integer("minerId", fields.miner_id)?;
@@ -102,7 +136,7 @@ impl Vanilla {
     }
 }
 
-fn open_job(request: &Request) -> Result<OpenJob, JobError> {
+fn open_event(request: &Request) -> Result<Event, JobError> {
     let fields: OpenFields = request.fields()?;
     let proof_type = request::proof_type(fields.proof_type)?;
     let max = match proof_type.kind {
@@ -116,13 +150,26 @@ fn open_job(request: &Request) -> Result<OpenJob, JobError> {
             return Err(JobError::new(Code::BadRequest, reason));
         }
     }
-    Ok(OpenJob {
+    let challenge = Challenge {
         proof_type,
         miner: request::integer("minerId", fields.miner_id)?,
         randomness: request::randomness(&fields.randomness)?,
-        challenges: fields.challenges,
+        leaves: fields.challenges,
+    };
+    Ok(Event::Open {
+        id: request.job,
+        challenge,
         sectors: request::sectors(&request.body, max)?,
     })
+}
+
+/// Each sector in progress has up to 17 open files, and the usual soft limit is 1,024.
+fn allow_many_open_files() {
+    let mut limit = getrlimit(Resource::Nofile);
+    limit.current = limit.maximum;
+    if let Err(error) = setrlimit(Resource::Nofile, limit) {
+        log::debug!("cannot raise the limit of open files: {error}");
+    }
 }
 
 /// Scans run on their own thread, so that a slow mount cannot block stdin.

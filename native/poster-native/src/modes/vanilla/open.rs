@@ -1,366 +1,312 @@
-//! Generates one sector's vanilla proof from the files that match its comm_r, and checks it.
+//! Generates one sector's checked vanilla proof from one replica and one cache.
+//!
+//! Each file is opened once, and the planned reads are issued together. This code only waits for the I/O queues and the
+//! hashing threads. It may wait for ever, so its caller keeps the time.
 
-use std::fmt::Display;
-use std::fs::{self, File};
-use std::io::Read;
+use std::fs::File;
+use std::io::{self, Read};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
-use std::time::Instant;
+use std::sync::mpsc::{channel, Receiver, Sender};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
-use frames::limits::{CANDIDATES_MAX, LOOK_PATIENCE, READ_PATIENCE};
-use frames::{
-    challenges, parse_vanilla, Expected, ProofType, Randomness, Sector, SectorSize, Word,
-};
+use frames::limits::SECTOR_BYTES_MAX;
+use frames::{challenges, to_hex, PostKind, ProofType, Randomness, Sector, Word};
 use proofs_core::{
-    check_merkle, comm_r, discarded_rows, generate_vanilla, tree_files, VanillaRequest,
+    comm_r, rows_of_length, tree_files, Nodes, PlannedRead, SectorFile, TreeReader, CORRUPT,
 };
+use rayon::prelude::*;
+use rayon::ThreadPool;
 
 use super::failure::{OpenCode, OpenFailure};
-use super::locate::{entries, looks_unmounted, Entry, KINDS, UNMOUNTED};
-use super::reader::{for_each_root, Reader};
-use super::storage::Storage;
+use super::io_queue::{Call, IoQueue, Ticket};
+use super::storage::lock;
 
-/// The fields of an `open` request.
-pub struct OpenJob {
+/// The fields of an `open` request, without its sectors.
+#[derive(PartialEq, Eq)]
+pub struct Challenge {
     pub proof_type: ProofType,
     pub miner: u64,
     pub randomness: Randomness,
     /// Leaves to prove instead of those that the randomness selects.
-    pub challenges: Option<Vec<u64>>,
-    /// Ascending.
-    pub sectors: Vec<Sector>,
+    pub leaves: Option<Vec<u64>>,
 }
 
-/// Tries the indexed storage paths first, because failed lookups are slow on a busy file server.
-pub fn open(
-    job: &Arc<OpenJob>,
-    sector: Sector,
-    reader: &mut Reader,
-) -> Result<Vec<u8>, OpenFailure> {
-    let storage = Arc::clone(&reader.storage);
-    let holders = storage.holders(job.miner, sector.number);
-    open_in(&holders, job, sector, reader).or_else(|_| open_in(&storage.roots, job, sector, reader))
+/// Determines one vanilla proof.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Wanted {
+    pub sector: Sector,
+    pub challenge: Arc<Challenge>,
 }
 
-/// Tries each pair of replica and cache in these paths until one yields a valid proof.
-fn open_in(
-    roots: &[PathBuf],
-    job: &Arc<OpenJob>,
-    sector: Sector,
-    reader: &mut Reader,
-) -> Result<Vec<u8>, OpenFailure> {
-    let mut worst = OpenFailure::new(OpenCode::Missing, "no replica or no cache in any folder");
-    let found = locate(roots, job.miner, sector.number, reader, &mut worst);
-    let in_folder = |name| found.iter().filter(move |(folder, _)| *folder == name);
-    let mut tried = 0;
-    for (sealed, cache) in KINDS {
-        for (_, cache) in in_folder(cache) {
-            if let Err(failure) = check_cache(cache, sector, job.proof_type.size, reader) {
-                keep_worst(&mut worst, failure);
-                continue;
-            }
-            if in_folder(sealed).next().is_none() {
-                let detail = format!("{} has no replica in any folder", cache.display());
-                keep_worst(&mut worst, OpenFailure::new(OpenCode::Missing, detail));
-            }
-            for (_, replica) in in_folder(sealed) {
-                if tried == CANDIDATES_MAX {
-                    return Err(worst);
-                }
-                tried += 1;
-                match open_candidate(job, sector, cache, replica, reader) {
-                    Ok(proof) => return Ok(proof),
-                    Err(failure) => keep_worst(&mut worst, failure),
-                }
-            }
-        }
+impl Challenge {
+    pub fn is_urgent(&self) -> bool {
+        self.proof_type.kind == PostKind::Winning
     }
-    Err(worst)
 }
 
-/// Finds the sector's files. An unresponsive path may have a good copy, so it outranks every other failure.
-fn locate(
-    roots: &[PathBuf],
-    miner: u64,
-    sector: u64,
-    reader: &mut Reader,
-    worst: &mut OpenFailure,
-) -> Vec<Entry> {
-    let mut found = Vec::new();
-    let storage = Arc::clone(&reader.storage);
-    for root in roots {
-        let is_known = storage.is_hung(root);
-        let Some(entries) = look_up(miner, sector, reader, root) else {
-            keep_worst(worst, OpenFailure::timeout(root));
-            if !is_known {
-                probe_all_roots(miner, sector, &storage);
-            }
-            continue;
+/// A replica or a cache directory, and the queue of its storage path.
+#[derive(Clone)]
+pub struct Source {
+    pub path: PathBuf,
+    pub queue: Arc<IoQueue>,
+}
+
+/// One try with one replica and one cache.
+pub struct Attempt {
+    pub wanted: Wanted,
+    pub replica: Source,
+    pub cache: Source,
+    pub ticket: Arc<Ticket>,
+    pub hashers: Arc<ThreadPool>,
+    /// When a call last returned. Shared by the sector's attempts.
+    pub progressed: Arc<Mutex<Instant>>,
+}
+
+pub type Outcome<T = Vec<u8>> = Result<T, OpenFailure>;
+
+struct OpenFile {
+    file: File,
+    path: Arc<Path>,
+    length: u64,
+}
+
+impl Attempt {
+    /// Reports before it closes the files, because closing can hang too.
+    pub fn run(&self, report: impl FnOnce(Outcome)) {
+        let mut files = Vec::new();
+        report(self.prove(&mut files));
+    }
+
+    /// Leaves the tree files and then the replica in `files`.
+    fn prove(&self, files: &mut Vec<Arc<OpenFile>>) -> Outcome {
+        let Wanted { sector, challenge } = &self.wanted;
+        let proof_type = challenge.proof_type;
+        let size = proof_type.size;
+        // Only two calls go first, so a dead disk blocks two threads per sector.
+        let p_aux = self.start(&self.cache, self.cache.path.join("p_aux"), read_p_aux);
+        let replica = self.start(&self.replica, self.replica.path.clone(), open_file);
+        let [comm_c, comm_r_last] = self.wait(&p_aux)?;
+        let found = comm_r(&comm_c, &comm_r_last);
+        if found != Some(sector.comm_r) {
+            let owner = found.map_or("another comm_r".into(), |r| {
+                format!("comm_r {}", to_hex(&r))
+            });
+            let (path, reason) = (self.cache.path.join("p_aux"), format!("belongs to {owner}"));
+            return Err(OpenFailure::in_file(OpenCode::Mismatch, &path, &reason));
+        }
+        let open_tree = |(name, _)| self.start(&self.cache, self.cache.path.join(name), open_file);
+        for tree in Vec::from_iter(tree_files(size, 0).into_iter().map(open_tree)) {
+            files.push(self.wait(&tree)?);
+        }
+        let discarded = rows_of_length(size, files[0].length);
+        let tree_length = tree_files(size, discarded)[0].1;
+        files.iter().try_for_each(|tree| tree.check(tree_length))?;
+        files.push(self.wait(&replica)?);
+        files[files.len() - 1].check(size.bytes())?;
+
+        let derive = || challenges(proof_type, &challenge.randomness, sector.number);
+        let reader = TreeReader {
+            proof_type,
+            sector: *sector,
+            challenges: &challenge.leaves.clone().unwrap_or_else(derive),
+            discarded,
         };
-        for entry in entries {
-            match entry {
-                Ok(entry) => found.push(entry),
-                Err(failure) => keep_worst(worst, failure),
-            }
-        }
-    }
-    found
-}
-
-fn look_up(
-    miner: u64,
-    sector: u64,
-    reader: &mut Reader,
-    root: &Path,
-) -> Option<Vec<Result<Entry, OpenFailure>>> {
-    let (path, storage) = (root.to_path_buf(), Arc::clone(&reader.storage));
-    reader.call(&[root], LOOK_PATIENCE, move || {
-        let found = entries(&path, miner, sector);
-        let is_indexed = || storage.is_indexed(&path, miner, sector);
-        if found.is_empty() && is_indexed() && looks_unmounted(&path) {
-            let detail = format!("{} {UNMOUNTED}", path.display());
-            return vec![Err(OpenFailure::new(OpenCode::Unavailable, detail))];
-        }
-        found
-    })
-}
-
-/// Paths on one server hang together. One thread probes them all in parallel, which costs a single timeout.
-fn probe_all_roots(miner: u64, sector: u64, storage: &Arc<Storage>) {
-    match storage.probe.try_lock() {
-        Ok(_probe) => drop(for_each_root(storage, |reader, root| {
-            look_up(miner, sector, reader, root)
-        })),
-        Err(_) => drop(storage.probe.lock()),
-    }
-}
-
-fn keep_worst(worst: &mut OpenFailure, failure: OpenFailure) {
-    if failure.code >= worst.code {
-        *worst = failure;
-    }
-}
-
-fn check_cache(
-    cache: &Path,
-    sector: Sector,
-    size: SectorSize,
-    reader: &mut Reader,
-) -> Result<(), OpenFailure> {
-    let folder = cache.to_path_buf();
-    reader
-        .call(&[cache], READ_PATIENCE, move || {
-            validate_cache(&folder, &sector, size)
-        })
-        .unwrap_or_else(|| Err(OpenFailure::timeout(cache)))
-}
-
-/// Checks that the cache matches comm_r and that its tree files are complete.
-fn validate_cache(cache: &Path, sector: &Sector, size: SectorSize) -> Result<(), OpenFailure> {
-    let path = cache.join("p_aux");
-    let [comm_c, comm_r_last] = read_p_aux(&path)?;
-    if comm_r(&comm_c, &comm_r_last) != Some(sector.comm_r) {
-        let detail = format!("{} belongs to another comm_r", path.display());
-        return Err(OpenFailure::new(OpenCode::Mismatch, detail));
-    }
-    for (name, length) in tree_files(size, discarded_rows(cache, size)) {
-        check_length(&cache.join(name), length)?;
-    }
-    Ok(())
-}
-
-/// p_aux: comm_c ‖ comm_r_last, 64 bytes.
-fn read_p_aux(path: &Path) -> Result<[Word; 2], OpenFailure> {
-    let failed = |error| OpenFailure::io(path, &error);
-    let mut bytes = Vec::new();
-    File::open(path)
-        .map_err(failed)?
-        .take(65)
-        .read_to_end(&mut bytes)
-        .map_err(failed)?;
-    if bytes.len() < 64 {
-        let detail = format!("{} has {} of 64 bytes", path.display(), bytes.len());
-        return Err(OpenFailure::new(OpenCode::Short, detail));
-    }
-    let mut words = [[0; 32]; 2];
-    words[0].copy_from_slice(&bytes[..32]);
-    words[1].copy_from_slice(&bytes[32..64]);
-    Ok(words)
-}
-
-fn check_length(path: &Path, expected: u64) -> Result<(), OpenFailure> {
-    let metadata = fs::metadata(path).map_err(|error| OpenFailure::io(path, &error))?;
-    if !metadata.is_file() {
-        let detail = format!("{} is not a regular file", path.display());
-        return Err(OpenFailure::new(OpenCode::Unreadable, detail));
-    }
-    if metadata.len() < expected {
-        let detail = format!(
-            "{} has {} of {expected} bytes",
-            path.display(),
-            metadata.len()
-        );
-        return Err(OpenFailure::new(OpenCode::Short, detail));
-    }
-    File::open(path)
-        .map(drop)
-        .map_err(|error| OpenFailure::io(path, &error))
-}
-
-fn open_candidate(
-    job: &Arc<OpenJob>,
-    sector: Sector,
-    cache: &Path,
-    replica: &Path,
-    reader: &mut Reader,
-) -> Result<Vec<u8>, OpenFailure> {
-    let (job, folder, file) = (Arc::clone(job), cache.to_path_buf(), replica.to_path_buf());
-    let storage = Arc::clone(&reader.storage);
-    let read = move || {
-        let derive = || challenges(job.proof_type, &job.randomness, sector.number);
-        let proof = read_candidate(&VanillaRequest {
-            proof_type: job.proof_type,
-            sector,
-            challenges: &job.challenges.clone().unwrap_or_else(derive),
-            cache: &folder,
-            replica: &file,
-        })?;
-        storage.record_read(&[&file, &folder], Instant::now());
+        let hashing = Mutex::default();
+        let nodes = self.read_nodes(&reader, files, &hashing)?;
+        let finish = || timed(&hashing, || reader.finish(comm_c, nodes));
+        let proof = self.hashers.install(finish).ok_or_else(|| self.corrupt())?;
+        self.record_speed(*lock(&hashing));
         Ok(proof)
-    };
-    reader
-        .call(&[replica, cache], READ_PATIENCE, read)
-        .unwrap_or_else(|| Err(OpenFailure::timeout(replica)))
-}
+    }
 
-fn read_candidate(request: &VanillaRequest<'_>) -> Result<Vec<u8>, OpenFailure> {
-    check_length(request.replica, request.proof_type.size.bytes())?;
-    let damaged = |reason: &dyn Display| {
-        OpenFailure::classify(OpenCode::Failed, &[request.replica, request.cache], reason)
-    };
-    let proof = generate_vanilla(request).or_else(|error| {
-        // rust-fil-proofs calls `Path::exists`, which hides I/O errors. Rule out an outage first.
-        check_length(request.replica, request.proof_type.size.bytes())?;
-        validate_cache(request.cache, &request.sector, request.proof_type.size)?;
-        Err(damaged(&error))
-    })?;
-    let expected = Expected {
-        layout: request.proof_type.layout(),
-        sector: request.sector,
-        challenges: request.challenges,
-    };
-    let parsed = parse_vanilla(&expected, &proof).map_err(|error| damaged(&error))?;
-    check_merkle(&parsed, &request.sector).map_err(|error| damaged(&error))?;
-    Ok(proof)
-}
+    /// Hashes each read as it arrives, while later ones are still in flight.
+    fn read_nodes(
+        &self,
+        reader: &TreeReader<'_>,
+        files: &[Arc<OpenFile>],
+        hashing: &Mutex<Duration>,
+    ) -> Outcome<Nodes> {
+        let plan = reader.plan();
+        let bytes_max = SECTOR_BYTES_MAX * if self.ticket.is_urgent { 8 } else { 1 };
+        // On a path with a stuck call, one read must return before the others take a thread each.
+        let mut room = match self.replica.queue.stuck_call() {
+            Some(_) if !self.ticket.is_urgent => plan[0].length,
+            _ => bytes_max,
+        };
+        let (sender, results) = channel();
+        let (mut unissued, mut bytes_in_flight) = (plan.iter().enumerate().peekable(), 0);
+        let mut nodes = Nodes::new();
+        while unissued.peek().is_some() || bytes_in_flight > 0 {
+            let (mut leaves, mut trees) = (Vec::new(), Vec::new());
+            while let Some((i, read)) =
+                unissued.next_if(|(_, r)| bytes_in_flight + r.length <= room)
+            {
+                bytes_in_flight += read.length;
+                let (calls, file) = match read.file {
+                    SectorFile::Replica => (&mut leaves, &files[files.len() - 1]),
+                    SectorFile::Tree(tree) => (&mut trees, &files[tree]),
+                };
+                calls.push(self.read_call(file, read, i, Reply(Some(sender.clone()))));
+            }
+            self.replica.queue.submit(leaves);
+            self.cache.queue.submit(trees);
+            let mut arrived = vec![self.wait(&results)?];
+            for result in results.try_iter() {
+                arrived.push(result?);
+            }
+            bytes_in_flight -= arrived.iter().map(|(_, bytes)| bytes.len()).sum::<usize>();
+            room = bytes_max;
+            let decode =
+                |(i, bytes): &(usize, Vec<u8>)| timed(hashing, || reader.decode(&plan[*i], bytes));
+            let has_leaves = arrived
+                .iter()
+                .any(|(i, _)| plan[*i].file == SectorFile::Replica);
+            let decoded: Option<Vec<Nodes>> = match has_leaves {
+                true => self
+                    .hashers
+                    .install(|| arrived.par_iter().map(decode).collect()),
+                false => arrived.iter().map(decode).collect(),
+            };
+            nodes.extend(decoded.ok_or_else(|| self.corrupt())?.into_iter().flatten());
+        }
+        Ok(nodes)
+    }
 
-#[cfg(test)]
-mod tests {
-    use std::os::unix::fs::symlink;
-
-    use serde_json::Value;
-
-    use super::super::scan::Scanner;
-    use super::*;
-
-    const RECORDED: &str = "../../test/vectors/native/storage";
-
-    fn recorded_sector() -> Sector {
-        let manifest = fs::read(Path::new(RECORDED).join("manifest.json")).unwrap();
-        let manifest: Value = serde_json::from_slice(&manifest).unwrap();
-        let line = &manifest["sectors"][0];
-        Sector {
-            number: line["number"].as_u64().unwrap(),
-            comm_r: frames::from_hex(line["commR"].as_str().unwrap()).unwrap(),
+    fn read_call(
+        &self,
+        file: &Arc<OpenFile>,
+        &PlannedRead { offset, length, .. }: &PlannedRead,
+        position: usize,
+        reply: Reply<(usize, Vec<u8>)>,
+    ) -> Call {
+        // A queued call must not own the file: whoever drops the call would have to close it.
+        let weak = Arc::downgrade(file);
+        let run = move || {
+            let Some(open) = weak.upgrade() else { return };
+            let mut bytes = vec![0; length];
+            reply.send(match open.file.read_exact_at(&mut bytes, offset) {
+                Ok(()) => Ok((position, bytes)),
+                Err(error) => Err(OpenFailure::io(&open.path, &error)),
+            });
+        };
+        Call {
+            ticket: Arc::clone(&self.ticket),
+            path: Arc::clone(&file.path),
+            is_read: true,
+            run: Box::new(run),
         }
     }
 
-    /// The outcomes for the recorded sector, for the same sector with a wrong comm_r, and for an absent sector.
-    fn codes(storage: &Arc<Storage>) -> [&'static str; 3] {
-        let job = Arc::new(OpenJob {
-            proof_type: ProofType::from_number(10).unwrap(),
-            miner: 1001,
-            randomness: Randomness::from_hex(&"11".repeat(32)).unwrap(),
-            challenges: None,
-            sectors: Vec::new(),
-        });
-        let sector = recorded_sector();
-        let other = Sector {
-            comm_r: [0; 32],
-            ..sector
+    fn start<T: Send + 'static>(
+        &self,
+        source: &Source,
+        path: PathBuf,
+        run: fn(&Path) -> Outcome<T>,
+    ) -> Receiver<Outcome<T>> {
+        let (sender, result) = channel();
+        let reply = Reply(Some(sender));
+        source.queue.submit([Call {
+            ticket: Arc::clone(&self.ticket),
+            path: path.as_path().into(),
+            is_read: false,
+            run: Box::new(move || reply.send(run(&path))),
+        }]);
+        result
+    }
+
+    fn wait<T>(&self, results: &Receiver<Outcome<T>>) -> Outcome<T> {
+        let result = results.recv().expect("every call replies");
+        *lock(&self.progressed) = Instant::now();
+        result
+    }
+
+    fn corrupt(&self) -> OpenFailure {
+        let detail = format!("{}: {CORRUPT}", self.replica.path.display());
+        OpenFailure::new(OpenCode::Failed, detail)
+    }
+
+    fn record_speed(&self, hashing: Duration) {
+        let proof_type = self.wanted.challenge.proof_type;
+        let window = ProofType {
+            kind: PostKind::Window,
+            ..proof_type
         };
-        let nowhere = Sector {
-            number: 1 << 40,
-            ..sector
-        };
-        let mut reader = Reader::new(storage);
-        [sector, other, nowhere].map(|sector| {
-            open(&job, sector, &mut reader).map_or_else(|e| e.code.text(), |_| "open")
-        })
+        let sectors = proof_type.challenges() as f64 / window.challenges() as f64;
+        let hashing = hashing / self.hashers.current_num_threads() as u32;
+        self.replica.queue.record_sector(sectors, hashing);
+        if !Arc::ptr_eq(&self.replica.queue, &self.cache.queue) {
+            self.cache.queue.record_sector(sectors, hashing);
+        }
     }
+}
 
-    #[test]
-    fn a_hung_path_makes_only_unproven_sectors_unavailable() {
-        let storage = Storage::new(vec!["/hangs".into(), RECORDED.into()]);
-        assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
-        let call = Arc::new(());
-        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&call));
-        assert_eq!(codes(&storage), ["open", "unavailable", "unavailable"]);
-        drop(call);
-        assert_eq!(codes(&storage), ["open", "mismatch", "missing"]);
-    }
+/// Sends a call's result, or a failure if the call is dropped without running.
+struct Reply<T>(Option<Sender<Outcome<T>>>);
 
-    #[test]
-    fn the_indexed_path_is_tried_first() {
-        let folder = tempfile::tempdir().unwrap();
-        let damaged = folder.path().join("sealed");
-        fs::create_dir(&damaged).unwrap();
-        let mut roots = vec![folder.path().to_path_buf(); CANDIDATES_MAX];
-        roots.push(RECORDED.into());
-        let storage = Storage::new(roots);
-        Scanner::new(&storage).holdings(1001);
-        // Enough corrupt copies in earlier paths to use up all attempts.
-        let name = format!("s-t01001-{}", recorded_sector().number);
-        fs::write(damaged.join(name), [1; 2048]).unwrap();
-        assert_eq!(codes(&storage)[0], "open");
+impl<T> Reply<T> {
+    fn send(mut self, result: Outcome<T>) {
+        // The attempt may have ended on another call's error.
+        let _ = self.0.take().map(|sender| sender.send(result));
     }
+}
 
-    #[test]
-    fn unreadable_paths_do_not_use_up_attempts() {
-        let folder = tempfile::tempdir().unwrap();
-        let refuses = folder.path().join("refuses");
-        symlink(&refuses, &refuses).unwrap();
-        let mut roots = vec![refuses; CANDIDATES_MAX];
-        roots.push(RECORDED.into());
-        let storage = Storage::new(roots);
-        assert_eq!(codes(&storage), ["open", "unreadable", "unreadable"]);
+impl<T> Drop for Reply<T> {
+    fn drop(&mut self) {
+        if let Some(sender) = self.0.take() {
+            let _ = sender.send(Err(OpenFailure::new(OpenCode::Unavailable, "cancelled")));
+        }
     }
+}
 
-    #[test]
-    fn the_sectors_of_an_unmounted_path_are_unavailable_not_missing() {
-        let folder = tempfile::tempdir().unwrap();
-        let root = folder.path().join("mount");
-        symlink(fs::canonicalize(RECORDED).unwrap(), &root).unwrap();
-        let storage = Storage::new(vec![root.clone()]);
-        let mut scanner = Scanner::new(&storage);
-        let held = scanner.holdings(1001);
-        fs::remove_file(&root).unwrap();
-        fs::create_dir(&root).unwrap();
-        assert_eq!(scanner.holdings(1001), held);
-        assert_eq!(codes(&storage), ["unavailable", "unavailable", "missing"]);
-        fs::create_dir(root.join("sealed")).unwrap();
-        assert_eq!(codes(&storage), ["missing"; 3]);
-    }
+fn timed<T>(total: &Mutex<Duration>, work: impl FnOnce() -> T) -> T {
+    let start = Instant::now();
+    let result = work();
+    *lock(total) += start.elapsed();
+    result
+}
 
-    #[test]
-    fn a_link_to_a_hung_mount_affects_only_its_sector() {
-        let folder = tempfile::tempdir().unwrap();
-        let link = folder.path().join("cache/s-t01001-1099511627776");
-        fs::create_dir(folder.path().join("cache")).unwrap();
-        symlink("/hangs/cache/1", link).unwrap();
-        let storage = Storage::new(vec![folder.path().into(), RECORDED.into()]);
-        let call = Arc::new(());
-        storage.mark_hung(&[Path::new("/hangs")], Arc::downgrade(&call));
-        assert_eq!(codes(&storage), ["open", "mismatch", "unavailable"]);
+/// p_aux: comm_c ‖ comm_r_last.
+fn read_p_aux(path: &Path) -> Outcome<[Word; 2]> {
+    let mut bytes = Vec::with_capacity(64);
+    File::open(path)
+        .and_then(|file| file.take(64).read_to_end(&mut bytes))
+        .map_err(|error| OpenFailure::io(path, &error))?;
+    match bytes.as_chunks() {
+        (&[comm_c, comm_r_last], _) => Ok([comm_c, comm_r_last]),
+        _ => Err(short(path, bytes.len() as u64, 64)),
     }
+}
+
+fn open_file(path: &Path) -> Outcome<Arc<OpenFile>> {
+    let failed = |error: io::Error| OpenFailure::io(path, &error);
+    let file = File::open(path).map_err(failed)?;
+    let metadata = file.metadata().map_err(failed)?;
+    if !metadata.is_file() {
+        let reason = "is not a regular file";
+        return Err(OpenFailure::in_file(OpenCode::Unreadable, path, reason));
+    }
+    // Read-ahead would fetch data that no challenge needs. The advice is optional.
+    #[cfg(target_os = "linux")]
+    let _ = rustix::fs::fadvise(&file, 0, None, rustix::fs::Advice::Random);
+    Ok(Arc::new(OpenFile {
+        file,
+        path: path.into(),
+        length: metadata.len(),
+    }))
+}
+
+impl OpenFile {
+    fn check(&self, expected: u64) -> Outcome<()> {
+        match self.length < expected {
+            true => Err(short(&self.path, self.length, expected)),
+            false => Ok(()),
+        }
+    }
+}
+
+fn short(path: &Path, length: u64, expected: u64) -> OpenFailure {
+    let reason = format!("has {length} of {expected} bytes");
+    OpenFailure::in_file(OpenCode::Short, path, &reason)
 }

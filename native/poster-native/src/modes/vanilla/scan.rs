@@ -13,6 +13,7 @@ use serde_json::{json, Value};
 
 use super::holdings::{self, Pages};
 use super::index::PathIndex;
+use super::io_queue::IoQueue;
 use super::locate::{looks_unmounted, UNMOUNTED};
 use super::reader::{for_each_root, Reader};
 use super::storage::{lock, Problem, Storage};
@@ -76,14 +77,15 @@ impl Scanner {
                 false => Some("is not a directory"),
                 true => looks_unmounted(&path).then_some(UNMOUNTED),
             };
-            if let Some(Some(complaint)) = reader.call(&[root], LOOK_PATIENCE, inspect) {
+            if let Some(Some(complaint)) = reader.call(root, LOOK_PATIENCE, inspect) {
                 log::warn!("{} {complaint}", root.display());
             }
         });
     }
 
     /// Waits for every path and returns the miner's sector numbers, ascending.
-    pub fn holdings(&mut self, miner: u64) -> Vec<u64> {
+    #[cfg(test)]
+    fn holdings(&mut self, miner: u64) -> Vec<u64> {
         self.refresh(miner, None, Duration::MAX);
         let contents = self.storage.contents(miner);
         holdings::sectors(&contents)
@@ -119,9 +121,14 @@ impl Scanner {
         header["delta"] = json!(is_delta);
         header["problems"] = json!(problems);
         let paths = scan.paths.iter().zip(&storage.roots);
-        let paths: Value = paths
-            .map(|(path, root)| json!({"path": root.display().to_string(), "id": *lock(&path.id)}))
-            .collect();
+        let describe = |((path, root), queue): ((&Arc<PathScan>, &PathBuf), &Arc<IoQueue>)| {
+            let mut entry = json!({"path": root.display().to_string(), "id": *lock(&path.id)});
+            if let Some(speed) = queue.speed() {
+                entry["speed"] = json!(speed);
+            }
+            entry
+        };
+        let paths: Value = paths.zip(&storage.queues).map(describe).collect();
         if request.copies && paths.to_string().len() <= PATHS_BYTES_MAX {
             header["paths"] = paths;
         }
@@ -176,7 +183,7 @@ impl PathScan {
     fn refresh(&self, storage: &Arc<Storage>, miner: u64, position: usize) {
         let root = &storage.roots[position];
         let mut index = lock(&self.index);
-        let error = index.refresh(&mut Reader::new(storage)).err();
+        let error = index.refresh(&Reader::new(storage)).err();
         lock(&self.id).clone_from(&index.id);
         if index.save_changes() {
             storage.set_contents(miner, position, index.contents());
@@ -228,7 +235,7 @@ mod tests {
         // Either the whole path hangs or only its listing does.
         for place in [root.to_path_buf(), root.join("*")] {
             let call = Arc::new(());
-            storage.mark_hung(&[&place], Arc::downgrade(&call));
+            storage.mark_hung(&place, Arc::downgrade(&call));
             assert_eq!(scanner.holdings(1000), [3], "{}", place.display());
         }
         assert_eq!(scanner.holdings(1000), [0; 0]);
@@ -277,13 +284,13 @@ mod tests {
         let storage = Storage::new(vec![root.to_path_buf()]);
         let mut scanner = Scanner::new(&storage);
         let call = Arc::new(());
-        storage.mark_hung(&[elsewhere], Arc::downgrade(&call));
+        storage.mark_hung(elsewhere, Arc::downgrade(&call));
         assert_eq!(scanner.holdings(1000), [3]);
         drop(call);
         assert_eq!(scanner.holdings(1000), [3, 4]);
         add(root, 5);
         let call = Arc::new(());
-        storage.mark_hung(&[elsewhere], Arc::downgrade(&call));
+        storage.mark_hung(elsewhere, Arc::downgrade(&call));
         assert_eq!(scanner.holdings(1000), [3, 4, 5]);
     }
 
@@ -301,7 +308,7 @@ mod tests {
         let (header, saved) = Scanner::new(&before).reply(1, &request);
         assert_eq!((&header["problems"], saved.len()), (&json!([]), 18));
         let call = Arc::new(());
-        after.mark_hung(&[root.path()], Arc::downgrade(&call));
+        after.mark_hung(root.path(), Arc::downgrade(&call));
         let (header, body) = Scanner::new(&after).reply(1, &request);
         assert_eq!(body, saved);
         assert_eq!(header["problems"][0]["kind"], "unavailable");

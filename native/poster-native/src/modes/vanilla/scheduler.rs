@@ -1,267 +1,282 @@
-//! Shares the reader threads between jobs: WinningPoSt first, then round robin with one sector per turn.
+//! Decides when each sector starts and when its job stops waiting for it.
+//!
+//! WinningPoSt starts at once. WindowPoSt jobs take turns, one sector each, as their storage paths have room. A search outlives
+//! the jobs that wait for it, so that a slow read is never wasted. The one thread that runs this never touches a storage path.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
-use std::path::{Path, PathBuf};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
+use std::collections::{BTreeMap, VecDeque};
+use std::path::Path;
+use std::sync::mpsc::Receiver;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use frames::limits::{FOLDER_READS_MAX, OPEN_JOBS_MAX, QUICK_READ, READ_PATIENCE};
-use frames::{PostKind, Sector};
-use serde_json::json;
+use frames::limits::{
+    ANSWER_PATIENCE, LATE_PROOFS_MAX, PATH_THREADS_MIN, READ_PATIENCE, SECTORS_AT_ONCE, STALL,
+    STUCK_READS_MAX,
+};
+use frames::Sector;
 
 use super::failure::OpenFailure;
-use super::open::{open, OpenJob};
-use super::reader::Reader;
-use super::storage::{Problem, Storage};
-use crate::job_error::{Code, JobError};
-use crate::output::{shorten, Output};
+use super::io_queue::IoQueue;
+use super::jobs::Jobs;
+use super::open::{Challenge, Outcome, Wanted};
+use super::search::{Context, Search, StepResult};
 
-/// Queue of jobs and the state of each.
+/// The resolution of all timeouts.
+const TICK: Duration = Duration::from_millis(100);
+/// Sectors in progress that the index does not list.
+const UNINDEXED_AT_ONCE: usize = 16;
+
+/// The open jobs and their running steps bound the number of queued events.
+pub enum Event {
+    Open {
+        id: u32,
+        challenge: Challenge,
+        sectors: Vec<Sector>,
+    },
+    Cancel(u32),
+    Step {
+        search: u64,
+        step: u64,
+        result: StepResult,
+    },
+}
+
 pub struct Scheduler {
-    output: Arc<Output>,
-    storage: Arc<Storage>,
-    state: Mutex<State>,
-    work_waits: Condvar,
+    context: Context,
+    jobs: Jobs,
+    reads: BTreeMap<u64, SectorRead>,
+    reads_started: u64,
+    /// Proofs that no job was waiting for any more, oldest first.
+    late: VecDeque<(Wanted, Vec<u8>)>,
+    /// The paths with too many stalled sectors to start another.
+    full: Vec<Arc<IoQueue>>,
 }
 
-#[derive(Default)]
-struct State {
-    /// Jobs with unstarted sectors, in round-robin order.
-    turns: VecDeque<u32>,
-    jobs: BTreeMap<u32, Progress>,
-    /// The storage path of each running read.
-    reading: Vec<Option<PathBuf>>,
-    /// Consecutive fast reads per storage path. They indicate an array or an SSD.
-    quick: HashMap<PathBuf, usize>,
-    /// The base limit of concurrent reads per storage path. Each consecutive fast read raises it by one.
-    folder_reads: usize,
-}
-
-/// A sector and the storage path whose limit applies. WinningPoSt and unindexed sectors have no limit.
-type SectorRead = (Sector, Option<PathBuf>);
-
-struct Progress {
-    job: Arc<OpenJob>,
-    /// Unstarted sectors.
-    waiting: VecDeque<SectorRead>,
-    running: usize,
-    opened: usize,
-    failed: usize,
-    cancelled: bool,
-}
-
-impl Progress {
-    fn is_over(&self) -> bool {
-        self.running == 0 && (self.cancelled || self.waiting.is_empty())
-    }
-}
-
-impl State {
-    /// Takes the next sector whose storage path is below its limit.
-    fn take(&mut self, winning_only: bool) -> Option<(u32, Arc<OpenJob>, SectorRead)> {
-        let has_room = |(_, folder): &SectorRead| {
-            let beside = self.reading.iter().filter(|other| *other == folder);
-            folder.as_ref().is_none_or(|folder| {
-                let more = self.quick.get(folder).unwrap_or(&0);
-                beside.count() < self.folder_reads + more
-            })
-        };
-        let find = |(turn, id)| {
-            let Progress { job, waiting, .. } = &self.jobs[id];
-            let serves = !winning_only || job.proof_type.kind == PostKind::Winning;
-            Some((turn, waiting.iter().position(has_room).filter(|_| serves)?))
-        };
-        let (turn, position) = self.turns.iter().enumerate().find_map(find)?;
-        let id = self.turns.remove(turn)?;
-        let progress = self.jobs.get_mut(&id)?;
-        let read = progress.waiting.remove(position)?;
-        progress.running += 1;
-        if !progress.waiting.is_empty() {
-            self.turns.push_back(id);
-        }
-        self.reading.push(read.1.clone());
-        Some((id, Arc::clone(&progress.job), read))
-    }
+struct SectorRead {
+    search: Search,
+    /// The position of the storage path whose limit applies, if the sector is indexed.
+    home: Option<usize>,
+    /// A stalled sector does not count towards any limit but [`STUCK_READS_MAX`].
+    is_stalled: bool,
+    /// The jobs that wait for it, and since when.
+    waiters: Vec<(u32, Instant)>,
 }
 
 impl Scheduler {
-    /// `threads` is the number of reader threads.
-    pub fn new(output: Arc<Output>, storage: Arc<Storage>, threads: usize) -> Self {
-        let state = State {
-            folder_reads: FOLDER_READS_MAX.min(threads.div_ceil(2)),
-            ..State::default()
-        };
+    pub fn new(context: Context, jobs: Jobs) -> Self {
         Self {
-            output,
-            storage,
-            state: Mutex::new(state),
-            work_waits: Condvar::new(),
+            context,
+            jobs,
+            reads: BTreeMap::new(),
+            reads_started: 0,
+            late: VecDeque::new(),
+            full: Vec::new(),
         }
     }
 
-    /// Queues a job.
-    pub fn add(&self, id: u32, job: OpenJob) -> Result<(), JobError> {
-        let folder = |sector: &Sector| match job.proof_type.kind {
-            PostKind::Winning => None,
-            PostKind::Window => self.storage.replica_holder(job.miner, sector.number),
-        };
-        let read = |sector: &Sector| (*sector, folder(sector));
-        let waiting = job.sectors.iter().map(read).collect();
-        let mut state = self.lock();
-        if state.jobs.contains_key(&id) {
-            return Err(JobError::new(
-                Code::DuplicateJob,
-                format!("job {id} is open"),
-            ));
-        }
-        if state.jobs.len() == OPEN_JOBS_MAX {
-            let reason = format!("{OPEN_JOBS_MAX} jobs are open");
-            return Err(JobError::new(Code::QueueFull, reason));
-        }
-        match job.proof_type.kind {
-            // A WinningPoSt is due within seconds and has only one sector.
-            PostKind::Winning => state.turns.push_front(id),
-            PostKind::Window => state.turns.push_back(id),
-        }
-        let progress = Progress {
-            job: Arc::new(job),
-            waiting,
-            running: 0,
-            opened: 0,
-            failed: 0,
-            cancelled: false,
-        };
-        state.jobs.insert(id, progress);
-        drop(state);
-        self.work_waits.notify_all();
-        Ok(())
-    }
-
-    /// Starts no more sectors of the job. `done` follows when its running reads end.
-    pub fn cancel(&self, id: u32) {
-        let mut state = self.lock();
-        let Some(progress) = state.jobs.get_mut(&id) else {
-            return;
-        };
-        progress.cancelled = true;
-        state.turns.retain(|turn| *turn != id);
-        self.finish_if_over(state, id);
-    }
-
-    /// A reader thread's loop. A `winning_only` thread stays free for WinningPoSt however slow the disks are.
-    pub fn work(&self, mut reader: Reader, winning_only: bool) {
+    pub fn run(mut self, events: &Receiver<Event>) {
+        let mut ticked = Instant::now();
         loop {
-            let (id, job, (sector, folder)) = self.take(winning_only);
-            let start = Instant::now();
-            let result = open(&job, sector, &mut reader);
-            let took = start.elapsed();
-            if let Some(root) = &folder {
-                self.report_problem(root, &result, took);
+            let event = match self.reads.is_empty() && self.full.is_empty() {
+                true => events.recv().ok(),
+                false => events.recv_timeout(TICK).ok(),
+            };
+            match event {
+                Some(Event::Open {
+                    id,
+                    challenge,
+                    sectors,
+                }) => self.open(id, challenge, sectors),
+                Some(Event::Cancel(id)) => self.cancel(id),
+                Some(Event::Step {
+                    search,
+                    step,
+                    result,
+                }) => self.finish_step(search, step, result),
+                None => (),
             }
-            if !self.is_cancelled(id) {
-                self.answer(id, &sector, &result, took.as_micros() as u64);
+            if ticked.elapsed() >= TICK {
+                ticked = Instant::now();
+                self.tick();
             }
-            self.finish_read(id, folder, result.is_ok(), took);
+            self.start_waiting();
         }
     }
 
-    fn take(&self, winning_only: bool) -> (u32, Arc<OpenJob>, SectorRead) {
-        let mut state = self.lock();
-        loop {
-            if let Some(taken) = state.take(winning_only) {
-                return taken;
+    fn open(&mut self, id: u32, challenge: Challenge, sectors: Vec<Sector>) {
+        let challenge = Arc::new(challenge);
+        self.jobs.add(id, sectors.len());
+        for sector in sectors {
+            let challenge = Arc::clone(&challenge);
+            let wanted = Wanted { sector, challenge };
+            if self.join(id, &wanted) {
+                continue;
             }
-            state = self
-                .work_waits
-                .wait(state)
-                .expect("no thread panics while it holds the scheduler");
-        }
-    }
-
-    fn report_problem(&self, root: &Path, result: &Result<Vec<u8>, OpenFailure>, took: Duration) {
-        self.storage.report(match result {
-            Err(OpenFailure {
-                outage: Some(file),
-                detail,
-                ..
-            }) => Problem::unavailable(self.storage.root_of(file), detail),
-            Ok(_) if took > READ_PATIENCE => Problem::slow(
-                root,
-                &format!("reading one sector took {} s", took.as_secs()),
-            ),
-            _ => return,
-        });
-    }
-
-    fn is_cancelled(&self, id: u32) -> bool {
-        self.lock()
-            .jobs
-            .get(&id)
-            .is_none_or(|progress| progress.cancelled)
-    }
-
-    fn answer(&self, id: u32, sector: &Sector, result: &Result<Vec<u8>, OpenFailure>, micros: u64) {
-        match result {
-            Ok(proof) => self.output.send(
-                json!({"type": "sector", "job": id, "sector": sector.number, "us": micros}),
-                proof,
-            ),
-            Err(failure) => self.output.send(
-                json!({
-                    "type": "sector-failed", "job": id, "sector": sector.number,
-                    "code": failure.code.text(), "detail": shorten(&failure.detail),
-                }),
-                &[],
-            ),
-        }
-    }
-
-    fn finish_read(&self, id: u32, folder: Option<PathBuf>, opened: bool, took: Duration) {
-        let mut state = self.lock();
-        let place = state.reading.iter().position(|other| *other == folder);
-        state
-            .reading
-            .swap_remove(place.expect("a running read is in the list"));
-        if let Some(folder) = folder {
-            if opened && took < QUICK_READ {
-                *state.quick.entry(folder).or_default() += 1;
+            if wanted.challenge.is_urgent() {
+                self.start(id, wanted, None);
             } else {
-                state.quick.remove(&folder);
+                let storage = &self.context.storage;
+                let holders = storage.replica_holders(wanted.challenge.miner, sector.number);
+                self.jobs.queue(holders, wanted);
             }
         }
-        self.work_waits.notify_all();
-        let progress = state
-            .jobs
-            .get_mut(&id)
-            .expect("a job with a running sector is in the map");
-        progress.running -= 1;
-        if opened {
-            progress.opened += 1;
-        } else {
-            progress.failed += 1;
-        }
-        self.finish_if_over(state, id);
     }
 
-    fn finish_if_over(&self, mut state: MutexGuard<'_, State>, id: u32) {
-        if !state.jobs.get(&id).is_some_and(Progress::is_over) {
+    fn cancel(&mut self, id: u32) {
+        for read in self.reads.values_mut() {
+            read.waiters.retain(|(job, _)| *job != id);
+        }
+        self.jobs.end(id, true);
+    }
+
+    /// Serves the sector from a late proof or a running search, if there is one.
+    fn join(&mut self, id: u32, wanted: &Wanted) -> bool {
+        let late = self.late.iter().position(|(late, _)| late == wanted);
+        if let Some((_, proof)) = late.and_then(|position| self.late.remove(position)) {
+            self.jobs
+                .answer(id, wanted.sector.number, &Ok(proof), Duration::ZERO);
+            return true;
+        }
+        let mut reads = self.reads.values_mut();
+        let Some(read) = reads.find(|read| read.search.wanted == *wanted) else {
+            return false;
+        };
+        if read.waiters.is_empty() {
+            read.search.renew();
+        }
+        read.waiters.push((id, Instant::now()));
+        true
+    }
+
+    fn start_waiting(&mut self) {
+        loop {
+            let (storage, reads) = (&self.context.storage, &self.reads);
+            let homes = reads.values().filter(|read| !read.is_stalled);
+            let homes: Vec<_> = homes.map(|read| read.home).collect();
+            let threads = self.context.hashers[0].current_num_threads();
+            let place = |holders: &[usize]| {
+                let is_suspect = |&position: &usize| storage.queues[position].is_suspect();
+                let home = holders.iter().copied().min_by_key(is_suspect);
+                let limit = match home.map(|position| &storage.queues[position]) {
+                    None => UNINDEXED_AT_ONCE,
+                    Some(queue) if self.full.iter().any(|full| Arc::ptr_eq(full, queue)) => 0,
+                    Some(_) if homes.len() >= SECTORS_AT_ONCE => 2,
+                    // Enough to fill the depth while other sectors open their files or are hashed.
+                    Some(queue) => (2 + queue.depth() / 4).max(threads.min(PATH_THREADS_MIN)),
+                };
+                (homes.iter().filter(|other| **other == home).count() < limit).then_some(home)
+            };
+            let Some((id, wanted, home)) = self.jobs.take(place) else {
+                return;
+            };
+            if !self.join(id, &wanted) {
+                self.start(id, wanted, home);
+            }
+        }
+    }
+
+    fn start(&mut self, id: u32, wanted: Wanted, home: Option<usize>) {
+        self.reads_started += 1;
+        let read = SectorRead {
+            search: Search::new(self.reads_started, wanted, &self.context.storage),
+            home,
+            is_stalled: false,
+            waiters: vec![(id, Instant::now())],
+        };
+        self.reads.insert(self.reads_started, read);
+        self.advance(self.reads_started);
+    }
+
+    fn finish_step(&mut self, number: u64, step: u64, result: StepResult) {
+        let Some(read) = self.reads.get_mut(&number) else {
             return;
+        };
+        match read.search.finish_step(step, result, &self.context.storage) {
+            Some(proof) => self.finish(number, Ok(proof)),
+            None => self.advance(number),
         }
-        let progress = state.jobs.remove(&id).expect("the job was just seen");
-        // Release the lock first, so that a slow parent does not block other jobs.
-        drop(state);
-        self.output.send(
-            json!({
-                "type": "done", "job": id, "opened": progress.opened,
-                "failed": progress.failed, "cancelled": progress.cancelled,
-            }),
-            &[],
-        );
     }
 
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state
-            .lock()
-            .expect("no thread panics while it holds the scheduler")
+    fn advance(&mut self, number: u64) {
+        let read = self.reads.get_mut(&number);
+        if let Some(failure) = read.and_then(|read| read.search.advance(&self.context)) {
+            self.finish(number, Err(failure));
+        }
+    }
+
+    fn finish(&mut self, number: u64, outcome: Outcome) {
+        let read = self.reads.remove(&number).expect("the search was running");
+        let wanted = &read.search.wanted;
+        for (id, since) in &read.waiters {
+            self.jobs
+                .answer(*id, wanted.sector.number, &outcome, since.elapsed());
+        }
+        if let (Ok(proof), []) = (outcome, &read.waiters[..]) {
+            if self.late.len() == LATE_PROOFS_MAX {
+                self.late.pop_front();
+            }
+            self.late.push_back((wanted.clone(), proof));
+        }
+    }
+
+    fn tick(&mut self) {
+        // A WinningPoSt that nobody waits for is worthless, and its calls would delay all others.
+        self.reads.retain(|_, read| {
+            !(read.waiters.is_empty() && read.search.wanted.challenge.is_urgent())
+        });
+        self.find_stalled();
+        for number in Vec::from_iter(self.reads.keys().copied()) {
+            self.advance(number);
+        }
+        self.answer_overdue();
+    }
+
+    /// A path with many stalled sectors is full. It is down if it has also stopped answering.
+    fn find_stalled(&mut self) {
+        let mut stalled = Vec::new();
+        for read in self.reads.values_mut() {
+            let queues = read.search.stalled_on();
+            read.is_stalled = !queues.is_empty();
+            stalled.extend(queues);
+        }
+        (self.full, self.context.down) = (Vec::new(), Vec::new());
+        for queue in self.context.storage.all_queues() {
+            queue.tick();
+            let count = stalled.iter().filter(|q| Arc::ptr_eq(q, &queue)).count();
+            if count < STUCK_READS_MAX {
+                continue;
+            }
+            match queue.seems_hung() || count >= 2 * STUCK_READS_MAX {
+                true => self.context.down.push(queue),
+                false => self.full.push(queue),
+            }
+        }
+    }
+
+    /// Answers `unavailable`, so that the node can try another holder. The searches go on.
+    fn answer_overdue(&mut self) {
+        let is_silent = self.jobs.silence() > ANSWER_PATIENCE;
+        for read in self.reads.values_mut() {
+            // One stuck call may be one bad sector, so each further sector on that path still gets a short try.
+            let is_lost =
+                |queue: &Arc<IoQueue>| queue.seems_hung() || read.search.silence() > READ_PATIENCE;
+            let is_hung = read.search.stalled_on().iter().any(is_lost);
+            // A job that has just joined gives the renewed search a moment.
+            let is_over =
+                |(_, since): &mut (u32, Instant)| is_silent || (is_hung && since.elapsed() > STALL);
+            for (id, since) in read.waiters.extract_if(.., is_over) {
+                let (sector, timeout) = (read.search.wanted.sector.number, read.search.timeout());
+                self.jobs.answer(id, sector, &Err(timeout), since.elapsed());
+            }
+        }
+        let roots = &self.context.storage.roots;
+        let root = |holders: &[usize]| {
+            is_silent.then(|| holders.first().map(|&first| roots[first].as_path()))
+        };
+        while let Some((id, wanted, root)) = self.jobs.take(root) {
+            let timeout = OpenFailure::timeout(root.unwrap_or(Path::new("the storage")));
+            self.jobs
+                .answer(id, wanted.sector.number, &Err(timeout), Duration::ZERO);
+        }
     }
 }

@@ -5,9 +5,12 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
 
-use frames::limits::STUCK_READS_MAX;
+use frames::limits::{SLOW_SECTOR, STUCK_READS_MAX};
 use serde::Serialize;
 
+use super::io_queue::IoQueue;
+use super::locate::DIRECTORIES;
+use super::open::Source;
 use super::sector_set::SectorSet;
 
 /// How long a slow or failed read is reported. The node retries a failed read every epoch.
@@ -67,28 +70,31 @@ impl Problem {
 pub struct Storage {
     /// The storage paths in command-line order.
     pub roots: Vec<PathBuf>,
-    /// Held by the thread that probes all paths after one of them timed out.
-    pub probe: Mutex<()>,
+    /// In the order of `roots`.
+    pub queues: Vec<Arc<IoQueue>>,
+    /// Also has the queues for link targets outside all storage paths, while they are in use.
+    queues_by_root: Mutex<HashMap<PathBuf, Arc<IoQueue>>>,
     /// By miner, in the order of `roots`.
     contents: Mutex<HashMap<u64, Vec<Arc<Contents>>>>,
     hung: Mutex<Vec<HungCall>>,
-    /// When a sector was last read from each storage path.
-    last_read: Mutex<HashMap<PathBuf, Instant>>,
     /// The latest slow or failed read of each storage path.
     read_problems: Mutex<HashMap<String, (Problem, Instant)>>,
 }
 
-/// A file system call that timed out. Its thread keeps `running` alive until the call returns.
+/// A scan's call that timed out. Its thread keeps `running` alive until the call returns.
 struct HungCall {
-    paths: Vec<PathBuf>,
-    /// The storage path of `paths[0]`. The cache of a hung replica may be on another, healthy disk.
+    path: PathBuf,
     root: PathBuf,
     running: Weak<()>,
 }
 
 impl Storage {
     pub fn new(roots: Vec<PathBuf>) -> Arc<Self> {
+        let mut by_root = HashMap::<_, Arc<IoQueue>>::new();
+        let queue = |root: &PathBuf| Arc::clone(by_root.entry(root.clone()).or_default());
         Arc::new(Self {
+            queues: roots.iter().map(queue).collect(),
+            queues_by_root: Mutex::new(by_root),
             roots,
             ..Self::default()
         })
@@ -109,35 +115,45 @@ impl Storage {
         paths[position] = Arc::new(contents);
     }
 
-    /// The storage path of the sector's replica. The replica dominates the read time.
-    pub fn replica_holder(&self, miner: u64, sector: u64) -> Option<PathBuf> {
-        let mut paths = self.roots.iter().zip(self.contents(miner));
-        let found = paths.find(|(_, held)| held.replicas(sector / 64) >> (sector % 64) & 1 == 1);
-        found.map(|(root, _)| root.clone())
+    /// The positions of the storage paths with a replica of the sector. The replica dominates the read time.
+    pub fn replica_holders(&self, miner: u64, sector: u64) -> Vec<usize> {
+        self.positions(miner, |held| {
+            held.replicas(sector / 64) >> (sector % 64) & 1 == 1
+        })
     }
 
-    /// The storage paths in which the index has any file of the sector.
-    pub fn holders(&self, miner: u64, sector: u64) -> Vec<PathBuf> {
-        let paths = self.roots.iter().zip(self.contents(miner));
-        let found = paths.filter(|(_, held)| held.contains(sector));
-        found.map(|(root, _)| root.clone()).collect()
+    /// The positions of the storage paths in which the index has any file of the sector.
+    pub fn holders(&self, miner: u64, sector: u64) -> Vec<usize> {
+        self.positions(miner, |held| held.contains(sector))
     }
 
-    pub fn is_indexed(&self, root: &Path, miner: u64, sector: u64) -> bool {
-        let mut paths = self.roots.iter().zip(self.contents(miner));
-        paths.any(|(path, held)| path == root && held.contains(sector))
+    fn positions(&self, miner: u64, matches: impl Fn(&Contents) -> bool) -> Vec<usize> {
+        let paths = self.contents(miner).into_iter().enumerate();
+        paths
+            .filter_map(|(i, held)| matches(&held).then_some(i))
+            .collect()
     }
 
-    pub fn record_read(&self, paths: &[&Path], now: Instant) {
-        let roots = paths.iter().map(|path| self.root_of(path).to_path_buf());
-        lock(&self.last_read).extend(roots.map(|root| (root, now)));
+    /// The subdirectories of one storage path in which the index has the sector.
+    pub fn directories_with(&self, miner: u64, sector: u64, position: usize) -> Vec<&'static str> {
+        let contents = self.contents(miner);
+        let sets = contents.get(position).into_iter().flat_map(|held| &held.0);
+        let found = sets
+            .zip(DIRECTORIES)
+            .filter(|(set, _)| set.contains(sector));
+        found.map(|(_, name)| name).collect()
     }
 
-    /// Whether the file's storage path delivered a sector recently. A successful lookup would prove
-    /// nothing, because the kernel caches the names of a hung disk.
-    pub fn was_read_within(&self, path: &Path, within: Duration) -> bool {
-        let last = lock(&self.last_read).get(self.root_of(path)).copied();
-        last.is_some_and(|last| last.elapsed() < within)
+    pub fn source(&self, path: PathBuf) -> Source {
+        let root = self.root_of(&path).to_path_buf();
+        let queue = Arc::clone(lock(&self.queues_by_root).entry(root).or_default());
+        Source { path, queue }
+    }
+
+    pub fn all_queues(&self) -> Vec<Arc<IoQueue>> {
+        let mut queues = lock(&self.queues_by_root);
+        queues.retain(|_, queue| Arc::strong_count(queue) > 1);
+        queues.values().cloned().collect()
     }
 
     pub fn report(&self, problem: Problem) {
@@ -146,30 +162,32 @@ impl Storage {
 
     /// Calls that are still hung, and recent slow or failed reads.
     pub fn read_problems(&self) -> Vec<Problem> {
-        let mut problems = Vec::new();
-        for HungCall { paths, root, .. } in self.hung().iter() {
-            let reason = format!("{} is not responding", paths[0].display());
-            problems.push(Problem::unavailable(root, &reason));
-        }
+        let stuck = self
+            .all_queues()
+            .into_iter()
+            .filter_map(|queue| queue.stuck_call());
+        let stuck = stuck.filter(|(_, age)| *age > SLOW_SECTOR);
+        let mut paths: Vec<_> = stuck.map(|(path, _)| path.to_path_buf()).collect();
+        paths.extend(self.hung().iter().map(|call| call.path.clone()));
+        let problem = |path: &PathBuf| {
+            let reason = format!("{} is not responding", path.display());
+            Problem::unavailable(self.root_of(path), &reason)
+        };
+        let mut problems: Vec<_> = paths.iter().map(problem).collect();
         let mut recent = lock(&self.read_problems);
         recent.retain(|_, (_, at)| at.elapsed() < READ_PROBLEM_TTL);
         problems.extend(recent.values().map(|(problem, _)| problem.clone()));
         problems
     }
 
-    /// Marks the paths as hung while `running` is alive.
-    pub fn mark_hung(&self, paths: &[&Path], running: Weak<()>) {
-        let mut hung = self.hung();
-        let is_known = hung.iter().any(|call| call.covers(paths[0]));
-        hung.push(HungCall {
-            paths: paths.iter().map(|path| path.to_path_buf()).collect(),
-            root: self.root_of(paths[0]).to_path_buf(),
+    /// Keeps scans away from the path while `running` is alive.
+    pub fn mark_hung(&self, path: &Path, running: Weak<()>) {
+        log::warn!("{} is not responding", path.display());
+        self.hung().push(HungCall {
+            path: path.to_path_buf(),
+            root: self.root_of(path).to_path_buf(),
             running,
         });
-        drop(hung);
-        if !is_known {
-            log::warn!("{} is not responding", paths[0].display());
-        }
     }
 
     /// True if a call hangs at the path or above it, or if too many hang in its storage path.
@@ -177,7 +195,7 @@ impl Storage {
         let hung = self.hung();
         let root = self.root_of(path);
         let in_root = hung.iter().filter(|call| call.root == root);
-        hung.iter().any(|call| call.covers(path)) || in_root.count() >= STUCK_READS_MAX
+        hung.iter().any(|call| path.starts_with(&call.path)) || in_root.count() >= STUCK_READS_MAX
     }
 
     /// The storage path that contains `path`, or the parent of a link target outside all of them.
@@ -196,12 +214,6 @@ impl Storage {
     }
 }
 
-impl HungCall {
-    fn covers(&self, path: &Path) -> bool {
-        self.paths.iter().any(|above| path.starts_with(above))
-    }
-}
-
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex
         .lock()
@@ -216,7 +228,7 @@ mod tests {
     fn a_hung_call_covers_its_subtree_until_it_returns() {
         let storage = Storage::new(vec!["/a".into(), "/ab".into()]);
         let call = Arc::new(());
-        storage.mark_hung(&[Path::new("/a")], Arc::downgrade(&call));
+        storage.mark_hung(Path::new("/a"), Arc::downgrade(&call));
         assert!(storage.is_hung(Path::new("/a/cache/s-t01000-1")));
         assert!(!storage.is_hung(Path::new("/ab/cache/s-t01000-1")));
         drop(call);
@@ -224,13 +236,13 @@ mod tests {
     }
 
     #[test]
-    fn many_hung_reads_mark_the_whole_storage_path_as_hung() {
+    fn many_hung_calls_mark_the_whole_storage_path_as_hung() {
         let storage = Storage::new(vec!["/a".into(), "/b".into()]);
         let call = Arc::new(());
         for sector in 0..STUCK_READS_MAX {
             assert!(!storage.is_hung(Path::new("/a/cache/other")));
             let path = format!("/a/cache/{sector}");
-            storage.mark_hung(&[Path::new(&path)], Arc::downgrade(&call));
+            storage.mark_hung(Path::new(&path), Arc::downgrade(&call));
             assert!(storage.is_hung(Path::new(&path)));
         }
         assert!(storage.is_hung(Path::new("/a/cache/other")));
