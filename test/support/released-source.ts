@@ -12,10 +12,19 @@ export const RELEASED_SOURCES = Object.entries({ '0.1': '713b965', '0.2': 'ed569
 		`needs release ${version} (commit ${commit}) in the git history: use a full clone`,
 	/** Returns the release's `src` directory. */
 	extract(folder: string): string {
-		mkdirSync(folder, { recursive: true });
-		execFileSync('git', ['archive', '-o', join(folder, 'source.tar'), commit, 'src', 'package.json'], { cwd: ROOT });
-		execFileSync('tar', ['xf', 'source.tar'], { cwd: folder });
+		unpack(commit, folder, 'src', 'package.json');
 		symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
 		return join(folder, 'src');
 	},
+	/** Returns the release's cargo workspace. */
+	extractNative(folder: string): string {
+		unpack(commit, folder, 'native');
+		return join(folder, 'native');
+	},
 }));
+
+function unpack(commit: string, folder: string, ...paths: readonly string[]): void {
+	mkdirSync(folder, { recursive: true });
+	execFileSync('git', ['archive', '-o', join(folder, 'source.tar'), commit, ...paths], { cwd: ROOT });
+	execFileSync('tar', ['xf', 'source.tar'], { cwd: folder });
+}
