@@ -1,6 +1,10 @@
 //! Compares the tree builder with that of rust-fil-proofs on one random replica, and checks that their files are equal.
 //!
 //! `bench_repair [BASE_LEVELS]` uses the shape of a 32 GiB sector, with 8^BASE_LEVELS leaves in each of its eight trees.
+//! It first measures the memory of a 64 GiB repair that resumes 64 MiB before its end.
+
+#[path = "../tests/full_size/mod.rs"]
+mod full_size;
 
 use std::fs;
 use std::time::{Duration, Instant};
@@ -13,7 +17,7 @@ use rustix::time::{clock_gettime, ClockId};
 use serde_json::json;
 
 /// Our builder runs this many times, because one run is short.
-const RUNS: usize = 5;
+const RUNS: usize = 3;
 
 struct Times {
     wall: f64,
@@ -21,6 +25,10 @@ struct Times {
 }
 
 fn main() {
+    full_size::finish_zero_sector(SectorSize::GiB64, Trees::DEFAULT_DISCARDED, 64 << 20);
+    let peak_mib = peak_rss_mib();
+    println!("64 GiB sector: {peak_mib} MiB of memory at the peak");
+
     let argument = std::env::args().nth(1);
     let shape = Shape {
         base_levels: argument.map_or(6, |text| text.parse().expect("BASE_LEVELS is a number")),
@@ -64,11 +72,19 @@ fn main() {
     }
     let round = |value: f64| (value * 1000.0).round() / 1000.0;
     let result = json!({
-        "bytes": bytes, "threads": threads, "filesEqual": true,
+        "bytes": bytes, "threads": threads, "filesEqual": true, "peakRssMibAt64GiB": peak_mib,
         "wallRatio": round(own.wall / library.wall), "cpuRatio": round(own.cpu / library.cpu),
         "cpuMinutesPer32GiB": round(minutes(own.cpu)), "libraryCpuMinutesPer32GiB": round(minutes(library.cpu)),
     });
     println!("{result}");
+}
+
+/// Linux only.
+fn peak_rss_mib() -> u64 {
+    let status = fs::read_to_string("/proc/self/status").unwrap();
+    let (_, rest) = status.split_once("VmHWM:").unwrap();
+    let kib: u64 = rest.split_whitespace().next().unwrap().parse().unwrap();
+    kib / 1024
 }
 
 fn measure(work: impl FnOnce()) -> Times {

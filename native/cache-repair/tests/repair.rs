@@ -1,5 +1,7 @@
 //! Repairs of really sealed and snapped sectors, and tree files of every shape, compared with those of rust-fil-proofs.
 
+mod full_size;
+
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::os::unix::fs::{symlink, MetadataExt, PermissionsExt};
@@ -238,6 +240,12 @@ fn a_killed_build_continues_where_it_stopped() {
     let resumed = build_trees(IO, &replica, trees, work.path(), &mut |_| ());
     assert_eq!(resumed.unwrap(), root);
     assert!(files_in(work.path()) == files_in(whole.path()));
+}
+
+#[test]
+fn full_size_sectors_are_finished_after_a_kill() {
+    full_size::finish_zero_sector(SectorSize::GiB32, 4, 9 << 20);
+    full_size::finish_zero_sector(SectorSize::GiB64, 4, 1 << 20);
 }
 
 #[test]
