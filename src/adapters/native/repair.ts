@@ -97,17 +97,26 @@ export async function listReplicas(search: StorageSearch, signal?: AbortSignal):
 	return fault ?? replicas;
 }
 
-/** Omits the sectors whose `p_aux` is unusable, and all that follow a hung read. Rejects like `repairSector`. */
+export interface PAuxFiles {
+	/** Omits the sectors whose file is unusable, and those that were not reached. */
+	readonly files: ReadonlyMap<number, Uint8Array>;
+	/** The storage path that ended the reads. */
+	readonly hung?: string | undefined;
+}
+
+/** The signal ends the reads early. Rejects with `repair-worker`. */
 export async function readPAuxFiles(
 	search: StorageSearch,
 	sectors: readonly number[],
 	signal?: AbortSignal,
-): Promise<Map<number, Uint8Array>> {
-	const found = new Map<number, Uint8Array>();
-	await run('p-aux', search, { sectors: sectors.join() }, signal, ({ sector, pAux }) => {
-		if (sector !== undefined && pAux) found.set(sector, Buffer.from(pAux, 'hex'));
+): Promise<PAuxFiles> {
+	const files = new Map<number, Uint8Array>();
+	const fault = await run('p-aux', search, { sectors: sectors.join() }, signal, ({ sector, pAux }) => {
+		if (sector !== undefined && pAux) files.set(sector, Buffer.from(pAux, 'hex'));
+	}).catch((error: unknown) => {
+		if (!signal?.aborted) throw error;
 	});
-	return found;
+	return { files, hung: fault?.path ?? undefined };
 }
 
 /** Returns at the worker's last line. A process with a thread on a hung mount may never finish its exit. */

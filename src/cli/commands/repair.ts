@@ -4,7 +4,7 @@ import { type RepairRow, repairPlanned } from '../../node/operations/repair/outc
 import type { RepairPlan, Suspects } from '../../node/operations/repair/plan.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printResult } from '../output.ts';
+import { printResult, printText } from '../output.ts';
 import { openLine, type ProgressLine } from '../progress-line.ts';
 import { type RepairReport, renderRepair, renderRepairRow, repairProgress } from '../render/repair.ts';
 import type { MinerOptions } from './deadlines.ts';
@@ -47,7 +47,8 @@ async function run(
 		for (const row of await repairPlanned(plan, planned, { ...options, progress, unsearched })) {
 			rows.push(row);
 			// A long run may be interrupted before its report.
-			if (plan.sectors.length > 1) line.note(renderRepairRow(row));
+			line.done();
+			if (!options.json) printText(renderRepairRow(row));
 		}
 	}
 	const count = (status: RepairRow['status']): number => rows.filter((row) => row.status === status).length;

@@ -1,5 +1,5 @@
 /** The progress and the report of `sectors repair`. */
-import { bytesText, duration } from '../../domain/text.ts';
+import { bytesText, duration, powerText } from '../../domain/text.ts';
 import type { RepairRow } from '../../node/operations/repair/outcome.ts';
 import type { Suspects } from '../../node/operations/repair/plan.ts';
 
@@ -28,7 +28,7 @@ export function repairProgress(
 		if (step > 0 && step <= READ_BYTES && !Number.isNaN(last.atMs))
 			[bytes, ms] = [bytes + step, ms + nowMs - last.atMs];
 		last = { done, atMs: nowMs };
-		const title = `Sector ${sector} (${position + 1} of ${count}): ${bytesText(done)} of ${bytesText(total)}`;
+		const title = `Sector ${sector} (${position + 1} of ${count}): ${Math.floor((100 * done) / total)} % of ${powerText(total)}`;
 		if (ms === 0 || done === total) return title;
 		return `${title}, ${bytesText((bytes / ms) * 1000)}/s, ${duration(((total - done) * ms) / bytes)} left`;
 	};
@@ -44,6 +44,7 @@ export function renderRepairRow({ sector, cache, written, kept, error }: RepairR
 	return kept === null ? wrote : `${wrote}\n  The old files are in ${kept}`;
 }
 
+/** The end of the report. Each row was printed when its sector ended. */
 export function renderRepair({
 	miner,
 	node,
@@ -54,13 +55,12 @@ export function renderRepair({
 	sectors,
 	unsearched,
 }: RepairReport): string {
-	const lines = [
-		...sectors.map(renderRepairRow),
-		...unsearched.map(({ path, reason }) => `${path} was not searched: ${reason}`),
-	];
+	const lines = unsearched.map(({ path, reason }) => `${path} was not searched: ${reason}`);
 	if (sectors.length === 0) {
 		lines.push(`No sector of ${miner} is known to be bad on ${node}. Name a sector to verify all of its files.`);
 	} else lines.push('', `${repaired} repaired, ${intact} intact, ${failed} failed.`);
+	if (out === null && intact > 0)
+		lines.push("If an intact sector fails a check, make sure that the node's user can read its files.");
 	if (out !== null && repaired + intact > 0) {
 		lines.push(
 			`Storage is unchanged. Copy the content of ${out} into the storage path of each replica.`,

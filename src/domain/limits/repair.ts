@@ -16,6 +16,8 @@ export const repairLimits = {
 	repairCoreShare: 0.25,
 	/** `p_aux` files per round. A new sector waits for at most one round, however many old ones lack a copy. */
 	pAuxBatchSectors: 2 * KIB,
+	/** A path's share of a round ends after this time, so that a slow path does not hold back the others. */
+	pAuxRoundMs: 60_000,
 	/** The pause between two looks for sectors without a copy. A look that finds none reads no file. */
 	pAuxPollMs: 1_000,
 	/** A `p_aux` that could not be read is tried again after this many epochs. */

@@ -1,5 +1,6 @@
 /** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import type { PAuxFiles } from '../../../adapters/native/repair.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,11 +13,7 @@ export interface KeeperPorts {
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	readonly configuredPaths: readonly string[];
 	/** Reads each sector's file from the first path that has it, and omits those that it cannot read. */
-	readonly read: (
-		miner: ActorId,
-		storage: readonly string[],
-		sectors: readonly number[],
-	) => Promise<ReadonlyMap<number, Uint8Array>>;
+	readonly read: (miner: ActorId, storage: readonly string[], sectors: readonly number[]) => Promise<PAuxFiles>;
 }
 
 export class PAuxKeeper {
@@ -24,6 +21,8 @@ export class PAuxKeeper {
 	readonly #proven = new Map<ActorId, Map<number, Uint8Array>>();
 	/** By miner and page: the sectors whose file could not be read. */
 	readonly #failed = new Map<string, Bitfield>();
+	/** Paths on which a read hung. Their scans may still work. */
+	readonly #hung = new Set<string>();
 	/** Pages of holdings that need no reads. A scan keeps the identity of an unchanged page. */
 	#settled = new WeakSet<Bitfield>();
 
@@ -50,7 +49,7 @@ export class PAuxKeeper {
 		const [page, sectors] = (await this.#nextBatch(miner, holdings)) ?? [];
 		if (sectors === undefined) return false;
 		const paths = pathsOf(holdings, configuredPaths);
-		const working = paths.filter((path) => outageOf(holdings, path) === undefined);
+		const working = paths.filter((path) => outageOf(holdings, path) === undefined && !this.#hung.has(path));
 		const byPath = Map.groupBy(sectors, (sector) => paths[source.folderOf(miner, sectorNumber(sector)) ?? -1]);
 		const copies = new Map<number, Uint8Array>();
 		await forEachPath(
@@ -58,7 +57,9 @@ export class PAuxKeeper {
 			async (path) => {
 				// Lotus may keep a cache on another path than its replica.
 				const storage = [path, ...working.filter((other) => other !== path)];
-				for (const [sector, copy] of await read(miner, storage, byPath.get(path) ?? [])) copies.set(sector, copy);
+				const { files, hung } = await read(miner, storage, byPath.get(path) ?? []);
+				for (const [sector, copy] of files) copies.set(sector, copy);
+				if (hung !== undefined) this.#hung.add(hung);
 			},
 		);
 		await store.put(miner, copies, 'unverified');
@@ -70,6 +71,7 @@ export class PAuxKeeper {
 	/** Makes `copyNext` try the unreadable files again. */
 	retry(): void {
 		this.#failed.clear();
+		this.#hung.clear();
 		this.#settled = new WeakSet();
 	}
 

@@ -14,6 +14,8 @@ import { pageOf } from '../../monitoring/health/pages.ts';
 /** comm_c, then comm_r_last. */
 export const P_AUX_BYTES = 64;
 const EMPTY = Buffer.alloc(P_AUX_BYTES);
+/** Neighbors within this many slots share one read and one write. */
+const GROUP_SLOTS = 1024;
 
 /** A `verified` copy matches a CommR and replaces any other. An `unverified` one only fills an empty slot. */
 export type Trust = 'verified' | 'unverified';
@@ -32,7 +34,7 @@ export class PAuxStore {
 	async get(miner: ActorId, sector: number): Promise<Buffer | undefined> {
 		const path = this.#path(miner, pageOf(sector));
 		await using file = await unlessMissing(open(path, 'r'), path);
-		const slot = file && (await unlessMissing(readSlot(file, sector), path));
+		const slot = file && (await unlessMissing(readSlots(file, sector, 1), path));
 		return slot?.equals(EMPTY) ? undefined : slot;
 	}
 
@@ -75,17 +77,29 @@ async function writeSlots(path: string, entries: readonly [number, Uint8Array][]
 	await makeFolder(dirname(path));
 	await using file = await open(path, constants.O_RDWR | constants.O_CREAT, 0o600);
 	let isChanged = false;
-	for (const [sector, copy] of entries) {
-		const old = await readSlot(file, sector);
-		if (trust === 'verified' ? old.equals(copy) : !old.equals(EMPTY)) continue;
-		await file.write(copy, 0, P_AUX_BYTES, offsetOf(sector));
+	for (const group of Map.groupBy(entries, ([sector]) => Math.floor(sector / GROUP_SLOTS)).values()) {
+		const sectors = group.map(([sector]) => sector);
+		const first = Math.min(...sectors);
+		const old = await readSlots(file, first, Math.max(...sectors) - first + 1);
+		const slots = Buffer.from(old);
+		for (const [sector, copy] of group) {
+			const slot = slots.subarray((sector - first) * P_AUX_BYTES).subarray(0, P_AUX_BYTES);
+			if (trust === 'verified' || slot.equals(EMPTY)) slot.set(copy);
+		}
+		if (slots.equals(old)) continue;
+		// A full disk cuts one write short, and fails the next.
+		for (let at = 0; at < slots.length; ) {
+			at += (await file.write(slots, at, slots.length - at, offsetOf(first) + at)).bytesWritten;
+		}
 		isChanged = true;
 	}
 	if (isChanged) await file.datasync();
 }
 
-async function readSlot(file: FileHandle, sector: number): Promise<Buffer> {
-	return (await file.read(Buffer.alloc(P_AUX_BYTES), 0, P_AUX_BYTES, offsetOf(sector))).buffer;
+async function readSlots(file: FileHandle, first: number, count: number): Promise<Buffer> {
+	const slots = Buffer.alloc(count * P_AUX_BYTES);
+	await file.read(slots, 0, slots.length, offsetOf(first));
+	return slots;
 }
 
 function offsetOf(sector: number): number {
