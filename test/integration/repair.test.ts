@@ -7,9 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { listReplicas, readPAuxFiles } from '../../src/adapters/native/repair.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { repairPlanned } from '../../src/node/operations/repair/outcome.ts';
-import { ensureNative, ensureSectors } from '../support/native-fixtures.ts';
+import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
+import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
 const MINER = 1100;
@@ -70,13 +72,29 @@ test('a worker without the command gives an error with advice', async (t) => {
 });
 
 test('a read-only mount points to --out, which works', { skip: WITHOUT_FUSE }, async (t) => {
-	await using mount = await slowMount(storage(t));
+	const root = storage(t);
+	fs.mkdirSync(cache(root, 0));
+	fs.writeFileSync(join(cache(root, 0), 'p_aux'), original(0, 'p_aux'));
+	fs.writeFileSync(join(cache(root, 0), TREE), Buffer.alloc(32, 1));
+	await using mount = await slowMount(root);
 	const { error } = await repair([mount.path]);
 	assert.equal(error.code, 'repair-read-only');
 	assert.match(error.advice, /`poster-node sectors repair 0 --miner f01100 --out repaired`/);
 	const out = temporary(t);
 	assert.equal((await repair([mount.path], { out })).status, 'repaired');
 	assert.deepEqual(fs.readFileSync(join(cache(out, 0), TREE)), original(0, TREE));
+
+	// The advice also offers the output directory as a further storage path.
+	const child = await nativeChild('vanilla', '--storage', mount.path, '--storage', out);
+	const source = new NativeVanillaSource(child, systemClock);
+	try {
+		assert.ok((await source.holdings(MINER)).pages.get(0).has(0));
+		const request = { miner: MINER, proofType: 10, randomness: '01'.repeat(32), sectors: sealed.sectors.slice(0, 1) };
+		const [{ proof, detail }] = await Array.fromAsync(source.generate(request, t.signal));
+		assert.ok(proof, detail);
+	} finally {
+		await source.close();
+	}
 });
 
 test('a hung mount ends each command, and later sectors do not wait for it', { skip: WITHOUT_FUSE }, async (t) => {

@@ -55,16 +55,13 @@ function keepCopies({ config, clock, log, core, tasks }: Node, { source, vanilla
 	const { store, worker, scans } = shared;
 	const read: KeeperPorts['read'] = async (miner, storage, sectors) => {
 		const search = { worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs };
-		const round = new AbortController();
-		const cancel = clock.after(limits.pAuxRoundMs, () => round.abort());
+		const round = AbortSignal.timeout(limits.pAuxRoundMs);
 		try {
-			return await readPAuxFiles(search, sectors, AbortSignal.any([tasks.signal, round.signal]));
+			return await readPAuxFiles(search, sectors, AbortSignal.any([tasks.signal, round]));
 		} catch (error) {
 			if (!isPosterError(error, 'repair-worker')) throw error;
 			log.warn({ error, miner }, 'cannot copy p_aux files; each copy waits for a vanilla proof of its sector');
 			return { files: new Map() };
-		} finally {
-			cancel();
 		}
 	};
 	const keeper = new PAuxKeeper({ store, source, configuredPaths: config.storage?.paths ?? [], read });

@@ -34,7 +34,10 @@ async function world(t) {
 				configuredPaths: ['/even', '/odd'],
 				read: async (_, storage, sectors) => {
 					self.reads.push({ storage, sectors });
-					const files = await Promise.all(sectors.map(async (sector) => [sector, await self.disk(sector)]));
+					const files = await Array.fromAsync(sectors, async (sector) => [
+						sector,
+						await Promise.resolve(self.disk(sector)),
+					]);
 					return { files: new Map(files.filter(([, file]) => file !== undefined)), hung: self.hung };
 				},
 			});
