@@ -14,9 +14,10 @@ groups:
           summary: "The power of {{ $labels.miner }} is at risk"
           action: "Run `poster-node status` for the cause, the time left and the fix"
       - alert: PosterMinerUnknown
+        # A restarted prover may need two hours for its first proof.
         # This also fires while [rehearsal] is off. A miner without live sectors has no power to confirm.
         expr: min by (miner) (poster_miner_verdict{state="unknown"}) == 1 unless on (miner) (poster_miner_sectors{state="live"} == 0)
-        for: 30m
+        for: 2h
         labels: { severity: warning }
         annotations:
           summary: "No node can confirm that the power of {{ $labels.miner }} is safe"

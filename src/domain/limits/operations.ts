@@ -33,13 +33,16 @@ export const operationLimits = {
 	historyShown: 100,
 	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 	attemptsShownMs: DAY_MS / 8,
-	/** How often a node decides the miners' verdicts. */
-	verdictMs: 1_000,
+	/** The shortest and longest pause between two verdicts. Within these, it is a quarter of an epoch. */
+	verdictMinMs: 500,
+	verdictMaxMs: 2_000,
 	/** A miner is not called safe if its state on chain was last read this long ago. */
 	verdictStaleEpochs: 20,
 	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */
 	unknownAlarmEpochs: 40,
 	unknownAlarmMs: 120_000,
+	/** The same for a slot's first proof, which waits for a gap in the real work and can take 80 epochs. */
+	proofPendingEpochs: 240,
 	/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
 	planAlarmEpochs: 6,
 	planAlarmMs: 6_000,

@@ -6,10 +6,7 @@ import { headline, type Incident, type ReportedAlarm } from '../alerts/incident.
 import type { Member } from '../inventory/members.ts';
 
 /** The faults of one member, which another member may cover, and the roles that each one stops as a whole. */
-const MEMBER_FAULTS: ReadonlyMap<string, readonly Role[]> = new Map<
-	ReportedAlarm['code'] | 'submitter-fails',
-	readonly Role[]
->([
+const MEMBER_FAULTS: ReadonlyMap<string, readonly Role[]> = new Map<ReportedAlarm['code'], readonly Role[]>([
 	['chain-lost', ['chain', 'submitter']],
 	['chain-permission', ['submitter']],
 	['chain-stalled', ['chain', 'submitter']],
@@ -28,13 +25,14 @@ const MEMBER_FAULTS: ReadonlyMap<string, readonly Role[]> = new Map<
 	['verifier-unavailable', ['submitter', 'prover']],
 ]);
 
-export function isMemberFault({ code }: Incident): boolean {
-	return MEMBER_FAULTS.has(code);
+export function isMemberFault({ code, severity, raisedSeverity = severity }: Incident): boolean {
+	// As a warning, it concerns a token file that the running node does not depend on.
+	return MEMBER_FAULTS.has(code) && (code !== 'chain-permission' || raisedSeverity === 'critical');
 }
 
 /** The incidents that keep the member from working in the role. */
 export function impairmentsOf(incidents: readonly Incident[], name: string, role: Role, miner: ActorId): Incident[] {
-	return incidents.filter((incident) => {
+	return incidents.filter(isMemberFault).filter((incident) => {
 		const { code, subject, nodes, path } = incident;
 		// A submitter verifies each proof before it signs.
 		const lacksKey = code === 'params-unusable' && role === 'submitter' && (path ?? subject).endsWith('.vk');
@@ -72,7 +70,7 @@ function minersOf({ miners, subject }: Incident): readonly string[] | undefined 
 /** The headlines of the incidents that are critical or that keep a member from being counted. */
 export function seriousAlarms(incidents: readonly Incident[]): readonly string[] {
 	return incidents
-		.filter(({ code, severity }) => severity === 'critical' || (code !== 'member-down' && MEMBER_FAULTS.has(code)))
-		.filter(({ code }) => code !== 'plan-does-not-fit')
+		.filter((one) => one.severity === 'critical' || (one.code !== 'member-down' && isMemberFault(one)))
+		.filter(({ code, causedBy }) => code !== 'plan-does-not-fit' && causedBy === undefined)
 		.map(headline);
 }

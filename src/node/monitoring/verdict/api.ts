@@ -15,6 +15,7 @@ export const DOUBTS = [
 	'unconfirmed',
 	'evidence-stale',
 	'rehearsal-pending',
+	'proof-pending',
 ] as const;
 export type Doubt = (typeof DOUBTS)[number];
 
@@ -42,7 +43,7 @@ export interface Verdict {
 export interface Verdicts {
 	/** Decides now. One verdict for each miner in the roster. */
 	decide(): readonly Verdict[];
-	/** The result of the last `decide`, which runs every `limits.verdictMs`. */
+	/** The result of the last `decide`, which runs at least every `limits.verdictMaxMs`. */
 	list(): readonly Verdict[];
 	/** For a fault of one member: `critical` if it breaks the only path, `warning` if a tested path avoids it. */
 	severityOf(incident: string): Severity | undefined;

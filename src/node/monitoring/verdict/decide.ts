@@ -4,6 +4,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { Severity } from '../alerts/catalogue.ts';
 import { headline, type Incident } from '../alerts/incident.ts';
 import type { MinerSummary } from '../health/api.ts';
+import { serves } from '../inventory/members.ts';
 import { isMemberFault } from '../planning/impairments.ts';
 import { isAttached, type Situation } from '../planning/situation.ts';
 import type { Verdict } from './api.ts';
@@ -72,7 +73,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 	if (!inRoster) {
 		const reason = 'This node is not in the roster, so the other members ignore it.';
-		return [unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node invite`.')];
+		return [unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node roster invite`.')];
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
 	return synced ? [] : [unknown('not-synced', 'This node is still syncing with the other members.', advice)];
@@ -87,8 +88,10 @@ function withRoots(incidents: readonly Incident[], all: readonly Incident[]): re
 function safeReason(situation: Situation, miner: ActorId): string {
 	if (isAttached(situation, miner))
 		return 'The mesh can prove on request. Your other system follows the chain and submits.';
-	if (situation.shadowed.includes(miner)) return 'The mesh can prove every sector. Your other system submits.';
-	return 'Every sector has a tested path from its storage to the chain.';
+	if (!situation.shadowed.includes(miner)) return 'Every sector has a tested path from its storage to the chain.';
+	return situation.members.some((member) => serves(member, 'storage', miner))
+		? 'The mesh can prove every sector. Your other system submits.'
+		: 'The mesh can prove on request. Your other system reads the sectors and submits.';
 }
 
 /** The most power and the least time that any cause reports. A broken path loses the next deadline that is due. */

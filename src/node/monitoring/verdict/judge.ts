@@ -19,7 +19,8 @@ export class Judge implements Verdicts {
 	readonly #plan: PlanWatch;
 	#verdicts: readonly Verdict[] = [];
 	#severities = new Map<string, Severity>();
-	#blindSinceMs = new Map<string, number>();
+	/** By miner: since when its verdict is unknown, and since when for another cause than a pending proof. */
+	#blind = new Map<string, { readonly sinceMs: number; readonly stuckMs: number | undefined }>();
 
 	constructor(options: JudgeOptions) {
 		this.#options = options;
@@ -69,10 +70,19 @@ export class Judge implements Verdicts {
 		const { clock, alarms } = this.#options;
 		const now = clock.now();
 		const blind = decisions.flatMap(({ verdict, isBlind }) => (isBlind ? verdict : []));
-		this.#blindSinceMs = new Map(blind.map(({ miner }) => [miner, this.#blindSinceMs.get(miner) ?? now]));
-		const patienceMs = Math.max(limits.unknownAlarmMs, limits.unknownAlarmEpochs * epochMs);
+		this.#blind = new Map(
+			blind.map(({ miner, cause }) => {
+				const { sinceMs = now, stuckMs = now } = this.#blind.get(miner) ?? {};
+				return [miner, { sinceMs, stuckMs: cause === 'proof-pending' ? undefined : stuckMs }];
+			}),
+		);
+		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>
+			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
 		const overdue = blind
-			.filter(({ miner }) => now - (this.#blindSinceMs.get(miner) ?? now) >= patienceMs)
+			.filter(({ miner }) => {
+				const { sinceMs, stuckMs } = this.#blind.get(miner) ?? {};
+				return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, limits.proofPendingEpochs);
+			})
 			.map(({ miner, reason, advice }): [string, AlarmFacts] => [
 				miner,
 				{ miner, reason, advice: advice ?? 'Run `poster-node status`.' },

@@ -29,6 +29,7 @@ export class MinerPath {
 	readonly #situation: Situation;
 	readonly #miner: ActorId;
 	readonly #address: string;
+	readonly #holders: readonly string[];
 	readonly summary: MinerSummary | undefined;
 	/** The incidents that concern the miner. */
 	readonly incidents: readonly Incident[];
@@ -38,6 +39,7 @@ export class MinerPath {
 		this.#miner = miner;
 		this.#address = minerAddress(miner);
 		this.summary = situation.summaries.find(({ minerId }) => minerId === miner);
+		this.#holders = this.summary === undefined ? [] : holdersOf(this.summary);
 		this.incidents = situation.incidents.filter((incident) => concerns(incident, miner, situation.members));
 	}
 
@@ -47,7 +49,10 @@ export class MinerPath {
 		if (isAttached(this.#situation, this.#miner)) return [this.#storageWithoutChain(), prover];
 		const own = [this.#sectors(), this.#role('chain', () => passed()), prover];
 		if (this.#situation.shadowed.includes(this.#miner)) return own;
-		return [...own, this.#role('submitter', (member) => this.#submitter(member))];
+		// Without a storage node no sector counts as at risk, because another system may read them.
+		const hasStorage = this.#situation.members.some((member) => serves(member, 'storage', this.#miner));
+		const submitter = this.#role('submitter', (member) => this.#submitter(member));
+		return [...own, submitter, hasStorage ? passed() : this.#missing('storage')];
 	}
 
 	#role(role: Role, check: (member: Member) => Check): Check {
@@ -60,8 +65,12 @@ export class MinerPath {
 				failedBy(impairmentsOf(this.incidents, member.name, role, this.#miner)) ??
 				check(member),
 		);
-		const advice = 'Compare `poster-node roster show` with `poster-node nodes`.';
-		return anyOf(checks) ?? unknown('role-missing', `No member runs as a ${role} node for ${this.#address}.`, advice);
+		return anyOf(checks) ?? this.#missing(role);
+	}
+
+	#missing(role: Role): Check {
+		const fix = 'Compare `poster-node roster show` with `poster-node nodes`.';
+		return unknown('role-missing', `No member runs as a ${role} node for ${this.#address}.`, fix);
 	}
 
 	/** Undefined if the member is up. */
@@ -81,13 +90,11 @@ export class MinerPath {
 		if (summary.live === 0) return unknown('no-sectors', `${this.#address} has no live sectors.`);
 		if (summary.atRisk + summary.faulty === 0) return passed();
 		const storage = members.filter((member) => serves(member, 'storage', this.#miner));
-		const isDown = ({ subject }: Incident): boolean => storage.some(({ name }) => name === subject);
-		const lost = [...this.#find('storage-unavailable'), ...this.#find('member-down', isDown)];
 		const absent = storage.flatMap((member) => this.#absence(member) ?? []).find(({ state }) => state === 'unknown');
+		// `sectors-at-risk` and `sectors-faulty` make this a risk. They tell a loss from a restart, and name the sectors.
 		const reason = `${countOf(summary.atRisk + summary.faulty, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
 		return (
-			(summary.atRisk > 0 ? (failedBy(lost, summary.atRisk) ?? absent) : undefined) ??
-			unknown('unconfirmed', reason, `Run \`poster-node sectors --miner ${this.#address} --no-holder\`.`)
+			absent ?? unknown('unconfirmed', reason, `Run \`poster-node sectors --miner ${this.#address} --no-holder\`.`)
 		);
 	}
 
@@ -138,7 +145,7 @@ export class MinerPath {
 		const holders = this.#situation.members.filter((member) =>
 			summary === undefined
 				? isGranted(member, 'storage', this.#miner) && isOwed(member)
-				: holdersOf(summary).includes(member.name),
+				: this.#holders.includes(member.name),
 		);
 		const reads = holders.map((holder) => {
 			const outcome = outcomes.find(({ target }) => target === holder.id);
@@ -187,7 +194,8 @@ export class MinerPath {
 		const { step, target, passed: hasPassed = null, wallMs = 0, validMs = 0 } = outcome;
 		const action = ACTIONS.get(step)?.(target) ?? `pass the step ${step}`;
 		if (hasPassed === null) {
-			return unknown('rehearsal-pending', `${name} has not yet shown that it can ${action}.`, advice(member));
+			const doubt = step === 'proof' ? 'proof-pending' : 'rehearsal-pending';
+			return unknown(doubt, `${name} has not yet shown that it can ${action}.`, advice(member));
 		}
 		if (!hasPassed) {
 			const codes = step === 'submission' ? ['rehearsal-failed'] : ['rehearsal-failed', 'params-unusable'];

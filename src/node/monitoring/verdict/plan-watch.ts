@@ -48,7 +48,7 @@ export class PlanWatch {
 		const [first] = this.#planned.misfits.get(minerAddress(miner)) ?? [];
 		if (first === undefined) return undefined;
 		const advice = 'If this lasts, run `poster-node plan`.';
-		if (isUntimed(first)) return unknown('rehearsal-pending', 'The plan needs a prover that is not timed yet.', advice);
+		if (isUntimed(first)) return unknown('proof-pending', 'The plan needs a prover that is not timed yet.', advice);
 		const reason = `Deadline ${first.deadline} does not fit now (${whyNot(first)}). An alarm follows unless that ends shortly.`;
 		return unknown('unconfirmed', reason, advice);
 	}

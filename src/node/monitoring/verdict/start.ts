@@ -24,7 +24,8 @@ export function startVerdicts(
 		}),
 	});
 	monitors.alerts.follow(judge);
-	node.tasks.every('verdict', limits.verdictMs, () => void judge.decide());
+	const pauseMs = (): number => Math.max(limits.verdictMinMs, Math.min(core.shortEpochMs() / 4, limits.verdictMaxMs));
+	node.tasks.every('verdict', pauseMs, () => void judge.decide());
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
 	return judge;
 }

@@ -97,9 +97,10 @@ test('no step can be missing, untried, failed or old', () => {
 	];
 	for (const [name, step] of ['a/storage', 'a/spool', 'a/proof', 'chain/submission'].map((one) => one.split('/'))) {
 		const missing = step === 'spool' ? [] : [[{ step: 'later-release' }, 'rehearsal-pending']];
-		for (const [change, cause] of [...changes, ...missing]) {
+		for (const [change, usual] of [...changes, ...missing]) {
 			const mesh = meshOf();
 			Object.assign(mesh.step(name, step), change);
+			const cause = step === 'proof' && change.passed === null ? 'proof-pending' : usual;
 			assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause, evidenceAgeMs: null }, step);
 		}
 	}
@@ -115,10 +116,12 @@ const DOUBTS = [
 	['rehearsal-off', (mesh) => (mesh.member('a').profile.rehearsal.proves = false), false],
 	['earlier-release', (mesh) => (mesh.member('a').profile = null), false],
 	['earlier-release', (mesh) => delete mesh.member('chain').profile.rehearsal, false],
+	['role-missing', (mesh) => (mesh.member('chain').profile.submits = []), true],
+	['role-missing', ({ state }) => Object.assign(state.summaries[0], { lostWith: {} }) && state.members.splice(1, 1), true],
 	['state-unread', ({ state }) => (state.summaries = []), true],
 	['state-unread', ({ state }) => (state.epoch = 21), true],
 	['no-sectors', ({ state }) => (state.summaries = [minerWith(1000, {})]), false],
-	['rehearsal-pending', (mesh) => (mesh.member('a').record.estimates = []), true],
+	['rehearsal-pending', (mesh) => (mesh.step('a', 'spool').passed = null), true],
 ] as const;
 
 test('a verdict says why it is unknown, and raises an alarm in the end unless the operator chose that', () => {
@@ -126,8 +129,28 @@ test('a verdict says why it is unknown, and raises an alarm in the end unless th
 		const mesh = meshOf();
 		change(mesh);
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause }, String(change));
+		// The plan's alarm comes first if it lacks a submitter.
+		if (mesh.member('chain').profile.submits.length === 0) continue;
 		assert.deepEqual(mesh.after(limits.unknownAlarmEpochs * EPOCH_MS - 1), [], String(change));
 		assert.deepEqual(mesh.after(1), isAlarm ? ['verdict-unknown'] : [], String(change));
+	}
+});
+
+test("a slot's first proof has longer, and a brief restart meanwhile raises nothing", () => {
+	for (const change of [
+		(mesh) => (mesh.step('a', 'proof').passed = null),
+		(mesh) => (mesh.member('a').record.estimates = []),
+	]) {
+		const mesh = meshOf();
+		change(mesh);
+		assert.deepEqual(
+			[mesh.after(limits.proofPendingEpochs * EPOCH_MS - 2), mesh.verdict().cause],
+			[[], 'proof-pending'],
+		);
+		mesh.member('chain').state = 'down';
+		assert.deepEqual(mesh.after(1), []);
+		mesh.member('chain').state = 'up';
+		assert.deepEqual(mesh.after(1), ['verdict-unknown']);
 	}
 });
 
@@ -211,10 +234,24 @@ test('a mirror covers an unreachable storage node, and then the plan needs it', 
 
 test('a lost path is a risk only if sectors are left without a copy', () => {
 	const mesh = meshOf();
-	mesh.raise('store', 'storage-unavailable', '/mnt/a');
-	assert.equal(mesh.verdict().state, 'safe');
-	mesh.state.summaries[0].atRisk = 3;
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: 3 * 2 ** 35 });
+	const { id } = mesh.raise('store', 'storage-unavailable', '/mnt/a');
+	const answer = () => [mesh.verdict().state, mesh.judge.severityOf(id)];
+	assert.deepEqual(answer(), ['safe', 'warning']);
+	mesh.state.summaries[0].atRisk = 2349;
+	assert.deepEqual(answer(), ['unknown', 'warning'], 'its node restarts');
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 3, epochsLeft: 7 }).causedBy = id;
+	assert.deepEqual(answer(), ['at-risk', 'critical']);
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: 3, epochsLeft: 7 });
+});
+
+test('a bad token stops a submitter, also once it is rated a warning, and a bad token file does not', () => {
+	const stateWith = (change) => {
+		const mesh = meshOf();
+		Object.assign(mesh.raise('chain', 'chain-permission', 'ws://full'), change);
+		return mesh.verdict().state;
+	};
+	const changes = [{}, { severity: 'warning', raisedSeverity: 'critical' }, { severity: 'warning' }];
+	assert.deepEqual(changes.map(stateWith), ['at-risk', 'at-risk', 'safe']);
 });
 
 test('a failed WinningPoSt is not covered by the WindowPoSt slots', () => {
