@@ -56,7 +56,7 @@ function Tables({ miner, deadline, partitions, bad, badCount }: DeadlineReport):
 				? 'no storage node has the files'
 				: holders.map(
 						({ node, path, problem }) =>
-							html`<div><b>${node}</b> ${path} <small>${problem ?? 'readable'}</small></div>`,
+							html`<div class="copy"><b>${node}</b> ${path}<br /><small>${problem ?? 'readable'}</small></div>`,
 					),
 	});
 	const listed = bad.length < badCount ? `These are the first ${bad.length} of ${number(badCount)} bad sectors. ` : '';

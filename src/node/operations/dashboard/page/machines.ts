@@ -51,6 +51,7 @@ export function Storage({ miners }: Snapshot): VNode {
 		Miner: ({ miner }) => miner,
 		Path: ({ path }) => path,
 		Sectors: ({ sectors }) => number(sectors),
+		'Read time': ({ speed }) => speed && `${number(speed.readMs)} ms`,
 		'Lost if the node fails': ({ node, lostWith }) => number(Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0),
 	});
 	return card('Storage coverage', null, [

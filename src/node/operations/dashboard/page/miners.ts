@@ -20,7 +20,7 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return card('Miners', null, html`<ul>${shown.map((verdict) => row(verdict, snapshot))}</ul>${more}`);
 }
 
-function row(verdict: Verdict, { miners, funds }: Snapshot): VNode {
+function row(verdict: Verdict, { miners, funds, verdict: banner }: Snapshot): VNode {
 	const { miner, state, reason, advice, powerBytes, leftMs, evidenceAgeMs } = verdict;
 	const summary = miners.find((one) => one.miner === miner);
 	const sender = funds.find((one) => one.miner === miner);
@@ -32,9 +32,10 @@ function row(verdict: Verdict, { miners, funds }: Snapshot): VNode {
 	return html`<li key=${miner} class="miner" aria-label=${miner}>
 		<h3>${miner} ${tag(TONES[state], state.replace('-', ' '))}</h3>
 		<div>
-			<p>${withCode(reason)} ${stakes.length > 0 && html`<b>${stakes.join(', ')}.</b>`}</p>
+			${stakes.length > 0 && html`<p><b>${stakes.join(', ')}</b></p>`}
+			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
 			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
-			${evidenceAgeMs !== null && html`<small>The oldest evidence is ${duration(evidenceAgeMs)} old.</small>`}
+			${evidenceAgeMs !== null && html`<p class="muted">The oldest evidence is ${duration(evidenceAgeMs)} old.</p>`}
 		</div>
 		<dl>
 			${figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
