@@ -78,10 +78,22 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	await inBrowser("another node's page shows that alarm as text", async () => {
 		const other = await openPage(browser, await dashboardUrl(home('prover-1')));
 		await other.page.getByRole('heading', { name: MARKUP }).waitFor();
-		assert.equal(await other.page.locator('h1').textContent(), 'Your power is at risk');
+		await other.page.getByRole('heading', { level: 1, name: 'Your power is safe for now' }).waitFor();
 		assert.equal(await other.page.locator('img').count(), 0);
 		await screenshot(other.page, 'alarm');
 		await other.page.close();
+	});
+	const alertsOn = async (name, ...words) => {
+		const { code, stdout } = await cli('alerts', ...words, '--home', home(name), '--json');
+		return { code, ...JSON.parse(stdout) };
+	};
+	await bench.rule(t, 'an ack shows on another node, and a mute can be undone on a third', async () => {
+		assert.equal((await alertsOn('chain-1', 'mute', '--node', 'nobody')).error.code, 'alerts-unknown');
+		assert.equal((await alertsOn('chain-1', 'ack', 'storage-unavailable', '--for', '1h')).code, 0);
+		assert.equal((await alertsOn('chain-1', 'mute', '--code', 'low-balance')).code, 0);
+		await bench.waitFor('both arrive', async () => (await alertsOn('prover-2')).silences.length === 2);
+		assert.match((await cli('claims', '--home', home('prover-2'))).stdout, /Id: +\w{8}, acknowledged until/);
+		assert.equal((await alertsOn('prover-2', 'unmute', 'low-balance')).silences.length, 1);
 	});
 	const tested = cli('alerts', 'test', '--home', home('prover-1'), '--json');
 
@@ -102,6 +114,11 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 		);
 	});
 	await bench.waitFor('the resolve', async () => sent('storage-unavailable').includes('resolved'));
+
+	await bench.rule(t, 'the ack ends with its incident, which the history keeps', async () => {
+		await bench.waitFor('the ack ends', async () => (await alertsOn('chain-1')).silences.length === 0);
+		assert.match((await cli('history', '--home', home('prover-2'))).stdout, /storage-unavailable .* on storage-1/);
+	});
 
 	await bench.mineTo(epochsOf(1).challenge);
 	const holders = (name) =>
