@@ -91,7 +91,7 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 		assert.equal((await alertsOn('chain-1', 'mute', '--node', 'nobody')).error.code, 'alerts-unknown');
 		assert.equal((await alertsOn('chain-1', 'ack', 'storage-unavailable', '--for', '1h')).code, 0);
 		assert.equal((await alertsOn('chain-1', 'mute', '--code', 'low-balance')).code, 0);
-		await bench.waitFor('both arrive', async () => (await alertsOn('prover-2')).silences.length === 2);
+		assert.equal((await alertsOn('prover-2')).silences.length, 2);
 		assert.match((await cli('claims', '--home', home('prover-2'))).stdout, /Id: +\w{8}, acknowledged until/);
 		assert.equal((await alertsOn('prover-2', 'unmute', 'low-balance')).silences.length, 1);
 	});

@@ -69,8 +69,16 @@ function requireOne({ all = false }: SilenceOptions, target: string | undefined,
 	throw usageError(`name ${what} or pass --all${all ? ', but not both' : ''}`, '`poster-node alerts` lists the ids.');
 }
 
-async function post({ home }: CommonOptions, action: string, body: object): Promise<SilenceReport> {
-	return (await connectControl(home)).post<SilenceReport>(`/alerts/${action}`, body);
+async function post({ home, json }: CommonOptions, action: string, body: object): Promise<SilenceReport> {
+	const node = await connectControl(home);
+	const timeoutMs = limits.operatorAnswerMs + limits.controlAnswerMs;
+	const report = await node.post<SilenceReport>(`/alerts/${action}`, body, timeoutMs);
+	if (!json && report.unreached.length > 0) {
+		printRemark(
+			`Not confirmed by ${report.unreached.join(', ')}. A member that is down learns it when it returns. Releases before 0.4 ignore it.`,
+		);
+	}
+	return report;
 }
 
 export async function alertsTest(options: CommonOptions): Promise<void> {

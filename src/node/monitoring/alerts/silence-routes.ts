@@ -1,13 +1,15 @@
 /** Serves `alerts ack`, `alerts mute`, `alerts unack` and `alerts unmute`. */
 import { z } from 'zod';
-import { PosterError } from '../../../domain/errors.ts';
+import type { MemberView } from '../../../core/reader.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { readJson } from '../../base/control/body.ts';
+import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Alerts } from './alerts.ts';
 import { ALARMS } from './catalogue.ts';
 import { type Group, groupsOf } from './group.ts';
-import type { Silence } from './silences.ts';
+import { type Silence, silenceSchema } from './silences.ts';
 
 const name = z.string().min(1).max(limits.extensionKeyChars);
 const terms = {
@@ -23,14 +25,39 @@ const EndBody = z.strictObject({ target });
 export interface SilenceReport {
 	/** The acks or mutes that the request set or ended. */
 	readonly silences: readonly Silence[];
+	/** The names of the members that have not confirmed it. They learn it when they return, from release 0.4 on. */
+	readonly unreached: readonly string[];
 }
 
-export function silenceRoutes({ control, core, roster }: Needs<'control' | 'core' | 'roster'>, alerts: Alerts): void {
+const HAND_OVER: Query<Silence, null> = {
+	name: 'alert-silence',
+	callers: 'members',
+	request: silenceSchema,
+	response: z.null(),
+};
+
+export function silenceRoutes(parts: Needs<'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts): void {
+	const { control, core, roster, queries } = parts;
+	queries.handle(HAND_OVER, (silence) => {
+		alerts.silences.adopt(silence);
+		return null;
+	});
+	/** The operator may stop this node right after the command, before its statement has spread. */
+	const handOver = async (silences: readonly Silence[]): Promise<SilenceReport> => {
+		const tell = async ({ id, name, self, isUp }: MemberView): Promise<string[]> => {
+			for (const silence of self ? [] : silences) {
+				const options = { timeoutMs: limits.operatorAnswerMs };
+				if (!isUp || (await queries.ask(id, HAND_OVER, silence, options).catch(expected)) !== null) return [name];
+			}
+			return [];
+		};
+		return { silences, unreached: (await Promise.all(core.members().map(tell))).flat().sort() };
+	};
 	const by = (): string => core.nameOf(core.self);
 	control.routes.post('/alerts/ack', async (context) => {
 		const { target, ...rest } = await readJson(context, AckBody);
 		const groups = chooseGroups(groupsOf(alerts.report().incidents), target);
-		return context.json({ silences: groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() })) });
+		return context.json(await handOver(groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() }))));
 	});
 	control.routes.post('/alerts/mute', async (context) => {
 		const { node, code, ...rest } = await readJson(context, MuteBody);
@@ -43,7 +70,7 @@ export function silenceRoutes({ control, core, roster }: Needs<'control' | 'core
 		if (code !== undefined && !codes.includes(code)) {
 			throw unknown(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
 		}
-		return context.json({ silences: [alerts.silences.mute({ node, code }, { ...rest, by: by() })] });
+		return context.json(await handOver([alerts.silences.mute({ node, code }, { ...rest, by: by() })]));
 	});
 	for (const kind of ['ack', 'mute'] as const) {
 		control.routes.post(`/alerts/un${kind}`, async (context) => {
@@ -51,8 +78,7 @@ export function silenceRoutes({ control, core, roster }: Needs<'control' | 'core
 			const all = alerts.silences.list().filter((silence) => silence.kind === kind);
 			const silences = all.filter(({ id, node, code, incident }) => isNamed(target, id, node, code, incident?.code));
 			if (target !== undefined && silences.length === 0) throw unknown(`no ${kind} matches ${target}`, LIST_ADVICE);
-			for (const silence of silences) alerts.silences.end(silence);
-			return context.json({ silences });
+			return context.json(await handOver(silences.map((silence) => alerts.silences.end(silence))));
 		});
 	}
 }

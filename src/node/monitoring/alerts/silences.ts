@@ -12,7 +12,7 @@ import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from './group.t
 import { fitStatement, type Incident, incidentSchema, membersAtFault, text, wallMs } from './incident.ts';
 import { hasEnded, type MeshStatus } from './mesh-alarms.ts';
 
-const silenceSchema = z.object({
+export const silenceSchema = z.object({
 	/** An ack has the id of its incident. */
 	id: z.hex().length(16),
 	kind: z.enum(['ack', 'mute']),
@@ -88,8 +88,13 @@ export class Silences {
 		return this.#add({ id, kind: 'mute', ...(node && { node }), ...(code && { code }) }, terms);
 	}
 
-	end(silence: Silence): void {
-		this.#write({ ...silence, untilWallMs: 0 });
+	end(silence: Silence): Silence {
+		return this.#write({ ...silence, untilWallMs: 0 });
+	}
+
+	/** Takes one that another member hands over, ahead of its statement. */
+	adopt(silence: Silence): void {
+		this.#merge([silence]);
 	}
 
 	/** Ends each ack whose incident has grown or is resolved. */
