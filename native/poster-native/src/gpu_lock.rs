@@ -106,3 +106,31 @@ fn open(name: &str) -> Option<File> {
         result => result.ok(),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_real_proof_interrupts_a_sealing_job() {
+        let folder = tempfile::tempdir().unwrap();
+        SHARED_FOLDER.set(folder.path().to_path_buf()).unwrap();
+        for name in [PRIORITY, GPU] {
+            File::create(folder.path().join(name)).unwrap();
+        }
+        for is_background in [true, false] {
+            let sealing = lock(GPU).unwrap();
+            let proof = thread::spawn(move || GpuLock::new(is_background).acquire());
+            if is_background {
+                thread::sleep(10 * INSTANT);
+                assert!(!is_post_waiting());
+            }
+            while !is_background && !is_post_waiting() {
+                thread::sleep(INSTANT);
+            }
+            assert!(!proof.is_finished());
+            drop(sealing);
+            proof.join().unwrap();
+        }
+    }
+}
