@@ -41,8 +41,8 @@ function alarmsOf(bench: MeshBench, name: string) {
 	};
 }
 
-function raisedCodes(bench: MeshBench): readonly unknown[] {
-	const codes = bench.events.filter(({ type }) => type === 'alarm').map(({ facts }) => facts['code']);
+function raisedCodes(bench: MeshBench): readonly string[] {
+	const codes = bench.events.filter(({ type }) => type === 'alarm').map(({ facts }) => String(facts['code']));
 	return [...new Set(codes.filter((code) => CODES.includes(code)))].sort();
 }
 

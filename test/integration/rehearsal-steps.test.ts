@@ -96,7 +96,7 @@ test('the params step names the file and its fault, and counts changes', async (
 		[file, /is missing/, () => rm(file)],
 		[key, /is missing/, () => rm(key)],
 		[key, /verifying key is damaged/, async () => writeFile(key, (await readFile(key)).fill(7, 1000, 1100))],
-	];
+	] as const;
 	for (const [path, reason, fault] of faults) {
 		await fault();
 		const text = await found(step);

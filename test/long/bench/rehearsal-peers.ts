@@ -18,7 +18,7 @@ for (const node of nodes) {
 	new VanillaServer(ports, { cacheBytes: 0, emit: () => undefined }).serveOn(node.streams);
 }
 
-process.on('message', async ({ miner, sectors }) => {
+async function fetchRound({ miner, sectors }): Promise<void> {
 	for (const { streams } of nodes) {
 		const challenge = { proofType: ZERO_SECTOR_TYPE, miner: actorId(miner), randomness: randomChallenge() };
 		const request = { ...challenge, sectors: zeroManifest(sectors) };
@@ -26,6 +26,8 @@ process.on('message', async ({ miner, sectors }) => {
 		assert.equal(records.flat().filter((record) => 'proof' in record).length, sectors);
 	}
 	process.send?.('fetched');
-});
+}
+
+process.on('message', (round) => void fetchRound(round));
 process.on('disconnect', () => process.exit(0));
 process.send?.(nodes.map(({ id, mesh }) => ({ id, addresses: mesh.addresses() })));

@@ -84,7 +84,9 @@ export class ProofStep {
 		if (problems.length > 0) return problems;
 		const job = await this.#job(attempt);
 		if (job === undefined) return 'later';
-		const made = await this.#prove(job, isAlone, attempt).finally(() => job.spool !== NO_SPOOL && dropJob(job, log));
+		await using cleanup = new AsyncDisposableStack();
+		if (job.spool !== NO_SPOOL) cleanup.defer(() => dropJob(job, log));
+		const made = await this.#prove(job, isAlone, attempt);
 		if (made === undefined) return 'later';
 		this.#waitingSinceMs = undefined;
 		const result = await checkProof(

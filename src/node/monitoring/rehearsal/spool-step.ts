@@ -59,7 +59,9 @@ export class SpoolStep {
 		// This also shows that a worker can still be started, which every cancelled proof needs.
 		const job = await workers.sample(proofType, signal).catch(expected);
 		if (job instanceof PosterError) return [this.#workerFailed('a new worker cannot run', job)];
-		const proof = await readFile(job.spool.path).finally(() => dropJob(job, log));
+		await using cleanup = new AsyncDisposableStack();
+		cleanup.defer(() => dropJob(job, log));
+		const proof = await readFile(job.spool.path);
 		const { statement: request } = job;
 		const local = {
 			async *generate() {
