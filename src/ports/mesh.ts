@@ -42,6 +42,8 @@ export interface Mesh {
 	readonly self: NodeId;
 	/** Own listening multiaddrs, with the peer id. */
 	addresses(): readonly string[];
+	/** The multiaddrs at which this node dials a member, without the peer id. */
+	addressesOf(peer: NodeId): Promise<readonly string[]>;
 	/** Call once. Rejects with `mesh-listen` if the listen address cannot be bound. */
 	start(handlers: MeshHandlers): Promise<void>;
 	stop(): Promise<void>;

@@ -81,7 +81,9 @@ test('a prover names a firewall, damaged parameters and a lost spool', async (t)
 	const served = () => bench.metric('store-1', 'poster_vanilla_served_total', /outcome="disk"/);
 
 	await bench.rule(t, 'both faults are named although no deadline is due', async () => {
-		assert.equal((await raised('storage-unreachable', /prover-1 cannot connect to store-1/))?.facts['node'], 'store-1');
+		const { facts } = await raised('storage-unreachable', /prover-1 cannot connect to store-1/);
+		assert.equal(facts['node'], 'store-1');
+		assert.ok(facts['advice'].includes(first.network.announce[0]), facts['advice']);
 		assert.equal((await raised('params-unusable', /parameter file is damaged/))?.subject, file);
 		assert.equal(await served(), 0);
 	});

@@ -75,7 +75,9 @@ test('the spool step tells the folder, its size, the check worker and the worker
 	assert.equal(await found(step), '');
 
 	command[0] = join(parts.root, 'absent');
-	assert.match(await found(step), /^rehearsal-failed check worker: a new worker cannot run.*absent is executable/);
+	assert.match(await found(step), /^rehearsal-failed \S+absent: the program \S+ does not exist/);
+	await writeFile(command[0], '');
+	assert.match(await found(step), /is not executable. Run `chmod \+x \S+absent`/);
 });
 
 test('the params step names the file and its fault, and counts changes', async (t) => {

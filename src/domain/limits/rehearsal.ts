@@ -7,7 +7,7 @@ export const rehearsalLimits = {
 	rehearsalSpread: 8,
 	/**
 	 * An attempt may take this long, and a step must fail for this long before it raises an alarm. With the default
-	 * interval of 6 epochs, a hang is confirmed within 13 epochs.
+	 * interval of 6 epochs, a hang is confirmed within about 12 epochs.
 	 */
 	rehearsalPatienceEpochs: 3,
 	/** The least patience. Short epochs do not make a restart or a busy machine faster. */

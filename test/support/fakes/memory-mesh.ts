@@ -170,6 +170,10 @@ class MemoryMesh implements Mesh {
 		return [`/memory/${this.self}`];
 	}
 
+	async addressesOf(peer: NodeId): Promise<readonly string[]> {
+		return [`/memory/${peer}`];
+	}
+
 	async start(handlers: MeshHandlers): Promise<void> {
 		this.#node.start(handlers);
 	}

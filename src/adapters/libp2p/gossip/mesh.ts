@@ -2,6 +2,7 @@
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
 import type { Connection, Libp2p, StreamCloseEvent } from '@libp2p/interface';
+import { peerIdFromString } from '@libp2p/peer-id';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -11,6 +12,7 @@ import type { Log } from '../../../ports/log.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { AddressBook } from '../connections/address-book.ts';
+import { signedFirst, withoutPeer } from '../connections/addresses.ts';
 import type { Dialer } from '../connections/dialer.ts';
 import type { Guests } from '../connections/guests.ts';
 import type { Membership } from '../connections/membership.ts';
@@ -61,6 +63,11 @@ export class Libp2pMesh implements Mesh {
 
 	addresses(): readonly string[] {
 		return this.#components.node.getMultiaddrs().map(String);
+	}
+
+	async addressesOf(peer: NodeId): Promise<readonly string[]> {
+		const known = await this.#components.node.peerStore.get(peerIdFromString(peer)).catch(() => undefined);
+		return signedFirst(known?.addresses ?? []).map((address) => String(withoutPeer(address)));
 	}
 
 	async start(handlers: MeshHandlers): Promise<void> {

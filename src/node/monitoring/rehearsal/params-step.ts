@@ -14,7 +14,7 @@ import { minersOfSize, ownProblem, type StepParts } from './parts.ts';
 import { DiskCheck, withTimeout } from './patience.ts';
 import type { Attempt, Problem, Step } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
-import { causeText, workerFacts } from './worker-failure.ts';
+import { causeText, workerProblem } from './worker-failure.ts';
 
 export class ParamsStep {
 	/** How often the files have changed since the node started. */
@@ -28,6 +28,7 @@ export class ParamsStep {
 	/** A test key has no published digest, so the first one that works takes that place. */
 	#testKey: Hex32 | undefined;
 	#stamp: string | undefined;
+	#verifierError: PosterError | undefined;
 	/** The result of hashing the parameters, which takes minutes. It holds until the files change. */
 	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
 	readonly #disk = new DiskCheck(() => this.#inspect());
@@ -102,20 +103,22 @@ export class ParamsStep {
 
 	/** The verifier loads the key before it looks at the proof, so any verdict shows that both work. */
 	async #askVerifier(signal: AbortSignal): Promise<readonly Problem[]> {
-		const { workers, core } = this.#parts;
+		const { workers } = this.#parts;
 		const sectors = [{ number: sectorNumber(0), commR: NO_COMMITMENT }];
 		const statement = { proofType: this.#proofType, miner: actorId(0), randomness: NO_COMMITMENT, sectors };
 		try {
 			// The request outlives the signal, because its own timeout replaces a hung worker.
 			await raceSignal(workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES)), signal);
 			if (this.#isTest) this.#testKey ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
+			this.#verifierError = undefined;
 			return [];
 		} catch (cause) {
 			const error = expected(cause);
 			const isKey = error.code === 'verifier-no-key' || isBadFile(error.cause);
 			if (isKey) return [this.#damaged(this.#key, causeText(error))];
-			const facts = workerFacts('the verify worker fails', core.nameOf(core.self), error);
-			return [ownProblem(this.#parts, 'rehearsal-failed', 'verifier', facts)];
+			// A worker that cannot start is retried so rarely that the wait for it times out.
+			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
+			return [workerProblem(this.#parts, 'verifier', 'the verify worker fails', this.#verifierError ?? error)];
 		}
 	}
 

@@ -3,10 +3,10 @@ import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ProofOutput } from '../../../ports/prover.ts';
 import type { PostStatement } from '../../../ports/verifier.ts';
 import { isBadFile, type ParamsStep } from './params-step.ts';
-import { ownProblem, type StepParts } from './parts.ts';
+import type { StepParts } from './parts.ts';
 import { withTimeout } from './patience.ts';
 import type { Attempt, StepResult } from './step.ts';
-import { causeText, lacksMemory, workerFacts } from './worker-failure.ts';
+import { causeText, lacksMemory, workerProblem } from './worker-failure.ts';
 
 export interface SlotProof {
 	readonly slot: string;
@@ -22,7 +22,7 @@ export async function checkProof(
 	{ slot, program, statement, made }: SlotProof,
 	attempt: Attempt,
 ): Promise<StepResult> {
-	const { clock, core, workers } = parts;
+	const { clock, workers } = parts;
 	const error =
 		made instanceof PosterError
 			? made
@@ -38,7 +38,7 @@ export async function checkProof(
 	const blamed = mayBeFile ? await files.blame(causeText(error), attempt.signal) : [];
 	if (blamed.length > 0) return blamed;
 	const what = program === undefined ? `the slot ${slot} cannot prove` : `the external prover ${program} cannot prove`;
-	return [ownProblem(parts, 'rehearsal-failed', slot, workerFacts(what, core.nameOf(core.self), error))];
+	return [workerProblem(parts, slot, what, error)];
 }
 
 function invalidProof(): PosterError {

@@ -2,6 +2,7 @@
 import { actorId } from '../../../domain/ids.ts';
 import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
 import type { VerifyingKey } from '../../../ports/verifier.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { WinningTypes } from '../../proving/params/proof-keys.ts';
 import { slotName } from '../../proving/workers/builtin-provers.ts';
@@ -15,7 +16,7 @@ import { StorageStep } from './storage-step.ts';
 import { serveStoredSectors } from './stored-sectors.ts';
 import { type ObservedSlot, WinningStep } from './winning-step.ts';
 
-export interface ProvingParts extends Omit<ProofStepParts, 'storage'>, PoolParts {
+export interface ProvingParts extends Omit<ProofStepParts, 'storage'>, PoolParts, Needs<'mesh'> {
 	/** Undefined without the prover role. */
 	readonly gatherer: Gatherer | undefined;
 	readonly winningSlot: ObservedSlot | undefined;

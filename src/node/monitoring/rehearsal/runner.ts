@@ -90,7 +90,8 @@ export class RehearsalRunner {
 		if (passed === true && failures === undefined && !isChanged) return decidedMs + everyMs;
 		if (last === undefined) return 0;
 		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
-		if (isChanged || failures === undefined || passed !== false) return last.endedMs + epochMs;
+		if (isChanged || failures === undefined) return last.endedMs + epochMs;
+		if (passed !== false) return last.endedMs - failures.lastTookMs + epochMs;
 		const backoffMs = failures.lastTookMs * Math.min(failures.count, limits.rehearsalBackoff);
 		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
 	}

@@ -11,12 +11,16 @@ import { dropJob } from '../../proving/prover/drop-job.ts';
 import { minersOfSize, ownProblem, provenMiners, type StepParts } from './parts.ts';
 import { DiskCheck, withTimeout } from './patience.ts';
 import type { Problem, Step } from './step.ts';
-import { causeText, workerFacts } from './worker-failure.ts';
+import { causeText, workerProblem } from './worker-failure.ts';
+
+const CHECK_WORKER = 'check worker';
 
 export class SpoolStep {
 	readonly #parts: StepParts;
 	readonly #gatherer: Pick<Gatherer, 'probe'>;
 	readonly #folder: string;
+	/** Why the check worker last failed, until it works again. */
+	#workerFault: Problem | undefined;
 	readonly #disk = new DiskCheck(() => this.#inspect());
 
 	constructor(parts: StepParts, gatherer: Pick<Gatherer, 'probe'>) {
@@ -42,11 +46,17 @@ export class SpoolStep {
 	/** The problems that a probe met on this machine. */
 	localProblems({ localError, waitedFor }: ProbeResult): readonly Problem[] {
 		if (waitedFor === 'checker') {
+			// A worker that cannot start is retried so rarely that the wait for it times out.
+			if (this.#workerFault !== undefined) return [this.#workerFault];
 			const advice = `The node restarts the worker within a minute. If this repeats, check the memory and the disk of ${this.#folder}.`;
-			return [this.#workerProblem({ reason: 'the check worker does not answer', advice })];
+			return [this.#checkProblem({ reason: 'the check worker does not answer', advice })];
 		}
+		this.#workerFault = undefined;
 		if (localError === undefined) return [];
-		if (!localError.code.startsWith('spool-')) return [this.#workerFailed('the check worker fails', localError)];
+		if (!localError.code.startsWith('spool-')) {
+			this.#workerFault = workerProblem(this.#parts, CHECK_WORKER, 'the check worker fails', localError);
+			return [this.#workerFault];
+		}
 		const advice = `Free space or quota in ${this.#folder}, and make it writable. \`${shellCommand(['df', this.#folder])}\` shows its disk.`;
 		return [this.#unusable({ reason: causeText(localError), advice })];
 	}
@@ -58,7 +68,7 @@ export class SpoolStep {
 		if (problems.length > 0 || proofType === undefined) return problems;
 		// This also shows that a worker can still be started, which every cancelled proof needs.
 		const job = await workers.sample(proofType, signal).catch(expected);
-		if (job instanceof PosterError) return [this.#workerFailed('a new worker cannot run', job)];
+		if (job instanceof PosterError) return [workerProblem(this.#parts, CHECK_WORKER, 'a new worker cannot run', job)];
 		await using cleanup = new AsyncDisposableStack();
 		cleanup.defer(() => dropJob(job, log));
 		const proof = await readFile(job.spool.path);
@@ -72,7 +82,7 @@ export class SpoolStep {
 		const found = this.localProblems(result);
 		if (found.length > 0 || result.ok.size > 0) return found;
 		const reason = `the check worker does not accept a valid vanilla proof: ${result.failed[0]?.code ?? 'no verdict'}`;
-		return [this.#workerProblem({ reason, advice: 'Test the memory of this machine.' })];
+		return [this.#checkProblem({ reason, advice: 'Test the memory of this machine.' })];
 	}
 
 	async #inspect(): Promise<AlarmFacts | undefined> {
@@ -104,13 +114,8 @@ export class SpoolStep {
 		return ownProblem(this.#parts, 'spool-unusable', this.#folder, { ...facts, path: this.#folder });
 	}
 
-	#workerFailed(what: string, error: PosterError): Problem {
-		const { core } = this.#parts;
-		return this.#workerProblem(workerFacts(what, core.nameOf(core.self), error));
-	}
-
-	#workerProblem(facts: AlarmFacts): Problem {
-		return ownProblem(this.#parts, 'rehearsal-failed', 'check worker', facts);
+	#checkProblem(facts: AlarmFacts): Problem {
+		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER, facts);
 	}
 }
 

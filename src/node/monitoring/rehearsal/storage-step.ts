@@ -8,6 +8,7 @@ import { type ActorId, type NodeId, sectorNumber } from '../../../domain/ids.ts'
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../domain/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../proving/gather/probe.ts';
@@ -21,10 +22,11 @@ import { NO_COMMITMENT, randomSectors } from './stored-sectors.ts';
 
 /** A sector that no node holds. Asking for it tests the stream and the vanilla worker when no real sector is known. */
 const ABSENT_SECTOR = { number: sectorNumber(2 ** 32 - 1), commR: NO_COMMITMENT };
+const NAMED_ADDRESSES = 3;
 /** Failures that show damage. The others may only mean that the sample is outdated, or that a disk is away. */
 const DAMAGE: ReadonlySet<string> = new Set(['short', 'unreadable', 'failed']);
 
-export interface StorageStepParts extends StepParts {
+export interface StorageStepParts extends StepParts, Needs<'mesh'> {
 	readonly gatherer: Pick<Gatherer, 'probe' | 'isFetching'>;
 	readonly spool: Pick<SpoolStep, 'folderProblems' | 'localProblems'>;
 	readonly pools: SectorPools;
@@ -119,7 +121,7 @@ export class StorageStep {
 		if (holder.member.self && result.ok.size === request.sectors.length)
 			this.#ownSamples.set(request.proofType, request);
 		if (result.streamError === 'stream-busy') return 'later';
-		const facts = this.#linkFacts(holder, result);
+		const facts = await this.#linkFacts(holder, result);
 		if (facts === undefined) return this.#sectorProblems(holder, request, result, search);
 		const { name } = holder.member;
 		return [
@@ -149,8 +151,8 @@ export class StorageStep {
 	}
 
 	/** Undefined if the link works. */
-	#linkFacts({ member }: Holder, result: ProbeResult): AlarmFacts | undefined {
-		const { core } = this.#parts;
+	async #linkFacts({ member }: Holder, result: ProbeResult): Promise<AlarmFacts | undefined> {
+		const { core, mesh } = this.#parts;
 		const { streamError, waitedFor, failed, ok } = result;
 		const [prover, storage] = [core.nameOf(core.self), member.name];
 		const invalid = failed.find(({ code }) => !SECTOR_FAILURES.some((failure) => failure === code));
@@ -163,9 +165,10 @@ export class StorageStep {
 		if (streamError === null && (waitedFor === null || ok.size > 0)) return undefined;
 		const isConnected = member.self || core.members('storage').some((one) => one.id === member.id && one.isConnected);
 		if (!isConnected || streamError === 'stream-not-connected') {
+			const addresses = (await mesh.addressesOf(member.id)).slice(0, NAMED_ADDRESSES).join(' or ');
 			return {
 				reason: `${prover} cannot connect to ${storage}, although its heartbeats arrive through other members`,
-				advice: `Allow TCP between ${prover} and ${storage} in both directions, on the ports that \`poster-node nodes\` shows. Check firewalls, routes and [network] announce.`,
+				advice: `Open the firewall and check the route from ${prover} to ${addresses || 'the listen address'} of ${storage}. If that address is wrong, correct [network] announce on ${storage}.`,
 			};
 		}
 		// Pings close a connection that loses packets, so silence on an open one is the fault of the disks.
