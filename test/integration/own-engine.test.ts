@@ -27,7 +27,7 @@ test('auto uses the own engine after a self-test or with low memory, and falls b
 	const keys = ['--params', folder, '--test-params'];
 	const decoded = join(folder, 'decoded');
 	const job = await makeSample([native], folder, WINDOW_2KIB, never);
-	const verifier = new NativeVerifier(await nativeChild('verify', ...keys));
+	const verifier = new NativeVerifier(await nativeChild('verify', '--params', shared, '--test-params'));
 	t.after(() => verifier.close());
 	const child = await nativeChild('prove', ...keys, '--engine', 'auto', '--own-dir', decoded);
 	const slot = new NativeProverSlot('cpu-0', child, systemClock);
@@ -51,11 +51,9 @@ test('auto uses the own engine after a self-test or with low memory, and falls b
 	assert.deepEqual([own.engine, own.alarm], ['own', undefined]);
 	assert.equal((await prove(true)).engine, 'stock', 'a job that is to be made by the library');
 
-	// Replace the last point with another valid one. The stock engine keeps its mapping of the good file.
-	const params = join(folder, `${STEM}.params`);
-	const bytes = await readFile(params);
-	await rm(params);
-	await writeFile(params, bytes.copyWithin(-192, -384));
+	// Only the own engine verifies its proof, so only it fails under a key with other valid points.
+	const key = join(folder, `${STEM}.vk`);
+	await writeFile(key, (await readFile(key)).copyWithin(-192, -384));
 	const fallen = await prove();
 	assert.equal(fallen.engine, 'stock');
 	assert.match(fallen.alarm ?? '', /disabled for proof type 10/);
@@ -68,6 +66,9 @@ test('auto uses the own engine after a self-test or with low memory, and falls b
 		[(await prove()).engine, (await readdir(decoded)).some((name) => name.endsWith('.json'))],
 		['stock', false],
 	);
+
+	for (const name of [`${STEM}.params`, `${STEM}.vk`]) await copyFile(join(shared, name), join(folder, name));
+	assert.equal((await prove()).engine, 'own', 'new files undo the fallback');
 });
 
 test('a self-test that cannot run reports the reason', async (t) => {

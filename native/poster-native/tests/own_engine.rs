@@ -60,7 +60,7 @@ fn copy_params(setup: &mut Setup) -> PathBuf {
     params
 }
 
-/// Replaces the file, so that an existing mapping keeps the old content.
+/// Replaces the file with a changed copy.
 fn edit(path: &Path, change: fn(&mut Vec<u8>)) {
     let mut bytes = fs::read(path).unwrap();
     change(&mut bytes);
@@ -109,13 +109,13 @@ fn auto_is_ours_only_between_a_passed_self_test_and_a_failure() {
     assert_eq!(engines, [Value::Null, json!("own")]);
     assert_eq!(answer["phases"].as_object().unwrap().len(), 5);
 
-    // The stock engine maps the good file first, so only the own engine reads the wrong points.
+    // Only the own engine verifies its proof, so only it fails under a wrong key.
+    let key = params.with_extension("vk");
     let mut prover = setup.prover(&["--engine", "auto"], &[]);
-    run(&setup, &mut prover, &[("stock", json!(true))]);
-    swap_last_points(&params);
+    swap_last_points(&key);
     let (answer, phases) = run(&setup, &mut prover, &[]);
     prover.finish();
-    swap_last_points(&params);
+    swap_last_points(&key);
     assert_eq!(answer["engine"], json!("stock"));
     let mut engines: Vec<_> = phases
         .iter()
