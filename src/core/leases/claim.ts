@@ -42,9 +42,11 @@ export function claimPartitions(state: LeasesContext, partitions: readonly Parti
 		const leased = observeLeases(state, partition, leases) && !allLeasesStalled(state, partition, load, leases);
 		if (leased || state.jobs.has(partition.item.id)) served.add(partition.item.miner);
 		else observeShortfall(state, partition);
-		if (!leased && whyNotClaim(state, partition, load) === null) return true;
-		claimOf(state, partition).availableAt = null;
-		return false;
+		const claim = claimOf(state, partition);
+		const isAvailable = !leased && whyNotClaim(state, partition, load) === null;
+		claim.availableAt = isAvailable ? (claim.availableAt ?? state.now) : null;
+		// A partition that is left to a peer must not hold up this node's backups and early proofs.
+		return claim.availableAt !== null && isReached(state, claim.availableAt + waitForRetryMs(state, partition));
 	});
 	const early = new Set(free.filter((partition) => isEarlyClaim(state, partition, load)));
 	const hadUnclaimed = free.some((partition) => partition.item.kind !== 'dry' && !early.has(partition));

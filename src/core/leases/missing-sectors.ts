@@ -12,8 +12,8 @@ import { backedSkips, bestResult, isReopened, noteImproving } from '../proofs/in
 import { isReached, longEpochMs } from '../runtime/index.ts';
 import { givenUp, holdersOf, holdingsOf } from '../sectors/index.ts';
 import { pastNoReturn, proofEstimate } from '../slots/index.ts';
+import { hasIdleSlot } from './capacity.ts';
 import { isBeingProven, isLatestStart, type Load } from './load.ts';
-import { freeSlots } from './peer-leases.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** `prover-idle` allows a proof only in a slot that no other partition needs. */
@@ -93,9 +93,13 @@ export function observeShortfall(state: LeasesContext, partition: Partition): vo
 	if (unreachable.size > 0) claim.missing ??= unreachable;
 }
 
-/** How long this node leaves the partition to a peer that has its other sectors and a free slot. */
+/** How long this node leaves the partition to a peer that has its other sectors. An idle node takes it from a busy one. */
 export function waitForRetryMs(state: LeasesContext, partition: Partition): number {
 	const peer = waitingPeer(state, partition);
-	if (peer === null || freeSlots(state, peer) <= 0 || pastNoReturn(state, partition, 0)) return 0;
+	const record = peer === null ? undefined : state.peers.get(peer)?.record?.envelope.body;
+	if (record === undefined || pastNoReturn(state, partition, 0)) return 0;
+	// Gathers do not count, because they may be about to fail in the same way.
+	const isBusy = record.leases.filter(({ phase }) => phase !== 'gather').length >= record.slots;
+	if (isBusy && hasIdleSlot(state)) return 0;
 	return limits.gatherPauseMs + RETRY_STEPS * scaleByHealth(state, limits.rankStepMs);
 }
