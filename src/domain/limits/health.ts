@@ -36,7 +36,7 @@ export const healthLimits = {
 	checksPerPath: 16,
 	/** Unlisted sectors per batch that all storage nodes search for. Each search touches every disk. */
 	checkSearches: 16,
-	/** Failed sectors that a storage node remembers per miner, and checks again per poll. */
+	/** Failed sectors that a storage node remembers per miner, and checks again per path and poll. */
 	failedSectors: 16 * KIB,
 	failedRechecks: 16,
 	/** Each deadline is pre-checked within this many epochs before its challenge: six hours. */

@@ -48,8 +48,8 @@ export const provingLimits = {
 	/** Sectors per job of the vanilla worker (800 KB of proofs). An urgent request waits for at most one such job. */
 	vanillaChunkSectors: 32,
 	/**
-	 * A vanilla worker with pending sectors is killed after this long without any response. Its own timeout per sector is
-	 * 15 s, or 90 s on a disk that still serves other reads.
+	 * A vanilla worker with pending sectors is killed after this long without any response. It answers a sector after 30 s
+	 * without progress, and at least every 90 s.
 	 */
 	vanillaSilenceMs: 120_000,
 

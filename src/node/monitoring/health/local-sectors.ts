@@ -71,15 +71,23 @@ export class SectorHealth {
 		this.#miners.set(miner, stored);
 	}
 
-	/** Repeats the challenges that failed, and goes on while sectors pass. New challenges could miss partial damage. */
+	/**
+	 * Repeats the challenges that failed, and goes on while sectors pass. New challenges could miss partial damage. Each
+	 * path has its own turn, so that the many failures of a dead disk do not hide a repair elsewhere.
+	 */
 	async recheck(): Promise<void> {
-		for (const { failed } of this.#miners.values()) {
-			for (let before = Number.POSITIVE_INFINITY; failed.size < before; ) {
-				before = failed.size;
-				const oldest = failed.values().take(limits.failedRechecks).toArray();
-				await Promise.all(oldest.map(({ challenge, sector }) => this.#read(challenge, sector)));
+		const byPath = Map.groupBy(
+			this.#miners.values().flatMap(({ failed }) => failed.values()),
+			({ failure }) => failure.path,
+		);
+		const repeats = byPath.values().map(async (failures) => {
+			while (failures.length > 0) {
+				const oldest = failures.splice(0, limits.failedRechecks);
+				const outcomes = await Promise.all(oldest.map(({ challenge, sector }) => this.#read(challenge, sector)));
+				if (!outcomes.includes(null)) return;
 			}
-		}
+		});
+		await Promise.all(repeats);
 	}
 
 	#inventory({ miner, run, since }: RequestOf<typeof INVENTORY>): ResponseOf<typeof INVENTORY> {

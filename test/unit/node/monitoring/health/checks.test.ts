@@ -99,3 +99,15 @@ test('the sectors of a hung path do not keep healthy ones from passing their che
 	});
 	assert.deepEqual([...result.good], range(1900, 2000));
 });
+
+test('a repaired sector passes at the next poll, however many failed on another path', async () => {
+	const world = healthWorld({ 3: [partition(range(0, 101))] });
+	const { disk, sectors } = world.storage('s1', { path: '/a', sectors: range(0, 100) }, { path: '/b', sectors: [100] });
+	const failing = (sector: number) => ({ failure: 'unreadable', detail: sector < 100 ? '/a/sealed' : '/b/sealed' });
+	disk.read = async (sector) => failing(sector);
+	for (const some of [range(0, 100), [100]]) await world.onChain.check(MINER, Bitfield.of(some), world);
+	disk.read = async (sector) => (sector < 100 ? failing(sector) : GOOD);
+	await sectors.recheck();
+	await world.pass(1);
+	assert.equal(world.onProver.summaries()[0]?.noHolder, 100);
+});
