@@ -78,7 +78,8 @@ test('the dashboard and the notifications follow a mesh', async (t) => {
 	await inBrowser("another node's page shows that alarm as text", async () => {
 		const other = await openPage(browser, await dashboardUrl(home('prover-1')));
 		await other.page.getByRole('heading', { name: MARKUP }).waitFor();
-		await other.page.getByRole('heading', { level: 1, name: 'Your power is safe for now' }).waitFor();
+		// The path holds no sectors, but the slots' first proofs are still held.
+		await other.page.getByRole('heading', { level: 1, name: 'Your power is not confirmed safe' }).waitFor();
 		assert.equal(await other.page.locator('img').count(), 0);
 		await screenshot(other.page, 'alarm');
 		await other.page.close();
