@@ -19,9 +19,10 @@ interface SilenceOptions extends CommonOptions {
 
 export async function alertsShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
-	const report = await node.get<AlertsReport>('/alerts');
-	if (options.json) return printJson(report);
 	// Nodes before release 0.4 report neither verdicts nor silences.
+	type Added = 'verdicts' | 'silences';
+	const report = await node.get<Omit<AlertsReport, Added> & Partial<Pick<AlertsReport, Added>>>('/alerts');
+	if (options.json) return printJson(report);
 	const { incidents, notifiers, receivers, verdicts = [], silences = [] } = report;
 	const alarms = incidents.length === 0 ? ['The mesh has no alarms.'] : renderIncidents(incidents, Date.now());
 	const senders =

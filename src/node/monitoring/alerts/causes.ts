@@ -34,6 +34,10 @@ const onlyThere: Test = ({ effect, cause, causes }) =>
 /** No other member makes up for the cause. */
 const critical: Test = ({ cause }) => cause.severity === 'critical';
 const explained: Test = ({ cause }) => cause.causedBy !== undefined;
+/** One lost sector makes the plan fail, and that must not explain the trouble of every deadline. */
+const unexplained: Test = (pair) => !explained(pair);
+/** The rehearsal step `sectors of NODE`. */
+const ofSectors: Test = ({ effect }) => effect.subject.startsWith('sectors of ');
 const together: Test = (pair) => gapMs(pair) <= pair.delays.togetherMs;
 /** So close that one notification lists both. */
 const atOnce: Test = (pair) => gapMs(pair) < pair.delays.fireMs;
@@ -111,8 +115,8 @@ const RULES: readonly Rule[] = [
 	[['announcement-differs'], ['chain-stalled', 'full-nodes-disagree'], together],
 	[['submitter-fails', 'low-balance'], ['sender-refused'], sameMiner],
 	[['foreign-message'], ['sender-blocked'], together],
-	[SUBMISSION, [...SENDER, 'fee-debt'], sameMiner],
-	[['submission-refused'], ['low-balance'], sameMiner, together],
+	[SUBMISSION, SENDER, sameMiner],
+	[['submission-refused'], ['low-balance', 'fee-debt'], sameMiner, together],
 	// Provers
 	[[...SLOT, 'verifier-unavailable', 'bad-result', 'keys-differ', 'rehearsal-failed', 'winning-slow'], ['params-unusable'], sameMember],
 	[['keys-differ'], ['params-unusable'], onlyThere],
@@ -124,7 +128,7 @@ const RULES: readonly Rule[] = [
 	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['storage-unavailable'], sameMember, samePath],
 	[['precheck-behind'], ['storage-slow'], sameMember, samePath],
 	[['storage-unreachable'], ['storage-unavailable'], sameMember, together],
-	[['rehearsal-failed'], ['storage-unavailable', 'sectors-at-risk', 'sectors-faulty'], sameMember, ({ effect }) => !effect.nodes.includes(effect.node ?? '') || effect.subject.startsWith('sectors')],
+	[['rehearsal-failed'], ['storage-unavailable', 'sectors-at-risk', 'sectors-faulty'], sameMember, ofSectors],
 	[['sectors-at-risk', 'proof-held'], ['storage-unreachable'], sameMember, together],
 	[['sectors-at-risk'], ['role-missing'], sameMiner, together],
 	[['sectors-at-risk'], ['sectors-at-risk'], twin, sameMember, atOnce],
@@ -137,11 +141,12 @@ const RULES: readonly Rule[] = [
 	[['plan-does-not-fit'], ['sectors-at-risk'], sameMiner],
 	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'storage-slow', 'own-prover'], sameMiner, together],
 	[['verdict-unknown'], [...OUTAGES, 'clock-skew', 'task-failed'], sameMiner],
-	[['infeasible'], ['plan-does-not-fit']],
+	[['infeasible', ...DEADLINE], ['plan-does-not-fit'], sameMiner, unexplained],
 	[DEADLINE, [...SKIPS, 'sectors-at-risk', 'crashing-partition', 'submission-refused', 'submission-fails'], sameDeadline],
-	[DEADLINE, [...CAPACITY, 'submission-stuck'], sameMiner],
+	[DEADLINE, ['infeasible', 'submission-stuck'], sameMiner],
 	[['deadline-missed'], ['deadline-at-risk'], sameSubject, explained],
-	[['sectors-faulty'], ['storage-unavailable', 'member-down', 'sectors-at-risk'], sameMiner, sameMember, (pair) => pair.cause.code !== 'storage-unavailable' || samePath(pair)],
+	[['sectors-faulty'], ['storage-unavailable'], sameMember, samePath],
+	[['sectors-faulty'], ['member-down', 'sectors-at-risk'], sameMiner, sameMember],
 	[['sectors-faulty'], ['deadline-missed', ...SKIPS], sameMiner, afterwards],
 	// Equal incidents
 	[['storage-unreachable'], ['storage-unreachable'], twin, together, (pair) => sameSubject(pair) || sameReporter(pair)],

@@ -83,10 +83,10 @@ for (const [name, [first, later, code]] of Object.entries(FAULTS)) {
 		mesh.alarms = { ...first };
 		const early = await mesh.told(2);
 		for (const [node, alarms] of Object.entries(later)) mesh.alarms[node] = [...(first[node] ?? []), ...alarms];
-		assert.deepEqual([...early, ...(await mesh.told(6))], [`critical ${code}`]);
+		assert.deepEqual([...early, ...(await mesh.told(6))], [`critical ${String(code)}`]);
 		assert.deepEqual(await mesh.told(), []);
 		mesh.alarms = {};
-		assert.deepEqual(await mesh.told(), [`resolved ${code}`]);
+		assert.deepEqual(await mesh.told(), [`resolved ${String(code)}`]);
 	});
 }
 
@@ -140,12 +140,13 @@ test('a member that others still reach is not reported as down, and one that rea
 
 test('an open fault hides no unrelated one', async () => {
 	const mesh = await AlertMesh.settled();
-	mesh.alarms = { disks: [lostDisk()], all: [atRisk(20)], a: [], c: [] };
+	mesh.alarms = { disks: [lostDisk()], all: [atRisk(20), misfit], a: [], c: [] };
 	await mesh.told();
 	for (const [node, second] of [
 		['disks', lostDisk('/mnt/2')],
 		['all', atRisk(1, '/mnt/3')],
 		['a', ofDeadline('deadline-at-risk', 9)],
+		['c', alarm('infeasible', 'capacity')],
 		['c', unreachable],
 		['c', params],
 		['a', refused],
