@@ -1,6 +1,7 @@
 /** Runs one case on a healthy mesh, and judges what the operator heard. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Layout } from './layouts.ts';
+import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
+import { type Layout, MINER } from './layouts.ts';
 import { checkCommands, Operator } from './operator.ts';
 import type { Need, Notification, Rig } from './rig.ts';
 
@@ -16,6 +17,8 @@ export interface Fault {
 	readonly codes: readonly string[];
 	/** What the notification must mention: the node, path or address at fault. */
 	names(rig: Rig): readonly (string | RegExp)[];
+	/** The miner whose power is at risk, if it is not the usual one. */
+	readonly miner?: number;
 	/** The mesh would still prove every deadline, so the verdict may stay safe. */
 	readonly isHarmless?: boolean;
 	/** Causes the fault and returns its repair. */
@@ -110,9 +113,9 @@ export class Trial {
 		if (!outcome.namedInTime) outcome.problems.push(`the cause was named only after ${outcome.namedEpochs} epochs`);
 
 		const resolved = () => rig.notifications.find(({ id, status }) => id === cause.id && status === 'resolved');
-		if (!fault.isHarmless) await this.#checkVerdicts('at the notification');
+		await this.#checkVerdicts(fault, 'at the notification');
 		await sleep(Math.max(0, brokenMs + holdMs - performance.now()));
-		if (!fault.isHarmless) await this.#checkVerdicts('before the repair');
+		await this.#checkVerdicts(fault, 'before the repair');
 		if (resolved()) outcome.problems.push('the alarm was resolved before the repair');
 		try {
 			checkCommands(cause.fix);
@@ -126,8 +129,11 @@ export class Trial {
 		outcome.clearedEpochs = this.#epochsSince(repairedMs);
 	}
 
-	async #checkVerdicts(when: string): Promise<void> {
-		const safe = (await this.#views()).filter(({ verdict }) => verdict === 'safe').map(({ name }) => name);
+	async #checkVerdicts({ isHarmless, miner = MINER }: Fault, when: string): Promise<void> {
+		if (isHarmless) return;
+		const safe = (await this.#views())
+			.filter(({ verdicts }) => verdicts[`f0${miner}`] === 'safe')
+			.map(({ name }) => name);
 		if (safe.length > 0) this.#outcome.problems.push(`the verdict was safe ${when} on ${safe.join(', ')}`);
 	}
 
@@ -143,31 +149,42 @@ export class Trial {
 	async #untilHealthy(when: string): Promise<void> {
 		const endMs = performance.now() + this.#patience.waitMs;
 		for (; ; await sleep(ASK_MS)) {
-			const unwell = (await this.#views()).filter(({ verdict, alarms }) => verdict !== 'safe' || alarms.length > 0);
+			const unwell = (await this.#views()).filter((view) => !isHealthy(view));
 			if (unwell.length === 0) return;
 			if (performance.now() > endMs) throw new Error(`the mesh is not healthy ${when}: ${JSON.stringify(unwell)}`);
 		}
 	}
 
-	/** What each running node tells an operator who asks it. */
-	#views(): Promise<{ name: string; verdict: string; alarms: string[] }[]> {
-		return Promise.all(
-			this.#rig.running.map(async (node) => {
-				const { name } = node;
-				try {
-					const [{ incidents }, { verdicts }] = await Promise.all([node.get('/alerts'), node.get('/verdicts')]);
-					const alarms = incidents.map(({ code, subject, detail }) => `${code} ${subject}: ${detail}`);
-					const doubts = verdicts.filter(({ state }) => state !== 'safe');
-					const verdict = doubts.map(({ miner, state, cause }) => `${miner} ${state} (${cause})`).join(', ');
-					return { name, verdict: verdicts.length > 0 && doubts.length === 0 ? 'safe' : verdict, alarms };
-				} catch (error) {
-					return { name, verdict: `no answer: ${(error as Error).message}`, alarms: [] };
-				}
-			}),
-		);
+	#views(): Promise<View[]> {
+		return Promise.all(this.#rig.running.map(viewOf));
 	}
 
 	#epochsSince(startMs: number): number {
 		return Math.round((10 * (performance.now() - startMs)) / this.#rig.layout.epochMs) / 10;
 	}
+}
+
+/** What a node tells an operator who asks it. */
+interface View {
+	readonly name: string;
+	/** By miner: `safe`, or another state with its cause. */
+	readonly verdicts: Readonly<Record<string, string>>;
+	readonly problems: readonly string[];
+}
+
+async function viewOf(node: ClusterNode): Promise<View> {
+	const { name } = node;
+	try {
+		const [{ incidents }, { verdicts }] = await Promise.all([node.get('/alerts'), node.get('/verdicts')]);
+		const states = verdicts.map(({ miner, state, cause }) => [miner, state === 'safe' ? state : `${state} (${cause})`]);
+		const problems = incidents.map(({ code, subject, detail }) => `${code} ${subject}: ${detail}`);
+		return { name, verdicts: Object.fromEntries(states), problems };
+	} catch (error) {
+		return { name, verdicts: {}, problems: [(error as Error).message] };
+	}
+}
+
+function isHealthy({ verdicts, problems }: View): boolean {
+	const states = Object.values(verdicts);
+	return problems.length === 0 && states.length > 0 && states.every((state) => state === 'safe');
 }

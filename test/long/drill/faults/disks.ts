@@ -90,10 +90,10 @@ export const DISK_FAULTS: Record<string, Fault> = {
 		},
 	},
 	'home-full': {
-		layout: LONG_EPOCHS,
+		layout: LEAN,
 		needs: 'tmpfs',
 		codes: ['store-stalled'],
-		names: () => ['chain-1'],
+		names: (rig) => ['chain-1', rig.home('chain-1')],
 		inject: filled((rig) => rig.home('chain-1')),
 	},
 };

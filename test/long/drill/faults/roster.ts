@@ -1,4 +1,5 @@
 /** Roster changes that an operator makes by mistake, or leaves half done. */
+import { parse } from 'smol-toml';
 import { LEAN, LONG_EPOCHS, MINER, SECOND_MINER } from '../layouts.ts';
 import { command } from '../operator.ts';
 import type { Fault } from '../trial.ts';
@@ -21,12 +22,13 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 		layout: { ...LEAN },
 		codes: ['role-missing'],
 		names: () => [`f0${SECOND_MINER}`, 'chain-1'],
+		miner: SECOND_MINER,
 		async inject(rig) {
 			const { miner, sender } = rig.chain.started.miners[1];
 			await command(rig, 'chain-1', 'roster', 'miner', 'add', miner, '--sender', sender);
 			return async (operator) => {
-				await operator.told(/\[submitter\]/, () =>
-					rig.editConfig('chain-1', ({ submitter }) => submitter.miners.push({ miner, wallet: 'node' })),
+				await operator.told(/(\{.*\}) to submitter\.miners/, ([, entry]) =>
+					rig.editConfig('chain-1', ({ submitter }) => submitter.miners.push(parse(`entry = ${entry}`).entry)),
 				);
 				await operator.restarts('chain-1');
 			};
@@ -36,6 +38,7 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 		layout: LONG_EPOCHS,
 		codes: ['miner-unread'],
 		names: () => ['f09999'],
+		miner: 9999,
 		async inject(rig) {
 			await command(rig, 'chain-1', 'roster', 'miner', 'add', 'f09999');
 			return (operator) => operator.runs('roster miner remove', 'chain-1');
