@@ -121,7 +121,7 @@ impl Attempt {
         Ok(proof)
     }
 
-    /// Hashes each read as it arrives, while later ones are still in flight.
+    /// Issues the planned reads in batches that bound the memory. A usual sector needs one or two.
     fn read_nodes(
         &self,
         reader: &TreeReader<'_>,
@@ -135,43 +135,71 @@ impl Attempt {
             Some(_) if !self.ticket.is_urgent => plan[0].length,
             _ => bytes_max,
         };
-        let (sender, results) = channel();
-        let (mut unissued, mut bytes_in_flight) = (plan.iter().enumerate().peekable(), 0);
-        let mut nodes = Nodes::new();
-        while unissued.peek().is_some() || bytes_in_flight > 0 {
-            let (mut leaves, mut trees) = (Vec::new(), Vec::new());
-            while let Some((i, read)) =
-                unissued.next_if(|(_, r)| bytes_in_flight + r.length <= room)
-            {
-                bytes_in_flight += read.length;
-                let (calls, file) = match read.file {
-                    SectorFile::Replica => (&mut leaves, &files[files.len() - 1]),
-                    SectorFile::Tree(tree) => (&mut trees, &files[tree]),
-                };
-                calls.push(self.read_call(file, read, i, Reply(Some(sender.clone()))));
-            }
-            self.replica.queue.submit(leaves);
-            self.cache.queue.submit(trees);
-            let mut arrived = vec![self.wait(&results)?];
-            for result in results.try_iter() {
-                arrived.push(result?);
-            }
-            bytes_in_flight -= arrived.iter().map(|(_, bytes)| bytes.len()).sum::<usize>();
-            room = bytes_max;
-            let decode =
-                |(i, bytes): &(usize, Vec<u8>)| timed(hashing, || reader.decode(&plan[*i], bytes));
-            let has_leaves = arrived
-                .iter()
-                .any(|(i, _)| plan[*i].file == SectorFile::Replica);
-            let decoded: Option<Vec<Nodes>> = match has_leaves {
-                true => self
-                    .hashers
-                    .install(|| arrived.par_iter().map(decode).collect()),
-                false => arrived.iter().map(decode).collect(),
+        let decode =
+            |(read, bytes): &(&PlannedRead, Vec<u8>)| timed(hashing, || reader.decode(read, bytes));
+        let (mut rest, mut nodes) = (&plan[..], Nodes::new());
+        while !rest.is_empty() {
+            let fits = |read: &&PlannedRead| {
+                room.checked_sub(read.length)
+                    .map(|left| room = left)
+                    .is_some()
             };
-            nodes.extend(decoded.ok_or_else(|| self.corrupt())?.into_iter().flatten());
+            let batch;
+            (batch, rest) = rest.split_at(rest.iter().take_while(fits).count());
+            room = bytes_max;
+            // The replica comes first in the plan. Its leaves are hashed while the tree files are read.
+            let (leaves, trees) =
+                batch.split_at(batch.partition_point(|read| read.file == SectorFile::Replica));
+            let leaf_results = self.start_reads(&self.replica, leaves, files);
+            let tree_results = self.start_reads(&self.cache, trees, files);
+            let leaves = self.wait_for_reads(leaves, &leaf_results)?;
+            let mut decoded: Vec<_> = match leaves.is_empty() {
+                true => Vec::new(),
+                false => self
+                    .hashers
+                    .install(|| leaves.par_iter().map(decode).collect()),
+            };
+            decoded.extend(
+                self.wait_for_reads(trees, &tree_results)?
+                    .iter()
+                    .map(decode),
+            );
+            for found in decoded {
+                nodes.extend(found.ok_or_else(|| self.corrupt())?);
+            }
         }
         Ok(nodes)
+    }
+
+    /// Each result names the position of its read.
+    fn start_reads(
+        &self,
+        source: &Source,
+        reads: &[PlannedRead],
+        files: &[Arc<OpenFile>],
+    ) -> Receiver<Outcome<(usize, Vec<u8>)>> {
+        let (sender, results) = channel();
+        let call = |(position, read): (usize, &PlannedRead)| {
+            let file = match read.file {
+                SectorFile::Replica => &files[files.len() - 1],
+                SectorFile::Tree(tree) => &files[tree],
+            };
+            self.read_call(file, read, position, Reply(Some(sender.clone())))
+        };
+        source.queue.submit(reads.iter().enumerate().map(call));
+        results
+    }
+
+    fn wait_for_reads<'a>(
+        &self,
+        reads: &'a [PlannedRead],
+        results: &Receiver<Outcome<(usize, Vec<u8>)>>,
+    ) -> Outcome<Vec<(&'a PlannedRead, Vec<u8>)>> {
+        let next = |_| {
+            self.wait(results)
+                .map(|(position, bytes)| (&reads[position], bytes))
+        };
+        reads.iter().map(next).collect()
     }
 
     fn read_call(
