@@ -171,6 +171,7 @@ export async function serveFakeControl(
 		history: { get: ignore },
 		alerts: { report: () => ({ incidents: [] }) },
 		modes: { rows: () => [] },
+		verdicts: { decide: () => [] },
 	};
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	startClaims(node, monitors, {});

@@ -85,6 +85,8 @@ export interface ClaimRow {
 		readonly proveMs: number;
 		readonly skipped: number;
 		readonly copies: number;
+		/** The epoch at which a held proof is sent. Releases before 0.4 omit it. */
+		readonly heldUntil?: number | null;
 	} | null;
 	readonly submission: {
 		readonly phase: string;

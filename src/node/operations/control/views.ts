@@ -84,6 +84,7 @@ export function claimRow(item: ItemView, epochMs: number, nameOf: (id: NodeId) =
 			proveMs: result.proveMs,
 			skipped: result.skipped,
 			copies: result.copies,
+			heldUntil: result.heldUntil,
 		},
 		submission,
 	};
