@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { limits } from '../../../domain/limits.ts';
 import { bytesText } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { DiskCheck, withTimeout } from './patience.ts';
 import type { Step, StepSource } from './step.ts';
 
 const TEST_FILE = 'write-test';
@@ -11,22 +12,16 @@ const TEST_BYTES = 4096;
 
 export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'>): StepSource {
 	const path = home.paths.root;
-	/** A hung write is awaited again instead of repeated, because each one would block a thread. */
-	let writing: Promise<string | null> | undefined;
+	const check = new DiskCheck(() => testWrite(path));
 	const step: Step = {
 		step: 'home',
 		target: path,
 		miners: [],
-		async run({ signal, timeoutMs }) {
-			writing ??= testWrite(path).finally(() => {
-				writing = undefined;
-			});
-			const timer = new AbortController();
-			const hung = clock.sleep(timeoutMs, AbortSignal.any([signal, timer.signal])).then(() => 'a test write hangs');
-			const problem = await Promise.race([writing, hung]).finally(() => timer.abort());
+		async run(attempt) {
+			const problem = await withTimeout(clock, attempt, (signal) => check.run(signal));
 			if (problem === null) return [];
 			const node = core.nameOf(core.self);
-			const reason = `The home ${path} cannot take the next proof or message: ${problem}.`;
+			const reason = `The home ${path} cannot take the next proof or message: ${problem === 'hung' ? 'a test write hangs' : problem}.`;
 			const advice = `Free space on ${node} and keep the home writable. Check with \`df -h ${path}\` and \`ls -ld ${path}\`.`;
 			return [{ code: 'store-stalled', subject: core.self, facts: { reason, advice, node, path } }];
 		},
