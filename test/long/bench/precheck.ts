@@ -1,0 +1,93 @@
+/**
+ * `npm run bench -- precheck [SECONDS]`: the CPU time of the pre-check at its default rate, in all processes of a chain
+ * node and a storage node with 32 GiB sectors. The full node is not counted. The last line is JSON.
+ */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { runNative } from '../../../src/adapters/native/one-shot.ts';
+import { Cluster } from '../../../src/cli/demo/cluster.ts';
+import { precheck } from '../../../src/node/base/config/health-schema.ts';
+import { ensureNative } from '../../support/native-fixtures.ts';
+import { until } from '../../support/until.ts';
+import { writeZeroSectors, ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
+import { sum, usageOf } from '../rehearsal/usage.ts';
+import { rounded } from './measure.ts';
+
+const SECONDS = Number(process.argv[2] ?? 60);
+const RATE = precheck.parse({}).sectors_per_minute;
+const [MINER, NETWORK, EPOCH_MS, SEAL_32GIB, ROWS_TO_DISCARD] = [1000, 'poster-bench', 30_000, 8, 2];
+const SECTORS = Math.ceil((RATE * (SECONDS + 120)) / 60);
+
+const native = await ensureNative();
+const folder = await mkdtemp(join(tmpdir(), 'poster-bench-'));
+await using stack = new AsyncDisposableStack();
+stack.defer(() => rm(folder, { recursive: true }));
+const [disk, testParameters] = [join(folder, 'disk'), join(folder, 'params')];
+await writeZeroSectors(disk, MINER, [...Array(SECTORS).keys()], ROWS_TO_DISCARD);
+await runNative(
+	native,
+	['params', 'generate-test', '--dir', testParameters, '--size', '32GiB', '--fast', '--vk-only'],
+	() => undefined,
+);
+const sectors = [{ commR: ZERO_COMM_R, sealProof: SEAL_32GIB, number: 0, count: SECTORS, deadline: 5 }];
+const genesis = { miners: [{ id: MINER, proofType: ZERO_SECTOR_TYPE, periodOffset: 0, sectors }] };
+const plan = { genesis, network: NETWORK, epochMs: EPOCH_MS, startEpoch: 2880, testParameters, native };
+const cluster = await Cluster.start(folder, plan);
+stack.defer(() => cluster.close());
+const { url, dir, miners } = cluster.chain.started;
+await cluster.createMesh({
+	root: join(folder, 'homes'),
+	network: NETWORK,
+	miners: miners.map(({ sender }) => ({ miner: MINER, sender })),
+	config: {
+		epoch_ms: EPOCH_MS,
+		network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+		proofs: { test_parameters: testParameters },
+	},
+	members: [
+		{ name: 'storage', example: 'storage', roles: ['storage'], config: { storage: { paths: [disk] } } },
+		{
+			name: 'chain',
+			example: 'chain-submitter',
+			roles: ['chain'],
+			config: { chain: { url: url.replace(/^http/, 'ws'), token_file: join(dir, 'token-write') }, submitter: false },
+		},
+	],
+});
+await cluster.chain.call('Devnet.Resume', []);
+await cluster.startNodes(['storage'], []);
+await cluster.startNodes(['chain'], cluster.node('storage').addresses);
+
+/** The chain node's summary is as fresh as its last poll, so a new read makes the count exact. */
+async function reading() {
+	const { miners } = await cluster.node('chain').control.post('/miners', {}, EPOCH_MS);
+	const usages = await Promise.all([...cluster.nodes.values()].map((node) => usageOf(node.process)));
+	const [cpuMs, workerCpuMs] = [sum(usages.map((one) => one.cpuMs)), sum(usages.map((one) => one.workerCpuMs))];
+	return {
+		atMs: performance.now(),
+		cpuMs,
+		workerCpuMs,
+		checked: miners[0].precheck?.checked ?? 0,
+		bad: miners[0].noHolder,
+	};
+}
+
+await until('the nodes are warm', async () => (await reading()).checked >= RATE / 4, 120_000, 2_000);
+const start = await reading();
+await sleep(SECONDS * 1000);
+const end = await reading();
+const [ms, checked, cpuMs, workerCpuMs] = ['atMs', 'checked', 'cpuMs', 'workerCpuMs'].map(
+	(key) => end[key] - start[key],
+);
+const cores = cpuMs / ms;
+const result = rounded({
+	sectorsPerMinute: (checked * 60_000) / ms,
+	workerMsPerSector: workerCpuMs / checked,
+	nodesMsPerSector: (cpuMs - workerCpuMs) / checked,
+	percentOfCore: 100 * cores,
+});
+console.table(result);
+console.log(`Target: 20 % of a core at ${RATE} sectors per minute. The figures include the nodes' idle work.`);
+console.log(JSON.stringify({ ok: end.bad === 0 && checked > 0, ...result }));
