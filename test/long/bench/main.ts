@@ -12,6 +12,7 @@ const BENCHMARKS = new Map<string, readonly [string, string, ...string[]]>([
 	['storage', ['indexing 1.3 million sectors', 'storage.ts']],
 	['read', ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', 'read.ts']],
 	['repair', ['rebuilding tree files, compared with rust-fil-proofs', 'repair.ts']],
+	['precheck', ['the CPU time of the pre-check', 'precheck.ts']],
 	['streams', ['transferring the vanilla proofs of a partition', 'streams.ts']],
 	['flood', ['a node that a member floods', 'flood.ts']],
 	['requests', ['requested proofs through the Curio adapter', 'requests.ts']],
