@@ -1,7 +1,7 @@
 /** The contract of `VanillaSource` and `VanillaChecker`. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
-import { stat } from 'node:fs/promises';
+import { stat, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
 import { hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import { proofShape } from '../../src/domain/proof.ts';
@@ -147,7 +147,9 @@ export function vanillaCompliance(name: string, open: () => Promise<VanillaSubje
 
 	rule('an unwritable spool is a local error, not an invalid proof', async (subject) => {
 		const { checker, request, path } = subject;
-		await assert.rejects(checker.begin(request, `${path}/none/spool`), { code: 'spool-io' });
+		// A missing folder would be created, but a file in its place cannot be written into.
+		await writeFile(`${path}.file`, '');
+		await assert.rejects(checker.begin(request, `${path}.file/spool`), { code: 'spool-io' });
 	});
 
 	rule('a spool has one session at a time', async ({ checker, request, path }) => {
