@@ -99,9 +99,9 @@ const storage = z
 		}),
 		...foreignStorage,
 		threads: z.int().min(1).max(1024).optional().register(optionDocs, {
-			what: 'Number of vanilla proofs to generate in parallel.',
+			what: 'Threads that hash vanilla proofs.',
 			unit: 'threads (default: all cores)',
-			trade: 'More threads hide disk latency until the disks thrash.',
+			trade: 'It does not limit disk reads, whose concurrency adapts to each storage path.',
 			example: '8',
 		}),
 		cache_bytes: byteSize(MIB, 64 * GIB)
