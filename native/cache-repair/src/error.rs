@@ -12,6 +12,8 @@ pub enum Cause {
     ReplicaDamaged,
     /// The replica cannot be read.
     ReplicaUnreadable,
+    /// The replica is intact, but the chain has another one.
+    Superseded,
     /// comm_c is lost.
     NoPAux,
     /// The replica or every p_aux is damaged.
@@ -35,6 +37,7 @@ impl Cause {
             Self::NoReplica => "no-replica",
             Self::ReplicaDamaged => "replica-damaged",
             Self::ReplicaUnreadable => "replica-unreadable",
+            Self::Superseded => "superseded",
             Self::NoPAux => "no-p-aux",
             Self::Mismatch => "mismatch",
             Self::ReadOnly => "read-only",

@@ -14,7 +14,7 @@ use crate::p_aux::PAux;
 /// Directory entries that are listed within one time limit.
 const LIST_STEP: usize = 4096;
 /// Other sectors whose tree files are measured to learn the number of discarded rows.
-const NEIGHBOURS: usize = 15;
+const NEIGHBORS: usize = 15;
 
 /// What one storage path has of a sector, under one name. At least one of the replica and the cache exists.
 #[derive(Clone, Debug)]
@@ -121,7 +121,7 @@ pub fn list_replicas(io: Bounded, root: &Path, miner: u64) -> Result<Vec<u64>> {
     Ok(sectors)
 }
 
-/// The layout of the sector's surviving tree files, or else of its neighbours, or else the default.
+/// The layout of the sector's surviving tree files, or else of its neighbors, or else the default.
 /// rust-fil-proofs can only read the layout of its own `FIL_PROOFS_ROWS_TO_DISCARD`.
 pub(crate) fn detect_trees(io: Bounded, place: &Place, shape: Shape) -> Result<Trees> {
     let default = Trees::new(shape, Trees::DEFAULT_DISCARDED);
@@ -129,13 +129,13 @@ pub(crate) fn detect_trees(io: Bounded, place: &Place, shape: Shape) -> Result<T
     io.read(&place.cache_path(), move |cache| {
         let names = default.names();
         let own = names.iter().map(|name| cache.join(name));
-        let neighbours = || {
+        let neighbors = || {
             let listings = KINDS.map(|kind| fs::read_dir(root.join(kind.caches)));
-            let caches = listings.into_iter().flatten().flatten().take(NEIGHBOURS);
+            let caches = listings.into_iter().flatten().flatten().take(NEIGHBORS);
             most_common(shape, caches.flatten().map(|it| it.path().join(&names[0])))
         };
         Ok(most_common(shape, own)
-            .or_else(neighbours)
+            .or_else(neighbors)
             .unwrap_or(default))
     })
 }

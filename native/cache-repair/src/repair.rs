@@ -159,7 +159,10 @@ fn repair_copy(
     };
     let is_wrong = |built: &Result<PAux>| {
         let cause = built.as_ref().err().map(|error| error.cause);
-        matches!(cause, Some(Cause::ReplicaDamaged | Cause::Mismatch))
+        matches!(
+            cause,
+            Some(Cause::ReplicaDamaged | Cause::Mismatch | Cause::Superseded)
+        )
     };
     let is_resumed = work.is_resumed()?;
     let mut built = build();
@@ -182,7 +185,12 @@ fn verify(comm_r: Word, comm_r_last: Word, known: &[PAux], replica: &Path) -> Re
     let matches = |p_aux: &PAux| p_aux.comm_r() == Some(comm_r);
     let mut rebuilt = known.iter().map(|&old| PAux { comm_r_last, ..old });
     rebuilt.find(matches).ok_or_else(|| {
+        let is_intact = known.iter().any(|old| old.comm_r_last == comm_r_last);
         let (cause, predicate) = match known.iter().any(matches) {
+            true if is_intact => (
+                Cause::Superseded,
+                "is intact, but belongs to another commitment",
+            ),
             true => (Cause::ReplicaDamaged, "does not match the sector's CommR"),
             false => (
                 Cause::Mismatch,

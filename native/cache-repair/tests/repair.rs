@@ -334,6 +334,15 @@ fn the_sealed_replica_cannot_stand_in_for_a_lost_update() {
         ..request(&[&root])
     });
     assert_eq!(outcome.err(), Some(Cause::NoReplica));
+    // Only the node's copy is left of the update.
+    fs::remove_dir_all(root.path().join(UPDATE_CACHE)).unwrap();
+    let p_aux = PAux::parse(&original(UPDATE_CACHE, "p_aux"));
+    let outcome = run(&Request {
+        comm_r,
+        p_aux,
+        ..request(&[&root])
+    });
+    assert_eq!(outcome.err(), Some(Cause::Superseded));
 }
 
 #[test]
@@ -389,7 +398,7 @@ fn out_gets_a_whole_cache_and_storage_gets_nothing() {
 }
 
 #[test]
-fn the_discarded_rows_follow_the_sector_and_then_its_neighbours() {
+fn the_discarded_rows_follow_the_sector_and_then_its_neighbors() {
     let rows = |root: &TempDir| run(&with_copy(&[root])).unwrap().rows_to_discard;
     let root = storage(&[REPLICA, CACHE]);
     fs::write(root.path().join(CACHE).join(TREE), [0; 9 * 32]).unwrap();

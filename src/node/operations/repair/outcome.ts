@@ -88,6 +88,7 @@ function explain(fault: RepairFault, plan: RepairPlan, planned: PlannedSector, {
 		'no-replica': `Mount the disk with the replica, or restore it from a backup. \`poster-node sectors ${sector}\` shows where it was last seen.`,
 		'replica-damaged': `Restore the replica from ${source}, and run \`${command}\` again.`,
 		'replica-unreadable': `Check the disk and the file's permissions. If the disk is failing, restore the replica from ${source}.`,
+		superseded: `The chain has the sector's Snap upgrade. Mount the disk with its file in update/, or restore it from ${source}.`,
 		'no-p-aux': `Restore the sector's p_aux from ${source}. Without it, only sealing the sector again can rebuild the cache.`,
 		mismatch: `The replica or p_aux is damaged, or a Snap upgrade is missing from update/. Restore them from ${source}.`,
 		'read-only':
