@@ -3,11 +3,18 @@
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport, ReceiverRow } from '../../node/monitoring/alerts/alerts.ts';
 import type { SilenceReport } from '../../node/monitoring/alerts/silence-routes.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
 import { renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
 import { renderVerdicts } from '../render/verdict.ts';
+
+/** Nodes before release 0.4 report neither verdicts nor silences. */
+interface ShownReport extends Omit<AlertsReport, 'verdicts' | 'silences'> {
+	readonly verdicts?: readonly Verdict[];
+	readonly silences?: AlertsReport['silences'];
+}
 
 interface SilenceOptions extends CommonOptions {
 	readonly all?: boolean;
@@ -19,9 +26,7 @@ interface SilenceOptions extends CommonOptions {
 
 export async function alertsShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
-	// Nodes before release 0.4 report neither verdicts nor silences.
-	type Added = 'verdicts' | 'silences';
-	const report = await node.get<Omit<AlertsReport, Added> & Partial<Pick<AlertsReport, Added>>>('/alerts');
+	const report = await node.get<ShownReport>('/alerts');
 	if (options.json) return printJson(report);
 	const { incidents, notifiers, receivers, verdicts = [], silences = [] } = report;
 	const alarms = incidents.length === 0 ? ['The mesh has no alarms.'] : renderIncidents(incidents, Date.now());

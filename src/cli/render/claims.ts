@@ -191,6 +191,9 @@ function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
 
 /** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
 function reason({ phase, result, submission, why }: ClaimRow): string {
+	if (typeof result?.heldUntil === 'number' && !SENT.includes(phase)) {
+		return `held: skips ${result.skipped}, sent at epoch ${result.heldUntil} unless they return`;
+	}
 	if (result === null || submission === null || SENT.includes(phase)) return WHY[why] ?? why;
 	return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
 }

@@ -1,6 +1,6 @@
 /** The table and the CSV of `poster-node history`. */
 import { countOf, duration } from '../../domain/text.ts';
-import type { PastEvent } from '../../node/monitoring/history/events.ts';
+import type { PastEvent } from '../../node/monitoring/history/past-event.ts';
 import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/history/row.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';

@@ -7,7 +7,6 @@ import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { InTurn } from '../inventory/members.ts';
-import type { Verdict, Verdicts } from '../verdict/api.ts';
 import type { Incident, ReportedAlarm } from './incident.ts';
 import { Journal, type JournalPorts } from './journal.ts';
 import { MeshAlarms, type MeshStatus, type Observation } from './mesh-alarms.ts';
@@ -16,6 +15,7 @@ import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
 import { type Silence, Silences } from './silences.ts';
+import type { MinerVerdict, VerdictSource } from './verdicts.ts';
 
 export interface AlertsOptions extends Needs<'clock' | 'metrics'>, JournalPorts {
 	readonly self: NodeId;
@@ -36,7 +36,7 @@ export interface ReceiverRow {
 }
 
 export interface AlertsReport extends Pick<MeshStatus, 'incidents' | 'notifiers'> {
-	readonly verdicts: readonly Verdict[];
+	readonly verdicts: readonly MinerVerdict[];
 	/** The acks and mutes that are in force. */
 	readonly silences: readonly Silence[];
 	/** This node's receivers. */
@@ -57,7 +57,7 @@ export class Alerts {
 	readonly #mesh: MeshAlarms;
 	readonly #journal: Journal;
 	readonly #channels: readonly Channel[];
-	#verdicts: Pick<Verdicts, 'list' | 'severityOf'> = { list: () => [], severityOf: () => undefined };
+	#verdicts: VerdictSource = { list: () => [], severityOf: () => undefined };
 	#heartbeatMs = 0;
 
 	constructor(options: AlertsOptions) {
@@ -75,7 +75,7 @@ export class Alerts {
 	}
 
 	/** Verdicts depend on incidents, so they start later. They adjust severities and go into notifications. */
-	follow(verdicts: Pick<Verdicts, 'list' | 'severityOf'>): void {
+	follow(verdicts: VerdictSource): void {
 		this.#verdicts = verdicts;
 	}
 

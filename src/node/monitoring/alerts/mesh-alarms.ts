@@ -7,7 +7,6 @@ import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import type { Verdicts } from '../verdict/api.ts';
 import { explain } from './causes.ts';
 import type { Delays } from './delays.ts';
 import {
@@ -18,6 +17,7 @@ import {
 	mergeIncidents,
 	type ReportedAlarm,
 } from './incident.ts';
+import type { VerdictSource } from './verdicts.ts';
 
 const reportSchema = z.object({
 	/** The node started recently, so its checks may not have raised every alarm again. */
@@ -109,7 +109,7 @@ export class MeshAlarms {
 		this.#startedMs = options.clock.now();
 	}
 
-	update(observation: Observation, severityOf: Verdicts['severityOf']): MeshStatus {
+	update(observation: Observation, severityOf: VerdictSource['severityOf']): MeshStatus {
 		const { alarms, peers, roster, delays, relayed = [], isPast } = observation;
 		const { self, clock, values, notifies } = this.#options;
 		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));

@@ -1,9 +1,9 @@
 /** What a receiver is told about one fault, and its text. */
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
-import type { Verdict } from '../verdict/api.ts';
 import { sectorsOf } from './group.ts';
 import { headline, type Incident } from './incident.ts';
+import type { MinerVerdict } from './verdicts.ts';
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
@@ -13,18 +13,18 @@ export interface Notification {
 	readonly consequences?: readonly Incident[];
 	/** The number of affected sectors, if the fault is notified again because it has grown. */
 	readonly grownTo?: number | undefined;
-	readonly verdicts?: readonly Verdict[];
+	readonly verdicts?: readonly MinerVerdict[];
 }
 
 /** Adds the verdicts of the affected miners. Their power and time left replace the incident's own. */
-export function withVerdicts(notification: Notification, all: readonly Verdict[]): Notification {
+export function withVerdicts(notification: Notification, all: readonly MinerVerdict[]): Notification {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
 	const group = [incident, ...consequences];
 	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
 	const verdicts = all.filter(({ causes, warnings }) => isListed([...causes, ...warnings]));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
-	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
+	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (MinerVerdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
 	const total = known('powerBytes', endangered).reduce((sum, bytes) => sum + bytes, 0);
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
@@ -68,7 +68,7 @@ export function consequenceText(incident: Incident): string {
 	return headline(incident) + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
 }
 
-function verdictLine({ miner, state, powerBytes, leftMs }: Verdict): string {
+function verdictLine({ miner, state, powerBytes, leftMs }: MinerVerdict): string {
 	if (state !== 'at-risk')
 		return state === 'safe' ? `${miner} is still safe.` : `It is unknown whether ${miner} is safe.`;
 	const figures = [

@@ -1,33 +1,12 @@
 /** What has happened besides proofs: incidents that have ended, recoveries, and members that left the roster. */
-import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Store } from '../../../ports/store.ts';
-import { text, wallMs } from '../alerts/incident.ts';
 import { read, writeOf } from './history.ts';
+import { PastEvent } from './past-event.ts';
 import type { HistoryFilter } from './row.ts';
 
 const PREFIX = 'history/event/';
-
-export const PastEvent = z.object({
-	/** `incident`, `recovery` or `member-removed`. A later release may add others. */
-	kind: text,
-	/** The incident's id, the message's CID or the member's peer id. */
-	id: text,
-	wallMs,
-	endWallMs: wallMs,
-	summary: text,
-	/** Empty if the event concerns no particular miner. */
-	miners: z.array(text).max(limits.rosterMiners),
-	/** Member names: those that reported the incident, or the one that was removed. */
-	nodes: z.array(text).max(limits.rosterPeers),
-	/** For an incident: its alarm code, worst severity, most affected sectors, and the code of its cause. */
-	code: text.optional(),
-	severity: text.optional(),
-	sectors: z.number().optional(),
-	cause: text.optional(),
-});
-export type PastEvent = Readonly<z.infer<typeof PastEvent>>;
 
 export interface EventChanges {
 	readonly events: readonly PastEvent[];

@@ -6,8 +6,9 @@ import { limits } from '../../../domain/limits.ts';
 import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import { type Member, serves } from '../inventory/members.ts';
-import { type EventChanges, type EventLog, PastEvent } from './events.ts';
+import type { EventChanges, EventLog } from './events.ts';
 import type { Changes, History } from './history.ts';
+import { PastEvent } from './past-event.ts';
 import { HistoryRow } from './row.ts';
 
 const MAX_STEPS = 16;

@@ -1,6 +1,6 @@
 /** One partition's entry in the history, and how the entries of two members combine. */
 import { z } from 'zod';
-import type { PastEvent } from './events.ts';
+import type { PastEvent } from './past-event.ts';
 
 /**
  * In order of precedence. `proven`: a valid proof exists. `missed`: the deadline closed without a proof on chain.
