@@ -112,7 +112,7 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
-		help: 'Age of the oldest rehearsal that a safe verdict rests on. +Inf unless the miner is safe.',
+		help: "Age of the oldest rehearsal on the miner's tested path. +Inf while no whole path has passed.",
 	},
 	poster_miner_state_epoch: {
 		kind: 'gauge',
