@@ -71,6 +71,7 @@ export interface SpoolSession {
  * (such as a full disk) or `check-refused` (an invalid request; meta.code is the worker's error code).
  */
 export interface VanillaChecker {
-	begin(request: VanillaRequest, path: string): Promise<SpoolSession>;
+	/** Creates a missing folder, unless `createsFolder` is false. */
+	begin(request: VanillaRequest, path: string, createsFolder?: boolean): Promise<SpoolSession>;
 	close(): Promise<void>;
 }

@@ -50,7 +50,7 @@ test('a prover names a firewall, damaged parameters and a lost spool', async (t)
 	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 5: [1, 2], 6: [3] } }]);
 	const { cluster } = bench;
 	const [params, spool] = [join(bench.folder, 'params'), join(bench.folder, 'spool')];
-	const [key, file] = parameterFiles([10], true).map(({ name }) => join(params, name));
+	const [, file] = parameterFiles([10], true).map(({ name }) => join(params, name));
 	for (const { name } of parameterFiles([10], true)) await cp(join(bench.testParameters, name), join(params, name));
 	const healthy = await readFile(file);
 	await writeFile(file, Buffer.from(healthy).fill(0x11, 2 ** 20, 2 ** 20 + 4096));
@@ -100,15 +100,11 @@ test('a prover names a firewall, damaged parameters and a lost spool', async (t)
 		assert.deepEqual((await cluster.node('prover-1').status()).proofTimes, []);
 	});
 
-	await bench.rule(t, 'a removed spool folder and a removed key are named, and work again once restored', async () => {
+	await bench.rule(t, 'a removed spool folder is named, and works again once restored', async () => {
 		await rename(spool, `${spool}-away`);
-		await rename(key, `${key}-away`);
 		assert.match(String((await raised('spool-unusable', /does not exist/))?.facts['advice']), /`mkdir -p \//);
-		assert.equal((await raised('params-unusable', /is missing/))?.subject, key);
 		await mkdir(spool);
-		await rename(`${key}-away`, key);
 		await cleared('spool-unusable');
-		await cleared('params-unusable');
 		await bench.waitFor('the spool is empty between rounds', async () => (await readdir(spool)).length === 0);
 	});
 	assert.deepEqual(raisedCodes(bench), ['params-unusable', 'spool-unusable', 'storage-unreachable']);

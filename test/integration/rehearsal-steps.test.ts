@@ -46,7 +46,7 @@ test('the spool step tells the folder, its size, the check worker and the worker
 	t.after(() => child.close());
 	const checker = new NativeChecker(child, systemClock);
 	let begun = 0;
-	const counted = { begin: (request, path) => ++begun && checker.begin(request, path) };
+	const counted = { begin: (...args) => ++begun && checker.begin(...args) };
 	const spools = await SpoolFolder.open(spool.path, spool.maxBytes);
 	const gatherer = new Gatherer({ ...parts, checker: counted, spools, metrics: memoryMetrics() }, { self: 'self' });
 	const command = [await ensureNative()];
@@ -61,14 +61,16 @@ test('the spool step tells the folder, its size, the check worker and the worker
 
 	await rm(spool.path, { recursive: true });
 	assert.match(await found(step), /^spool-unusable .*does not exist/);
-	// A real job does not wait for the operator.
 	const { statement } = await workers.sample(13, attempt.signal);
+	const { localError } = await gatherer.probe({ peer: 'self', request: statement, signal: attempt.signal });
+	assert.equal(localError?.code, 'spool-io');
+	// A real job does not wait for the operator.
 	await (await checker.begin(statement, join(spool.path, 'job'))).drop();
 	assert.equal(await found(step), '');
 
 	process.kill(child.pid, 'SIGSTOP');
 	const hung = found(step);
-	await until('the probe waits for the worker', () => begun === 3);
+	await until('the probe waits for the worker', () => begun === 4);
 	parts.clock.advance(attempt.timeoutMs);
 	assert.match(await hung, /^rehearsal-failed check worker: the check worker does not answer/);
 	process.kill(child.pid, 'SIGCONT');

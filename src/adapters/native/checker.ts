@@ -25,9 +25,9 @@ export class NativeChecker implements VanillaChecker {
 		this.#clock = clock;
 	}
 
-	async begin(request: VanillaRequest, path: string): Promise<SpoolSession> {
+	async begin(request: VanillaRequest, path: string, createsFolder = true): Promise<SpoolSession> {
 		// A folder that was removed while the node runs must not cost a proof. The worker reports any other problem.
-		await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
+		if (createsFolder) await mkdir(dirname(path), { recursive: true, mode: 0o700 }).catch(() => undefined);
 		await deleteIfWrongSize(path, request.sectors.length * proofShape(request.proofType).vanillaBytes);
 		const session = new CheckSession(request, path, this.#clock);
 		try {

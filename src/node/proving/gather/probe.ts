@@ -38,7 +38,15 @@ export async function runProbe(ports: GatherPorts, self: NodeId, probe: Probe): 
 	// The gather metrics describe partitions only.
 	const metrics = { ...ports.metrics, count: () => undefined };
 	const gather = new WorkGather(
-		{ ...ports, log: quiet(ports.log), checker, local, metrics, spools: ports.spools.unaccounted(), fatal: ended.reject },
+		{
+			...ports,
+			log: quiet(ports.log),
+			checker,
+			local,
+			metrics,
+			spools: ports.spools.unaccounted(),
+			fatal: ended.reject,
+		},
 		{
 			work: { ...request, id: workIdOf(randomBytes(32).toString('hex')) },
 			manifest: Promise.resolve(request.sectors.map((sector) => ({ updated: false, ...sector }))),
@@ -85,7 +93,8 @@ class WatchedChecker implements VanillaChecker {
 	}
 
 	async begin(request: VanillaRequest, path: string): ReturnType<VanillaChecker['begin']> {
-		const session = await this.#watch(this.#checker.begin(request, path));
+		// A missing folder may be an unmounted disk, which the probe must not hide.
+		const session = await this.#watch(this.#checker.begin(request, path, false));
 		return {
 			spool: session.spool,
 			resumed: session.resumed,
