@@ -35,11 +35,11 @@ export const LONG_EPOCHS: Layout = { ...LEAN, epochMs: 10_000 };
 
 export const REDUNDANT: Layout = { ...LEAN, members: { ...LEAN.members, 'chain-2': 'chain', 'prover-2': 'prover' } };
 
-/** A proving period of 120 epochs, with work in each deadline. */
+/** A proving period of 120 epochs. Its last deadline is empty, because the mesh starts shortly before that one closes. */
 export const SHORT_PERIOD: Layout = {
 	...REDUNDANT,
 	epochMs: 3_000,
-	deadlines: { 0: [0, 1, 2, 3], 1: [4, 5], 2: [6, 7] },
+	deadlines: { 0: [0, 1, 2, 3], 1: [4, 5, 6, 7] },
 	policy: { periodDeadlines: 3, challengeWindow: 40, faultDeclarationCutoff: 30, disputeWindow: 60 },
 	startOffset: -24,
 };
