@@ -33,6 +33,9 @@ const onlyThere: Test = ({ effect, cause, causes }) =>
 	effect.nodes.every((name) => causes.some((one) => membersAtFault(one).includes(name)));
 /** No other member makes up for the cause. */
 const critical: Test = ({ cause }) => cause.severity === 'critical';
+/** A bad token file is only a warning while the token in use still works. */
+const inEffect: Test = ({ cause }) =>
+	cause.code !== 'chain-permission' || (cause.raisedSeverity ?? cause.severity) === 'critical';
 const explained: Test = ({ cause }) => cause.causedBy !== undefined;
 /** One lost sector makes the plan fail, and that must not explain the trouble of every deadline. */
 const unexplained: Test = (pair) => !explained(pair);
@@ -109,8 +112,9 @@ const RULES: readonly Rule[] = [
 	[['chain-lost', 'storage-unavailable', 'adapter-disconnected', 'alert-delivery'], ['node-isolated'], onlyThere, together],
 	// Full nodes and senders
 	[['chain-stalled'], ['clock-skew'], sameMember],
-	[['chain-lost'], ['chain-permission'], sameMember],
-	[['miner-unread', 'submitter-fails', 'sender-refused', ...SUBMISSION], CHAIN, onlyThere],
+	[['chain-lost', 'chain-stalled'], ['chain-permission'], sameMember, inEffect],
+	[['chain-stalled'], ['chain-lost'], sameMember],
+	[['miner-unread', 'submitter-fails', 'sender-refused', ...SUBMISSION], CHAIN, onlyThere, inEffect],
 	[['full-node-unusable', 'task-failed'], CHAIN, onlyThere, together],
 	[['announcement-differs'], ['chain-stalled', 'full-nodes-disagree'], together],
 	[['submitter-fails', 'low-balance'], ['sender-refused'], sameMiner],

@@ -257,3 +257,16 @@ test("a proof's alarm ends at the close, and a missed deadline a little later, a
 	assert.deepEqual([isPast('deadline-missed', 160), isPast('deadline-missed', 161)], [false, true]);
 	assert.equal(isPast('deadline-at-risk', 105), false);
 });
+
+test('a refused token explains a stalled head, but a bad token file explains nothing while the old token works', async () => {
+	for (const [cause, expected] of [
+		[token, []],
+		[warning(token), ['critical chain-stalled']],
+	]) {
+		const mesh = await AlertMesh.settled();
+		mesh.alarms.a = [cause];
+		await mesh.told(10);
+		mesh.alarms.a = [cause, alarm('chain-stalled', 'a')];
+		assert.deepEqual(await mesh.told(), expected);
+	}
+});
