@@ -18,7 +18,8 @@ import { rounded } from './measure.ts';
 const SECONDS = Number(process.argv[2] ?? 60);
 const RATE = precheck.parse({}).sectors_per_minute;
 const [MINER, NETWORK, EPOCH_MS, SEAL_32GIB, ROWS_TO_DISCARD] = [1000, 'poster-bench', 30_000, 8, 2];
-const SECTORS = Math.ceil((RATE * (SECONDS + 120)) / 60);
+/** The pass also covers the warm-up. The idle nodes are measured after it. */
+const SECTORS = Math.ceil((RATE * (SECONDS + 35)) / 60);
 
 const native = await ensureNative();
 const folder = await mkdtemp(join(tmpdir(), 'poster-bench-'));
@@ -74,20 +75,29 @@ async function reading() {
 	};
 }
 
+async function measure(seconds: number) {
+	const start = await reading();
+	await sleep(seconds * 1000);
+	const end = await reading();
+	const [ms, checked, cpuMs, workerCpuMs] = ['atMs', 'checked', 'cpuMs', 'workerCpuMs'].map(
+		(key) => end[key] - start[key],
+	);
+	return { ms, checked, cores: cpuMs / ms, workerCpuMs, bad: end.bad };
+}
+
 await until('the nodes are warm', async () => (await reading()).checked >= RATE / 4, 120_000, 2_000);
-const start = await reading();
-await sleep(SECONDS * 1000);
-const end = await reading();
-const [ms, checked, cpuMs, workerCpuMs] = ['atMs', 'checked', 'cpuMs', 'workerCpuMs'].map(
-	(key) => end[key] - start[key],
-);
-const cores = cpuMs / ms;
+const busy = await measure(SECONDS);
+await until('the pass is whole', async () => (await reading()).checked === SECTORS, 120_000, 2_000);
+const idle = await measure(SECONDS / 3);
+const msPerSector = ((busy.cores - idle.cores) * busy.ms) / busy.checked;
 const result = rounded({
-	sectorsPerMinute: (checked * 60_000) / ms,
-	workerMsPerSector: workerCpuMs / checked,
-	nodesMsPerSector: (cpuMs - workerCpuMs) / checked,
-	percentOfCore: 100 * cores,
+	sectorsPerMinute: (busy.checked * 60_000) / busy.ms,
+	busyPercentOfCore: 100 * busy.cores,
+	idlePercentOfCore: 100 * idle.cores,
+	msPerSector,
+	workerMsPerSector: busy.workerCpuMs / busy.checked,
+	precheckPercentOfCore: (100 * msPerSector * RATE) / 60_000,
 });
 console.table(result);
-console.log(`Target: 20 % of a core at ${RATE} sectors per minute. The figures include the nodes' idle work.`);
-console.log(JSON.stringify({ ok: end.bad === 0 && checked > 0, ...result }));
+console.log(`Target: the pre-check adds at most 20 % of a core to the idle nodes, at ${RATE} sectors per minute.`);
+console.log(JSON.stringify({ ok: idle.bad === 0 && busy.checked > 0, ...result }));

@@ -61,7 +61,7 @@ export class Inventory {
 				setBounded(this.#pages, page, new Uint16Array(new Uint8Array(bytes).buffer), limits.queryItems);
 			}
 			this.#cursor = { run: report.run, since: report.revision };
-			this.paths = report.paths.map(({ speed: _, ...path }) => path);
+			this.paths = report.paths.map(({ path, id, problem }) => ({ path, id, problem }));
 			this.speeds = new Map(report.paths.map(({ path, speed }) => [path, speed]));
 			this.failed = report.failed;
 			if (!report.more) break;
