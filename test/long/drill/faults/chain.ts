@@ -43,7 +43,7 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 		async inject({ chain }) {
 			const control = (addresses) => chain.call('Devnet.SetAddresses', [`f0${MINER}`, chain.started.faucet, addresses]);
 			const other = chain.started.miners[1].sender;
-			const kept = new RegExp(`${other}|${await chain.call('Filecoin.StateLookupID', [other, null])}`);
+			const kept = new RegExp(`${other}|${await chain.call<string>('Filecoin.StateLookupID', [other, null])}`);
 			await control([other]);
 			// The command replaces the whole list.
 			return (operator) =>
