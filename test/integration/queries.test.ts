@@ -118,15 +118,22 @@ await until('the node has read the miner and its storage', async () => {
 const { challenge } = await ask('chain', 'dry-run', { ...dryRun, announce: false });
 let version = 0;
 
+const texts = { code: 'store-stalled', subject: 'a', summary: '', detail: '', fix: '' };
+const incident = { ...texts, id: HASH.slice(0, 16), severity: 'critical', scope: 'node', nodes: ['a'], sinceWallMs: 1 };
+const silence = { id: incident.id, kind: 'mute', reason: '', by: 'a', untilWallMs: 2, changedWallMs: 1, keptWallMs: 2 };
+
 /** By name: the members that get an answer, and a valid request. */
 const TABLE = {
+	'alert-silence': [MEMBERS, () => silence],
 	attempts: [MEMBERS, () => 1000],
 	clock: [MEMBERS, () => null],
 	history: [MEMBERS, () => 0],
+	'history-events': [MEMBERS, () => 0],
 	miner: [MEMBERS, () => ({ miner, fresh: false })],
 	operator: [MEMBERS, () => signCommand(operatorKey, RESET_CLAIMS, { subject: '', value: [], version: ++version })],
 	'parameter-list': [MEMBERS, () => null],
 	partitions: [MEMBERS, () => ({ miner, deadline: 0 })],
+	'store-stalled': [MEMBERS, () => incident],
 	prechecks: [['chain'], () => miner],
 	'cancel-dry-run': [MINER_NODES, () => challenge],
 	check: [MINER_NODES, () => ({ miner, proofType: 10, randomness: HASH, sectors: [{ number: 1, commR: HASH }] })],
@@ -136,6 +143,7 @@ const TABLE = {
 	locate: [MINER_NODES, () => ({ miner, sectors: [1, 99] })],
 	recover: [MINER_NODES, () => ({ id: 'run', miner, sectors: [1] })],
 	select: [MINER_NODES, () => ({ miner, filter: 'no-holder' })],
+	'stored-sectors': [MINER_NODES, () => ({ miner, proofTypes: [10] })],
 };
 
 const ODD = [
