@@ -47,6 +47,8 @@ export const monitoringLimits = {
 	alertResolveEpochs: 3,
 	/** The longest time for which a restarted node's incidents stay open while its checks run again. */
 	alertStartMs: 45_000,
+	/** Webhooks and Alertmanagers of one node. The config allows 8 of each. */
+	alertReceivers: 16,
 	/** Timeout of one request to a receiver. */
 	alertRequestMs: 8_000,
 	/** Nodes that try to reach one receiver. The others stand by until one of these is down. */

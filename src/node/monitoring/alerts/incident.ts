@@ -22,13 +22,13 @@ export const incidentSchema = z.object({
 	raisedSeverity: z.enum(['critical', 'warning']).optional(),
 	scope: z.enum(['node', 'mesh']),
 	/** The names of the members that report it. */
-	nodes: z.array(text),
+	nodes: z.array(text).max(limits.rosterPeers),
 	summary: text,
 	detail: text,
 	fix: text,
 	sinceWallMs: wallMs,
 	/** The addresses of the affected miners. If absent, every miner that the incident's nodes serve. */
-	miners: z.array(text).optional(),
+	miners: z.array(text).max(limits.rosterMiners).optional(),
 	/** The name of the member at fault, if it is known. It may differ from those that report. */
 	node: text.optional(),
 	path: text.optional(),
@@ -124,7 +124,7 @@ function figuresOf(group: readonly ReportedAlarm[], nameOf: (id: string) => stri
 	const [node, path, [deadline]] = [known('node'), known('path'), numbers('deadline')];
 	const [count, powerBytes, epochsLeft] = [numbers('count'), numbers('powerBytes'), numbers('epochsLeft')];
 	return {
-		...(miners.length > 0 && { miners }),
+		...(miners.length > 0 && { miners: miners.slice(0, limits.rosterMiners) }),
 		...(node !== undefined && { node: nameOf(node) }),
 		...(path !== undefined && { path }),
 		...(deadline !== undefined && { deadline }),
@@ -154,7 +154,10 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 	const sorted = reports.toSorted((a, b) => a.severity.localeCompare(b.severity) || a.sinceWallMs - b.sinceWallMs);
 	return [...Map.groupBy(sorted, ({ id }) => id).values()]
 		.slice(0, limits.incidents)
-		.map((group) => ({ ...(group[0] as Incident), nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort() }));
+		.map((group) => ({
+			...(group[0] as Incident),
+			nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
+		}));
 }
 
 /** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */

@@ -12,7 +12,7 @@ const STALLED: Query<Incident, string[]> = {
 	name: 'store-stalled',
 	callers: 'members',
 	request: incidentSchema,
-	response: z.array(z.string()),
+	response: z.array(z.hex().length(16)).max(limits.alertReceivers),
 };
 
 export class StallRelay {

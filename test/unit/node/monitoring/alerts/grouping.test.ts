@@ -48,7 +48,7 @@ const refused = alarm('sender-refused', 'f01000');
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
 const lost = (name) => alarm('chain-lost', `id-${name}`);
 /** The alarms that show first, those that show 2 epochs later, and the notification. */
-const FAULTS = {
+const FAULTS: Record<string, [object, object, string]> = {
 	'a dead full node of two chain nodes': [{ a: [lost('a')] }, { b: [lost('b')], all: [misfit] }, 'chain-lost'],
 	'a bad token': [{ a: [lost('a'), refused] }, { a: [token] }, 'chain-permission'],
 	'an empty sender': [
@@ -83,10 +83,10 @@ for (const [name, [first, later, code]] of Object.entries(FAULTS)) {
 		mesh.alarms = { ...first };
 		const early = await mesh.told(2);
 		for (const [node, alarms] of Object.entries(later)) mesh.alarms[node] = [...(first[node] ?? []), ...alarms];
-		assert.deepEqual([...early, ...(await mesh.told(6))], [`critical ${String(code)}`]);
+		assert.deepEqual([...early, ...(await mesh.told(6))], [`critical ${code}`]);
 		assert.deepEqual(await mesh.told(), []);
 		mesh.alarms = {};
-		assert.deepEqual(await mesh.told(), [`resolved ${String(code)}`]);
+		assert.deepEqual(await mesh.told(), [`resolved ${code}`]);
 	});
 }
 
