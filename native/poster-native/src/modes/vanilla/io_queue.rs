@@ -81,6 +81,8 @@ struct State {
     meter: SpeedMeter,
     /// When an uncached call last returned.
     answered_at: Option<Instant>,
+    /// The same for reads alone.
+    read_at: Option<Instant>,
     /// When a call last returned after more than [`STALL`].
     slow_at: Option<Instant>,
     /// Busy time is recorded up to here.
@@ -136,11 +138,12 @@ impl IoQueue {
         is_within(state.slow_at, SUSPICION) || state.stuck().next().is_some()
     }
 
-    /// Whether a call has been stuck for [`READ_PATIENCE`] and no other has just returned.
+    /// Whether a call has been stuck for [`READ_PATIENCE`] and no read has returned for as long.
+    /// A lookup proves nothing, because the names of a hung disk may be cached.
     pub fn seems_hung(&self) -> bool {
         let state = lock(&self.state);
         let oldest = state.running.first().map(|call| call.started.elapsed());
-        oldest > Some(READ_PATIENCE) && !is_within(state.answered_at, STALL)
+        oldest > Some(READ_PATIENCE) && !is_within(state.read_at, READ_PATIENCE)
     }
 
     /// See [`SpeedMeter::record_sector`].
@@ -252,6 +255,7 @@ impl State {
         }
         if took > CACHED {
             self.answered_at = Some(Instant::now());
+            self.read_at = self.answered_at.filter(|_| is_read).or(self.read_at);
             if let Some(round) = call.round.filter(|_| is_read) {
                 self.depth.record(round, took);
             }
@@ -325,6 +329,26 @@ mod tests {
         assert!(lock(&queue.state).threads <= PATH_THREADS_MAX);
         report(1_001, true);
         assert_eq!(results.recv(), Ok(1_001));
+    }
+
+    #[test]
+    fn a_path_with_an_old_call_seems_hung_only_while_no_read_returns() {
+        let queue = IoQueue::default();
+        lock(&queue.state)
+            .running
+            .extend((0..3).map(|arrival| Running {
+                place: (true, 0, arrival),
+                path: Path::new("/a/1").into(),
+                started: Instant::now() - 2 * READ_PATIENCE,
+                round: None,
+            }));
+        for (arrival, is_read) in [(1, false), (2, true)] {
+            let mut state = lock(&queue.state);
+            state.finish((true, 0, arrival), is_read, STALL);
+            state.answered_at = None;
+            drop(state);
+            assert_eq!(queue.seems_hung(), !is_read);
+        }
     }
 
     #[test]
