@@ -315,7 +315,8 @@ mod tests {
         let (sender, results) = channel();
         let report = |number, is_urgent| {
             let sender = sender.clone();
-            let run = move || sender.send(number).unwrap();
+            // A call may run after the test has ended.
+            let run = move || _ = sender.send(number);
             queue.submit([call(&Ticket::new(number, is_urgent), run)]);
         };
         block(&queue, &gate, 0, 1_000);
