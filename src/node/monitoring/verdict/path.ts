@@ -151,8 +151,11 @@ export class MinerPath {
 			const outcome = outcomes.find(({ target }) => target === holder.id);
 			const isHolder = ({ nodes, node, subject }: Incident): boolean =>
 				nodes.includes(prover.name) && (node ?? subject) === holder.name;
+			// Without its worker a storage node reads no path, although it still lists its sectors.
+			const isWorker = ({ nodes, subject }: Incident): boolean => subject === 'worker' && nodes.includes(holder.name);
 			const check =
 				this.#absence(holder) ??
+				failedBy(this.#find('storage-unavailable', isWorker)) ??
 				failedBy(this.#find('storage-unreachable', isHolder)) ??
 				this.#judge(prover, { ...outcome, step: 'storage', target: holder.name });
 			return { name: holder.name, check };
