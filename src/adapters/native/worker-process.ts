@@ -303,7 +303,8 @@ interface Advice {
 }
 
 const NATIVE_ADVICE: Advice = {
-	spawn: 'POSTER_NATIVE must name a poster-native binary for this machine; unset it to build one.',
+	spawn:
+		'Check that the file exists and is executable (chmod +x). POSTER_NATIVE must name a poster-native binary for this machine; unset it to build one.',
 	protocol:
 		'The worker is the wrong program or version. Unset POSTER_NATIVE and [native] worker to build it from source.',
 };

@@ -41,6 +41,9 @@ const explained: Test = ({ cause }) => cause.causedBy !== undefined;
 const unexplained: Test = (pair) => !explained(pair);
 /** The rehearsal step `sectors of NODE`. */
 const ofSectors: Test = ({ effect }) => effect.subject.startsWith('sectors of ');
+/** The slot reported an unstartable program before the rehearsal did. */
+const namedBy = (slot: Incident, { path, sinceWallMs }: Incident): boolean =>
+	path !== undefined && slot.detail.includes(path) && slot.sinceWallMs < sinceWallMs;
 const together: Test = (pair) => gapMs(pair) <= pair.delays.togetherMs;
 /** So close that one notification lists both. */
 const atOnce: Test = (pair) => gapMs(pair) < pair.delays.fireMs;
@@ -124,7 +127,8 @@ const RULES: readonly Rule[] = [
 	// Provers
 	[[...SLOT, 'verifier-unavailable', 'bad-result', 'keys-differ', 'rehearsal-failed', 'winning-slow'], ['params-unusable'], sameMember],
 	[['keys-differ'], ['params-unusable'], onlyThere],
-	[[...SLOT, 'verifier-unavailable', 'bad-result'], ['rehearsal-failed'], sameMember, together],
+	[['rehearsal-failed'], ['slot-out-of-service'], sameMember, ({ effect, cause }) => namedBy(cause, effect)],
+	[[...SLOT, 'verifier-unavailable', 'bad-result'], ['rehearsal-failed'], sameMember, together, ({ effect, cause }) => !namedBy(effect, cause)],
 	[['slot-fails', 'crashing-partition', 'bad-result'], ['slot-out-of-service', 'own-prover'], sameMember, together],
 	[['crashing-partition', 'bad-result'], ['slot-fails'], sameMember, together],
 	// Storage
