@@ -2,6 +2,7 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Severity } from '../alerts/catalogue.ts';
+import { AFTERMATH } from '../alerts/causes.ts';
 import { headline, type Incident } from '../alerts/incident.ts';
 import type { MinerSummary } from '../health/api.ts';
 import { serves } from '../inventory/members.ts';
@@ -27,6 +28,10 @@ export interface Decision {
 }
 
 const CHOSEN_DOUBTS: readonly string[] = ['rehearsal-off', 'earlier-release', 'no-sectors'];
+/** Each stops every proof of its miner, although all members pass their steps. */
+const STOPS_ALL: readonly string[] = ['adapter-disconnected', 'role-missing', 'sender-blocked', 'submission-stuck'];
+/** Proving goes on, so it has no power or time of its own. */
+const FEE_DEBT = 'fee-debt';
 
 export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
 	const path = new MinerPath(situation, miner);
@@ -34,7 +39,9 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const checks = [...ownChecks(standing), ...path.checks()];
 	const whole = allOf(checks);
 	const broken = whole.state === 'failed' ? whole.incidents : [];
-	const critical = incidents.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident));
+	const critical = incidents
+		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
+		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const causes = standing.inRoster ? withRoots([...broken, ...critical], situation.incidents) : [];
 	const isTested = checks.every(({ state }) => state !== 'unknown');
@@ -58,7 +65,13 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	};
 	const [root] = causes;
 	if (root !== undefined) {
-		const stakes = stakesOf(situation, summary, causes, whole.state === 'failed' ? whole.sectors : 0);
+		const lost = causes.some(({ code }) => STOPS_ALL.includes(code))
+			? Infinity
+			: whole.state === 'failed'
+				? whole.sectors
+				: 0;
+		const costly = causes.filter(({ code }) => code !== FEE_DEBT);
+		const stakes = costly.length === 0 ? {} : stakesOf(situation, summary, costly, lost);
 		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
 		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
 	}
@@ -77,6 +90,12 @@ function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
 	return synced ? [] : [unknown('not-synced', 'This node is still syncing with the other members.', advice)];
+}
+
+/** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
+function urgencyOf({ code }: Incident): number {
+	if (STOPS_ALL.includes(code)) return 1;
+	return code === FEE_DEBT || AFTERMATH.has(code) ? -1 : 0;
 }
 
 /** Puts the incidents that explain the others first. */

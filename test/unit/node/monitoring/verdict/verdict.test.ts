@@ -272,6 +272,25 @@ test('any other critical incident is a risk for the miners that it concerns, and
 	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-slow', causes: [root.id, late.id] });
 });
 
+test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
+	for (const code of ['adapter-disconnected', 'role-missing', 'sender-blocked', 'submission-stuck']) {
+		const mesh = meshOf();
+		mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
+		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
+		assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 900 });
+		mesh.raise('chain', code, 'f01000');
+		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft: 160 });
+	}
+});
+
+test('fee debt puts no deadline at stake', () => {
+	const mesh = meshOf();
+	mesh.raise('chain', 'fee-debt', 'f01000');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, epochsLeft: null });
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 900 });
+});
+
 test('shadow mode needs no submitter, and a mesh without a chain node needs only its provers and storage', () => {
 	const mesh = meshOf();
 	mesh.step('chain', 'submission').passed = null;
