@@ -87,5 +87,15 @@ test('a bad path harms only its own sectors', { skip: WITHOUT_FUSE }, async (t) 
 		assert.ok(hung.hung() > 0);
 		assert.deepEqual(await bench.faults(MINER), []);
 	});
+
+	await bench.rule(t, 'a repair does not wait for a path that is known to hang', async () => {
+		await bench.waitFor('the alarm', async () =>
+			(await node.status()).alarms.some(({ code, subject }) => code === 'storage-unavailable' && subject === hung.path),
+		);
+		slow.setProfile(FAST);
+		const report = JSON.parse((await sectors('repair', '4', '--json')).stdout);
+		assert.partialDeepStrictEqual(report, { intact: 1, unsearched: [{ path: hung.path }] });
+		assert.doesNotMatch(report.unsearched[0].reason, /did not respond within/);
+	});
 	bench.finish();
 });

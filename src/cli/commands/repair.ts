@@ -38,7 +38,7 @@ async function run(
 		? await node.post('/sectors/repair/suspects', { miner }, limits.repairPlanMs)
 		: { sectors: [...new Set(numbers)], unsearched: [] };
 	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);
-	const unsearched = new Map(suspects.unsearched.map(({ path, reason }) => [path, reason]));
+	const unsearched = new Map([...plan.unsearched, ...suspects.unsearched].map(({ path, reason }) => [path, reason]));
 	const rows: RepairRow[] = [];
 	for (const [position, planned] of plan.sectors.entries()) {
 		const describe = repairProgress(planned.sector, position, plan.sectors.length);

@@ -34,6 +34,8 @@ export interface RepairPlan {
 	/** The worker's command line. */
 	readonly worker: readonly string[];
 	readonly storage: readonly string[];
+	/** The paths that the node knows to be unavailable. A repair does not wait for them. */
+	readonly unsearched: Suspects['unsearched'];
 	readonly threads: number;
 	readonly sectors: readonly PlannedSector[];
 }

@@ -109,6 +109,7 @@ function repairRoutes({ config, roster, core, tasks, control }: Node, health: He
 			minerId: miner,
 			worker,
 			storage: pathsFor(miner),
+			unsearched: (scans.get(miner)?.problems ?? []).filter(({ kind }) => kind !== 'slow'),
 			threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : limits.repairCoreShare)),
 			...(await planSectors(health, store, { ...body, miner }, signal)),
 		} satisfies RepairPlan);
