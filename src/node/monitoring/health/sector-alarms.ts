@@ -150,9 +150,24 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
 	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);
 	const isPathDown = inventory.paths.some((one) => one.path === path && one.problem !== null);
+	// The search for another copy of a damaged sector ends at any path that hangs.
+	const blocker = inventory.paths.find((one) => [' ', '/'].some((next) => detail?.startsWith(`${one.path}${next}`)));
+	if (!isPathDown && cause === 'unavailable' && blocker !== undefined && blocker.path !== path) {
+		return `Restore the mount or disk of ${blocker.path} on ${node}. The copy on ${path} also failed. ${repairAdvice(situation, sectors, count, copy)}`;
+	}
 	if (isPathDown || cause === 'unavailable') return `Restore the mount or disk of ${where}.`;
 	if (cause === 'unreadable') return `Check the disk of ${where} for errors (dmesg).`;
 	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
+	return repairAdvice(situation, sectors, count, copy);
+}
+
+function repairAdvice(
+	{ summary }: Situation,
+	sectors: readonly number[],
+	count: number,
+	{ node, path }: Place,
+): string {
+	const sector = Math.min(...sectors);
 	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
 	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
 	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;

@@ -153,13 +153,17 @@ test('every member learns the latest speed of each path, and the quality-adjuste
 });
 
 test('the advice fits the cause, and names the node, the path and the sectors to repair', async () => {
-	const failing = (failure: string) => async (world, store) => {
-		store.disk.read = async () => ({ failure, detail: 'test' });
-		await world.onChain.check(MINER, Bitfield.of([1, 2]), world);
-	};
+	const failing =
+		(failure: string, detail = 'test') =>
+		async (world, store) => {
+			store.disk.read = async () => ({ failure, detail });
+			await world.onChain.check(MINER, Bitfield.of([1, 2]), world);
+		};
 	const repair = /^On s1, `poster-node sectors repair 1 2 --miner f01000` .* s-t01000-1 to \/a /;
 	const causes = [
 		[failing('short'), repair],
+		[failing('unavailable', '/b is not responding'), /^Restore the mount or disk of \/b on s1\. .* repair 1 2 /],
+		[failing('unavailable', '/a/sealed is not responding'), /^Restore the mount or disk of \/a on s1\. Then/],
 		[failing('unreadable'), /^Check the disk of \/a on s1/],
 		[(_, store) => store.scan({ ...a, problem: 'Permission denied' }, b), /^On s1, .* `chmod -R g\+rX \/a`/],
 		[(_, store) => store.scan({ ...a, sectors: [] }, b), repair],
