@@ -17,21 +17,24 @@ export function pathAlarms(
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
-		const advice = adviceFor(node, { path, kind, reason }, count);
+		const advice = adviceFor(node, { path, kind, reason }, stored[0]?.miner);
 		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, advice, node, path, ...size });
 	}
 	return alarms;
 }
 
-function adviceFor(node: string, { path, kind, reason }: StorageProblem, count: number): string {
+/** `miner` is one that has sectors on the path. */
+function adviceFor(node: string, { path, kind, reason }: StorageProblem, miner: ActorId | undefined): string {
 	if (kind === 'slow') {
 		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
 	}
 	// Proxy storage names the URL of a Lotus or Curio machine.
 	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}, then run \`poster-node doctor\` there.`;
 	if (isDenied(reason)) return permissionAdvice(node, path);
-	const ifNew = count === 0 ? ` If the path is new, create ${path}/sealed.` : '';
-	return `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good, remove it from storage.paths.${ifNew}`;
+	const restore = `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good,`;
+	if (miner === undefined) return `${restore} remove it from storage.paths. If the path is new, create ${path}/sealed.`;
+	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
+	return `${restore} \`poster-node sectors give-up --miner ${minerAddress(miner)} --node ${node} --path ${path}\` sends the other sectors' proofs without a wait. Then remove it from storage.paths.`;
 }
 
 /** Recognizes EACCES and EPERM in the worker's text. */
