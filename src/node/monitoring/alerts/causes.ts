@@ -158,6 +158,7 @@ const RULES: readonly Rule[] = [
 	[['sectors-faulty'], ['deadline-missed', ...SKIPS], sameMiner, afterwards],
 	// Equal incidents
 	[['storage-unreachable'], ['storage-unreachable'], twin, together, (pair) => sameSubject(pair) || sameReporter(pair)],
+	[['rehearsal-failed'], ['rehearsal-failed'], twin, sameSubject, ofSectors],
 	[['chain-lost', 'chain-stalled'], ['chain-lost', 'chain-stalled'], twin, together],
 	[['foreign-message'], ['foreign-message'], twin],
 	[SHARED, SHARED, twin, sameSubject, together],

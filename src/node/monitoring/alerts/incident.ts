@@ -152,12 +152,10 @@ function detailOf({ facts }: ReportedAlarm, group: readonly ReportedAlarm[]): st
 /** Merges the reports of several nodes. Critical incidents come first, then the oldest. */
 export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 	const sorted = reports.toSorted((a, b) => a.severity.localeCompare(b.severity) || a.sinceWallMs - b.sinceWallMs);
-	return [...Map.groupBy(sorted, ({ id }) => id).values()]
-		.slice(0, limits.incidents)
-		.map((group) => ({
-			...(group[0] as Incident),
-			nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
-		}));
+	return [...Map.groupBy(sorted, ({ id }) => id).values()].slice(0, limits.incidents).map((group) => ({
+		...(group[0] as Incident),
+		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
+	}));
 }
 
 /** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */

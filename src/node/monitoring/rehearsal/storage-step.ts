@@ -22,6 +22,7 @@ import { NO_COMMITMENT, randomSectors } from './stored-sectors.ts';
 
 /** A sector that no node holds. Asking for it tests the stream and the vanilla worker when no real sector is known. */
 const ABSENT_SECTOR = { number: sectorNumber(2 ** 32 - 1), commR: NO_COMMITMENT };
+const NO_ANSWER = 'no answer';
 const NAMED_ADDRESSES = 3;
 /** Failures that show damage. The others may only mean that the sample is outdated, or that a disk is away. */
 const DAMAGE: ReadonlySet<string> = new Set(['short', 'unreadable', 'failed']);
@@ -192,7 +193,7 @@ export class StorageStep {
 			.subtract(Bitfield.of(result.failed.map(({ sector }) => sector)));
 		const failed = [
 			...result.failed.filter(({ sector }) => sector !== ABSENT_SECTOR.number),
-			...[...silent].map((sector) => ({ sector: sectorNumber(sector), code: 'no answer' })),
+			...[...silent].map((sector) => ({ sector: sectorNumber(sector), code: NO_ANSWER })),
 		];
 		holder.damaged = undefined;
 		if (failed.length === 0) return [];
@@ -219,11 +220,14 @@ function newHolder(member: MemberView, holdings: readonly unknown[]): Holder {
 }
 
 /** A warning, because another copy may exist. */
-function badSectors(node: string, miner: ActorId, failed: readonly SectorFault[]): Problem {
+export function badSectors(node: string, miner: ActorId, failed: readonly SectorFault[]): Problem {
 	const named = failed.map(({ sector, code }) => `${sector} (${code})`).join(', ');
+	const fix = failed.every(({ code }) => code === NO_ANSWER)
+		? 'A mount or its vanilla worker hangs, or its disks are overloaded. `dmesg` and `iostat -x 5` there show which.'
+		: 'Restore the files of these sectors, or remove them if the sectors have ended.';
 	const facts = {
 		reason: `${node} answers, but cannot read these sectors of ${minerAddress(miner)}: ${named}`,
-		advice: `Run \`poster-node doctor\` on ${node} to check its storage paths. Restore the files of these sectors, or remove them if the sectors have ended.`,
+		advice: `Run \`poster-node doctor\` on ${node} to check its storage paths. ${fix}`,
 	};
 	return {
 		code: 'rehearsal-failed',

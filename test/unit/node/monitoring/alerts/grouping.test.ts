@@ -8,6 +8,7 @@ import { AlertMesh, alarm, atRisk, faulty, lostDisk, ofDeadline } from '../../..
 
 const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
 const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
+const unread = alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' });
 const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
 
 test('a lost disk sends one notification and one resolve, from the first symptom to the recovery', async () => {
@@ -71,6 +72,7 @@ const FAULTS: Record<string, [object, object, string]> = {
 		{ b: [unreachable], all: [misfit] },
 		'storage-unreachable',
 	],
+	'a storage node that fails the rehearsal of every prover': [{ c: [unread] }, { b: [unread] }, 'rehearsal-failed'],
 	'a file server with two mounts': [
 		{ disks: [lostDisk(), lostDisk('/mnt/2')] },
 		{ all: [atRisk(3), atRisk(4, '/mnt/2')] },
