@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
+import { coarseDuration, countOf } from '../../../domain/text.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import { ALARMS, type Code } from './catalogue.ts';
 
@@ -139,7 +140,14 @@ export function deadlineText({ miner, deadline, partition, method }: ReportedAla
 	return partition === undefined && method !== 'DeclareFaultsRecovered' ? undefined : `${miner} deadline ${deadline}`;
 }
 
-function detailOf({ facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {
+function capacityText({ close, items, slots, neededMs, leftMs }: ReportedAlarm['facts']): string {
+	const [needed, left] = [neededMs, leftMs].map((ms) => coarseDuration(Math.max(0, Number(ms))));
+	const work = `${countOf(Number(items), 'partition')} must be proven before epoch ${close}`;
+	return `${work}. That takes ${needed}, with ${left} left and ${countOf(Number(slots), 'slot')} in service.`;
+}
+
+function detailOf({ code, facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {
+	if (code === 'infeasible' && facts['close'] !== undefined) return capacityText(facts);
 	const { reason, advice: _advice, severity: _severity, work, miner, deadline, partition, ...figures } = facts;
 	const pairs = Object.entries(figures).map(([key, value]) => `${key}=${value}`);
 	const cause = reason === undefined ? pairs.join(' ') : String(reason);

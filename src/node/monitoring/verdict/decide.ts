@@ -28,8 +28,14 @@ export interface Decision {
 }
 
 const CHOSEN_DOUBTS: readonly string[] = ['rehearsal-off', 'earlier-release', 'no-sectors'];
-/** Each stops every proof of its miner, although all members pass their steps. */
-const STOPS_ALL: readonly string[] = ['adapter-disconnected', 'role-missing', 'sender-blocked', 'submission-stuck'];
+/** Each can stop every proof of a miner, although all members pass their steps. */
+const STOPS_ALL: readonly string[] = [
+	'adapter-disconnected',
+	'infeasible',
+	'role-missing',
+	'sender-blocked',
+	'submission-stuck',
+];
 /** Proving goes on, so it has no power or time of its own. */
 const FEE_DEBT = 'fee-debt';
 
@@ -65,11 +71,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	};
 	const [root] = causes;
 	if (root !== undefined) {
-		const lost = causes.some(({ code }) => STOPS_ALL.includes(code))
-			? Infinity
-			: whole.state === 'failed'
-				? whole.sectors
-				: 0;
+		const lost = causes.some(stopsAll) ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
 		const costly = causes.filter(({ code }) => code !== FEE_DEBT);
 		const stakes = costly.length === 0 ? {} : stakesOf(situation, summary, costly, lost);
 		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
@@ -93,9 +95,14 @@ function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 }
 
 /** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
-function urgencyOf({ code }: Incident): number {
-	if (STOPS_ALL.includes(code)) return 1;
-	return code === FEE_DEBT || AFTERMATH.has(code) ? -1 : 0;
+function urgencyOf(incident: Incident): number {
+	if (stopsAll(incident)) return 1;
+	return incident.code === FEE_DEBT || AFTERMATH.has(incident.code) ? -1 : 0;
+}
+
+/** A consequence has the stakes of its cause. */
+function stopsAll({ code, causedBy }: Incident): boolean {
+	return STOPS_ALL.includes(code) && causedBy === undefined;
 }
 
 /** Puts the incidents that explain the others first. */

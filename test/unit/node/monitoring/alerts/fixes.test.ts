@@ -87,3 +87,12 @@ test('the commands in the advice of alarms have no placeholders', () => {
 	});
 	assert.deepEqual(wrong, []);
 });
+
+test('a lack of capacity is described in a sentence', () => {
+	const facts = { close: 465, items: 3, slots: 1, neededMs: 2_400_000, leftMs: 1_200_000 };
+	const [{ detail }] = incidentsOf([{ code: 'infeasible', subject: 'capacity', facts }], 'a', String, 0);
+	assert.equal(
+		detail,
+		'3 partitions must be proven before epoch 465. That takes 40 min, with 20 min left and 1 slot in service.',
+	);
+});

@@ -273,7 +273,7 @@ test('any other critical incident is a risk for the miners that it concerns, and
 });
 
 test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
-	for (const code of ['adapter-disconnected', 'role-missing', 'sender-blocked', 'submission-stuck']) {
+	for (const code of ['adapter-disconnected', 'infeasible', 'role-missing', 'sender-blocked', 'submission-stuck']) {
 		const mesh = meshOf();
 		mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
 		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
