@@ -69,6 +69,9 @@ export class Precheck {
 
 	#state(miner: ActorId): MinerState | undefined {
 		const { health, sectorsPerMinute, isFollowing } = this.#options;
+		const storage = this.#ports.members.storage(miner);
+		// A pass would count the sectors as checked without reading any.
+		if (storage.length > 0 && !storage.some(({ reachable, listed }) => reachable && listed !== null)) return undefined;
 		return sectorsPerMinute > 0 && isFollowing() ? health.state(miner) : undefined;
 	}
 

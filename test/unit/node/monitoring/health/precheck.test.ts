@@ -77,3 +77,15 @@ test('a failed batch does not count, and its sectors are checked later', async (
 	await run('chain', FAST, 80);
 	assert.deepEqual([...checked.get(MINER)].slice(0, 600), range(1200, 1800));
 });
+
+test('the pre-check waits for a storage node, because a pass without one reads nothing', async () => {
+	const { world, checked, run } = mesh();
+	const listed = Bitfield.of([1]);
+	world.stores.set('starting', { reachable: true, listed: null });
+	world.stores.set('down', { reachable: false, listed });
+	await run('chain', FAST, 10);
+	assert.equal(checked.get(MINER).size, 0);
+	world.stores.set('starting', { reachable: true, listed });
+	await run('chain', FAST, 80);
+	assert.ok(checked.get(MINER).size > 0);
+});
