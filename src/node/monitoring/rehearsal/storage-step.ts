@@ -6,7 +6,7 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, type NodeId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
+import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
@@ -143,7 +143,8 @@ export class StorageStep {
 			return { ...challenge, proofType, sectors: [ABSENT_SECTOR] };
 		}
 		const share = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / core.members('prover').length));
-		const chosen = randomSectors(numbersOf(pool.sectors), Math.min(config.rehearsal.sectors, share));
+		const wanted = Math.min(config.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
+		const chosen = randomSectors(numbersOf(pool.sectors), wanted);
 		return {
 			...challenge,
 			proofType: pool.proofType,

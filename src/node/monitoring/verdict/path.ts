@@ -175,7 +175,8 @@ export class MinerPath {
 	}
 
 	/** Undefined if the member rehearses all that the role needs. */
-	#unrehearsed({ name, profile }: Member, role: Role): Check | undefined {
+	#unrehearsed({ name, self, profile }: Member, role: Role): Check | undefined {
+		if (self && profile === null) return unknown('rehearsal-pending', `${name} has just started.`);
 		const rehearsal = profile?.rehearsal;
 		if (rehearsal === undefined) {
 			return unknown('earlier-release', `${name} runs a release that does not rehearse.`, `Upgrade ${name}.`);

@@ -122,6 +122,7 @@ const DOUBTS = [
 	['state-unread', ({ state }) => (state.epoch = 21), true],
 	['no-sectors', ({ state }) => (state.summaries = [minerWith(1000, {})]), false],
 	['rehearsal-pending', (mesh) => (mesh.step('a', 'spool').passed = null), true],
+	['rehearsal-pending', (mesh) => Object.assign(mesh.member('a'), { self: true, profile: null }), true],
 ] as const;
 
 test('a verdict says why it is unknown, and raises an alarm in the end unless the operator chose that', () => {
