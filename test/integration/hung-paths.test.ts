@@ -35,7 +35,11 @@ test('a hung path hides no other, and repeated looks leave one waiting call', { 
 	for (let i = 0; i < 5; i++) {
 		assert.deepEqual(await probeStorage('scan', [[`${root}/m*/*`], 'sectorstore.json'], TIMEOUT_MS), [bad, good]);
 	}
-	assert.deepEqual(await probeStorage('exist', [[`${bad}/sealed`, good, `${root}/none`]], TIMEOUT_MS), [null, true, false]);
+	assert.deepEqual(await probeStorage('exist', [[`${bad}/sealed`, good, `${root}/none`]], TIMEOUT_MS), [
+		null,
+		true,
+		false,
+	]);
 	assert.equal(mount.hung(), 1);
 	assert.equal(await readFile(join(good, 'sectorstore.json'), 'utf8'), '{}', 'the thread pool is free');
 	mount.resume();

@@ -4,6 +4,7 @@ import type { PartitionState, TipSet } from '../../src/domain/chain.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
+import { DamageStore } from '../../src/node/monitoring/health/damage-store.ts';
 import { FullNodeWatch } from '../../src/node/monitoring/health/full-node-watch.ts';
 import { LocalMiners } from '../../src/node/monitoring/health/local-miners.ts';
 import { SectorHealth } from '../../src/node/monitoring/health/local-sectors.ts';
@@ -15,6 +16,7 @@ import type { Chain } from '../../src/ports/chain.ts';
 import type { Streams } from '../../src/ports/streams.ts';
 import type { Holdings, PathSpeed } from '../../src/ports/vanilla.ts';
 import { recordedAlarms } from './alarms.ts';
+import { MemoryStore } from './fakes/memory-store.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryMetrics } from './memory-metrics.ts';
 
@@ -131,6 +133,8 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 	});
 	const onChain = new HealthMonitor(ports, new LocalMiners(ports, fullNode, () => true));
 	const onProver = new HealthMonitor(member('prover'));
+	/** Each storage node's store, which survives a second call of `storage`. */
+	const homes = new Map();
 	return {
 		clock,
 		signal,
@@ -154,6 +158,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 					reader: { check: ({ randomness }, { number }) => disk.read(number, randomness) },
 					source: { folderOf: () => 0 },
 					clock,
+					damage: new DamageStore(homes.get(name) ?? homes.set(name, new MemoryStore()).get(name)),
 				},
 				member(name).queries,
 			);

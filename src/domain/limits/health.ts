@@ -38,6 +38,8 @@ export const healthLimits = {
 	checkSearches: 16,
 	/** Failed sectors that a storage node remembers per miner, and checks again per path and poll. */
 	failedSectors: 16 * KIB,
+	/** Failed sectors per miner that survive a restart. They are stored as one value, at each poll after a change. */
+	storedFailures: KIB,
 	failedRechecks: 16,
 	/** Each deadline is pre-checked within this many epochs before its challenge: six hours. */
 	precheckLeadEpochs: 720,

@@ -15,13 +15,15 @@ import type { Queries } from '../../base/messaging/queries.ts';
 import { challengeGroup, sectorKey } from '../../proving/storage/prefetch-plan.ts';
 import type { VanillaServer } from '../../proving/storage/vanilla-server.ts';
 import type { SectorProblem } from './api.ts';
+import type { DamageStore } from './damage-store.ts';
 import { forEachRun, pageOf, runsOf } from './pages.ts';
-import { CHECK, INVENTORY, type RequestOf, type ResponseOf } from './wire.ts';
+import { CHECK, type FailedCheck, INVENTORY, type RequestOf, type ResponseOf } from './wire.ts';
 
 export interface LocalPorts {
 	readonly reader: Pick<VanillaServer, 'check'>;
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	readonly clock: Clock;
+	readonly damage: DamageStore;
 }
 
 /** How rust-fil-proofs reports a Merkle path that does not lead to the root. */
@@ -34,10 +36,10 @@ interface Stored {
 	/** The revision in which each page last changed, ascending. */
 	readonly revisions: Map<number, number>;
 	/** Least recently checked first. */
-	readonly failed: Map<number, { challenge: SectorChallenge; sector: CommittedSector; failure: Failure }>;
+	readonly failed: Map<number, FailedCheck>;
+	/** Resolves when `failed` has the failures of the previous run. */
+	readonly restored: Promise<void>;
 }
-
-export { SectorHealth as LocalSectors };
 
 export class SectorHealth {
 	readonly #ports: LocalPorts;
@@ -55,11 +57,7 @@ export class SectorHealth {
 
 	/** Call after each scan. */
 	scanned(miner: ActorId, holdings: Holdings): void {
-		const stored: Stored = this.#miners.get(miner) ?? {
-			holdings: { pages: new Map(), problems: [] },
-			revisions: new Map(),
-			failed: new Map(),
-		};
+		const stored: Stored = this.#miners.get(miner) ?? this.#restore(miner);
 		const before = stored.holdings.pages;
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
 			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
@@ -90,13 +88,30 @@ export class SectorHealth {
 		await Promise.all(repeats);
 	}
 
-	#inventory({ miner, run, since }: RequestOf<typeof INVENTORY>): ResponseOf<typeof INVENTORY> {
+	/** Rejects `store-…`. */
+	async save(): Promise<void> {
+		for (const [miner, { failed, restored }] of this.#miners) {
+			await restored;
+			await this.#ports.damage.save(miner, failed.values());
+		}
+	}
+
+	#restore(miner: ActorId): Stored {
+		const failed = new Map<number, FailedCheck>();
+		const restored = this.#ports.damage.load(miner).then((checks) => {
+			for (const check of checks) failed.set(check.sector.number, check);
+		});
+		return { holdings: { pages: new Map(), problems: [] }, revisions: new Map(), failed, restored };
+	}
+
+	async #inventory({ miner, run, since }: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
 		const stored = this.#miners.get(miner);
 		if (stored === undefined) {
 			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
 				advice: 'Try again in a moment.',
 			});
 		}
+		await stored.restored;
 		const { holdings, revisions, failed } = stored;
 		const pages: [number, Uint8Array][] = [];
 		let revision = run === this.#run ? since : 0;

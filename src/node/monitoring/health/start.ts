@@ -11,6 +11,7 @@ import type { Needs } from '../../base/node-base.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { Storage } from '../../proving/storage/start.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
+import { DamageStore } from './damage-store.ts';
 import { FullNodeWatch } from './full-node-watch.ts';
 import { LocalMiners } from './local-miners.ts';
 import { SectorHealth } from './local-sectors.ts';
@@ -39,6 +40,7 @@ export function startHealth(
 		| 'clock'
 		| 'log'
 		| 'metrics'
+		| 'store'
 		| 'streams'
 		| 'roster'
 		| 'core'
@@ -55,7 +57,9 @@ export function startHealth(
 	const ports = { queries, members, clock, cursors: new PrecheckCursors(node.values), signal: tasks.signal };
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
-	const sectors = storage && new SectorHealth({ reader: storage.vanilla, source: storage.source, clock }, queries);
+	const damage = new DamageStore(node.store);
+	const sectors =
+		storage && new SectorHealth({ reader: storage.vanilla, source: storage.source, clock, damage }, queries);
 	const precheck =
 		local &&
 		new Precheck(ports, {
@@ -79,6 +83,7 @@ export function startHealth(
 		if (chain) poll('network-version', () => local?.fullNode.readVersion(chain.client));
 		poll('precheck', () => precheck?.run());
 		poll('recheck', () => sectors?.recheck());
+		poll('damage', () => sectors?.save());
 		for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
 	healthRoutes(node, health);

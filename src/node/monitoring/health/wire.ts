@@ -68,6 +68,10 @@ export const INVENTORY = query(
 );
 
 /** Sectors that the response omits are still being read. */
+/** A challenge that a storage node could not answer. */
+export const FailedCheck = z.object({ challenge: z.object({ miner, proofType, randomness: hash }), sector, failure });
+export type FailedCheck = z.infer<typeof FailedCheck>;
+
 export const CHECK = query(
 	'check',
 	MINER_NODES,

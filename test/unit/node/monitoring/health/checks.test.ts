@@ -52,6 +52,21 @@ test('a partly damaged sector stays bad until the challenge that failed passes',
 	assert.deepEqual(await world.pass(1), []);
 });
 
+test('a restart of the storage node neither ends the alarm about a damaged sector nor revives it after the repair', async () => {
+	const world = healthWorld({ 3: [partition([1])] });
+	const start = () => world.storage('s1', { path: '/a', sectors: [1] });
+	const first = start();
+	first.disk.read = async () => CORRUPT;
+	await world.onChain.check(MINER, Bitfield.of([1]), world);
+	await first.sectors.save();
+	const second = start();
+	assert.match((await world.pass(1))[0].facts.reason, /a check failed: corrupt/);
+	await second.sectors.recheck();
+	await second.sectors.save();
+	start();
+	assert.deepEqual(await world.pass(1), []);
+});
+
 test('pre-checks take the nearest deadline first, keep to the rate, and run on one chain node', async () => {
 	const world = healthWorld({
 		0: [partition([99])],
