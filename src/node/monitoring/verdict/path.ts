@@ -176,8 +176,16 @@ export class MinerPath {
 
 	/** Undefined if the member rehearses all that the role needs. */
 	#unrehearsed({ name, self, profile }: Member, role: Role): Check | undefined {
-		if (self && profile === null) return unknown('rehearsal-pending', `${name} has just started.`);
-		const rehearsal = profile?.rehearsal;
+		if (profile === null) {
+			return self
+				? unknown('rehearsal-pending', `${name} has just started.`)
+				: unknown(
+						'earlier-release',
+						`${name} has just joined, or runs release 0.1.`,
+						`If this lasts, upgrade ${name}.`,
+					);
+		}
+		const { rehearsal } = profile;
 		if (rehearsal === undefined) {
 			return unknown('earlier-release', `${name} runs a release that does not rehearse.`, `Upgrade ${name}.`);
 		}

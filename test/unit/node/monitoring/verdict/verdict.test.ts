@@ -137,6 +137,12 @@ test('a verdict says why it is unknown, and raises an alarm in the end unless th
 	}
 });
 
+test('a member whose profile has not arrived may have just joined', () => {
+	const mesh = meshOf();
+	mesh.member('a').profile = null;
+	assert.match(mesh.verdict().reason, /just joined/);
+});
+
 test("a slot's first proof has longer, and a brief restart meanwhile raises nothing", () => {
 	for (const change of [
 		(mesh) => (mesh.step('a', 'proof').passed = null),
