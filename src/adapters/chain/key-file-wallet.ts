@@ -68,7 +68,8 @@ async function readKeyFiles(paths: readonly string[]): Promise<Map<string, Signi
 	return keys;
 }
 
-async function readKeyFile(path: string): Promise<SigningKey> {
+/** Rejects `wallet-key-mode`, `wallet-key-file`. */
+export async function readKeyFile(path: string): Promise<SigningKey> {
 	let file: FileHandle | undefined;
 	try {
 		file = await open(path, 'r');

@@ -15,6 +15,7 @@ import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
 import { homeSteps } from '../monitoring/rehearsal/home.ts';
+import { keyFileSteps } from '../monitoring/rehearsal/key-files.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
 import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
@@ -110,7 +111,12 @@ export async function runNode(
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
 	watchClocks(node, members);
-	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), homeSteps(node)]);
+	startRehearsal(node, [
+		...proving.rehearsalSteps(health),
+		submissionSteps(node, chain),
+		homeSteps(node),
+		keyFileSteps(node),
+	]);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({
 		isChainLost: follower?.isUnreachable === true,

@@ -29,6 +29,8 @@ export type NodeAlarmCode =
 	| 'sectors-faulty'
 	/** A miner's fee debt blocks its recoveries. */
 	| 'fee-debt'
+	/** A running submitter's key file has become unreadable. */
+	| 'key-file-unusable'
 	/** A sender's balance lasts only a few more days. */
 	| 'low-balance'
 	/** A parameter file or verifying key is missing, unreadable or damaged. */

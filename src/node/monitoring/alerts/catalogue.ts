@@ -41,6 +41,7 @@ export const ALARMS: Readonly<Record<Code, Entry>> = {
 	'holdings-too-large': ['warning', 'node', 'A sector list is too large to publish', 'Divide the storage paths of {node} among several nodes. `poster-node sectors --miner {subject}` lists them.'],
 	infeasible: ['critical', 'mesh', 'The provers cannot finish before the close', 'Restore or add provers or slots. `poster-node plan` shows what is missing.'],
 	'key-cloned': ['critical', 'node', 'Two processes use one identity', 'Run `poster-node stop` in the copy of the home of {node}, and restart the original.'],
+	'key-file-unusable': ['warning', 'node', 'A key file would fail the next start', 'Restore the file, then run `poster-node doctor` on {node}.'],
 	'keys-differ': ['warning', 'mesh', 'A member uses different verifying keys', 'Run `poster-node params verify` on {subject} and on {node}.'],
 	'low-balance': ['warning', 'mesh', 'The sender runs out of funds within days', 'Fund the sender, for example with `lotus send {sender} 1`.'],
 	'many-skips': ['critical', 'mesh', 'A proof skips many sectors', 'Restore the disks or mounts before the message is sent. `poster-node check --miner {miner} --deadline {deadline} --only-bad` lists the sectors.'],

@@ -13,7 +13,7 @@ import type { Wallet } from '../../../ports/wallet.ts';
 import type { Config } from '../../base/config/config.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 
-const IN_FULL_NODE = 'node';
+export const IN_FULL_NODE = 'node';
 
 /** Signs as the sender in the current roster, which is the address whose nonces the core tracks. */
 export interface RosterWallet extends Wallet {

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { keyFileSteps } from '../../../../../src/node/monitoring/rehearsal/key-files.ts';
+import { lotusKeys } from '../../../../vectors/lotus-keys.ts';
+
+test('a key file that would fail the next start raises an alarm until it is restored', async (t) => {
+	const folder = await mkdtemp(join(tmpdir(), 'poster-key-files-'));
+	t.after(() => rm(folder, { recursive: true }));
+	const path = join(folder, 'key');
+	const config = { submitter: { miners: [{ wallet: path }, { wallet: path }, { wallet: 'node' }] } };
+	const [step, ...others] = keyFileSteps({ config, core: { nameOf: () => 'chain-1' } })();
+	assert.deepEqual(others, []);
+	const [{ code, subject }] = await step.run();
+	assert.deepEqual([code, subject], ['key-file-unusable', path]);
+	await writeFile(path, lotusKeys.bls.keyFile);
+	await chmod(path, 0o644);
+	assert.equal((await step.run())[0].facts.advice, `Run \`chmod 600 ${path}\`.`);
+	await chmod(path, 0o600);
+	assert.deepEqual(await step.run(), []);
+});
