@@ -14,6 +14,7 @@ import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 
 export function onHead(state: Uses<'roster' | 'chain'>, { epoch }: EventOf<'head'>): void {
 	observeHead(state.clock, { epoch, at: state.now });
+	clearUnfollowedMiners(state);
 	checkUnreadMiners(state);
 	state.dirty = true;
 }
@@ -95,6 +96,15 @@ function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
 		unread.set(miner, { heads: heads + 1, since });
 		if (heads >= limits.unreadHeads && isReached(state, since + limits.unreadMs))
 			raiseAlarm(state, 'miner-unread', minerAddress(miner));
+	}
+}
+
+/** No view arrives for a miner that this node no longer follows, so nothing else would clear its alarms. */
+function clearUnfollowedMiners(state: Uses<'roster' | 'chain'>): void {
+	for (const miner of [...state.chain.unread.keys(), ...state.chain.views.keys()]) {
+		const isListed = state.roster.senders.has(miner);
+		if (!isListed || !selfHasRole(state, 'chain', miner)) noteMinerRead(state, miner);
+		if (!isListed) clearAlarm(state, 'sender-refused', minerAddress(miner));
 	}
 }
 

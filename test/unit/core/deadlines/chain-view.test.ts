@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { view } from '../../../../src/core/poster.ts';
-import { attoFil, epoch } from '../../../../src/domain/ids.ts';
+import { attoFil, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
 
@@ -37,4 +37,21 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 	at += 1_000;
 	heads(1);
 	assert.deepEqual(unread(), []);
+});
+
+test("a miner's alarms clear when it leaves the roster", () => {
+	const bench = new CoreBench({ self: ['chain', 'submitter'] });
+	const alarms = () => view(bench.state, bench.now).alarms.map(({ code, subject }) => `${code} ${subject}`);
+	const sender = { address: 'f1a', nonce: 0, pool: null, fault: { reason: 'no funds', advice: 'Fund it.' } };
+	const told = { miner: OTHER_MINER, epoch: epoch(165), challenges: [], baseFee: attoFil(100n), sender };
+	bench.give({ type: 'chain-view', view: told });
+	for (let i = 0; i < limits.unreadHeads; i++) bench.give({ type: 'head', epoch: epoch(166 + i) });
+	for (let ms = 0; ms < limits.unreadMs; ms += 1_000) bench.second();
+	bench.give({ type: 'head', epoch: epoch(200) });
+	assert.deepEqual(alarms(), ['miner-unread f01000', 'miner-unread f02000', 'sender-refused f02000']);
+	const { roster } = bench.state.roster;
+	const miners = roster.miners.filter(({ miner }) => miner === MINER);
+	bench.give({ type: 'roster', roster: { ...roster, version: 2, miners }, hash: hex32('12'.repeat(32)) });
+	bench.give({ type: 'head', epoch: epoch(201) });
+	assert.deepEqual(alarms(), ['miner-unread f01000']);
 });
