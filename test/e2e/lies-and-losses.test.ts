@@ -43,7 +43,8 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 	const { cluster } = bench;
 	const plan = bench.mesh(await members(bench), { network: { dht: false } });
 	await bench.createMesh(plan);
-	const running = ['bootstrap-1', 'storage-1', 'damaged', 'liar', 'mortal', 'prover-1', 'prover-2', 'chain-1'];
+	const running = ['bootstrap-1', 'storage-1', 'damaged', 'liar', 'mortal', 'chain-1'];
+	const provers = ['prover-1', 'prover-2'];
 	await cluster.startNodes(['bootstrap-1'], []);
 	const bootstrap = cluster.node('bootstrap-1').addresses;
 	await cluster.startNodes(running.slice(1), bootstrap);
@@ -54,13 +55,14 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		const reports = await Promise.all(running.map((name) => cluster.node(name).status()));
 		return reports.every(({ connected, synced }) => connected >= others && synced);
 	});
-	// All nodes have its holdings by now, so they will ask a dead holder.
+	// All nodes have its holdings by now, and pass them on, so the provers will know a dead holder.
 	await cluster.node('mortal').kill();
 	const { challenge, close } = epochsOf(DEADLINE);
 	await bench.mineTo(challenge);
 
 	await gossipLies(t, bench, evil);
-	await cluster.startNodes(['late'], bootstrap);
+	// The provers start now, because a lie about a partition that already has its proof would not be checked.
+	await cluster.startNodes([...provers, 'late'], bootstrap);
 	await bench.confirmed('chain-1', DEADLINE, Object.keys(MINER).length - 1);
 	const goneWork = await bench.workOf('chain-1', MINER.gone, DEADLINE, 0);
 	await bench.mineTo(close - limits.marginEpochs);
@@ -82,7 +84,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		await bench.assertProven(MINER.forged, DEADLINE, 1);
 		assert.deepEqual(await bench.faults(MINER.forged), []);
 		const refused = await Promise.all(
-			['prover-1', 'prover-2'].map((name) => bench.metric(name, 'poster_gather_sectors_total', /outcome="(?!ok)/)),
+			provers.map((name) => bench.metric(name, 'poster_gather_sectors_total', /outcome="(?!ok)/)),
 		);
 		assert.ok(
 			refused.some((count) => count > 0),
@@ -152,7 +154,7 @@ test('a deadline with every kind of fault is proven, and only lost sectors are s
 		);
 	});
 	await bench.rule(t, 'every stored sector is proven without the DHT', async () => {
-		const survivors = running.filter((name) => name !== 'mortal');
+		const survivors = [...running, ...provers].filter((name) => name !== 'mortal');
 		for (const name of survivors) assert.equal(await bench.metric(name, 'poster_directory_'), 0, `${name} has a DHT`);
 		for (const id of Object.values(MINER)) {
 			const outcome = await bench.outcome(id, DEADLINE);

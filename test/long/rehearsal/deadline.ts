@@ -47,7 +47,8 @@ export async function proveDeadline(mesh: Mesh) {
 		await mesh.start(provers);
 	}
 	const killedAtSectors = options.loseDisk ? null : await killMidway(mesh);
-	if (options.loseDisk) await skipToLatestStart(mesh, counts.incomplete);
+	const isReduced = options.partitionSectors < SHAPE.partitionSectors;
+	if (options.loseDisk && isReduced) await skipToLatestStart(mesh, counts.incomplete);
 	let noteAtMs = 0;
 	const failure = await mesh.until(
 		'the proofs',
@@ -141,14 +142,14 @@ export async function closeDeadline(mesh: Mesh, { close }: Epochs) {
 }
 
 /**
- * Provers wait for an unmounted disk until their latest start time (docs/protocol.md). Once each of them has fetched
- * everything else, this skips the wait. They then have as long as they would have on mainnet.
+ * Provers wait some epochs for an unmounted disk before they prove the rest (docs/protocol.md). A reduced run skips to the
+ * latest start instead, once everything else has been fetched.
  */
 async function skipToLatestStart(mesh: Mesh, incomplete: ReadonlySet<string>) {
 	const { partitions } = mesh.options;
 	const provers = proversOf(mesh);
 	const proofMs = await mesh.until('the provers to lack only the lost sectors', async () => {
-		if (incomplete.size < partitions * provers.length) return false;
+		if (incomplete.size < partitions) return false;
 		const reports = await Promise.all(provers.map((node) => node.status()));
 		const estimates = reports.flatMap(({ proofTimes }) => proofTimes[0]?.whole.p99Ms ?? []);
 		return estimates.length === provers.length && Math.min(...estimates);
@@ -166,7 +167,7 @@ function watchEvents({ cluster }: Mesh) {
 		node.onEvent(({ type, facts: { work, ...facts } }) => {
 			if (type === 'progress') counts.progress = `Phase ${facts['phase']}, ${Number(facts['permille']) / 10} %.`;
 			if (type === 'prove') counts.started++;
-			if (type === 'release' && facts['reason'] === 'incomplete') counts.incomplete.add(`${node.name} ${work}`);
+			if (type === 'release' && facts['reason'] === 'incomplete') counts.incomplete.add(String(work));
 			// A failed fetch before the first proof is cheap to retry.
 			const failed = type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']));
 			if (failed && counts.started > 0) counts.failed++;
