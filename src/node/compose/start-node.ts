@@ -16,6 +16,7 @@ import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
 import { homeSteps } from '../monitoring/rehearsal/home.ts';
 import { keyFileSteps } from '../monitoring/rehearsal/key-files.ts';
+import { linkSteps } from '../monitoring/rehearsal/link-step.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
 import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
@@ -111,12 +112,8 @@ export async function runNode(
 	await startInventory(node, members, node.workers.slots);
 	watchRoles(node, members);
 	watchClocks(node, members);
-	startRehearsal(node, [
-		...proving.rehearsalSteps(health),
-		submissionSteps(node, chain),
-		homeSteps(node),
-		keyFileSteps(node),
-	]);
+	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node)];
+	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);
 	const history = startHistory(node, members);
 	const ownStatus = () => ({
 		isChainLost: follower?.isUnreachable === true,

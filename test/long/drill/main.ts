@@ -22,6 +22,8 @@ function describe(row: Row): string {
 }
 
 const print = (value: object, text: string) => process.stdout.write(`${json ? JSON.stringify(value) : text}\n`);
+// Each mesh adds an exit listener.
+process.setMaxListeners(0);
 // The meshes have mounts, which would outlive a sudden exit.
 const interrupt = new AbortController();
 for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => interrupt.abort());

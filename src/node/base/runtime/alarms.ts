@@ -21,6 +21,8 @@ export type NodeAlarmCode =
 	| 'full-node-unusable'
 	/** Two full nodes of one chain node follow different forks. */
 	| 'full-nodes-disagree'
+	/** A chain node cannot connect to a running member. */
+	| 'member-unreachable'
 	/** The network has upgraded beyond the versions that this release knows. */
 	| 'network-version-unknown'
 	/** Sectors that are due to be proven have no usable copy. */

@@ -108,8 +108,11 @@ const RULES: readonly Rule[] = [
 	[['member-down'], ['node-isolated']],
 	['any', ['store-stalled'], onlyThere, together, notStalled],
 	[['spool-unusable', 'task-failed'], ['store-stalled'], sameMember, afterwards],
+	[['member-unreachable'], ['store-stalled', 'member-down'], sameMember],
+	[['member-unreachable'], ['storage-unreachable'], together],
+	[['member-unreachable'], ['member-unreachable'], twin, together],
 	[['storage-unreachable', 'rehearsal-failed'], ['store-stalled', 'member-down'], sameMember, afterwards],
-	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['store-stalled', 'member-down'], sameMember],
+	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['store-stalled', 'member-down', 'member-unreachable'], sameMember],
 	// A node can raise an alarm while it stops, and then cannot take it back.
 	['any', ['member-down'], onlyThere, afterwards, notStalled],
 	[['chain-lost', 'storage-unavailable', 'adapter-disconnected', 'alert-delivery'], ['node-isolated'], onlyThere, together],
@@ -147,8 +150,8 @@ const RULES: readonly Rule[] = [
 	// The whole proving path
 	[[...CAPACITY, ...DEADLINE, 'verdict-unknown', 'precheck-behind'], OUTAGES, critical, sameMiner],
 	[['plan-does-not-fit'], ['sectors-at-risk'], sameMiner],
-	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'storage-slow', 'own-prover'], sameMiner, together],
-	[['verdict-unknown'], [...OUTAGES, 'clock-skew', 'task-failed'], sameMiner],
+	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'storage-slow', 'own-prover', 'member-unreachable'], sameMiner, together],
+	[['verdict-unknown'], [...OUTAGES, 'clock-skew', 'member-unreachable', 'task-failed'], sameMiner],
 	[['infeasible', ...DEADLINE], ['plan-does-not-fit'], sameMiner, unexplained],
 	[DEADLINE, [...SKIPS, 'sectors-at-risk', 'crashing-partition', 'submission-refused', 'submission-fails'], sameDeadline],
 	[DEADLINE, ['infeasible', 'submission-stuck'], sameMiner],

@@ -43,7 +43,7 @@ export function isDenied(reason: string): boolean {
 }
 
 export function permissionAdvice(node: string, path: string): string {
-	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`chmod -R g+rX ${path}\` and membership of their group.`;
+	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`chmod -R ug+rX ${path}\` and membership of their group.`;
 }
 
 function sectorsOn({ paths = [], copies }: Holdings, path: string): number {

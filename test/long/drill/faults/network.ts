@@ -3,6 +3,20 @@ import { LEAN } from '../layouts.ts';
 import { FULL_NODE } from '../rig.ts';
 import type { Fault } from '../trial.ts';
 
+/** Proofs still reach the chain node through the third member. */
+function chainFirewall(peer: string): Fault {
+	return {
+		layout: LEAN,
+		codes: ['member-unreachable'],
+		names: () => ['chain-1', peer],
+		isHarmless: true,
+		async inject(rig) {
+			const open = rig.firewall('chain-1', peer);
+			return (operator) => operator.told(/firewall/i, open);
+		},
+	};
+}
+
 export const NETWORK_FAULTS: Record<string, Fault> = {
 	firewall: {
 		layout: LEAN,
@@ -13,6 +27,8 @@ export const NETWORK_FAULTS: Record<string, Fault> = {
 			return (operator) => operator.told(/firewall/i, open);
 		},
 	},
+	'chain-storage-firewall': chainFirewall('storage-1'),
+	'chain-prover-firewall': chainFirewall('prover-1'),
 	'cable-pulled': {
 		layout: LEAN,
 		codes: ['member-down'],
