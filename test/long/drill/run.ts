@@ -1,4 +1,5 @@
 /** Spreads the cases over several meshes. Each mesh has one fault at a time, and is replaced if it stays broken. */
+import { Semaphore } from '../../../src/ports/semaphore.ts';
 import type { Case } from './cases.ts';
 import type { Layout } from './layouts.ts';
 import { Rig } from './rig.ts';
@@ -35,13 +36,18 @@ export async function runDrill(cases: readonly Case[], options: DrillOptions, re
 		const index = queue.findIndex((each) => each.layout === layout);
 		return index < 0 ? undefined : queue.splice(index, 1)[0];
 	};
+	// Meshes start in turn. Members that start far apart on a busy machine would rightly be reported as down.
+	const starts = new Semaphore(1);
 	const useMesh = async (first: Case): Promise<void> => {
 		await using stack = new AsyncDisposableStack();
 		let rig: Rig;
+		const release = await starts.acquire(signal);
 		try {
 			rig = await Rig.start(first.layout, stack);
 		} catch (error) {
 			return record(first, { ok: false, problems: [`the mesh did not start: ${(error as Error).message}`] });
+		} finally {
+			release();
 		}
 		let keepsLogs = false;
 		for (let each = first; each !== undefined; each = take(first.layout)) {

@@ -100,10 +100,11 @@ export class Changes {
 	}
 
 	#delayMs({ code, subject, severity }: Incident, known: ReceiptBody | undefined): number {
-		const { fireMs, causeMs, warningMs, holderMs } = this.#mesh.delays;
+		const { fireMs, causeMs, warningMs, holderMs, pathMs } = this.#mesh.delays;
 		if (known !== undefined || PROMPT.has(code)) return fireMs;
 		const isHolder = code === 'member-down' && this.#mesh.holders.has(subject);
 		if (severity === 'warning' && isHolder) return holderMs;
+		if (severity === 'warning' && code === 'storage-unavailable') return pathMs;
 		if (SYMPTOMS.has(code)) return causeMs;
 		return severity === 'warning' ? warningMs : fireMs;
 	}

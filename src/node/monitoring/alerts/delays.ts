@@ -10,6 +10,8 @@ export interface Delays {
 	readonly warningMs: number;
 	/** The same for a storage node that is down, whose sectors count as lost only after `limits.riskDelayEpochs`. */
 	readonly holderMs: number;
+	/** The same for a lost path, whose sectors a chain node must first count and then report. */
+	readonly pathMs: number;
 	readonly resolveMs: number;
 	/** Between the starts, or the ends, of incidents that belong to one fault. */
 	readonly togetherMs: number;
@@ -31,6 +33,7 @@ export function delaysFor(epochMs: number, memberDownMs: number): Delays {
 		causeMs: epochs(limits.alertCauseEpochs, limits.alertCauseMs),
 		warningMs: epochs(limits.alertCauseEpochs, limits.alertWarningMs),
 		holderMs: epochs(limits.alertCauseEpochs),
+		pathMs: epochs(2 * limits.alertCauseEpochs),
 		resolveMs: epochs(limits.alertResolveEpochs, limits.alertResolveMs),
 		togetherMs: epochs(limits.alertTogetherEpochs),
 		recoveryMs: epochs(limits.alertRecoveryEpochs),
