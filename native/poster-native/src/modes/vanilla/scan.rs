@@ -16,7 +16,7 @@ use super::index::PathIndex;
 use super::io_queue::IoQueue;
 use super::locate::{looks_unmounted, UNMOUNTED};
 use super::reader::{for_each_root, Reader};
-use super::storage::{lock, Problem, Storage};
+use super::storage::{lock, Problem, ProblemKind, Storage};
 use crate::system::spawn_essential;
 
 /// How long a reply waits for a refresh. A later reply carries the result of a slower one.
@@ -191,6 +191,10 @@ impl PathScan {
         if let Some(error) = error.as_ref().filter(|_| lock(&self.problem).is_none()) {
             log::warn!("{error}");
         }
+        let last = lock(&self.problem).as_ref().map(|problem| problem.kind);
+        if error.is_none() && last == Some(ProblemKind::Unavailable) {
+            storage.end_outage(root);
+        }
         let problem = error.map(|error| Problem::unavailable(root, &error));
         *lock(&self.problem) = problem.or_else(|| self.overdue(root));
         *lock(&self.running_since) = None;
@@ -221,6 +225,22 @@ mod tests {
         fs::write(cache.join("p_aux"), [0; 64]).unwrap();
         fs::create_dir_all(folder.join("sealed")).unwrap();
         fs::write(folder.join(format!("sealed/s-t01000-{sector}")), [0; 1]).unwrap();
+    }
+
+    #[test]
+    fn failed_reads_stop_being_reported_when_the_outage_of_their_path_ends() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path().join("mount");
+        let storage = Storage::new(vec![root.clone()]);
+        let mut scanner = Scanner::new(&storage);
+        scanner.holdings(1000);
+        storage.report(Problem::unavailable(&root, "an I/O error"));
+        add(&root, 3);
+        assert_eq!(scanner.holdings(1000), [3]);
+        assert!(storage.read_problems().is_empty());
+        storage.report(Problem::unavailable(&root, "an I/O error"));
+        scanner.holdings(1000);
+        assert_eq!(storage.read_problems().len(), 1);
     }
 
     #[test]

@@ -149,13 +149,8 @@ impl Search {
                 }
             }
             StepResult::Read(Ok(proof)) => {
-                let took = step.started.elapsed();
-                if took > SLOW_SECTOR {
-                    let reason = format!("reading one sector took {} s", took.as_secs());
-                    storage.report(Problem::slow(
-                        storage.root_of(&step.sources[0].path),
-                        &reason,
-                    ));
+                if step.started.elapsed() > SLOW_SECTOR {
+                    storage.report_slow(storage.root_of(&step.sources[0].path), step.started);
                 }
                 return Some(proof);
             }

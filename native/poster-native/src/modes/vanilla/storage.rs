@@ -79,6 +79,8 @@ pub struct Storage {
     hung: Mutex<Vec<HungCall>>,
     /// The latest slow or failed read of each storage path.
     read_problems: Mutex<HashMap<String, (Problem, Instant)>>,
+    /// When each storage path was last reported as not responding.
+    hung_at: Mutex<HashMap<String, Instant>>,
 }
 
 /// A scan's call that timed out. Its thread keeps `running` alive until the call returns.
@@ -160,6 +162,21 @@ impl Storage {
         lock(&self.read_problems).insert(problem.path.clone(), (problem, Instant::now()));
     }
 
+    /// A read that waited out a reported hang says nothing about the path's speed.
+    pub fn report_slow(&self, root: &Path, started: Instant) {
+        let reason = format!("reading one sector took {} s", started.elapsed().as_secs());
+        let problem = Problem::slow(root, &reason);
+        let hung_at = lock(&self.hung_at).get(&problem.path).copied();
+        if hung_at.is_none_or(|at| at < started) {
+            self.report(problem);
+        }
+    }
+
+    /// Call when a path can be listed again. Its failed reads belonged to that outage.
+    pub fn end_outage(&self, root: &Path) {
+        lock(&self.read_problems).remove(&root.display().to_string());
+    }
+
     /// Calls that are still hung, and recent slow or failed reads.
     pub fn read_problems(&self) -> Vec<Problem> {
         let stuck = self
@@ -174,6 +191,8 @@ impl Storage {
             Problem::unavailable(self.root_of(path), &reason)
         };
         let mut problems: Vec<_> = paths.iter().map(problem).collect();
+        let now = Instant::now();
+        lock(&self.hung_at).extend(problems.iter().map(|problem| (problem.path.clone(), now)));
         let mut recent = lock(&self.read_problems);
         recent.retain(|_, (_, at)| at.elapsed() < READ_PROBLEM_TTL);
         problems.extend(recent.values().map(|(problem, _)| problem.clone()));
@@ -233,6 +252,19 @@ mod tests {
         assert!(!storage.is_hung(Path::new("/ab/cache/s-t01000-1")));
         drop(call);
         assert!(!storage.is_hung(Path::new("/a/cache/s-t01000-1")));
+    }
+
+    #[test]
+    fn a_read_is_slow_only_if_it_began_after_the_last_reported_hang() {
+        let storage = Storage::new(vec!["/a".into()]);
+        let (root, call, before) = (Path::new("/a"), Arc::new(()), Instant::now());
+        storage.mark_hung(root, Arc::downgrade(&call));
+        assert_eq!(storage.read_problems().len(), 1);
+        drop(call);
+        storage.report_slow(root, before);
+        assert!(storage.read_problems().is_empty());
+        storage.report_slow(root, Instant::now() + Duration::from_millis(1));
+        assert_eq!(storage.read_problems().len(), 1);
     }
 
     #[test]

@@ -190,7 +190,7 @@ test('a warning that turns critical is sent again, and Alertmanager drops the wa
 		mesh.answer = (_, all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
 		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
 			mesh.alarms.disks = severities.map((severity) => ({ ...unmounted, facts: { ...unmounted.facts, severity } }));
-			await mesh.run(60);
+			await mesh.run(300);
 		}
 		if (kind === 'webhook') assert.deepEqual(told, ['firing warning', 'firing critical', 'resolved critical']);
 		else {

@@ -92,6 +92,14 @@ for (const [name, [first, later, code]] of Object.entries(FAULTS)) {
 	});
 }
 
+test('a lost path whose sectors are counted two epochs later is sent once, as critical', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.alarms.disks = [warning(lostDisk())];
+	await mesh.run(60);
+	mesh.alarms.all = [atRisk(20)];
+	assert.deepEqual(await mesh.told(), ['critical storage-unavailable']);
+});
+
 test('a dead storage node is named within 20 epochs of any length, although its consequences show first', async () => {
 	for (const seconds of [1, 4, 30]) {
 		const mesh = await AlertMesh.settled();
