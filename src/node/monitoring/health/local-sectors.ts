@@ -190,15 +190,18 @@ export class SectorHealth {
 	}
 }
 
+/** All zeros between calls. Allocating it for each of many sparse pages would stall the event loop. */
+const isPlaced = new Uint8Array(PAGE_SECTORS);
+
 /** Sectors whose source names no path get the position after the last path. */
 function copiesIn({ pages, paths, copies }: Holdings, page: number): Uint16Array {
 	const placed = (paths && copies?.get(page)) ?? new Uint16Array(0);
-	const isPlaced = new Uint8Array(PAGE_SECTORS);
 	forEachRun(placed, (first, last) => isPlaced.fill(1, first, last + 1));
 	const others: number[] = [];
 	forEachRun(runsOf(pages.get(page) ?? Bitfield.empty, 0), (first, last) => {
 		for (let offset = first; offset <= last; offset++) if (isPlaced[offset] === 0) others.push(offset);
 	});
+	forEachRun(placed, (first, last) => isPlaced.fill(0, first, last + 1));
 	const unplaced = runsOf(Bitfield.of(others), paths?.length ?? 0);
 	const runs = new Uint16Array(placed.length + unplaced.length);
 	runs.set(placed);

@@ -72,6 +72,7 @@ function keepCopies({ config, clock, log, core, tasks }: Node, { source, vanilla
 		for (let hasMore = true; hasMore && !signal.aborted; ) {
 			hasMore = false;
 			for (const [miner, holdings] of scans) if (await keeper.copyNext(miner, holdings)) hasMore = true;
+			if (hasMore) await clock.sleep(limits.pAuxPauseMs, signal);
 		}
 		if (clock.now() - retriedAt < limits.pAuxRetryEpochs * core.longEpochMs()) return;
 		retriedAt = clock.now();
