@@ -34,6 +34,7 @@ import { startGiveUp } from '../operations/give-up/start.ts';
 import { startRecovery } from '../operations/recovery/start.ts';
 import { startReload } from '../operations/reload/start.ts';
 import { startRepair } from '../operations/repair/start.ts';
+import { publishKeyless } from '../proving/chain/keyless-value.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import { watchHoldings } from '../proving/storage/start.ts';
 import { startSetup } from '../setup/start.ts';
@@ -114,6 +115,7 @@ export async function runNode(
 	const follower = chain?.follower;
 	follower?.start(fatal);
 	stack.defer(() => follower?.stop());
+	if (node.wallet !== undefined) publishKeyless(node, node.wallet);
 	await openAdapters(node, requests, storage);
 
 	// Monitoring.

@@ -3,14 +3,13 @@ import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { type Enabled, missingRoles } from '../../base/config/roles.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { publishKeyless } from '../../proving/chain/keyless-value.ts';
 import type { MemberDirectory } from './members.ts';
 import { serveMinerRoles } from './miner-roles.ts';
 import { type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 
 export function watchRoles(
 	node: RoleCheckParts &
-		Needs<'settings' | 'alarms' | 'tasks' | 'values' | 'control'> & {
+		Needs<'settings' | 'alarms' | 'tasks' | 'control'> & {
 			readonly keeper: { onChange(listener: () => void): void };
 		},
 	members: Pick<MemberDirectory, 'list'>,
@@ -38,7 +37,6 @@ export function watchRoles(
 		update();
 	});
 	tasks.every('roles/timer', limits.operationsPollMs, () => update());
-	if (wallet !== undefined) publishKeyless(node, wallet);
 	serveRoleChecks(node);
 	serveMinerRoles(node, members);
 }

@@ -7,6 +7,7 @@ import type { Config } from '../../base/config/config.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { WinningTypes } from '../../proving/params/proof-keys.ts';
+import type { ObservedSlot } from '../../proving/winning/observed-slot.ts';
 import { slotName } from '../../proving/workers/builtin-provers.ts';
 import { externalSlotNames } from '../../proving/workers/external-provers.ts';
 import { ParamsStep } from './params-step.ts';
@@ -16,7 +17,7 @@ import { SpoolStep } from './spool-step.ts';
 import type { StepSource } from './step.ts';
 import { StorageStep } from './storage-step.ts';
 import { serveStoredSectors } from './stored-sectors.ts';
-import { type ObservedSlot, WinningStep } from './winning-step.ts';
+import { WinningStep } from './winning-step.ts';
 
 export interface ProvingParts extends Omit<ProofStepParts, 'storage'>, PoolParts, Needs<'mesh' | 'settings' | 'tasks'> {
 	/** Undefined without the prover role. */
