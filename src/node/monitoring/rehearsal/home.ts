@@ -2,6 +2,7 @@
 import { rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../../domain/limits.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import { bytesText } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { DiskCheck, withTimeout } from './patience.ts';
@@ -22,7 +23,7 @@ export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'
 			if (problem === null) return [];
 			const node = core.nameOf(core.self);
 			const reason = `The home ${path} cannot take the next proof or message: ${problem === 'hung' ? 'a test write hangs' : problem}.`;
-			const advice = `Free space on ${node} and keep the home writable. Check with \`df -h ${path}\` and \`ls -ld ${path}\`.`;
+			const advice = `Free space on ${node} and keep the home writable. Check with \`${shellCommand(['df', '-h', path])}\` and \`${shellCommand(['ls', '-ld', path])}\`.`;
 			return [{ code: 'store-stalled', subject: core.self, facts: { reason, advice, node, path } }];
 		},
 	};

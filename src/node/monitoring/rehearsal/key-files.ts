@@ -1,5 +1,6 @@
 /** Rehearses the reading of each key file. A running submitter signs from memory, so a lost file would first fail a restart. */
 import { readKeyFiles } from '../../../adapters/chain/key-file-wallet.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { IN_FULL_NODE, type Wallets } from '../../proving/chain/wallets.ts';
@@ -27,7 +28,10 @@ export function keyFileSteps({
 		if (error !== undefined) {
 			const file = String(error.meta['path']);
 			const restore = error.code === 'wallet-key-mode' ? 'Run' : `Export the sender's key to ${file} again, then run`;
-			return { cause: `its next start would fail: ${error.message}`, advice: `${restore} \`chmod 600 ${file}\`.` };
+			return {
+				cause: `its next start would fail: ${error.message}`,
+				advice: `${restore} \`${shellCommand(['chmod', '600', file])}\`.`,
+			};
 		}
 		if (directory === undefined) return undefined;
 		const { keys } = await readKeyFiles(paths());

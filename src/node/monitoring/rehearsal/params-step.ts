@@ -17,6 +17,8 @@ import type { Attempt, Problem, Step } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
+const VERIFIER = { component: 'verifier', subject: 'verifier' } as const;
+
 export class ParamsStep {
 	/** How often the files have changed since the node started. */
 	changes = 0;
@@ -119,7 +121,7 @@ export class ParamsStep {
 			if (isKey) return [this.#damaged(this.#key, causeText(error))];
 			// A worker that cannot start is retried so rarely that the wait for it times out.
 			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
-			return [workerProblem(this.#parts, 'verifier', 'the verify worker fails', this.#verifierError ?? error)];
+			return [workerProblem(this.#parts, VERIFIER, 'the verify worker fails', this.#verifierError ?? error)];
 		}
 	}
 

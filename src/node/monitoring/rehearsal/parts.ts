@@ -1,5 +1,4 @@
 /** What the steps of the proving path use, and the facts that they share. */
-import { minerAddress } from '../../../codec/address.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
@@ -35,10 +34,6 @@ export function minersOfSize(parts: StepParts, proofType: PoStProofType): readon
 export function provenMiners(parts: StepParts): readonly ActorId[] {
 	const miners = new Set(parts.proofTypes.flatMap((proofType) => minersOfSize(parts, proofType)));
 	return [...miners].filter((miner) => parts.core.hasRole('prover', miner));
-}
-
-export function minerList(miners: readonly ActorId[]): string {
-	return miners.map(minerAddress).join(',');
 }
 
 /** A problem of this machine. */

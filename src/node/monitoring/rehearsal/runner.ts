@@ -139,10 +139,17 @@ export class RehearsalRunner {
 	/** Other features raise some of these codes too, so only the runner's own alarms are cleared. */
 	#raiseAlarms(): void {
 		const { alarms } = this.#ports;
-		const all = [...this.#steps.values()].flatMap(({ problems }) => problems);
-		const current = new Map(all.map((problem) => [`${problem.code}/${problem.subject}`, problem]));
+		const current = new Map<string, Problem & { readonly miners: readonly ActorId[] }>();
+		for (const { step, problems } of this.#steps.values()) {
+			for (const problem of problems) {
+				const key = `${problem.code}/${problem.subject}`;
+				current.set(key, { ...problem, miners: [...new Set([...(current.get(key)?.miners ?? []), ...step.miners])] });
+			}
+		}
 		for (const [key, { code, subject }] of this.#raised) if (!current.has(key)) alarms.clear(code, subject);
-		for (const { code, subject, facts } of current.values()) alarms.raise(code, subject, facts);
+		for (const { code, subject, facts, miners } of current.values()) {
+			alarms.raise(code, subject, miners.length === 0 ? facts : { ...facts, miner: miners.map(minerAddress).join() });
+		}
 		this.#raised = current;
 	}
 

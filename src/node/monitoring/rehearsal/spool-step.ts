@@ -15,7 +15,7 @@ import { DiskCheck, withTimeout } from './patience.ts';
 import type { Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
-const CHECK_WORKER = 'check worker';
+const CHECK_WORKER = { component: 'spool', subject: 'check worker' } as const;
 
 export class SpoolStep {
 	readonly #parts: StepParts;
@@ -117,7 +117,7 @@ export class SpoolStep {
 	}
 
 	#checkProblem(facts: AlarmFacts): Problem {
-		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER, facts);
+		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER.subject, { ...facts, component: 'spool' });
 	}
 }
 

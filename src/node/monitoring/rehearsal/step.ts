@@ -25,7 +25,7 @@ export interface Step {
 	readonly target: string;
 	/** Tells apart steps with the same name and target. */
 	readonly variant?: string;
-	/** The miners whose evidence lists the outcome. */
+	/** The miners whose evidence lists the outcome. They become the `miner` fact of each problem. */
 	readonly miners: readonly ActorId[];
 	/** The step runs again at once when one of these changes, by `Object.is`. */
 	readonly inputs?: readonly unknown[];

@@ -13,7 +13,7 @@ import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../proving/gather/probe.ts';
 import { randomChallenge } from '../health/checker.ts';
-import { minerList, proofTypeOfMiner, provenMiners, type StepParts } from './parts.ts';
+import { proofTypeOfMiner, provenMiners, type StepParts } from './parts.ts';
 import { withTimeout } from './patience.ts';
 import { numbersOf, type SectorPools } from './sector-pools.ts';
 import type { SpoolStep } from './spool-step.ts';
@@ -125,9 +125,7 @@ export class StorageStep {
 		const facts = await this.#linkFacts(holder, result);
 		if (facts === undefined) return this.#sectorProblems(holder, request, result, search);
 		const { name } = holder.member;
-		return [
-			{ code: 'storage-unreachable', subject: name, facts: { ...facts, node: name, miner: minerList(holder.miners) } },
-		];
+		return [{ code: 'storage-unreachable', subject: name, facts: { ...facts, node: name } }];
 	}
 
 	async #request(holder: Holder, signal: AbortSignal): Promise<VanillaRequest> {
@@ -233,6 +231,6 @@ export function badSectors(node: string, miner: ActorId, failed: readonly Sector
 	return {
 		code: 'rehearsal-failed',
 		subject: `sectors of ${node}`,
-		facts: { ...facts, node, miner: minerAddress(miner), severity: 'warning' },
+		facts: { ...facts, node, component: 'path', severity: 'warning' },
 	};
 }

@@ -7,6 +7,8 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { SenderCheck } from '../../proving/chain/sender-check.ts';
+import type { Wallets } from '../../proving/chain/wallets.ts';
+import { ownProblem } from './parts.ts';
 import type { Problem, StepResult, StepSource } from './step.ts';
 
 export interface SubmissionParts {
@@ -18,7 +20,12 @@ export interface SubmissionParts {
 
 /** `chain` is undefined without a full node. */
 export function submissionSteps(
-	{ roster, core, settings }: Needs<'roster' | 'core' | 'settings'>,
+	{
+		roster,
+		core,
+		settings,
+		wallet,
+	}: Needs<'roster' | 'core' | 'settings'> & { readonly wallet: Pick<Wallets, 'sendersInFiles'> | undefined },
 	chain: SubmissionParts | undefined,
 ): StepSource {
 	if (chain === undefined) return () => [];
@@ -28,9 +35,8 @@ export function submissionSteps(
 		if (head === undefined || status === 'lost' || view?.sender.address !== sender || view.sender.fault) return 'later';
 		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
 		if (fault instanceof Error) return 'later';
-		if (fault === null) return blockedSender(view);
-		const facts = { ...fault, miner: minerAddress(miner), node: core.nameOf(core.self) };
-		return [{ code: 'submitter-fails', subject: facts.miner, facts }];
+		if (fault === null) return blockedSender(view, wallet?.sendersInFiles().includes(sender) === true);
+		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault })];
 	};
 	return () =>
 		roster()
@@ -51,14 +57,21 @@ export function submissionSteps(
 }
 
 /** The mesh raises the fees of proofs and recoveries. It must not replace any other message. */
-function blockedSender({ miner, mode, baseFee, sender: { address, pool } }: ChainView): readonly Problem[] {
+function blockedSender(
+	{ miner, mode, baseFee, sender: { address, pool } }: ChainView,
+	isInFile: boolean,
+): readonly Problem[] {
 	const stuck = pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < baseFee);
 	if (stuck === undefined || mode?.mode === 'shadow') return [];
 	const { nonce, gasFeeCap } = stuck.signed.message;
+	// Lotus signs the replacement with its own wallet (`cli/mpool.go`).
+	const replace = `\`lotus mpool replace --auto ${address} ${nonce}\``;
+	const fix = isInFile
+		? `Raise the fee in the program that sent the message. This node signs with a key file, so ${replace} works only after \`lotus wallet import\` of that file.`
+		: `Run ${replace} on the full node.`;
 	const facts = {
-		miner: minerAddress(miner),
 		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
-		advice: `Run \`lotus mpool replace --auto ${address} ${nonce}\`, and give the mesh a control address of its own.`,
+		advice: `${fix} Then give the mesh a control address of its own.`,
 	};
-	return [{ code: 'sender-blocked', subject: facts.miner, facts }];
+	return [{ code: 'sender-blocked', subject: minerAddress(miner), facts }];
 }

@@ -1,6 +1,7 @@
 /** Describes the storage paths that are unavailable or slow. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 
@@ -34,8 +35,19 @@ function adviceFor(node: string, { path, kind, reason }: StorageProblem, miner: 
 	const restore = `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good,`;
 	if (miner === undefined)
 		return `${restore} remove it from storage.paths and run \`poster-node reload\`. If the path is new, create ${path}/sealed.`;
+	const giveUp = shellCommand([
+		'poster-node',
+		'sectors',
+		'give-up',
+		'--miner',
+		minerAddress(miner),
+		'--node',
+		node,
+		'--path',
+		path,
+	]);
 	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
-	return `${restore} \`poster-node sectors give-up --miner ${minerAddress(miner)} --node ${node} --path ${path}\` sends the other sectors' proofs without a wait. Then remove it from storage.paths and run \`poster-node reload\`.`;
+	return `${restore} \`${giveUp}\` sends the other sectors' proofs without a wait. Then remove it from storage.paths and run \`poster-node reload\`.`;
 }
 
 /** Recognizes EACCES and EPERM in the worker's text. */
@@ -44,7 +56,7 @@ export function isDenied(reason: string): boolean {
 }
 
 export function permissionAdvice(node: string, path: string): string {
-	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`chmod -R ug+rX ${path}\` and membership of their group.`;
+	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`${shellCommand(['chmod', '-R', 'ug+rX', path])}\` and membership of their group.`;
 }
 
 function sectorsOn({ paths = [], copies }: Holdings, path: string): number {

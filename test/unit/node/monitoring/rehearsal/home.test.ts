@@ -7,7 +7,7 @@ import { homeSteps } from '../../../../../src/node/monitoring/rehearsal/home.ts'
 import { ManualClock } from '../../../../support/manual-clock.ts';
 
 test('a home that refuses a write raises store-stalled until it is repaired, and the test leaves no file', async (t) => {
-	const root = await mkdtemp(join(tmpdir(), 'poster-home-'));
+	const root = await mkdtemp(join(tmpdir(), 'poster home-'));
 	t.after(() => rm(root, { recursive: true }));
 	const core = { self: 'id', nameOf: () => 'chain-1' };
 	const [step] = homeSteps({ home: { paths: { root } }, core, clock: new ManualClock() })();
@@ -16,6 +16,7 @@ test('a home that refuses a write raises store-stalled until it is repaired, and
 	const [{ code, facts }] = await run();
 	assert.deepEqual([code, facts.node, facts.path], ['store-stalled', 'chain-1', root]);
 	assert.match(facts.reason, /EISDIR/);
+	assert.ok(facts.advice.includes(`df -h '${root}'`));
 	await rm(join(root, 'write-test'), { recursive: true });
 	assert.deepEqual(await run(), []);
 	assert.deepEqual(await readdir(root), []);

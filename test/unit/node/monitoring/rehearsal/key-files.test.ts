@@ -13,7 +13,7 @@ const attempt = { signal: new AbortController().signal, timeoutMs: 1 };
 test('a key file that would fail the next start raises an alarm until it is restored', async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-key-files-'));
 	t.after(() => rm(folder, { recursive: true }));
-	const path = join(folder, 'key');
+	const path = join(folder, 'my key');
 	const config = { submitter: { miners: [{ wallet: path }, { wallet: path }, { wallet: 'node' }] } };
 	const [step, ...others] = keyFileSteps({ settings: { current: config }, clock, core: { nameOf: () => 'chain-1' } })();
 	assert.deepEqual(others, []);
@@ -21,7 +21,7 @@ test('a key file that would fail the next start raises an alarm until it is rest
 	assert.deepEqual([code, subject], ['key-file-unusable', path]);
 	await writeFile(path, lotusKeys.bls.keyFile);
 	await chmod(path, 0o644);
-	assert.equal((await step.run(attempt))[0].facts.advice, `Run \`chmod 600 ${path}\`.`);
+	assert.equal((await step.run(attempt))[0].facts.advice, `Run \`chmod 600 '${path}'\`.`);
 	await chmod(path, 0o600);
 	assert.deepEqual(await step.run(attempt), []);
 });

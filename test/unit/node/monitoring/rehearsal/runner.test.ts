@@ -14,7 +14,7 @@ function world(options = {}) {
 	const clock = new ManualClock();
 	const { alarms, changes } = recordedAlarms();
 	const published = [];
-	const state = { result: [], runs: 0, isOwed: true, fields: {}, miners: [1000] };
+	const state = { result: [], runs: 0, isOwed: true, fields: {}, miners: [1000], others: [] };
 	const run = async (attempt) => {
 		state.runs++;
 		return typeof state.result === 'function' ? state.result(attempt) : state.result;
@@ -33,7 +33,10 @@ function world(options = {}) {
 			miners: () => state.miners,
 		},
 		() => ({ enabled: true, intervalEpochs: 6, ...options }),
-		[() => (state.isOwed ? [{ step: 'spool', target: 'spool', miners: [1000], run, ...state.fields }] : [])],
+		[
+			() => (state.isOwed ? [{ step: 'spool', target: 'spool', miners: [1000], run, ...state.fields }] : []),
+			() => state.others,
+		],
 	);
 	const epochs = async (count) => {
 		for (let tick = 0; tick < count * 15; tick++) {
@@ -143,4 +146,16 @@ test('a node with the rehearsal turned off runs nothing and says so', async () =
 	await epochs(2);
 	assert.equal(state.runs, 0);
 	assert.deepEqual(published, [{ subject: 'f01000', enabled: false, outcomes: [] }]);
+});
+
+test('an alarm names the miners of all steps that share it, and no others', async () => {
+	const { state, epochs, alarms } = world();
+	const stepOf = (target, miners, result) => ({ step: 'params', target, miners, run: async () => result });
+	state.result = BROKEN;
+	state.others = [stepOf('a', [1000, 1001], BROKEN), stepOf('b', [1002], [])];
+	await epochs(5);
+	assert.deepEqual(
+		alarms.list().map(({ facts }) => facts.miner),
+		['f01000,f01001'],
+	);
 });

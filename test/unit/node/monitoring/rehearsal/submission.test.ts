@@ -12,8 +12,9 @@ function setup() {
 		senders: { rehearse: async () => null },
 		signs: (miner) => miner !== 1001,
 	};
-	const steps = submissionSteps({ settings: { current: {} }, roster: () => ({ miners }), core }, chain);
-	return { view, chain, steps, run: () => steps()[0].run() };
+	const wallet = { sendersInFiles: () => [] };
+	const steps = submissionSteps({ settings: { current: {} }, roster: () => ({ miners }), core, wallet }, chain);
+	return { view, chain, wallet, steps, run: () => steps()[0].run() };
 }
 
 test('a submitter rehearses the miners that the roster gives it and that it can sign for', async () => {
@@ -42,17 +43,19 @@ test('a fault that has its own alarm is not a pass', async () => {
 test('a failed trial message names the submitter and the miner', async () => {
 	const { chain, run } = setup();
 	chain.senders.rehearse = async () => ({ reason: 'locked', advice: 'unlock' });
-	const facts = { reason: 'locked', advice: 'unlock', miner: 'f01000', node: 'chain-1' };
+	const facts = { reason: 'locked', advice: 'unlock', node: 'chain-1' };
 	assert.deepEqual(await run(), [{ code: 'submitter-fails', subject: 'f01000', facts }]);
 });
 
 test("only another program's message below the base fee blocks the sender, and not in shadow mode", async () => {
-	const { view, run } = setup();
+	const { view, wallet, run } = setup();
 	const pending = (nonce, gasFeeCap, call = null) => ({ call, signed: { message: { nonce, gasFeeCap } } });
 	view.sender.pool = [pending(4, 100n), pending(5, 1n, { kind: 'submit-post' })];
 	assert.deepEqual(await run(), []);
 	view.sender.pool.push(pending(6, 99n));
-	assert.match((await run())[0].facts.advice, /`lotus mpool replace --auto f1a 6`/);
+	assert.match((await run())[0].facts.advice, /^Run `lotus mpool replace --auto f1a 6`/);
+	wallet.sendersInFiles = () => ['f1a'];
+	assert.match((await run())[0].facts.advice, /^Raise the fee in the program.*only after `lotus wallet import`/);
 	view.mode = { mode: 'shadow' };
 	assert.deepEqual(await run(), []);
 });
