@@ -51,8 +51,8 @@ export interface Edited extends Pick<Known, 'home' | 'node'> {
 	readonly text: string;
 }
 
-/** The releases that cannot read roster format 2. */
-const BEFORE_FORMAT_2 = /^0\.[0-4]\./;
+/** Release 0.5 is the first that reads roster format 2. */
+const FORMAT_2_MINOR = 5;
 
 /** Delivers an edit and prints the result. */
 export async function changeRoster(options: SigningOptions, evolve: Edit['evolve'], what: string): Promise<void> {
@@ -114,32 +114,31 @@ async function confirm({ home, newest, node }: Known, next: SignedRoster): Promi
 }
 
 /**
- * Rejects `roster-members-older` unless every member is known to run release 0.5 or later. A member that is down counts
+ * Rejects `roster-members-older` unless every member is known to run release 0.`minor` or later. A member that is down counts
  * with the release that it last reported. Only a running node knows the releases.
  */
-export async function requireUpgradedMembers({
-	home,
-	newest,
-	node,
-}: Pick<Known, 'home' | 'newest' | 'node'>): Promise<void> {
+export async function requireUpgradedMembers(
+	{ home, newest, node }: Pick<Known, 'home' | 'newest' | 'node'>,
+	minor = FORMAT_2_MINOR,
+): Promise<void> {
 	const others = newest.roster.peers.filter(({ id }) => id !== home.identity.id).map(({ name }) => name);
 	if (node === undefined) {
 		if (others.length === 0) return;
 		throw new PosterError(
 			'node-not-running',
-			`this change needs release 0.5 on every member, and only a running node knows the releases of ${others.join(', ')}`,
+			`this change needs release 0.${minor} on every member, and only a running node knows the releases of ${others.join(', ')}`,
 			{ advice: 'Nothing was changed. Start this node, then repeat the command.' },
 		);
 	}
 	const { nodes } = await node.get<NodesReport>('/nodes');
-	const older = nodes.filter(({ version }) => version === null || BEFORE_FORMAT_2.test(version));
+	const older = nodes.filter(({ version }) => version === null || Number(/^0\.(\d+)\./.exec(version)?.[1]) < minor);
 	if (older.length === 0) return;
 	const list = older.map(
 		({ name, version, state }) => `${name} (${version ?? 'release unknown'}${state === 'down' ? ', down' : ''})`,
 	);
 	throw new PosterError(
 		'roster-members-older',
-		`this change needs release 0.5 on every member: ${list.join(', ')} cannot follow it`,
+		`this change needs release 0.${minor} on every member: ${list.join(', ')} cannot follow it`,
 		{
 			advice:
 				'Nothing was changed. Upgrade and start each of them, or remove it with `poster-node roster remove NAME`. `poster-node nodes` shows the releases.',

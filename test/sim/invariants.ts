@@ -9,6 +9,7 @@ import { epochNow, readStatement } from '../../src/core/runtime/index.ts';
 import type { Envelope } from '../../src/domain/envelope.ts';
 import type { Hex32, WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { sendsNothing } from '../../src/domain/mode.ts';
 import type { Result } from '../../src/domain/result.ts';
 import type { Write } from '../../src/domain/write.ts';
 import type { SimNode } from './node.ts';
@@ -143,7 +144,7 @@ export class Invariants {
 		const work = effect.type === 'push' ? state?.messages.get(effect.cid)?.submission.work : undefined;
 		const item = state?.partitions.get(effect.type === 'sign' ? effect.work : (work as WorkId))?.item;
 		const mode = item && modes.get(item.miner);
-		if (mode?.mode === 'shadow') this.#violate('M1 a message is sent in shadow mode');
+		if (sendsNothing(mode?.mode)) this.#violate('M1 a message is sent in shadow mode');
 		if (item !== undefined && mode?.mode === 'standby' && chain.epoch < item.close - mode.beforeCloseEpochs)
 			this.#violate('M2 a message is sent too early in standby mode');
 	}

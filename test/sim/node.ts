@@ -322,8 +322,8 @@ export class SimNode implements Actor {
 	// -------------------------------------------------------------------------------------------------- chain, manifests
 
 	showModes(): void {
-		const miners = [...this.world.modes].flatMap(([miner, { mode }]) => (mode === 'shadow' ? [miner] : []));
-		this.give({ type: 'shadow-miners', miners });
+		const minersIn = (wanted) => [...this.world.modes].flatMap(([miner, { mode }]) => (mode === wanted ? [miner] : []));
+		this.give({ type: 'shadow-miners', miners: minersIn('shadow'), watched: minersIn('watch') });
 	}
 
 	/** Delivers the current head, then a view of each miner. */

@@ -4,7 +4,7 @@
  */
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { type MinerMode, MODES } from '../../src/domain/mode.ts';
+import type { MinerMode } from '../../src/domain/mode.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { CallOptions } from './callers.ts';
 import { drawFaults, type Fault, type FaultClass } from './faults.ts';
@@ -187,7 +187,9 @@ function withReserves(machines: readonly Machine[], proveMs: number, random: Ran
 function attach(plan: Plan, random: Random): Plan {
 	const node = (): number => random.between(0, plan.machines.length - 1);
 	const attached = Array.from({ length: plan.miners }, (_, miner): Attached => {
-		const mode = random.pick(miner === 0 ? (['shadow', 'shadow', 'standby'] as const) : MODES);
+		const mode = random.pick(
+			miner === 0 ? (['shadow', 'shadow', 'standby'] as const) : (['shadow', 'standby', 'active'] as const),
+		);
 		const supplied = random.chance(300);
 		return {
 			mode: mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode },

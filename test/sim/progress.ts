@@ -14,6 +14,7 @@ import { eligibleSlots, isTooLate, pastNoReturn } from '../../src/core/slots/ind
 import { buildDigest } from '../../src/core/sync/digest.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { sendsNothing } from '../../src/domain/mode.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Slot } from './chain.ts';
 import type { SimNode } from './node.ts';
@@ -80,7 +81,7 @@ export class Progress {
 		for (const slot of chain.slots) {
 			if (chain.epoch <= slot.challenge + 1 || chain.epoch >= slot.close) continue;
 			// Shadow proofs wait for requests, and are never sent.
-			if (this.#world.modes.get(slot.miner)?.mode === 'shadow') continue;
+			if (sendsNothing(this.#world.modes.get(slot.miner)?.mode)) continue;
 			for (const item of this.#world.itemsOf(slot)) {
 				if (!chain.isPosted(slot, item.partition)) this.#look(slot, item);
 			}

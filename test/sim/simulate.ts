@@ -1,6 +1,7 @@
 /** Runs one plan and returns its outcome. */
 
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { sendsNothing } from '../../src/domain/mode.ts';
 import { nameOf, type Slot, skipsOf } from './chain.ts';
 import { type Double, FORBIDDEN_DOUBLES } from './doubles.ts';
 import type { Fault, FaultKind } from './faults.ts';
@@ -81,7 +82,7 @@ function judge(world: World, broken: boolean): Outcome {
 	const excusedBy: Partial<Record<Excuse, number>> = {};
 	for (const slot of broken ? [] : chain.slots) {
 		const m = chain.miners.findIndex(({ miner }) => miner === slot.miner);
-		for (const { partition } of world.modes.get(slot.miner)?.mode === 'shadow' ? [] : slot.due) {
+		for (const { partition } of sendsNothing(world.modes.get(slot.miner)?.mode) ? [] : slot.due) {
 			if (chain.isPosted(slot, partition)) continue;
 			const name = nameOf(slot, partition);
 			const byFees = plan.fees === undefined ? null : 'fees';

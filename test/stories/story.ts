@@ -39,7 +39,7 @@
  *     fee N | premium N                      set the base fee or the minimum premium
  *     gas short                              the next message runs out of gas
  *     dry-run NAME                           announce a dry run of the first partition
- *     mode shadow|standby|active             set the mode of every miner
+ *     mode watch|shadow|standby|active       set the mode of every miner
  *     sender [NAME …]                        give these machines, or all, the roster with a new sender for each miner
  *     broke, solvent                         blocks leave out the messages of the first senders, or take them again
  *     keyless NAME                           NAME says that it cannot sign, and the other submitters that they can

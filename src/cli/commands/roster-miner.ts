@@ -3,19 +3,19 @@ import { minerAddress } from '../../codec/address.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerMode } from '../../domain/mode.ts';
+import { type MinerMode, sendsNothing } from '../../domain/mode.ts';
 import { hasSender, isGranted, type Roster, type RosterMiner, withoutSender } from '../../domain/roster.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { grantedPeers, notGranted, requiredRoles } from '../../node/base/config/roles.ts';
 import { withMiner, withoutMiner, withSender } from '../../node/base/membership/roster-changes.ts';
 import type { MinerRolesReport, RoleRow } from '../../node/monitoring/inventory/miner-roles.ts';
-import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
+import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
-import { type SigningOptions, sendOperatorCommand } from '../operator.ts';
+import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { senderText } from '../render/roster.ts';
 import { changeRoster, type Edited, editRoster, type Known, requireUpgradedMembers } from '../roster-edit.ts';
-import { describeMode } from './mode.ts';
+import { describeMode, setMode } from './mode.ts';
 
 interface AddOptions extends SigningOptions {
 	readonly sender?: string;
@@ -32,7 +32,7 @@ interface MinerState {
 
 export async function rosterMinerAdd(options: AddOptions, miner: ActorId): Promise<void> {
 	const { sender = withoutSender(miner).sender, mode } = options;
-	if (options.sender === undefined && (mode ?? 'shadow') !== 'shadow') {
+	if (options.sender === undefined && mode !== undefined && !sendsNothing(mode)) {
 		throw new PosterError('usage', `${mode} mode needs a sender`, { advice: 'Add --sender, or omit --mode.' });
 	}
 	const edited = await editRoster(options, {
@@ -42,7 +42,7 @@ export async function rosterMinerAdd(options: AddOptions, miner: ActorId): Promi
 		async prepare() {
 			if (mode === undefined) return;
 			const setting = mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode };
-			await sendOperatorCommand(options, MODE, minerAddress(miner), setting);
+			await setMode(options, minerAddress(miner), setting);
 		},
 	});
 	await printEdit(options, edited, miner);

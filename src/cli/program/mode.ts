@@ -7,6 +7,7 @@ const WINDOW_EPOCHS = 60;
 
 const HELP = `
 Modes:
+  watch    follow the miner, and prove only what Lotus, Curio or Damocles requests
   shadow   prove and verify, and send nothing
   standby  send only what has neither landed nor is pending shortly before the close
   active   send every proof (the default)
@@ -20,7 +21,7 @@ export function addModeCommand(root: Command): void {
 		.command('mode')
 		.description("show or change a miner's mode on the whole mesh, without a restart")
 		.argument('[miner]', 'such as f01000; optional if the mesh has one miner')
-		.argument('[mode]', 'shadow, standby or active')
+		.argument('[mode]', 'watch, shadow, standby or active')
 		.option(
 			'--before-close <epochs>',
 			`when standby starts to send (default: ${limits.standbyEpochs})`,

@@ -147,7 +147,7 @@ function addRosterMinerCommands(miner: Command): void {
 		.addOption(
 			new Option(
 				'--mode <mode>',
-				'use shadow or standby while another system proves the miner (default with --sender: active)',
+				'use watch, shadow or standby while another system proves the miner (default with --sender: active)',
 			).choices(MODES),
 		)
 		.addOption(operatorKeyOption())

@@ -37,6 +37,7 @@ export const WHY: Readonly<Record<string, string>> = {
 	incomplete: 'sectors are missing',
 	'nothing-left-to-prove': 'nothing left to prove',
 	'requests-first': 'requested proofs go first',
+	'watch-mode': 'watch mode: proven only on request',
 	'failed-recently': 'failed here recently',
 	'past-close': 'deadline is closed',
 };
@@ -48,6 +49,7 @@ export const UNSENT: Readonly<Record<string, string>> = {
 	'no-submitter-role': 'not a submitter',
 	'not-synced': 'still syncing',
 	'mode-unknown': "learning the miner's mode from a peer",
+	watch: 'watch mode',
 	shadow: 'shadow mode',
 	standby: 'standby mode',
 	'pending-elsewhere': "another system's proof is pending",

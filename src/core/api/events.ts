@@ -45,8 +45,8 @@ export type Event =
 	| { readonly type: 'stopping' }
 	/** The node finishes its running proofs and takes no others. */
 	| { readonly type: 'drain' }
-	/** All miners that are known to be in shadow mode. */
-	| { readonly type: 'shadow-miners'; readonly miners: readonly ActorId[] }
+	/** All miners that are known to be in shadow mode, and those in watch mode. */
+	| { readonly type: 'shadow-miners'; readonly miners: readonly ActorId[]; readonly watched?: readonly ActorId[] }
 	/** The operator clears the failures of these partitions. */
 	| { readonly type: 'claims-reset'; readonly works: readonly WorkId[] }
 	/** The runner removed these store entries because they crashed the core. */

@@ -46,6 +46,7 @@ export type WaitReason =
 	| 'nothing-left-to-prove'
 	| 'failed-recently'
 	| 'requests-first'
+	| 'watch-mode'
 	| 'past-close';
 
 /** `waiting` means that this node has nothing to send, and comes with a reason. */

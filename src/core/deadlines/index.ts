@@ -16,7 +16,15 @@ export {
 	raisePartitionAlarm,
 	timeLeftMs,
 } from './partitions.ts';
-export { isConfirmed, isRejected, soleAnnouncer, urgency, whyNotDue } from './quorum.ts';
+export {
+	isConfirmed,
+	isOnlyWatched,
+	isRejected,
+	setWatchedMiners,
+	soleAnnouncer,
+	urgency,
+	whyNotDue,
+} from './quorum.ts';
 export { requestsIn, suppliersOf, trackRequests } from './requests.ts';
 export { deadlineReaders, partitionReader } from './restore.ts';
 export { retireExpired, takeRetired } from './retention.ts';

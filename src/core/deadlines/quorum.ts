@@ -3,7 +3,7 @@
  * agree, or one if the roster has no second.
  */
 
-import type { NodeId } from '../../domain/ids.ts';
+import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { WaitReason } from '../api.ts';
 import { membersWith } from '../membership/index.ts';
@@ -41,11 +41,21 @@ export function isRejected(state: Uses<'roster'>, partition: Partition): boolean
 	return partition.localView === 'differs' || isCancelled(state, partition);
 }
 
+export function setWatchedMiners(state: Uses<'watchedMiners'>, miners: readonly ActorId[]): void {
+	state.watchedMiners = miners;
+}
+
+/** True for a deadline's partition of a miner in watch mode. Nothing is read or proven for it. */
+export function isOnlyWatched(state: Uses<'watchedMiners'>, { item }: Partition): boolean {
+	return item.kind === 'post' && state.watchedMiners.includes(item.miner);
+}
+
 /**
  * Why the partition is not treated as due, or null if it is. A single announcer is accepted after a short wait, because
  * a false announcement costs only compute time.
  */
-export function whyNotDue(state: Uses<'roster'>, partition: Partition): WaitReason | null {
+export function whyNotDue(state: Uses<'roster' | 'watchedMiners'>, partition: Partition): WaitReason | null {
+	if (isOnlyWatched(state, partition)) return 'watch-mode';
 	if (isCancelled(state, partition)) return 'cancelled';
 	if (partition.localView === 'agrees' || partition.item.kind === 'dry') return null;
 	if (partition.localView === 'differs') return 'announcement-differs';

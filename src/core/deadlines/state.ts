@@ -65,6 +65,8 @@ export interface DeadlinesState {
 	readonly announcements: Announcements;
 	readonly manifests: SortedMap<Hex32, ManifestEntry>;
 	readonly chain: ChainViews;
+	/** The miners in watch mode. Their deadlines are followed, but not proven. */
+	watchedMiners: readonly ActorId[];
 }
 
 /** Everything that this module can see. It changes a lower module's state only through that module's functions. */
@@ -83,5 +85,6 @@ export function createDeadlinesState(): DeadlinesState {
 		announcements: { pending: new SortedMap(), statements: new SortedMap() },
 		manifests: new SortedMap(),
 		chain: { views: new SortedMap(), unread: new SortedMap(), reachable: false },
+		watchedMiners: [],
 	};
 }

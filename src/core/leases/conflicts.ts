@@ -5,7 +5,7 @@
 
 import { type NodeId, nodeId, type WorkId } from '../../domain/ids.ts';
 import type { Lease } from '../../domain/lease.ts';
-import { isClosed, isRejected, type Partition } from '../deadlines/index.ts';
+import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import { ranking } from '../membership/index.ts';
 import { isReached, logDecision } from '../runtime/index.ts';
 import { pastNoReturn } from '../slots/index.ts';
@@ -97,7 +97,7 @@ export function yieldLeases(state: LeasesContext): void {
 			releaseJob(state, id, 'lost', 'past-close');
 			continue;
 		}
-		if (isQueued(job) && isRejected(state, partition)) {
+		if (isOnlyWatched(state, partition) || (isQueued(job) && isRejected(state, partition))) {
 			releaseJob(state, id, 'withdrawn', 'not-due');
 			continue;
 		}

@@ -3,15 +3,16 @@
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
-import { type Partition, requestsIn, suppliersOf } from '../deadlines/index.ts';
+import { type Partition, requestsIn, setWatchedMiners, suppliersOf } from '../deadlines/index.ts';
 import { isReachable, sendsFor } from '../membership/index.ts';
 import { isReached } from '../runtime/index.ts';
 import { startStreams } from './gather-streams.ts';
 import { releaseJob } from './jobs.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
-export function onShadowMiners(state: Uses<'shadowMiners'>, { miners }: EventOf<'shadow-miners'>): void {
-	state.shadowMiners = miners;
+export function onShadowMiners(state: Uses<'shadowMiners' | 'watchedMiners'>, event: EventOf<'shadow-miners'>): void {
+	state.shadowMiners = event.miners;
+	setWatchedMiners(state, event.watched ?? []);
 	state.dirty = true;
 }
 

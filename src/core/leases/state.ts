@@ -150,7 +150,7 @@ export interface LeasesState {
 export type LeasesContext = Runtime &
 	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
 	Pick<ExtensionsState, 'extensions'> &
-	Pick<DeadlinesState, 'partitions' | 'manifests'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
 	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'messages'> &

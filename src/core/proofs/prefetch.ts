@@ -4,7 +4,15 @@
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';
-import { isClosed, isRejected, manifestOf, type Partition, suppliersOf, urgency } from '../deadlines/index.ts';
+import {
+	isClosed,
+	isOnlyWatched,
+	isRejected,
+	manifestOf,
+	type Partition,
+	suppliersOf,
+	urgency,
+} from '../deadlines/index.ts';
 import { selfHasRole } from '../membership/index.ts';
 import { emit } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
@@ -35,13 +43,13 @@ export function planPrefetch(state: ProofsContext, partitions: readonly Partitio
  * listed, because unlisted vanilla proofs are dropped.
  */
 function sectorsToPrefetch(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'results'>,
+	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'results' | 'watchedMiners'>,
 	partition: Partition,
 ): Bitfield {
 	const best = bestResult(state, partition);
 	if ((best !== null && best.result.skipped.size === 0) || isRejected(state, partition)) return Bitfield.empty;
 	const manifest = manifestOf(state, partition);
-	if (manifest === null || suppliersOf(partition).length > 0) return Bitfield.empty;
+	if (manifest === null || isOnlyWatched(state, partition) || suppliersOf(partition).length > 0) return Bitfield.empty;
 	const held = holdingsOf(state, state.config.self, partition.item.miner);
 	if (held === null || isClosed(state, partition)) return Bitfield.empty;
 	const needed = best === null ? manifest : best.result.skipped;

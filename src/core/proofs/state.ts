@@ -66,7 +66,7 @@ export interface ProofsState {
 export type ProofsContext = Runtime &
 	Pick<MembershipState, 'identity' | 'roster' | 'peers'> &
 	Pick<ExtensionsState, 'extensions'> &
-	Pick<DeadlinesState, 'partitions' | 'manifests'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
 	ProofsState;
 

@@ -1,6 +1,7 @@
 /** Holds back the messages of a miner for which another system may still submit. */
 
 import { limits } from '../../domain/limits.ts';
+import { sendsNothing } from '../../domain/mode.ts';
 import type { ChainView } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
@@ -9,7 +10,7 @@ import type { Uses } from './state.ts';
 
 /** False if not even a message that is already signed may be pushed or replaced. */
 export function maySend({ mode }: ChainView): boolean {
-	return mode?.mode !== 'shadow' && mode?.mode !== 'unknown';
+	return !sendsNothing(mode?.mode) && mode?.mode !== 'unknown';
 }
 
 /** Why the miner's mode forbids a message for the partition now, or null. */
@@ -19,7 +20,7 @@ export function whyModeHolds(
 	{ mode, pendingPosts }: ChainView,
 ): string | null {
 	if (mode?.mode === 'unknown') return 'mode-unknown';
-	if (mode?.mode === 'shadow') return 'shadow';
+	if (mode !== undefined && sendsNothing(mode.mode)) return mode.mode;
 	if (mode?.mode !== 'standby') return null;
 	if (!isEpochReached(state, item.close - mode.beforeCloseEpochs)) return 'standby';
 	// Near the close, the risk of a collision is better than a miss.

@@ -68,7 +68,7 @@ export interface SyncState {
 export type SyncContext = Runtime &
 	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
 	Pick<ExtensionsState, 'extensions'> &
-	Pick<DeadlinesState, 'partitions' | 'announcements' | 'manifests'> &
+	Pick<DeadlinesState, 'partitions' | 'announcements' | 'manifests' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
 	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'senders' | 'messages' | 'recentMessages'> &

@@ -12,7 +12,7 @@ import type {
 	View,
 	WaitReason,
 } from '../api.ts';
-import { type DeadlinesState, isRejected, type Partition } from '../deadlines/index.ts';
+import { type DeadlinesState, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import {
 	claimDelayMs,
@@ -48,7 +48,7 @@ import {
 type ViewsContext = Runtime &
 	Pick<MembershipState, 'identity' | 'roster' | 'peers' | 'liveness' | 'catchUp'> &
 	Pick<ExtensionsState, 'extensions'> &
-	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain'> &
+	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
 	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'submissions' | 'senders' | 'messages'> &
@@ -162,7 +162,8 @@ export function liveHoldOf(state: ViewsContext, partition: Partition): Hold | nu
 	const { miner } = partition.item;
 	const hold = currentHold(state, state.chain.views.get(miner), partition);
 	if (hold === null || !sendsFor(state, miner) || state.shadowMiners.includes(miner)) return null;
-	return liveMessageOf(state, partition) === undefined && !isRejected(state, partition) ? hold : null;
+	const isWanted = !isRejected(state, partition) && !isOnlyWatched(state, partition);
+	return isWanted && liveMessageOf(state, partition) === undefined ? hold : null;
 }
 
 /** Mirrors the checks of the claim rule without acting on them. */

@@ -175,11 +175,11 @@ function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node
 	stack.defer(clock.after(limits.carefulMs, survived));
 }
 
-/** Every prover needs to know which proofs are shadow proofs. An unknown mode is not shadow mode. */
+/** Every prover needs to know which proofs are shadow proofs, and which are not wanted. An unknown mode is neither. */
 function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
 	const update = (): void => {
-		const shadowed = roster().miners.filter((entry) => modes.of(entry).mode === 'shadow');
-		enqueue({ type: 'shadow-miners', miners: shadowed.map(({ miner }) => miner) });
+		const [miners, watched] = [modes.minersIn('shadow', roster()), modes.minersIn('watch', roster())];
+		enqueue({ type: 'shadow-miners', miners, watched });
 	};
 	modes.onChange(update);
 	keeper.onChange(update);

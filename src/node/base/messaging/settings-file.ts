@@ -15,7 +15,8 @@ export interface SettingsFile {
 	write(settings: readonly Uint8Array[]): Promise<void>;
 }
 
-export function settingsFile({ settings: path, operatorKey }: HomePaths, log: Log): SettingsFile {
+export function settingsFile(paths: HomePaths, log: Log): SettingsFile {
+	const { settings: path, operatorKey } = paths;
 	return {
 		async read() {
 			try {
@@ -28,6 +29,10 @@ export function settingsFile({ settings: path, operatorKey }: HomePaths, log: Lo
 				return undefined;
 			}
 		},
-		write: (settings) => writeFileAtomic(path, encodeCbor(settings), 0o644),
+		write: (settings) => writeSettings(paths, settings),
 	};
+}
+
+export function writeSettings(paths: HomePaths, settings: readonly Uint8Array[]): Promise<void> {
+	return writeFileAtomic(paths.settings, encodeCbor(settings), 0o644);
 }

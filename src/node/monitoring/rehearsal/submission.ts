@@ -4,6 +4,7 @@ import type { ChainView } from '../../../core/api.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { sendsNothing } from '../../../domain/mode.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { SenderCheck } from '../../proving/chain/sender-check.ts';
@@ -62,7 +63,7 @@ function blockedSender(
 	isInFile: boolean,
 ): readonly Problem[] {
 	const stuck = pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < baseFee);
-	if (stuck === undefined || mode?.mode === 'shadow') return [];
+	if (stuck === undefined || sendsNothing(mode?.mode)) return [];
 	const { nonce, gasFeeCap } = stuck.signed.message;
 	// Lotus signs the replacement with its own wallet (`cli/mpool.go`).
 	const replace = `\`lotus mpool replace --auto ${address} ${nonce}\``;

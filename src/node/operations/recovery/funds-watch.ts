@@ -15,6 +15,7 @@ import {
 import { type ActorId, attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
+import { sendsNothing } from '../../../domain/mode.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { DeadlineSectors } from '../../monitoring/health/api.ts';
@@ -97,7 +98,7 @@ export class FundsWatch {
 			const funds = this.#funds(view);
 			if (funds === null) continue;
 			this.#publish(view, funds);
-			const facts = view.mode?.mode === 'shadow' ? null : this.#lowBalance(minerAddress(view.miner), funds);
+			const facts = sendsNothing(view.mode?.mode) ? null : this.#lowBalance(minerAddress(view.miner), funds);
 			if (facts) low.set(minerAddress(view.miner), facts);
 		}
 		this.#low = low;
@@ -163,7 +164,7 @@ export class FundsWatch {
 		const [dearest] = (health.state(view.miner)?.deadlines ?? [])
 			.flatMap((deadline) => expensesOf(deadline, summary?.deadlines[deadline.index]?.atRisk ?? 0))
 			.sort((a, b) => b.gas - a.gas);
-		if (dearest === undefined || maxFee === undefined || view.mode?.mode === 'shadow') return [];
+		if (dearest === undefined || maxFee === undefined || sendsNothing(view.mode?.mode)) return [];
 		const facts = findShortfall(dearest, view, { address, maxFee });
 		if (facts !== null) return [[miner, { miner, ...facts }]];
 		// The alarm outlasts the base fee's ordinary swings.

@@ -1,6 +1,7 @@
 /** The mode of each miner, which the operator sets for the whole mesh. */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
 import { hasSender, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
@@ -9,7 +10,7 @@ import type { OperatorCommand, OperatorCommands } from '../../base/messaging/ope
 export const MODE: OperatorCommand<MinerMode> = {
 	name: 'mode',
 	schema: z.union([
-		z.object({ mode: z.enum(['shadow', 'active']) }),
+		z.object({ mode: z.enum(['watch', 'shadow', 'active']) }),
 		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive() }),
 	]),
 	durable: true,
@@ -53,10 +54,14 @@ export class MinerModes {
 		this.#listeners.add(listener);
 	}
 
-	/** A miner without a sender is always in shadow mode. */
+	/** A miner without a sender is in shadow mode, unless it is watched. */
 	of(entry: RosterMiner): MinerMode {
-		if (!hasSender(entry)) return { mode: 'shadow' };
-		return this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+		const setting = this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
+	}
+
+	minersIn(mode: MinerMode['mode'], { miners }: Roster): readonly ActorId[] {
+		return miners.filter((entry) => this.of(entry).mode === mode).map(({ miner }) => miner);
 	}
 
 	rows({ miners }: Roster): readonly ModeRow[] {

@@ -50,6 +50,15 @@ test('a miner is active by default, and always in shadow mode without a sender',
 	assert.equal(modes.of(withoutSender(MINER)).mode, 'shadow');
 });
 
+test('watch mode needs no sender, and outlasts the addition of one', () => {
+	const modes = new MinerModes({
+		handle: (_command, apply) => apply({ mode: 'watch' }, 'f01000'),
+		known: Promise.resolve(),
+	});
+	assert.equal(modes.of({ miner: MINER, sender: 'f1a' }).mode, 'watch');
+	assert.deepEqual(modes.minersIn('watch', { miners: [withoutSender(MINER), withoutSender(2000)] }), [MINER]);
+});
+
 test('a view has no mode until the settings are known', async () => {
 	const known = Promise.withResolvers();
 	const modes = new MinerModes({ handle: () => undefined, known: known.promise });

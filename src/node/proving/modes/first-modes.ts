@@ -1,0 +1,15 @@
+/** Sets modes in a new home, before its node has ever run. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Identity } from '../../../ports/identity.ts';
+import type { HomePaths } from '../../base/home/home.ts';
+import { signCommand } from '../../base/messaging/operator-commands.ts';
+import { writeSettings } from '../../base/messaging/settings-file.ts';
+import { MODE } from './miner-modes.ts';
+
+/** Replaces the home's settings. Members that join later learn the mode from this node. */
+export function startInWatchMode(paths: HomePaths, operator: Identity, miners: readonly ActorId[]): Promise<void> {
+	const sign = (miner: ActorId): Uint8Array =>
+		signCommand(operator, MODE, { subject: minerAddress(miner), value: { mode: 'watch' }, version: 0 });
+	return writeSettings(paths, miners.map(sign));
+}
