@@ -10,13 +10,14 @@ import type {
 	HeadChange,
 	MessageLookup,
 	MinerInfo,
+	MiningBase,
 	PartitionState,
 	SectorOnChain,
 	TipSet,
 } from '../domain/chain.ts';
-import { deadlineIndex, epoch, sectorNumber } from '../domain/ids.ts';
+import { type ActorId, actorId, deadlineIndex, epoch, sectorNumber } from '../domain/ids.ts';
 import { commROfSealedCid } from './cid.ts';
-import { badJson, type JsonObject, readInteger, readList, readObject } from './json-read.ts';
+import { badJson, type JsonObject, readBigInt, readBoolean, readInteger, readList, readObject } from './json-read.ts';
 import { addressFromJson, cidFromJson, tipSetKeyFromJson, tokensFromJson } from './lotus-json.ts';
 import { bitfieldFromJson, bitfieldToJson } from './rle-plus.ts';
 
@@ -32,6 +33,27 @@ export function tipSetFromJson(value: unknown, path = 'tipset'): TipSet {
 		parents: tipSetKeyFromJson(Parents, `${path}.Blocks[0].Parents`),
 		parentBaseFee: tokensFromJson(ParentBaseFee, `${path}.Blocks[0].ParentBaseFee`),
 		timestamp: readInteger(Timestamp, `${path}.Blocks[0].Timestamp`),
+	};
+}
+
+/** For a null round, a full node returns an earlier tipset. */
+export function blockMinersFromJson(value: unknown, height: number, path = 'tipset'): readonly ActorId[] {
+	const { Blocks, Height } = readObject(value, path);
+	if (readInteger(Height, `${path}.Height`) !== height) return [];
+	return readList(Blocks, `${path}.Blocks`).map((block, i) => {
+		const where = `${path}.Blocks[${i}].Miner`;
+		const miner = addressFromJson(readObject(block, where)['Miner'], where);
+		return at(where, 'an ID address', miner, () => actorId(Number(/^.0(\d+)$/.exec(miner)?.[1])));
+	});
+}
+
+export function miningBaseFromJson(value: unknown, path = 'mining base'): MiningBase | undefined {
+	if (value === null) return undefined;
+	const { MinerPower, NetworkPower, EligibleForMining } = readObject(value, path);
+	return {
+		minerPower: readBigInt(MinerPower, `${path}.MinerPower`),
+		networkPower: readBigInt(NetworkPower, `${path}.NetworkPower`),
+		isEligible: readBoolean(EligibleForMining, `${path}.EligibleForMining`),
 	};
 }
 

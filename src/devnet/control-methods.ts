@@ -53,6 +53,7 @@ export function controlMethods({ node, ticker, gate, tokens, servers }: ChainPar
 		SetAddresses: method('admin', [address, address, addresses, optional(uint64)], ([miner, worker, control, epoch]) =>
 			node.chain.amend(setAddresses(miner, worker, control, epoch)),
 		),
+		SetWinner: method('admin', [address, uint64], ([miner, height]) => void node.chain.winners.set(height, miner)),
 		SetKeyHeld: method('admin', [address, boolean], ([key, isHeld]) => node.setKeyHeld(key, isHeld)),
 		RevokeToken: method('admin', [string], ([token]) => tokens.revoke(token)),
 		Freeze: method('admin', [boolean, optional(uint64)], ([frozen, index]) => {

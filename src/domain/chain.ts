@@ -71,6 +71,13 @@ export interface MinerInfo {
 	readonly partitionSectors: number;
 }
 
+/** What the election of one epoch uses. The powers are quality-adjusted bytes. */
+export interface MiningBase {
+	readonly minerPower: bigint;
+	readonly networkPower: bigint;
+	readonly isEligible: boolean;
+}
+
 export interface ActorState {
 	readonly nonce: number;
 	readonly balance: AttoFil;

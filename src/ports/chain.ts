@@ -6,6 +6,7 @@ import type {
 	HeadChange,
 	MessageLookup,
 	MinerInfo,
+	MiningBase,
 	PartitionState,
 	SectorOnChain,
 	TipSet,
@@ -44,6 +45,12 @@ export interface Chain {
 	lookupId(address: string, at: TipSetKey): Promise<string>;
 	/** WindowPoSt challenge randomness of the miner, byte 31 masked. */
 	postRandomness(miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32>;
+	/** WinningPoSt challenge randomness of the miner's block at `height`, byte 31 masked. */
+	winningRandomness(miner: ActorId, height: Epoch, at: TipSetKey): Promise<Hex32>;
+	/** The miners of the blocks at `height`. Empty for a null round. */
+	blockMiners(height: Epoch, at: TipSetKey): Promise<readonly ActorId[]>;
+	/** For a block at `height` with the parents `at`. Undefined if the miner has no sector to prove. */
+	miningBase(miner: ActorId, height: Epoch, at: TipSetKey): Promise<MiningBase | undefined>;
 	/** PoStChainCommit randomness from tickets. */
 	commitRandomness(commitEpoch: Epoch, at: TipSetKey): Promise<Hex32>;
 	/** The message with gas limit, fee cap and premium filled in; rejects `chain-rpc` when the call would fail. */

@@ -16,6 +16,7 @@ import type {
 	HeadChange,
 	MessageLookup,
 	MinerInfo,
+	MiningBase,
 	PartitionState,
 	SectorOnChain,
 	TipSet,
@@ -50,6 +51,7 @@ import { permissionsOf } from './permissions.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
+const WINNING_POST_CHALLENGE_SEED = 3;
 const WINDOWED_POST_CHALLENGE_SEED = 4;
 const POST_CHAIN_COMMIT = 9;
 
@@ -288,9 +290,27 @@ export class LotusChain implements Chain {
 		return this.#call('StateLookupID', [address, key(at)], (result) => lotus.addressFromJson(result, 'actor id'));
 	}
 
-	async postRandomness(miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
+	blockMiners(height: Epoch, at: TipSetKey): Promise<readonly ActorId[]> {
+		return this.#call('ChainGetTipSetByHeight', [height, key(at)], (result) =>
+			state.blockMinersFromJson(result, height),
+		);
+	}
+
+	miningBase(miner: ActorId, height: Epoch, at: TipSetKey): Promise<MiningBase | undefined> {
+		return this.#call('MinerGetBaseInfo', [minerAddress(miner), height, key(at)], state.miningBaseFromJson);
+	}
+
+	postRandomness(miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
+		return this.#challenge(WINDOWED_POST_CHALLENGE_SEED, miner, challenge, at);
+	}
+
+	winningRandomness(miner: ActorId, height: Epoch, at: TipSetKey): Promise<Hex32> {
+		return this.#challenge(WINNING_POST_CHALLENGE_SEED, miner, height, at);
+	}
+
+	async #challenge(tag: number, miner: ActorId, challenge: Epoch, at: TipSetKey): Promise<Hex32> {
 		const entropy = writeBytes(encodeCbor(addressBytes(parseAddress(minerAddress(miner)))));
-		const params = [WINDOWED_POST_CHALLENGE_SEED, challenge, entropy, key(at)];
+		const params = [tag, challenge, entropy, key(at)];
 		const seed = await this.#call('StateGetRandomnessFromBeacon', params, randomness);
 		// Clear the two highest bits so that the randomness is a valid field element.
 		const last = Number.parseInt(seed.slice(62), 16) & 0x3f;

@@ -44,13 +44,15 @@ export interface Built {
 
 const FIRST_PARENT = cidText('bafyreiaqpwbbyjo4a42saasj36kkrpv4tsherf2e7bvezkert2a7dhonoi');
 const NO_AGGREGATE = { type: 2, data: Uint8Array.of(0xc0, ...new Uint8Array(95)) };
-/** Every block is made by this system address: block production is not simulated. */
+/** Blocks are made by this system address, because elections are not simulated. */
 const BLOCK_MINER = 'f099';
 
 export class Chain {
 	readonly genesis: TipSetNode;
 	/** While this is set, synthetic messages with this premium fill every new block. */
 	competingPremium: bigint | undefined;
+	/** The miners of chosen heights' blocks. */
+	readonly winners = new Map<number, string>();
 	readonly #options: ChainOptions;
 	readonly #byCid = new Map<CidText, TipSetNode>();
 	#head: TipSetNode;
@@ -231,7 +233,7 @@ export class Chain {
 			beaconEntries.push(beaconEntry(this.seed, at));
 		const receipts = listCid(parent?.executed.map(({ receipt }) => [receipt.exitCode, receipt.gasUsed]) ?? []);
 		return {
-			miner: BLOCK_MINER,
+			miner: this.winners.get(height) ?? BLOCK_MINER,
 			ticket,
 			electionProof: { winCount: 1, vrfProof: filler(this.seed, 'election', ticket) },
 			beaconEntries,

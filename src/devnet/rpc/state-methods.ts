@@ -174,7 +174,7 @@ function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): 
 		SectorSize: miner.sectorSize,
 		PrevBeaconEntry: beaconToJson(beaconEntry(node.chain.seed, at.height)),
 		BeaconEntries: entries.length === 0 ? null : entries.map(beaconToJson),
-		EligibleForMining: true,
+		EligibleForMining: miner.feeDebt === 0n,
 	};
 }
 

@@ -7,8 +7,8 @@ import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { EventLog } from './events.ts';
-import { read, writeOf } from './history.ts';
 import { PastEvent } from './past-event.ts';
+import { read, writeOf } from './table.ts';
 
 /** The names of the last roster, by peer id. They show who was removed while this node was stopped. */
 const NAMES_KEY = 'history/names';

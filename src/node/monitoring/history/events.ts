@@ -2,9 +2,9 @@
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Store } from '../../../ports/store.ts';
-import { read, writeOf } from './history.ts';
 import { PastEvent } from './past-event.ts';
 import type { HistoryFilter } from './row.ts';
+import { read, writeOf } from './table.ts';
 
 const PREFIX = 'history/event/';
 

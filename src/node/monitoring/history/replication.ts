@@ -7,13 +7,13 @@ import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import { type Member, serves } from '../inventory/members.ts';
 import type { EventChanges, EventLog } from './events.ts';
-import type { Changes, History } from './history.ts';
 import { PastEvent } from './past-event.ts';
 import { HistoryRow } from './row.ts';
+import type { Changes, Table } from './table.ts';
 
 const MAX_STEPS = 16;
 
-export const HISTORY_CHANGES: Query<number, Changes> = {
+export const HISTORY_CHANGES: Query<number, Changes<HistoryRow>> = {
 	name: 'history',
 	callers: 'members',
 	request: u53,
@@ -50,8 +50,9 @@ export function historySources(members: readonly Member[], miners: readonly Acto
 }
 
 /** Gives up on a member that does not answer. The next call continues from the same cursor. */
-export async function fetchChanges(
-	history: History,
+export async function fetchChanges<Row extends { readonly wallMs: number }>(
+	history: Table<Row>,
+	query: Query<number, Changes<Row>>,
 	queries: Queries,
 	from: NodeId,
 	signal: AbortSignal,
@@ -59,7 +60,7 @@ export async function fetchChanges(
 	try {
 		for (let fetched = 0; fetched < limits.historyRows; fetched += limits.historyPage) {
 			const cursor = history.cursorOf(from);
-			const changes = await queries.ask(from, HISTORY_CHANGES, cursor, { signal });
+			const changes = await queries.ask(from, query, cursor, { signal });
 			history.addChanges(from, changes);
 			if (changes.rows.length < limits.historyPage || changes.cursor <= cursor) return;
 		}

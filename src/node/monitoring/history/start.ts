@@ -81,7 +81,7 @@ export function startHistory(
 	every('exchange', limits.historyPollMs, async (signal) => {
 		const others = members.list().filter(({ self }) => !self);
 		const fetchFrom = async (id: NodeId): Promise<void> => {
-			await fetchChanges(history, queries, id, signal);
+			await fetchChanges(history, HISTORY_CHANGES, queries, id, signal);
 			const cursor = await fetchEvents(events, queries, id, eventCursors.get(id) ?? 0, signal);
 			setBounded(eventCursors, id, cursor, limits.rosterPeers);
 		};

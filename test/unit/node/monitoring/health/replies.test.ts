@@ -7,7 +7,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Inventory } from '../../../../../src/node/monitoring/health/inventory.ts';
 import { CHECK } from '../../../../../src/node/monitoring/health/wire.ts';
-import { fetchChanges } from '../../../../../src/node/monitoring/history/replication.ts';
+import { fetchChanges, HISTORY_CHANGES } from '../../../../../src/node/monitoring/history/replication.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 import { historyRow } from '../../../../support/operations.ts';
 
@@ -55,7 +55,7 @@ test('history replication ends if the cursor stands still, and after a whole his
 			pages++;
 		};
 		const ask = async () => ({ rows, cursor: cursor + step });
-		await fetchChanges({ cursorOf: () => cursor, addChanges }, { ask }, 'odd', signal);
+		await fetchChanges({ cursorOf: () => cursor, addChanges }, HISTORY_CHANGES, { ask }, 'odd', signal);
 		assert.equal(pages, step === 0 ? 1 : limits.historyRows / limits.historyPage);
 	}
 });
