@@ -5,14 +5,14 @@ import { safeText } from '../domain/safe-text.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import type { ProofService } from '../ports/proof-service.ts';
+import type { Adapter, AdapterList } from './adapter-list.ts';
 
 export interface CompatPorts {
 	readonly service: ProofService;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly tasks: { every(name: string, pauseMs: () => number, task: () => Promise<void>, until: AbortSignal): void };
-	/** Raises an alarm for a connection, or clears it if there is no problem. */
-	readonly report: (subject: string, problem?: { readonly reason: string; readonly advice: string }) => void;
+	readonly adapters: AdapterList;
 }
 
 /** One line for the other system's log. */
@@ -21,10 +21,10 @@ export function errorText(error: unknown): string {
 	return safeText(`${error.code}: ${error.message}${error.advice === undefined ? '' : `. ${error.advice}`}`);
 }
 
-/** Repeats `step` until the signal aborts, and keeps the subject's alarm raised while it fails. */
+/** Repeats `step` until the signal aborts, and keeps the adapter's alarm raised while it fails. */
 export function poll(
-	{ clock, tasks, report }: CompatPorts,
-	subject: string,
+	{ clock, tasks, adapters }: CompatPorts,
+	adapter: Adapter,
 	step: () => Promise<void>,
 	signal: AbortSignal,
 ): void {
@@ -35,11 +35,12 @@ export function poll(
 		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
-		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs) report(subject, { reason: message, advice });
+		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
+			adapters.report(adapter, { reason: message, advice });
 	};
 	const attempt = (): Promise<void> => {
 		pauseMs = limits.compatPollMs;
-		return step().then(() => report(subject), failed);
+		return step().then(() => adapters.report(adapter), failed);
 	};
-	tasks.every(subject, () => pauseMs, attempt, signal);
+	tasks.every(adapter.name, () => pauseMs, attempt, signal);
 }

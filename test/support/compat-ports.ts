@@ -1,6 +1,7 @@
 /** A node as the adapters see it. The test settles each requested proof. */
 
 import { raceSignal } from 'race-signal';
+import { AdapterList } from '../../src/compat/adapter-list.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { MINER } from './lotus-recordings.ts';
 import { ManualClock } from './manual-clock.ts';
@@ -30,7 +31,7 @@ export function compatPorts() {
 		clock,
 		tasks: strictTasks(clock),
 		log: memoryLog(),
-		report: (subject, problem) => (problem === undefined ? alarms.delete(subject) : alarms.set(subject, problem)),
+		adapters: new AdapterList(clock, (name, facts) => (facts ? alarms.set(name, facts) : alarms.delete(name))),
 		calls,
 		slots,
 		alarms,

@@ -13,6 +13,7 @@ import { limits } from '../../domain/limits.ts';
 import { loadConfig } from '../../node/base/config/config.ts';
 import { openHome } from '../../node/base/home/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
+import { announceExtProver } from '../announce-ext-prover.ts';
 import { connectControl } from '../control-client.ts';
 
 const RESPONSE = z.union([
@@ -29,6 +30,7 @@ export async function extProver(stage: Stage, { home }: { readonly home: string 
 		loadConfig(paths.config).then(({ storage }) => storage ?? warn(NO_STORAGE)),
 		connectControl(home),
 	]).catch((error: unknown) => warn(errorText(error)));
+	announceExtProver(home, stage === 'window_post' ? 'window' : 'winning');
 	const clock = createClock();
 	const left = new AbortController();
 	// The end of stdin does not cancel anything, so that a request can be piped in. The end of the parent does.

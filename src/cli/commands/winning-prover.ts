@@ -9,6 +9,7 @@ import { parseJson } from '../../codec/json-read.ts';
 import { bytes32, winningType } from '../../compat/damocles/task.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { announceExtProver } from '../announce-ext-prover.ts';
 import { connectControl } from '../control-client.ts';
 
 export interface WinningProverOptions {
@@ -29,6 +30,7 @@ type Answer = { readonly output: { readonly proofs: readonly string[] } } | { re
 /** Resolves when stdin ends. Rejects `node-not-running`, `winning-line`. */
 export async function winningProver({ home }: WinningProverOptions): Promise<void> {
 	await connectControl(home);
+	announceExtProver(home, 'winning');
 	process.stdout.write(`${READY}\n`);
 	try {
 		for await (const line of createInterface({ input: process.stdin })) {

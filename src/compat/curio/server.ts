@@ -29,6 +29,7 @@ export interface CurioPorts {
 	readonly service: ProofService;
 	readonly clock: Clock;
 	readonly log: Log;
+	readonly onRequest?: () => void;
 }
 
 export interface CurioServer extends AsyncDisposable {
@@ -63,6 +64,7 @@ export async function startCurioServer(
 	});
 	const room = new Semaphore(limits.curioPartitions);
 	const handle: grpc.handleUnaryCall<Buffer, ProveResult> = (call, respond) => {
+		ports.onRequest?.();
 		const left = new AbortController();
 		call.once('cancelled', () =>
 			left.abort(new PosterError('request-cancelled', 'the caller left', { advice: 'No action is needed.' })),

@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Adapter } from '../adapter-list.ts';
 import { minerField, parseRequest, sectorField } from '../input.ts';
 import { OpenCalls } from '../open-calls.ts';
 import { type CompatPorts, errorText, poll } from '../ports.ts';
@@ -29,6 +30,7 @@ export class DamoclesWorker {
 	readonly #ports: CompatPorts;
 	readonly #rpc: RpcClient;
 	readonly #name: string;
+	readonly #adapter: Adapter;
 	/** The number of partitions of each running job. */
 	readonly #jobs = new Map<string, number>();
 	readonly #failed = new Map<string, true>();
@@ -40,7 +42,8 @@ export class DamoclesWorker {
 		this.#ports = ports;
 		this.#rpc = new RpcClient(manager, 'Venus');
 		this.#name = `poster-node-${name}`;
-		poll(ports, `damocles/${new URL(manager.label).host}`, () => this.#allocate(), this.#closing.signal);
+		this.#adapter = ports.adapters.add('damocles', `damocles/${new URL(manager.label).host}`, ['window']);
+		poll(ports, this.#adapter, () => this.#allocate(), this.#closing.signal);
 	}
 
 	/** The manager reassigns the unfinished jobs when their heartbeats stop. */
@@ -64,6 +67,7 @@ export class DamoclesWorker {
 		while (this.#jobs.values().reduce((sum, count) => sum + count, 0) < service.slots('window')) {
 			const [job] = (await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal)) ?? [];
 			if (job === undefined) return;
+			this.#ports.adapters.requested(this.#adapter);
 			if (!this.#failed.has(job.Id)) await this.#returnTry(job.Id);
 			// Missed heartbeats and `wdpost reset` offer a running job again.
 			if (this.#jobs.has(job.Id)) return;

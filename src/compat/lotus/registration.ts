@@ -8,6 +8,7 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type PoStProofType, proofTypeOf } from '../../domain/proof.ts';
+import type { Adapter } from '../adapter-list.ts';
 import type { CompatPorts } from '../ports.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import type { WorkerKind } from './worker-info.ts';
@@ -19,6 +20,7 @@ const MINER_ADDRESS = z.string().regex(/^[ft]0\d{1,15}$/);
 export class Registration {
 	readonly kind: WorkerKind;
 	readonly rpc: RpcClient;
+	readonly adapter: Adapter;
 	miner: ActorId | undefined;
 	session = CLOSED_SESSION;
 	/** The slots that the session announced. */
@@ -42,6 +44,7 @@ export class Registration {
 		this.#ports = ports;
 		this.rpc = rpc;
 		this.kind = kind;
+		this.adapter = ports.adapters.add('lotus', `lotus-${kind}/${new URL(rpc.label).host}`, [kind]);
 	}
 
 	/** Answers the miner's check of a session. */
@@ -82,6 +85,7 @@ export class Registration {
 
 	/** Keeps Lotus from removing the worker during a proof. */
 	async run<T>(prove: () => Promise<T>): Promise<T> {
+		this.#ports.adapters.requested(this.adapter);
 		this.#calls++;
 		try {
 			return await prove();
@@ -118,6 +122,7 @@ export class Registration {
 		// Provers for another sector size must not displace the miner's built-in prover.
 		this.#proofType = proofTypeOf(this.kind, await this.rpc.call('ActorSectorSize', [address], z.int(), signal));
 		this.miner = actorId(Number(address.slice(2)));
+		this.adapter.miners = [this.miner];
 		this.#minerSession = session;
 		this.#yielded = undefined;
 		this.session = CLOSED_SESSION;

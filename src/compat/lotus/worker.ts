@@ -54,12 +54,12 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 	const stopping = new AbortController();
 	const { signal } = stopping;
 	for (const { path, registration } of workers) {
-		const { rpc, kind } = registration;
+		const { rpc, adapter } = registration;
 		const urlOf = (session: string): string => {
 			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
 			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
 		};
-		poll(ports, `lotus-${kind}/${new URL(rpc.label).host}`, () => registration.update(urlOf, signal), signal);
+		poll(ports, adapter, () => registration.update(urlOf, signal), signal);
 	}
 	const close = async (): Promise<void> => {
 		if (!signal.aborted) {

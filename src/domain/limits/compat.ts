@@ -50,6 +50,11 @@ export const compatLimits = {
 	damoclesPartitions: 16,
 	/** Unanswered requests of one ext-prover. Each takes a connection to the control API. */
 	extProverRequests: 32,
+	/** Interval at which an ext-prover announces itself to its node, and the silence after which it counts as stopped. */
+	extProverAnnounceMs: 5_000,
+	extProverSilenceMs: 30_000,
+	/** Precision of the time of an adapter's last request. */
+	adapterRequestMs: 60_000,
 	/** WindowPoSt calls from Curio that the mesh works on at once. That many full partitions fit in `requestVanillaBytes`. */
 	curioPartitions: 36,
 	/** Running and waiting WindowPoSt calls from Curio. A connection has `winningRequests` more streams, for blocks. */

@@ -1,6 +1,7 @@
 /** Starts the adapters for lotus-miner, Curio and Damocles that the config enables. */
 
 import { join } from 'node:path';
+import type { AdapterList } from '../../compat/adapter-list.ts';
 import { DamoclesWorker } from '../../compat/damocles/worker.ts';
 import { serveHttp } from '../../compat/http.ts';
 import { minerVerifier, secretVerifier, type VerifyToken } from '../../compat/lotus/auth.ts';
@@ -17,20 +18,16 @@ import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
 import { followProxy } from './open-proxy.ts';
 
-export async function openAdapters(node: Node, service: ProofService, local: Storage | undefined): Promise<void> {
-	const { home, clock, log, core, alarms, tasks, stack, workers, settings } = node;
+export async function openAdapters(
+	node: Node,
+	adapters: AdapterList,
+	service: ProofService,
+	local: Storage | undefined,
+): Promise<void> {
+	const { home, clock, log, core, tasks, stack, workers, settings } = node;
 	const { lotusWorker, remoteVanilla, curio, winning } = node.config;
 	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
-	const ports: CompatPorts = {
-		service,
-		clock,
-		log,
-		tasks,
-		report: (subject, problem) =>
-			problem === undefined
-				? alarms.clear('adapter-disconnected', subject)
-				: alarms.raise('adapter-disconnected', subject, problem),
-	};
+	const ports: CompatPorts = { service, clock, log, tasks, adapters };
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);
 	if (lotusWorker !== undefined) {
@@ -77,6 +74,7 @@ export async function openAdapters(node: Node, service: ProofService, local: Sto
 	if (curio !== undefined) {
 		// Other nodes do not load the gRPC library.
 		const { startCurioServer } = await import('../../compat/curio/server.ts');
-		stack.use(await startCurioServer(ports, curio));
+		const adapter = adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);
+		stack.use(await startCurioServer({ ...ports, onRequest: () => adapters.requested(adapter) }, curio));
 	}
 }

@@ -12,6 +12,7 @@ import { Shutdown } from '../base/runtime/shutdown.ts';
 import { startAlerts } from '../monitoring/alerts/start.ts';
 import { startHealth } from '../monitoring/health/start.ts';
 import { startHistory } from '../monitoring/history/start.ts';
+import { listAdapters } from '../monitoring/inventory/adapters.ts';
 import { watchClocks } from '../monitoring/inventory/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/inventory/members.ts';
 import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
@@ -84,6 +85,7 @@ export async function runNode(
 	const { storage } = proving;
 	await startSetup(node);
 	startLoop(node);
+	const adapters = listAdapters(node);
 	const requests = proving.start();
 	followModes(node, modes);
 
@@ -116,10 +118,10 @@ export async function runNode(
 	follower?.start(fatal);
 	stack.defer(() => follower?.stop());
 	if (node.wallet !== undefined) publishKeyless(node, node.wallet);
-	await openAdapters(node, requests, storage);
+	await openAdapters(node, adapters, requests, storage);
 
 	// Monitoring.
-	await startInventory(node, members, node.workers.slots, proving.engines);
+	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
 	watchRoles(node, members);
 	watchClocks(node, members);
 	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node)];

@@ -6,7 +6,7 @@ import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { post } from '../../support/fakes/json-server.ts';
 import { CALLBACK_TOKEN, callWorker, fakeLotusMiner, READ_TOKEN } from '../../support/fakes/lotus-miner.ts';
-import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
+import { MINER, recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';
 import { until } from '../../support/until.ts';
 
 const WINDOW = recordedCall('window-post', 'GenerateWindowPoSt');
@@ -311,4 +311,21 @@ test('each setup mistake raises an alarm that names its fix', async (t) => {
 		assert.equal(miner.workers.size, 0);
 		assert.match([...ports.alarms.values()][0].advice, advice);
 	}
+});
+
+test('each worker is listed with its miner and last request, and its alarm is a warning for that miner', async (t) => {
+	const { ports, tick, replay } = await setUp(t);
+	const [window, winning] = ports.adapters.list();
+	assert.deepEqual([window.miners, window.window, window.winning, winning.winning], [[MINER], true, false, true]);
+	const done = replay(WINDOW);
+	(await ports.nextCall()).resolve(PROVEN);
+	await done;
+	assert.deepEqual(
+		ports.adapters.list().map(({ lastRequestWallMs }) => lastRequestWallMs),
+		[ports.clock.wallMs(), null],
+	);
+	ports.slots.winning = 0;
+	await tick(limits.compatStartMs);
+	const { severity, miner } = ports.alarms.get(winning.name);
+	assert.deepEqual([severity, miner], ['warning', `f0${MINER}`]);
 });

@@ -1,5 +1,6 @@
 /** What a node publishes about its machine and config. Heartbeats carry the values that change often. */
 import { z } from 'zod';
+import { CALLERS } from '../../../compat/adapter-list.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
 
@@ -35,6 +36,19 @@ const Reserve = Slot.omit({ device: true }).extend({
 	times: z.array(z.object({ proofType: z.int(), p95Ms: z.int() })).readonly(),
 });
 
+/** A way in which another system requests proofs through this node. */
+const Adapter = z.object({
+	caller: z.enum(CALLERS),
+	/** The subject of its `adapter-disconnected` alarm. */
+	name: text,
+	/** Null means any miner that the roster assigns to the node. A Lotus worker has null until its miner has answered. */
+	miners: z.array(z.int()).nullable(),
+	window: z.boolean(),
+	winning: z.boolean(),
+	/** Since the node started. Later requests within `limits.adapterRequestMs` do not change it. */
+	lastRequestWallMs: z.int().nullable(),
+});
+
 const Profile = z.object({
 	version: text,
 	startedWallMs: z.int(),
@@ -50,6 +64,8 @@ const Profile = z.object({
 	engines: z.array(Engine).optional(),
 	/** Absent before release 0.5. */
 	reserves: z.array(Reserve).readonly().optional(),
+	/** Absent before release 0.6. */
+	adapters: z.array(Adapter).optional(),
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),

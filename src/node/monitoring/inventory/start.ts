@@ -1,6 +1,7 @@
 /** Publishes this node's profile, and serves `nodes`. */
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
+import type { AdapterList } from '../../../compat/adapter-list.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import { queryFlag, readQuery } from '../../base/control/body.ts';
@@ -23,10 +24,15 @@ export async function startInventory(
 	members: MemberDirectory,
 	slots: readonly ProverSlot[],
 	engines: () => readonly NodeEngine[],
+	adapters: Pick<AdapterList, 'list'>,
 ): Promise<void> {
 	const profile = await ownProfile(node, slots);
 	node.tasks.every('profile', limits.operationsPollMs, () =>
-		node.values.publish(PROFILE, '', { ...profile(), engines: engines().slice(0, limits.engineRows) }),
+		node.values.publish(PROFILE, '', {
+			...profile(),
+			engines: engines().slice(0, limits.engineRows),
+			adapters: adapters.list(),
+		}),
 	);
 	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
 	node.control.routes.get('/nodes', async (context) =>

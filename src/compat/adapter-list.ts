@@ -1,0 +1,59 @@
+/** The adapters of one node, as its profile lists them, and their alarms. */
+import { minerAddress } from '../codec/address.ts';
+import type { ActorId } from '../domain/ids.ts';
+import { limits } from '../domain/limits.ts';
+import type { Clock } from '../ports/clock.ts';
+
+export const CALLERS = ['lotus', 'curio', 'damocles'] as const;
+export type Caller = (typeof CALLERS)[number];
+
+export interface Adapter {
+	readonly caller: Caller;
+	/** The subject of its `adapter-disconnected` alarm. */
+	readonly name: string;
+	/** Null means any miner that the roster assigns to the node. */
+	miners: ActorId[] | null;
+	readonly window: boolean;
+	readonly winning: boolean;
+	lastRequestWallMs: number | null;
+}
+
+type Problem = { readonly reason: string; readonly advice: string };
+/** Raises the adapter's alarm, or clears it if there are no facts. */
+type SetAlarm = (name: string, facts?: Problem & { readonly severity: string; readonly miner?: string }) => void;
+
+export class AdapterList {
+	readonly #clock: Clock;
+	readonly #setAlarm: SetAlarm;
+	readonly #adapters = new Map<string, Adapter>();
+
+	constructor(clock: Clock, setAlarm: SetAlarm) {
+		this.#clock = clock;
+		this.#setAlarm = setAlarm;
+	}
+
+	/** Returns the adapter of that name, which it adds if it is new. */
+	add(caller: Caller, name: string, kinds: readonly ('window' | 'winning')[]): Adapter {
+		const offers = { window: kinds.includes('window'), winning: kinds.includes('winning') };
+		const adapter = this.#adapters.get(name) ?? { caller, name, miners: null, ...offers, lastRequestWallMs: null };
+		this.#adapters.set(name, adapter);
+		return adapter;
+	}
+
+	/** The time is coarse, because each change sends the node's profile to every member. */
+	requested(adapter: Adapter): void {
+		const now = Math.round(this.#clock.wallMs());
+		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= limits.adapterRequestMs)
+			adapter.lastRequestWallMs = now;
+	}
+
+	/** Without a worker, lotus-miner uses its own prover (storage/sealer/manager_post.go). Curio and Damocles do not. */
+	report({ caller, name, miners }: Adapter, problem?: Problem): void {
+		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
+		this.#setAlarm(name, problem && { ...problem, ...miner, severity: caller === 'lotus' ? 'warning' : 'critical' });
+	}
+
+	list(): Adapter[] {
+		return [...this.#adapters.values()].map((adapter) => ({ ...adapter }));
+	}
+}

@@ -1,0 +1,40 @@
+/** What a node knows of Damocles ext-provers. No config names them, so each one announces itself while it runs. */
+import { limits } from '../../domain/limits.ts';
+import type { Adapter } from '../adapter-list.ts';
+import type { CompatPorts } from '../ports.ts';
+
+type Kind = 'window' | 'winning';
+
+export class ExtProverWatch {
+	readonly #ports: Pick<CompatPorts, 'clock' | 'adapters'>;
+	readonly #announcedMs = new Map<Adapter, number>();
+
+	constructor(ports: Pick<CompatPorts, 'clock' | 'adapters'>) {
+		this.#ports = ports;
+	}
+
+	announced(kind: Kind): void {
+		this.#announcedMs.set(this.#adapter(kind), this.#ports.clock.now());
+	}
+
+	/** An ext-prover before release 0.6 is known only by its requests. */
+	requested(kind: Kind): void {
+		this.#ports.adapters.requested(this.#adapter(kind));
+	}
+
+	check(): void {
+		const { adapters, clock } = this.#ports;
+		for (const [adapter, announcedMs] of this.#announcedMs) {
+			const problem = {
+				reason: `The ${adapter.window ? 'WindowPoSt' : 'WinningPoSt'} ext-prover of Damocles has stopped.`,
+				advice:
+					'Restart damocles-manager, which never restarts an ext-prover by itself. If you removed the ext-prover on purpose, restart this node.',
+			};
+			adapters.report(adapter, clock.now() - announcedMs >= limits.extProverSilenceMs ? problem : undefined);
+		}
+	}
+
+	#adapter(kind: Kind): Adapter {
+		return this.#ports.adapters.add('damocles', `damocles-${kind}/ext-prover`, [kind]);
+	}
+}

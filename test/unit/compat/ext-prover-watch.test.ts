@@ -1,0 +1,33 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { ExtProverWatch } from '../../../src/compat/damocles/ext-prover-watch.ts';
+import { limits } from '../../../src/domain/limits.ts';
+import { compatPorts } from '../../support/compat-ports.ts';
+
+test('an ext-prover that stops announcing itself stays listed, with a critical alarm until it returns', () => {
+	const ports = compatPorts();
+	const watch = new ExtProverWatch(ports);
+	const after = (ms) => {
+		ports.clock.advance(ms);
+		watch.check();
+		return [...ports.alarms].map(([name, { severity }]) => `${name} ${severity}`);
+	};
+	watch.announced('window');
+	watch.requested('winning');
+	assert.deepEqual(after(limits.extProverSilenceMs - 1), []);
+	assert.deepEqual(after(1), ['damocles-window/ext-prover critical'], 'an older ext-prover never announces itself');
+	assert.equal(ports.adapters.list().length, 2);
+	watch.announced('window');
+	assert.deepEqual(after(0), []);
+});
+
+test('a burst of requests changes the list once', () => {
+	const ports = compatPorts();
+	const watch = new ExtProverWatch(ports);
+	const times = [5, limits.adapterRequestMs - 1, 1].map((ms) => {
+		ports.clock.advance(ms);
+		watch.requested('window');
+		return ports.adapters.list()[0].lastRequestWallMs;
+	});
+	assert.deepEqual(times, [5, 5, 5 + limits.adapterRequestMs]);
+});
