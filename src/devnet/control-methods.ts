@@ -61,6 +61,11 @@ export function controlMethods({ node, ticker, gate, tokens, servers }: ChainPar
 			if (index >= servers.length) throw new RpcError(`full node ${index} does not exist`);
 			return node.setRelaying(index, !frozen);
 		}),
+		SetGateway: method('admin', [uint64, boolean], ([index, isGateway]) => {
+			const server = servers[index];
+			if (server === undefined) throw new RpcError(`full node ${index} does not exist`);
+			server.isGateway = isGateway;
+		}),
 		KillFullNode: method('admin', [uint64], ([index]) => killable(servers, index).close()),
 		DropMessage: method('admin', [cid], ([message]) => node.pool.drop(message)),
 		Stats: method('admin', [], () => node.statistics.report(node.chain.head)),

@@ -101,7 +101,7 @@ test('a deadline lands although the first full node keeps messages to itself', a
 		async call(request: NodeRequest) {
 			const { id, method, params } = request;
 			if (method === 'MpoolPending') return result(request, kept);
-			if (method === 'MpoolPush') {
+			if (method === 'MpoolPush' && params.length > 0) {
 				kept.push(params[0]);
 				return result(request, { '/': signedMessageCid(signedMessageFromJson(params[0])) });
 			}

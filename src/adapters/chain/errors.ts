@@ -33,8 +33,12 @@ export function isRpcError(error: unknown, text: RegExp): error is PosterError {
 	return isPosterError(error, 'chain-rpc') && text.test(error.message);
 }
 
-/** Prefers an RPC error to a refused token, and a refused token to a transport error. */
-export function mostInformative(errors: readonly unknown[]): unknown {
+/**
+ * Prefers an RPC error to a refused token, and a refused token to a transport error. A missing method comes last, because
+ * it would hide why the full node that has the method failed.
+ */
+export function mostInformative(all: readonly unknown[]): unknown {
+	const errors = all.every(isMissingMethod) ? all : all.filter((error) => !isMissingMethod(error));
 	const of = (...codes: string[]): unknown => errors.find((error) => isPosterError(error, ...codes));
 	return of('chain-rpc', 'chain-outbid') ?? of('chain-permission') ?? errors.at(-1);
 }
@@ -68,6 +72,30 @@ export function badResponse(method: string, why: string, cause?: unknown): Poste
 		cause,
 		advice: 'Check that the URL points to a current version of Lotus, Forest or Venus.',
 		meta: { method },
+	});
+}
+
+export function missingMethods(url: string, methods: readonly string[]): PosterError {
+	const message = `the full node at ${url} cannot serve a deadline, because it lacks ${methods.join(', ')}`;
+	return new PosterError('chain-rpc', message, {
+		advice:
+			'A Lotus gateway lacks these methods, and a proxy may block them. In [chain], name the API of a Lotus, Forest or Venus daemon instead, and run `poster-node reload`.',
+		meta: { url, methods: methods.join(',') },
+	});
+}
+
+export function unusableState(url: string, method: string, cause: Error): PosterError {
+	return new PosterError('chain-rpc', `the full node at ${url} fails ${method}: ${cause.message}`, {
+		cause,
+		advice: "Check the full node's log and `lotus sync status`. A lite node cannot serve a deadline.",
+		meta: { url, methods: method },
+	});
+}
+
+export function behind(url: string, epochs: number): PosterError {
+	return new PosterError('chain-rpc', `the full node at ${url} is ${epochs} epochs behind another one`, {
+		advice: 'Run `lotus sync status` for it, and check its peers, disk and version.',
+		meta: { url },
 	});
 }
 

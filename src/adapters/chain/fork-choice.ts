@@ -19,6 +19,8 @@ interface Tip extends TipSet {
 }
 
 export class ForkChoice {
+	/** How many epochs each full node was behind the heaviest head at their last comparison. */
+	readonly lags = new WeakMap<RpcEndpoint, number>();
 	readonly #failover: Failover;
 	readonly #clock: Clock;
 	#followed: { readonly endpoint: RpcEndpoint; readonly replaced: AbortController } | undefined;
@@ -63,6 +65,7 @@ export class ForkChoice {
 		const tips = answers.filter((tip) => tip !== undefined);
 		const [best, ...others] = tips.toSorted((a, b) => Number(b.parentWeight - a.parentWeight) || b.height - a.height);
 		if (best === undefined) return { bad: [] };
+		for (const { endpoint, height } of tips) this.lags.set(endpoint, best.height - height);
 		if (others.length > 0) forks.delete(best.endpoint);
 		await Promise.all(others.map((tip) => this.#judge(tip, best, signal)));
 		// The list may have been replaced meanwhile.

@@ -7,6 +7,7 @@ import { parseJson } from '../../codec/json-read.ts';
 /** Each HTTP request and each WebSocket carries one call. */
 export const CALL_ID = 1;
 export const METHOD_NOT_FOUND = -32601;
+export const INVALID_PARAMS = -32602;
 
 /** A response, or a notification on a WebSocket. */
 const MESSAGE = z

@@ -10,6 +10,7 @@ import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../domain/message.ts';
+import { shellCommand } from '../../domain/shell.ts';
 import { decodeText } from '../../domain/values.ts';
 import { mounts } from '../../mounts/index.ts';
 import type { Wallet } from '../../ports/wallet.ts';
@@ -59,7 +60,7 @@ export class KeyFileWallet implements Wallet {
 		const key = this.#keys.get(sender);
 		if (key !== undefined) return key;
 		if (errors[0] !== undefined) throw errors[0];
-		const file = directory === undefined ? 'FILE' : join(directory, `${sender}.key`);
+		const file = directory === undefined ? 'FILE' : shellCommand([join(directory, `${sender}.key`)]);
 		const name = directory === undefined ? ', name FILE under [submitter], and run `poster-node reload`' : '';
 		const held = [...this.#keys.keys()].slice(0, limits.sectorsNamed).join(', ') || 'no address';
 		throw new PosterError('wallet-no-key', `no key file holds the key of ${sender}`, {
@@ -133,7 +134,7 @@ function parseKey(text: string, path: string): SigningKey {
 function badMode(path: string, mode: number): PosterError {
 	const shown = (mode & 0o777).toString(8).padStart(4, '0');
 	return new PosterError('wallet-key-mode', `${path} is accessible to other users (mode ${shown})`, {
-		advice: `chmod 600 ${path}`,
+		advice: shellCommand(['chmod', '600', path]),
 		meta: { path, mode: shown },
 	});
 }

@@ -36,6 +36,7 @@ import { Broadcast } from './broadcast.ts';
 import { BulkDecoder } from './bulk-decoder.ts';
 import {
 	badResponse,
+	behind,
 	isUnreachable,
 	missingPermission,
 	rpcError,
@@ -47,12 +48,12 @@ import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
 import { searchMessage } from './message-search.ts';
+import { MethodCheck, WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
 import { permissionsOf } from './permissions.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;
-const WINDOWED_POST_CHALLENGE_SEED = 4;
 const POST_CHAIN_COMMIT = 9;
 
 const NETWORK_NAME: RpcRequest<string> = {
@@ -85,6 +86,7 @@ export class LotusChain implements Chain {
 	readonly #failover: Failover;
 	readonly #forkChoice: ForkChoice;
 	readonly #broadcast: Broadcast;
+	readonly #methods: MethodCheck;
 	/** Endpoints on the wrong network. They are logged once, although every failover checks them again. */
 	readonly #refused = new Set<RpcEndpoint>();
 	readonly #reader = new BulkDecoder();
@@ -105,6 +107,7 @@ export class LotusChain implements Chain {
 			log,
 		});
 		this.#forkChoice = new ForkChoice(this.#failover, clock);
+		this.#methods = new MethodCheck(clock);
 		this.#broadcast = new Broadcast(this.#failover, components, this.#closing.signal);
 	}
 
@@ -171,7 +174,8 @@ export class LotusChain implements Chain {
 	/**
 	 * One check per full node, by URL. Each rejects `chain-permission` if the token is refused or lacks `needed`,
 	 * `chain-token` if only the token in use works and its file does not, `wallet-no-key` if the node cannot sign for one of the
-	 * `senders`, or the reason why it does not answer.
+	 * `senders`, `chain-rpc` if it lags or cannot serve a method that a deadline needs (`meta.methods`), `chain-network`, or
+	 * the reason why it does not answer.
 	 */
 	checks(needed: string, senders: readonly string[] = []): ReadonlyMap<string, () => Promise<void>> {
 		const checkToken = async (endpoint: RpcEndpoint): Promise<void> => {
@@ -182,7 +186,11 @@ export class LotusChain implements Chain {
 			}
 		};
 		const check = async (endpoint: RpcEndpoint): Promise<void> => {
-			await checkToken(endpoint);
+			await this.#failover.use(endpoint, () => this.#methods.run(endpoint, needed, this.#closing.signal));
+			if (needed !== 'read') await checkToken(endpoint);
+			// A fork has its own alarm.
+			const lag = this.#failover.forks.has(endpoint) ? 0 : (this.#forkChoice.lags.get(endpoint) ?? 0);
+			if (lag >= limits.chainStallEpochs) throw behind(endpoint.url, lag);
 			for (const sender of senders) {
 				if (await endpoint.call(walletHas(sender), this.#closing.signal)) continue;
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {

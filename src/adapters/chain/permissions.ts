@@ -33,7 +33,8 @@ export async function permissionsOf(
 			await endpoint.call({ ...probe, read: () => undefined }, signal);
 		} catch (error) {
 			if (isPosterError(error, 'chain-permission')) break;
-			if (!isPosterError(error, 'chain-rpc')) throw error;
+			// The codes of the protocol, such as that of a missing method, are negative. Such a call never reached the check.
+			if (!isPosterError(error, 'chain-rpc') || Number(error.meta['rpcCode']) < 0) throw error;
 		}
 		granted.push(permission);
 		if (permission === needed) break;

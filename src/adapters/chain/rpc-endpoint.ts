@@ -35,6 +35,8 @@ export interface RpcRequest<T> {
 	readonly params: readonly unknown[];
 	/** A function, or a reader that a worker thread can run. For the latter, the caller supplies the result type. */
 	readonly read: ((result: unknown) => T) | Omit<BulkResponse, 'method'>;
+	/** The call is meant to fail, so the metrics do not count its failure. */
+	readonly isProbe?: boolean;
 }
 
 export class RpcEndpoint {
@@ -81,10 +83,8 @@ export class RpcEndpoint {
 			metrics.observe('poster_chain_call_seconds', (clock.now() - started) / 1000, { method });
 			return answer;
 		} catch (error) {
-			metrics.count('poster_chain_call_failures_total', {
-				method,
-				reason: isPosterError(error) ? error.code : 'other',
-			});
+			const reason = isPosterError(error) ? error.code : 'other';
+			if (!request.isProbe) metrics.count('poster_chain_call_failures_total', { method, reason });
 			throw isPosterError(error, 'chain-permission') ? await this.renewToken(error) : error;
 		} finally {
 			cancel();

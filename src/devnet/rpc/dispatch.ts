@@ -35,9 +35,11 @@ export function parseRequest(value: unknown): RpcRequest {
 export class Dispatcher {
 	readonly #methods: MethodTable;
 	readonly #log: Log;
+	readonly #hides: (method: string) => boolean;
 
 	/** Method names include their namespace, e.g. `Filecoin.ChainHead`. */
-	constructor(methods: MethodTable, log: Log) {
+	constructor(methods: MethodTable, log: Log, hides = (_method: string): boolean => false) {
+		this.#hides = hides;
 		this.#methods = methods;
 		this.#log = log;
 	}
@@ -62,7 +64,7 @@ export class Dispatcher {
 
 	async request({ id, method, params }: RpcRequest, caller: Caller): Promise<RpcResponse> {
 		try {
-			const found = Object.hasOwn(this.#methods, method) ? this.#methods[method] : undefined;
+			const found = Object.hasOwn(this.#methods, method) && !this.#hides(method) ? this.#methods[method] : undefined;
 			if (found === undefined) throw new RpcError(`method '${method}' not found`, rpcCode.methodNotFound);
 			const args = decodeParams(method, found.params, params);
 			if (!caller.permissions.has(found.permission)) {

@@ -32,7 +32,12 @@ const READ_ONLY = ['read'];
 /** Matches Lotus. */
 const PING_INTERVAL_MS = 5_000;
 
+/** The devnet's methods that `lotus-gateway` does not serve (lotus `api/api_gateway.go`). */
+const NOT_IN_GATEWAY =
+	/^Filecoin\.(Auth|Wallet(Has|Sign)|StateGetRandomness|StateMiner(Partitions|Sectors|AvailableBalance))/;
+
 export class RpcServer {
+	isGateway = false;
 	readonly #parts: ServerParts;
 	readonly #dispatchers: ReadonlyMap<string, Dispatcher>;
 	readonly #http: Server;
@@ -41,8 +46,9 @@ export class RpcServer {
 
 	constructor(parts: ServerParts) {
 		this.#parts = parts;
+		const hides = (method: string): boolean => this.isGateway && NOT_IN_GATEWAY.test(method);
 		this.#dispatchers = new Map(
-			Object.entries(parts.paths).map(([path, methods]) => [path, new Dispatcher(methods, parts.log)]),
+			Object.entries(parts.paths).map(([path, methods]) => [path, new Dispatcher(methods, parts.log, hides)]),
 		);
 		this.#http = createServer((request, response) => void this.#serve(request, response));
 		this.#http.maxConnections = limits.devnetSockets;

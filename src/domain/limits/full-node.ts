@@ -13,6 +13,8 @@ export const fullNodeLimits = {
 	pushedMessages: 4096,
 	/** Interval between checks of each full node's API token. Two epochs if that is less. */
 	tokenCheckMs: 30_000,
+	/** Interval at which a full node is asked for each method that a deadline needs. Lotus logs an error for each probe. */
+	methodCheckMs: 6 * 3_600_000,
 	/** Maximum size of an ordinary response. Parsing it blocks the event loop for at most 20 ms. */
 	chainAnswerBytes: 4 * KIB * KIB,
 	/** Maximum size of a bulk response: 2,349 sectors take 2.2 MB, and an mpool of 50,000 messages takes 60 MB. */

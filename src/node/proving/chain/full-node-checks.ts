@@ -2,6 +2,7 @@
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { Tasks } from '../../base/runtime/tasks.ts';
 
@@ -13,7 +14,7 @@ export interface FullNodeCheckParts {
 	readonly tokenFiles?: () => readonly (string | undefined)[];
 }
 
-/** Keeps the alarms of each full node up to date. With a single one, `chain-lost` and `sender-refused` cover the rest. */
+/** Keeps the alarms of each full node up to date. `chain-lost` and `sender-refused` cover the outage and the keys of a single one. */
 export function startFullNodeChecks(
 	{ chain, tasks, alarms, tokenFiles = () => [] }: FullNodeCheckParts,
 	needed: () => string,
@@ -36,7 +37,15 @@ export function startFullNodeChecks(
 			const severity = error.code === 'chain-token' && { severity: 'warning' };
 			const fix = tokenFile !== undefined && { path: tokenFile, advice: tokenFix(permission, tokenFile) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
-		} else if (chain.hasFallback && failing.has(url)) alarms.raise('full-node-unusable', url, facts);
+		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
+		else if (failing.has(url)) {
+			const { methods } = error.meta;
+			const extra = {
+				...(typeof methods === 'string' && { methods }),
+				...(!chain.hasFallback && { severity: 'critical' }),
+			};
+			alarms.raise('full-node-unusable', url, { ...facts, ...extra });
+		}
 		failing.add(url);
 	};
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
@@ -45,22 +54,21 @@ export function startFullNodeChecks(
 		const checks = chain.checks(needed(), chain.hasFallback ? senders() : []);
 		const files = tokenFiles();
 		// A reload may have removed a full node.
-		for (const url of failing) {
-			if (!checks.has(url)) clear(url);
-			else if (!chain.hasFallback) alarms.clear('full-node-unusable', url);
-		}
+		for (const url of failing) if (!checks.has(url)) clear(url);
 		await Promise.all([...checks].map(([url, check], index) => update(url, check, files[index])));
 	});
 	const pauseMs = (): number => Math.max(limits.headCheckMinMs, epochMs() / 2);
 	tasks.every('full-node-heads', pauseMs, async () => {
 		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
 		const forks = (await chain.compareHeads()).map(
-			([url, heavier]) => [url, { reason: `${url} follows a lighter chain than ${heavier}`, advice }] as const,
+			([url, heavier]) =>
+				[url, { reason: `The full node at ${url} follows a lighter chain than ${heavier}`, advice }] as const,
 		);
 		alarms.replace('full-nodes-disagree', new Map(forks));
 	});
 }
 
 function tokenFix(permission: string, path: string): string {
-	return `Run \`lotus auth create-token --perm ${permission} > ${path}\` and \`chmod 600 ${path}\`. No restart is needed.`;
+	const file = shellCommand([path]);
+	return `Run \`lotus auth create-token --perm ${permission} > ${file}\` and \`chmod 600 ${file}\`. No restart is needed.`;
 }

@@ -27,6 +27,13 @@ async function open(t: TestContext, ...scripts: NodeScript[]): Promise<LotusChai
 
 const failing = (message: string, code = 1): NodeScript => ({ call: (request) => failure(request, message, code) });
 const missing = (request) => failure(request, `method 'Filecoin.${request.method}' not found`, -32601);
+/** A full node that has every method, as the checks see it. */
+const daemon = (request) => {
+	if (request.method === 'ChainHead') return result(request, recordedResult('000'));
+	return request.params.length === 0
+		? failure(request, 'wrong param count', -32602)
+		: result(request, `${'A'.repeat(43)}=`);
+};
 /** venus `venus-shared/api/permission/permission.go` */
 const venusRefusal = (method: string, needed: string) => `missing permission to invoke '${method}'  (need '${needed}')`;
 
@@ -63,7 +70,8 @@ test('a weak Venus token is found before a proof needs it, although Venus has no
 		const chain = await open(t, {
 			call(request) {
 				const needed = { WalletHas: 'write', WalletSign: 'sign' }[request.method];
-				if (needed === undefined) return missing(request);
+				if (request.method === 'AuthVerify') return missing(request);
+				if (needed === undefined || request.params.length === 0) return daemon(request);
 				if (!granted.includes(needed)) return failure(request, venusRefusal(request.method, needed));
 				return needed === 'write' ? result(request, false) : failure(request, 'ResolveTokeyAddress failed');
 			},
@@ -74,6 +82,38 @@ test('a weak Venus token is found before a proof needs it, although Venus has no
 			await (granted.includes(needed) ? check() : assert.rejects(check(), { code: 'chain-permission' }));
 		}
 	}
+});
+
+test('a missing method grants no permission', async (t) => {
+	await assert.rejects((await open(t, { call: missing })).permissions(), /WalletHas' not found/);
+});
+
+test('a method that one full node lacks does not hide why another failed', async (t) => {
+	const down = { call: () => ({ status: 502, body: '' }) };
+	await assert.rejects((await open(t, down, { call: missing })).networkName(), { code: 'chain-unreachable' });
+	await assert.rejects((await open(t, { call: missing }, failing('state is pruned'))).networkName(), /pruned/);
+});
+
+test('a full node fails its check if a method is there but does not work', async (t) => {
+	for (const [method, text, code] of [
+		['StateGetRandomnessFromBeacon', 'loading tipset: ipld: could not find node', 1],
+		['StateMinerSectors', 'not in your plan', -32000],
+	] as const) {
+		const call = (request) => (request.method === method ? failure(request, text, code) : daemon(request));
+		const [check] = (await open(t, { call })).checks('read').values();
+		await assert.rejects(check(), { code: 'chain-rpc', message: new RegExp(`fails ${method}: ${text}`) });
+	}
+});
+
+test('a check that has passed costs two calls the next time', async (t) => {
+	const methods = [];
+	const [check] = (await open(t, { call: (request) => methods.push(request.method) && daemon(request) }))
+		.checks('read')
+		.values();
+	await check();
+	methods.length = 0;
+	await check();
+	assert.deepEqual(methods, ['ChainHead', 'StateGetRandomnessFromBeacon']);
 });
 
 test('a message that Venus has never seen is not on chain, but a failed read of it is an error', async (t) => {

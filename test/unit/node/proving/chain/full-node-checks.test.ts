@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { rpcCall } from '../../../../../src/adapters/chain/json-rpc.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
@@ -16,7 +17,7 @@ import { until } from '../../../../support/until.ts';
 const submitter = (wallet: string) => `[submitter]\nminers = [{ miner = "f01000", wallet = "${wallet}" }]`;
 
 /** Watches a token with the given permission, and resolves after the first check. */
-async function watch(t: TestContext, section: string, granted: 'invalid' | 'read' | 'write') {
+async function watch(t: TestContext, section: string, granted: 'invalid' | 'read' | 'write' | 'sign') {
 	const { devnet, ports, close } = await startChain(BENCH_MINER);
 	const file = { token: granted === 'invalid' ? 'expired' : devnet.tokens[granted] };
 	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, ...file, readToken: async () => file.token }] });
@@ -26,7 +27,7 @@ async function watch(t: TestContext, section: string, granted: 'invalid' | 'read
 	const config = parseConfig(`[chain]\nurl = "${devnet.url}"\n${section}`, 'config.toml');
 	const tasks = new Tasks({ clock, alarms, log: silentLog });
 	t.after(() => tasks[Symbol.dispose]());
-	startFullNodeChecks({ chain, tasks, alarms, tokenFiles: () => ['/etc/token'] }, () => requiredPermission(config));
+	startFullNodeChecks({ chain, tasks, alarms, tokenFiles: () => ['/etc/my token'] }, () => requiredPermission(config));
 	const nextCheck = () => {
 		clock.advance(limits.tokenCheckMs);
 		return until('the check has run', () => clock.timers === 2);
@@ -70,11 +71,29 @@ test('a changed token file is used only if it works, and is a warning otherwise'
 		await nextCheck();
 		const [{ facts }] = alarms.list();
 		assert.equal(facts.severity, 'warning');
-		assert.match(facts.advice, /`lotus auth create-token --perm write > \/etc\/token`/);
+		assert.match(facts.advice, /`lotus auth create-token --perm write > '\/etc\/my token'`/);
 		assert.deepEqual(await chain.permissions(), ['read', 'write']);
 	}
 	file.token = devnet.tokens.sign;
 	await nextCheck();
 	assert.deepEqual(alarms.list(), []);
 	assert.deepEqual(await chain.permissions(), ['read', 'write', 'sign']);
+});
+
+test('a sole full node that is a gateway raises a critical alarm that names the missing methods', async (t) => {
+	const { devnet, alarms, nextCheck } = await watch(t, submitter('node'), 'sign');
+	const setGateway = async (isGateway) => {
+		const body = JSON.stringify(rpcCall('Devnet.SetGateway', [0, isGateway]));
+		await fetch(devnet.url, { method: 'POST', headers: { authorization: `Bearer ${devnet.tokens.admin}` }, body });
+		await nextCheck();
+		await nextCheck();
+	};
+	await setGateway(true);
+	const methods =
+		'StateMinerPartitions,StateMinerSectors,StateMinerAvailableBalance,StateGetRandomnessFromBeacon,StateGetRandomnessFromTickets,WalletHas,WalletSignMessage';
+	assert.partialDeepStrictEqual(alarms.list(), [
+		{ code: 'full-node-unusable', facts: { methods, severity: 'critical' } },
+	]);
+	await setGateway(false);
+	assert.deepEqual(alarms.list(), []);
 });

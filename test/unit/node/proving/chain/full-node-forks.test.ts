@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { timedOut } from '../../../../../src/adapters/chain/errors.ts';
+import { rpcCall } from '../../../../../src/adapters/chain/json-rpc.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -160,4 +161,26 @@ test('a full node that sends heads but hangs on state calls costs one timeout, a
 		await compare();
 	}
 	assert.deepEqual([timeouts, changes], [1, [`+full-node-unusable ${first.url}`]]);
+});
+
+test('a fallback that is a gateway raises a warning', async (t) => {
+	const { fallback, alarms, compare } = await follow(t);
+	const body = JSON.stringify(rpcCall('Devnet.SetGateway', [0, true]));
+	await fetch(fallback.url, { method: 'POST', headers: { authorization: `Bearer ${fallback.tokens.admin}` }, body });
+	await compare();
+	await compare();
+	const [{ code, subject, facts }] = alarms.list();
+	assert.deepEqual([code, subject, facts.severity], ['full-node-unusable', fallback.url, undefined]);
+	assert.match(facts.reason, /lacks StateMinerPartitions, StateMinerSectors/);
+});
+
+test('a fallback that has stalled raises an alarm until it catches up', async (t) => {
+	const { first, fallback, alarms, mine, compare } = await follow(t);
+	await mine(first, limits.chainStallEpochs);
+	for (let i = 0; i < 3; i++) await compare();
+	assert.partialDeepStrictEqual(alarms.list(), [{ code: 'full-node-unusable', subject: fallback.url }]);
+	assert.match(alarms.list()[0].facts.reason, /10 epochs behind/);
+	await mine(fallback, limits.chainStallEpochs);
+	for (let i = 0; i < 2; i++) await compare();
+	assert.deepEqual(alarms.list(), []);
 });

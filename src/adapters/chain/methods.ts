@@ -1,0 +1,88 @@
+/** Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but cannot. */
+import { hex32FromJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
+import { tipSetFromJson } from '../../codec/lotus-json-state.ts';
+import { isPosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { isMissingMethod, missingMethods, unusableState } from './errors.ts';
+import { INVALID_PARAMS } from './json-rpc.ts';
+import type { RpcEndpoint } from './rpc-endpoint.ts';
+
+/** Domain separation tag of randomness (go-state-types `crypto/randomness.go`). */
+export const WINDOWED_POST_CHALLENGE_SEED = 4;
+
+const READS = [
+	'Version',
+	'ChainGetTipSetByHeight',
+	'StateMinerProvingDeadline',
+	'StateMinerDeadlines',
+	'StateMinerPartitions',
+	'StateMinerSectors',
+	'StateMinerInfo',
+	'StateMinerAvailableBalance',
+	'StateGetActor',
+	'StateLookupID',
+	'StateGetRandomnessFromBeacon',
+	'StateGetRandomnessFromTickets',
+	'StateSearchMsg',
+];
+const WRITES = [...READS, 'GasEstimateMessageGas', 'MpoolPending', 'MpoolGetNonce', 'MpoolPush'];
+/** By the permission that the node's roles need. */
+const METHODS: Readonly<Record<string, readonly string[]>> = {
+	read: READS,
+	write: WRITES,
+	sign: [...WRITES, 'WalletHas', 'WalletSignMessage'],
+};
+
+export class MethodCheck {
+	readonly #clock: Clock;
+	/** When each full node last showed that it has each method. */
+	readonly #found = new WeakMap<RpcEndpoint, Map<string, number>>();
+
+	constructor(clock: Clock) {
+		this.#clock = clock;
+	}
+
+	/** Rejects `chain-rpc` with `meta.methods` if methods are missing or fail, or with the reason why a call got no answer. */
+	async run(endpoint: RpcEndpoint, needed: string, signal: AbortSignal): Promise<void> {
+		const found = this.#found.get(endpoint) ?? new Map<string, number>();
+		// If this check gets no answer, the next one starts over, because another server may then have the address.
+		this.#found.delete(endpoint);
+		const failure = await drawChallenge(endpoint, signal);
+		const now = this.#clock.now();
+		const missing: string[] = [];
+		// A method that has just gone missing makes all earlier answers doubtful.
+		if (isMissingMethod(failure) && found.has('StateGetRandomnessFromBeacon')) found.clear();
+		for (const method of METHODS[needed] ?? READS) {
+			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < limits.methodCheckMs) continue;
+			if (await hasMethod(endpoint, method, signal)) found.set(method, now);
+			else missing.push(method);
+		}
+		this.#found.set(endpoint, found);
+		if (missing.length > 0) throw missingMethods(endpoint.url, missing);
+		if (failure !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', failure);
+	}
+}
+
+/** The first step of every deadline. It is cheap, and needs the full node's own copy of the chain. Returns an RPC error. */
+async function drawChallenge(endpoint: RpcEndpoint, signal: AbortSignal): Promise<Error | undefined> {
+	const { height, key } = await endpoint.call({ method: 'ChainHead', params: [], read: tipSetFromJson }, signal);
+	const params = [WINDOWED_POST_CHALLENGE_SEED, height, null, tipSetKeyToJson(key)];
+	const read = (result: unknown): undefined => void hex32FromJson(result, 'randomness');
+	return endpoint.call({ method: 'StateGetRandomnessFromBeacon', params, read }, signal).catch((error: unknown) => {
+		if (!isPosterError(error, 'chain-rpc')) throw error;
+		return error;
+	});
+}
+
+/** Lotus, Forest and Venus look a method up before they count its parameters, so a call without any runs nothing. */
+async function hasMethod(endpoint: RpcEndpoint, method: string, signal: AbortSignal): Promise<boolean> {
+	try {
+		await endpoint.call({ method, params: [], read: () => undefined, isProbe: true }, signal);
+	} catch (error) {
+		if (isMissingMethod(error)) return false;
+		if (!isPosterError(error, 'chain-rpc')) throw error;
+		if (error.meta['rpcCode'] !== INVALID_PARAMS) throw unusableState(endpoint.url, method, error);
+	}
+	return true;
+}
