@@ -4,7 +4,7 @@ import type { Role } from '../../src/domain/roster.ts';
 import type { MinerSummary } from '../../src/node/monitoring/health/api.ts';
 import type { HistoryRow } from '../../src/node/monitoring/history/row.ts';
 import type { Member } from '../../src/node/monitoring/inventory/members.ts';
-import type { Situation } from '../../src/node/monitoring/planning/situation.ts';
+import type { Situation } from '../../src/node/monitoring/path/situation.ts';
 
 export const MINUTE = 60_000;
 const WINDOW_32GIB = 13;
@@ -73,7 +73,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		wallMs: 0,
 		members,
 		miners,
-		shadowed: [],
+		modeOf: () => 'active',
 		incidents: [],
 		summaries,
 		gatherMs: 0,

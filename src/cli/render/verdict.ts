@@ -23,7 +23,6 @@ export function verdictText(verdict: Verdict): string {
 		evidenceAgeMs === null ? [] : `evidence ${duration(evidenceAgeMs)} old`,
 		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, 'warning') : [],
 	].flat();
-	return safeText(
-		`${miner}: ${STATES[state].text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}`,
-	);
+	const text = state === 'safe' && verdict.requestsOnly ? 'ready' : STATES[state].text;
+	return safeText(`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}`);
 }

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { ALARMS } from '../../../src/domain/alarms.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 
@@ -21,6 +22,4 @@ export function unionOf(type: string): string[] {
 	return members;
 }
 
-export const alarmCodes = (): string[] => [
-	...new Set(['AlarmCode', 'NodeAlarmCode', 'DerivedAlarmCode'].flatMap(unionOf)),
-];
+export const alarmCodes = (): string[] => Object.keys(ALARMS);

@@ -1,88 +1,21 @@
 /**
  * Alarms that do not depend on the core's state. They appear in `status`, `claims`, `/events`, the log and the metrics
- * exactly like core alarms. To add one, add its code here, a row to the catalogue and a section to docs/alarms.md.
- * A `severity` fact replaces the catalogue's severity.
+ * exactly like core alarms.
  */
 
 import type { Alarm, AlarmCode, ItemFilter, View } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
+import type { Code } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 
-export type NodeAlarmCode =
-	/** A lotus-miner or Damocles manager cannot use the mesh through this node. */
-	| 'adapter-disconnected'
-	/** A full node's API token lacks a permission that this node needs. */
-	| 'chain-permission'
-	/** A full node answers, but its head is old. */
-	| 'chain-stalled'
-	/** A member's wall clock differs from the others'. */
-	| 'clock-skew'
-	/** One of several full nodes is down, hangs, or lacks a sender's key. */
-	| 'full-node-unusable'
-	/** Two full nodes of one chain node follow different forks. */
-	| 'full-nodes-disagree'
-	/** A chain node cannot connect to a running member. */
-	| 'member-unreachable'
-	/** A member lacks the current mesh key. */
-	| 'mesh-key-missing'
-	/** The network has upgraded beyond the versions that this release knows. */
-	| 'network-version-unknown'
-	/** Sectors that are due to be proven have no usable copy. */
-	| 'sectors-at-risk'
-	/** A miner has faulty sectors on chain. */
-	| 'sectors-faulty'
-	/** A miner's fee debt blocks its recoveries. */
-	| 'fee-debt'
-	/** A running submitter's key file has become unreadable. */
-	| 'key-file-unusable'
-	/** A sender's balance lasts only a few more days. */
-	| 'low-balance'
-	| 'low-fee-limit'
-	/** A parameter file or verifying key is missing, unreadable or damaged. */
-	| 'params-unusable'
-	/** The running members cannot prove a coming deadline in time. */
-	| 'plan-does-not-fit'
-	/** Pre-checks do not reach every sector within a proving period. */
-	| 'precheck-behind'
-	/** A proof that skips sectors waits for them to return. */
-	| 'proof-held'
-	/** Other programs use the memory that proofs need, or the parameter disk is slow. */
-	| 'prover-resources'
-	/** A rehearsed step failed, and no other alarm names its cause. */
-	| 'rehearsal-failed'
-	/** SIGHUP asked for a reload, and the config was refused. */
-	| 'reload-failed'
-	/** A miner has no chain, storage, prover or submitter node. */
-	| 'role-missing'
-	/** A concurrent roster has undone an edit that was signed on this machine. */
-	| 'roster-edit-lost'
-	/** Another program's pending message would keep the sender's proofs from landing. */
-	| 'sender-blocked'
-	/** A prover cannot write or read its spool. */
-	| 'spool-unusable'
-	/** Scans or sector reads of a storage path take too long. */
-	| 'storage-slow'
-	/** A storage path hangs, returns I/O errors or is not mounted. */
-	| 'storage-unavailable'
-	/** A prover cannot fetch vanilla proofs from a running storage node. */
-	| 'storage-unreachable'
-	/** A node cannot write its store, or its home is nearly full. */
-	| 'store-stalled'
-	/** A submitter's trial signature or gas estimate fails. */
-	| 'submitter-fails'
-	/** A background task threw an unexpected error. */
-	| 'task-failed'
-	/** A miner's verdict has been unknown for a long time. */
-	| 'verdict-unknown'
-	/** This node's WinningPoSt takes too long for a block. */
-	| 'winning-slow';
+export type NodeAlarmCode = Exclude<Code, AlarmCode>;
 
 /** What is wrong, how to fix it, and any figures that help. */
 export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };
 
 /** A core alarm or a node alarm. */
 export interface AnyAlarm extends Omit<Alarm, 'code'> {
-	readonly code: AlarmCode | NodeAlarmCode;
+	readonly code: Code;
 }
 
 export interface AlarmListener {

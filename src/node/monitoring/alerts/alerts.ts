@@ -1,14 +1,15 @@
 /** Turns alarms into incidents and notifications. Nothing on the path of a proof waits for it. */
 
+import type { Severity } from '../../../domain/alarms.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import type { InTurn } from '../inventory/members.ts';
-import type { Severity } from './catalogue.ts';
-import type { Incident, ReportedAlarm } from './incident.ts';
+import type { Incident } from './incident.ts';
 import { Journal, type JournalPorts } from './journal.ts';
 import { MeshAlarms, type MeshStatus, type Observation } from './mesh-alarms.ts';
 import { type Notification, withVerdicts } from './notification.ts';
@@ -179,14 +180,14 @@ export class Alerts {
 		const undelivered = this.#channels
 			.filter(({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true))
 			.map(
-				({ row }): ReportedAlarm => ({
+				({ row }): AnyAlarm => ({
 					code: 'alert-delivery',
 					subject: row.receiver,
 					facts: { reason: row.error ?? '' },
 				}),
 			);
 		const alarms = [...observation.alarms, ...undelivered];
-		const mesh = this.#mesh.update({ ...observation, alarms }, (id) => this.#verdicts.severityOf(id));
+		const mesh = this.#mesh.update({ ...observation, alarms }, this.#verdicts);
 		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
 	}
 

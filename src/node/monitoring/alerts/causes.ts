@@ -1,197 +1,113 @@
-/**
- * Which incident explains which. A rule must match the member, path, miner or deadline, and a loose one the time too,
- * so that an open incident does not hide an unrelated fault.
- */
-import type { Code } from './catalogue.ts';
+/** Which incident explains which. A cause lies upstream on the same miner's path, and did not begin after its effect. */
+import { ALARMS } from '../../../domain/alarms.ts';
+import { COMPONENTS, type Component } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
-import { type Incident, membersAtFault } from './incident.ts';
+import { brokenBy, componentOf, endingOf, hostsOf, membersAtFault, minersOf } from './faults.ts';
+import type { Incident } from './incident.ts';
 
 interface Pair {
 	readonly effect: Incident;
 	readonly cause: Incident;
-	/** All incidents with one of the rule's cause codes. */
-	readonly causes: readonly Incident[];
+	/** From the start of the cause to that of the effect. It can be negative, because a check takes time to find a fault. */
+	readonly gapMs: number;
+	readonly isTogether: boolean;
 	readonly delays: Delays;
 }
-type Test = (pair: Pair) => boolean;
-type Rule = readonly [effects: readonly Code[] | 'any', causes: readonly Code[], ...tests: Test[]];
 
-const overlap = (a: readonly string[], b: readonly string[]): boolean => a.some((one) => b.includes(one));
-const gapMs = ({ effect, cause }: Pair): number => Math.abs(effect.sinceWallMs - cause.sinceWallMs);
+const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
+const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 
-const sameMember: Test = ({ effect, cause }) => overlap(membersAtFault(effect), membersAtFault(cause));
-const sameReporter: Test = ({ effect, cause }) => overlap(effect.nodes, cause.nodes);
-const sameSubject: Test = ({ effect, cause }) => effect.subject === cause.subject;
-const sameMiner: Test = ({ effect, cause }) => !effect.miners || !cause.miners || overlap(effect.miners, cause.miners);
-const sameDeadline: Test = (pair) => sameMiner(pair) && pair.effect.deadline === pair.cause.deadline;
-/** The subject `worker` stands for all of a node's paths. */
-const samePath: Test = ({ effect: { path }, cause: { subject } }) =>
-	path === undefined || subject === 'worker' || `,${path},`.includes(`,${subject},`);
-/** No member without such a cause reports the effect. */
-const onlyThere: Test = ({ effect, cause, causes }) =>
-	overlap(effect.nodes, membersAtFault(cause)) &&
-	effect.nodes.every((name) => causes.some((one) => membersAtFault(one).includes(name)));
-/** No other member makes up for the cause. */
-const critical: Test = ({ cause }) => cause.severity === 'critical';
-/** A bad token file is only a warning while the token in use still works. */
-const inEffect: Test = ({ cause }) =>
-	cause.code !== 'chain-permission' || (cause.raisedSeverity ?? cause.severity) === 'critical';
-const explained: Test = ({ cause }) => cause.causedBy !== undefined;
-/** One lost sector makes the plan fail, and that must not explain the trouble of every deadline. */
-const unexplained: Test = (pair) => !explained(pair);
-/** The rehearsal step `sectors of NODE`. */
-const ofSectors: Test = ({ effect }) => effect.subject.startsWith('sectors of ');
-/** The slot reported an unstartable program before the rehearsal did. */
-const namedBy = (slot: Incident, { path, sinceWallMs }: Incident): boolean =>
-	path !== undefined && slot.detail.includes(path) && slot.sinceWallMs < sinceWallMs;
-const together: Test = (pair) => gapMs(pair) <= pair.delays.togetherMs;
-/** So close that one notification lists both. */
-const atOnce: Test = (pair) => gapMs(pair) < pair.delays.fireMs;
-/** A silent member is noticed only after its consequences. */
-const afterwards: Test = (pair) => pair.effect.sinceWallMs >= pair.cause.sinceWallMs - pair.delays.fireMs;
-/** The first of several equal incidents stands for all. */
-const twin: Test = ({ effect, cause }) =>
-	effect.code === cause.code && (cause.sinceWallMs - effect.sinceWallMs || cause.id.localeCompare(effect.id)) < 0;
-const notStalled: Test = ({ effect }) => effect.code !== 'store-stalled' && effect.code !== 'member-down';
+/** An unknown side matches everything. */
+function overlap(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
+	return a === undefined || b === undefined || a.some((one) => b.includes(one));
+}
 
-const CHAIN: readonly Code[] = ['chain-permission', 'chain-lost', 'chain-stalled'];
-const SENDER: readonly Code[] = ['sender-refused', 'sender-blocked', 'submitter-fails'];
-const SLOT: readonly Code[] = ['slot-out-of-service', 'slot-fails', 'own-prover', 'crashing-partition'];
-const PROVER: readonly Code[] = ['params-unusable', 'spool-unusable', 'storage-unreachable', 'rehearsal-failed'];
-const SKIPS: readonly Code[] = ['nothing-left-to-prove', 'proof-held', 'unbacked-skip', 'many-skips'];
-const SUBMISSION: readonly Code[] = ['submission-refused', 'submission-stuck', 'submission-fails'];
-const DEADLINE: readonly Code[] = ['deadline-at-risk', 'deadline-missed'];
-const CAPACITY: readonly Code[] = ['plan-does-not-fit', 'infeasible'];
-/** Each takes a member out of the proving path. */
-const OUTAGES: readonly Code[] = [
-	'role-missing',
-	'store-stalled',
-	'node-isolated',
-	'member-down',
-	'key-cloned',
-	...CHAIN,
-	'miner-unread',
-	...SENDER,
-	...PROVER,
-	'verifier-unavailable',
-	'slot-out-of-service',
-	'slot-fails',
-];
-/** Several nodes can see one such fault, as with a shared full node or file server. */
-const SHARED: readonly Code[] = [
-	'adapter-disconnected',
-	'chain-permission',
-	'full-node-unusable',
-	'full-nodes-disagree',
-	'miner-unread',
-	'params-unusable',
-	'storage-slow',
-	'storage-unavailable',
-	'submitter-fails',
-];
-/** One such fault can affect several of a node's paths, slots or miners. */
-const REPEATED: readonly Code[] = [
-	...SHARED,
-	...SLOT,
-	...SENDER,
-	'low-balance',
-	'low-fee-limit',
-	'rehearsal-failed',
-	'role-missing',
-	'task-failed',
+function sameMiner({ effect, cause }: Pair): boolean {
+	return overlap(minersOf(effect), minersOf(cause));
+}
+
+function samePlace(pair: Pair): boolean {
+	const { effect, cause } = pair;
+	const isOnPath = componentOf(cause) !== 'path' || overlap(effect.path?.split(','), [cause.subject]);
+	return isOnPath && sameMiner(pair) && overlap(hostsOf(effect), hostsOf(cause));
+}
+
+/** The relations in which a cause can stand to its effect, the closest first. */
+const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
+	/** An earlier row of the catalogue describes the same fault better. */
+	(pair) => rankOf(pair.cause) < rankOf(pair.effect) && sameComponent(pair),
+
+	/** The effect's component uses the cause's on the same member. A mere warning explains only what began with it. */
+	(pair) => {
+		const { effect, cause, isTogether } = pair;
+		const isInEffect = brokenBy(cause) !== null || cause.severity === 'critical' || isTogether;
+		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
+	},
+
+	/** A member that fails takes its other components, and all that it alone observes, with it. */
+	({ effect, cause, isTogether }) =>
+		componentOf(cause) === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
+
+	/** The cause comes earlier on the miner's path, and no spare covers it there. */
+	(pair) => {
+		const { effect, cause, isTogether } = pair;
+		if (!dependsOn(pair, 'follows') || !sameMiner(pair)) return false;
+		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
+		// One lost sector makes the plan fail, and that must not explain the trouble of every deadline.
+		if (componentOf(cause) === 'plan' && cause.causedBy !== undefined) return false;
+		return cause.severity === 'critical' ? overlap(minersOf(effect), cause.endangers) : isTogether;
+	},
+
+	/** The first of equal incidents stands for all: those of a shared component, and those that one member raises at once. */
+	({ effect, cause, gapMs, isTogether, delays }) => {
+		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
+		const component = componentOf(cause);
+		if (component === 'member' || component === 'deadline') return false;
+		// Some subjects are only the name of a member.
+		const isSame = effect.subject === cause.subject || [effect, cause].every((one) => hostsOf(one)[0] === one.subject);
+		if (component !== null && COMPONENTS[component].isShared && isSame && isTogether) return true;
+		const isAtOnce = gapMs < delays.fireMs || endingOf(cause) === 'quiet';
+		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
+	},
+
+	/** A fault that was notified before its better description showed needs no second notification. */
+	(pair) => brokenBy(pair.cause) !== null && pair.isTogether && pair.gapMs > 0 && sameComponent(pair),
 ];
 
-/** The first rule that matches wins. */
-// biome-ignore format: one row per rule
-const RULES: readonly Rule[] = [
-	// Members
-	[['member-down'], ['store-stalled'], sameMember],
-	[['member-down'], ['node-isolated']],
-	['any', ['store-stalled'], onlyThere, together, notStalled],
-	[['spool-unusable', 'task-failed'], ['store-stalled'], sameMember, afterwards],
-	[['member-unreachable'], ['store-stalled', 'member-down'], sameMember],
-	[['member-unreachable'], ['storage-unreachable'], together],
-	[['member-unreachable'], ['member-unreachable'], twin, together],
-	[['storage-unreachable', 'rehearsal-failed'], ['store-stalled', 'member-down'], sameMember, afterwards],
-	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['store-stalled', 'member-down', 'member-unreachable'], sameMember],
-	// A node can raise an alarm while it stops, and then cannot take it back.
-	['any', ['member-down'], onlyThere, afterwards, notStalled],
-	[['chain-lost', 'storage-unavailable', 'adapter-disconnected', 'alert-delivery'], ['node-isolated'], onlyThere, together],
-	// Full nodes and senders
-	[['chain-stalled'], ['clock-skew'], sameMember],
-	[['chain-lost', 'chain-stalled'], ['chain-permission'], sameMember, inEffect],
-	[['chain-stalled'], ['chain-lost'], sameMember],
-	[['miner-unread', 'submitter-fails', 'sender-refused', ...SUBMISSION], CHAIN, onlyThere, inEffect],
-	[['full-node-unusable', 'task-failed'], CHAIN, onlyThere, together],
-	[['announcement-differs'], ['chain-stalled', 'full-nodes-disagree'], together],
-	[['submitter-fails', 'low-balance', 'low-fee-limit'], ['sender-refused'], sameMiner],
-	[['role-missing'], ['sender-refused'], sameMiner, ({ effect }) => effect.subject.endsWith('/submitter')],
-	[['foreign-message'], ['sender-blocked'], together],
-	[SUBMISSION, SENDER, sameMiner],
-	[['submission-refused'], ['low-balance', 'low-fee-limit', 'fee-debt'], sameMiner, together],
-	// Provers
-	[[...SLOT, 'verifier-unavailable', 'bad-result', 'keys-differ', 'rehearsal-failed', 'winning-slow'], ['params-unusable'], sameMember],
-	[['keys-differ'], ['params-unusable'], onlyThere],
-	[['rehearsal-failed'], ['slot-out-of-service'], sameMember, ({ effect, cause }) => namedBy(cause, effect)],
-	[[...SLOT, 'verifier-unavailable', 'bad-result'], ['rehearsal-failed'], sameMember, together, ({ effect, cause }) => !namedBy(effect, cause)],
-	[['slot-fails', 'crashing-partition', 'bad-result'], ['slot-out-of-service', 'own-prover'], sameMember, together],
-	[['crashing-partition', 'bad-result'], ['slot-fails'], sameMember, together],
-	// Storage
-	[['storage-slow'], ['storage-unavailable'], sameMember, sameSubject],
-	[['sectors-at-risk', 'proof-held', 'precheck-behind'], ['storage-unavailable'], sameMember, samePath],
-	[['precheck-behind'], ['storage-slow'], sameMember, samePath],
-	[['storage-unreachable'], ['storage-unavailable'], sameMember, together],
-	[['rehearsal-failed'], ['storage-unavailable', 'sectors-at-risk', 'sectors-faulty'], sameMember, ofSectors],
-	[['sectors-at-risk', 'proof-held'], ['storage-unreachable'], sameMember, together],
-	[['sectors-at-risk'], ['role-missing'], sameMiner, together],
-	[['sectors-at-risk'], ['sectors-at-risk'], twin, sameMember, atOnce],
-	[SKIPS, ['sectors-at-risk'], sameMiner],
-	[SKIPS, ['storage-unavailable', 'storage-unreachable', 'member-down', 'spool-unusable'], critical, sameMiner],
-	[['unbacked-skip', 'many-skips'], ['nothing-left-to-prove', 'proof-held'], sameDeadline],
-	[['many-skips'], ['unbacked-skip'], sameDeadline],
-	// The whole proving path
-	[[...CAPACITY, ...DEADLINE, 'verdict-unknown', 'precheck-behind'], OUTAGES, critical, sameMiner],
-	[['plan-does-not-fit'], ['sectors-at-risk'], sameMiner],
-	[CAPACITY, [...OUTAGES, 'storage-unavailable', 'storage-slow', 'own-prover', 'member-unreachable'], sameMiner, together],
-	[['verdict-unknown'], [...OUTAGES, 'clock-skew', 'member-unreachable', 'task-failed'], sameMiner],
-	[['infeasible', ...DEADLINE], ['plan-does-not-fit'], sameMiner, unexplained],
-	[DEADLINE, [...SKIPS, 'sectors-at-risk', 'crashing-partition', 'submission-refused', 'submission-fails'], sameDeadline],
-	[DEADLINE, ['infeasible', 'submission-stuck'], sameMiner],
-	[['deadline-missed'], ['deadline-at-risk'], sameSubject, explained],
-	[['sectors-faulty'], ['storage-unavailable'], sameMember, samePath],
-	[['sectors-faulty'], ['member-down', 'sectors-at-risk'], sameMiner, sameMember],
-	[['sectors-faulty'], ['deadline-missed', ...SKIPS], sameMiner, afterwards],
-	// Equal incidents
-	[['storage-unreachable'], ['storage-unreachable'], twin, together, (pair) => sameSubject(pair) || sameReporter(pair)],
-	[['rehearsal-failed'], ['rehearsal-failed'], twin, sameSubject, ofSectors],
-	[['chain-lost', 'chain-stalled'], ['chain-lost', 'chain-stalled'], twin, together],
-	[['foreign-message'], ['foreign-message'], twin],
-	[SHARED, SHARED, twin, sameSubject, together],
-	[REPEATED, REPEATED, twin, sameReporter, atOnce],
-];
+function sameComponent(pair: Pair): boolean {
+	const { effect, cause, isTogether } = pair;
+	const component = componentOf(cause);
+	if (component === null || component !== componentOf(effect) || effect.code === cause.code) return false;
+	if (component === 'proof' || component === 'deadline') return sameMiner(pair) && effect.deadline === cause.deadline;
+	return samePlace(pair) && (isTogether || (brokenBy(cause) !== null && effect.subject === cause.subject));
+}
 
-/** These stay for up to a day after their cause is repaired, and need no action. */
-export const AFTERMATH: ReadonlySet<string> = new Set<Code>([
-	'announcement-differs',
-	'bad-result',
-	'deadline-missed',
-	'foreign-message',
-	'sectors-faulty',
-]);
+function dependsOn({ effect, cause }: Pair, how: 'uses' | 'follows'): boolean {
+	const [dependent, component] = [componentOf(effect), componentOf(cause)];
+	return dependent !== null && component !== null && COMPONENTS[dependent][how]?.includes(component) === true;
+}
 
-/** These are notified without waiting for a cause. Time is short, or their raisers have waited already. */
-export const PROMPT: ReadonlySet<string> = new Set<Code>([...PROVER, 'deadline-at-risk', 'store-stalled']);
+/** A fault of one submitter does not explain what another one sees too. */
+function hasOtherReporter(effect: Incident, cause: Incident): boolean {
+	return membersAtFault(effect).length === 0 && effect.nodes.some((name) => !hostsOf(cause).includes(name));
+}
 
-/** These can show before their cause. */
-export const SYMPTOMS: ReadonlySet<string> = new Set(
-	RULES.flatMap(([effects, , ...tests]) => (effects === 'any' || tests.includes(twin) ? [] : effects)).filter(
-		(code) => code !== 'member-down' && code !== 'storage-unavailable',
-	),
-);
+/** The components in which the incident's cause can lie. */
+function upstreamOf(incident: Incident): readonly (Component | null)[] {
+	const component = componentOf(incident);
+	const { uses = [], follows = [] } = component === null ? {} : COMPONENTS[component];
+	return [...new Set(['member', ...uses, ...follows, component] as const)];
+}
+
+/** True if the incident can show before its cause. */
+export function mayBeEffect(incident: Incident): boolean {
+	const component = componentOf(incident);
+	return component !== null && (COMPONENTS[component].uses ?? COMPONENTS[component].follows) !== undefined;
+}
 
 /**
  * Sets `causedBy` to the first cause of each incident. `earlier` is a previous result: an incident keeps its cause for as
- * long as that is listed. The incidents in `standalone` get no cause.
+ * long as that is listed, unless more members report it now. The incidents in `standalone` get no cause.
  */
 export function explain(
 	incidents: readonly Incident[],
@@ -206,25 +122,29 @@ export function explain(
 		return cause === undefined ? incident : rootOf(cause);
 	};
 	const isOpen = ({ id, causedBy }: Incident): boolean => causedBy === undefined && !standalone.has(id);
-	const link = (effect: Incident, cause: Incident | undefined): void => {
-		if (cause !== undefined && rootOf(cause) !== effect) effect.causedBy = cause.id;
-	};
+	const ordered = all.toSorted((a, b) => rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs);
 	// `deadline-missed` replaces `deadline-at-risk`, whose cause it takes over.
-	const handedOver = earlier.filter(({ id, code }) => code === 'deadline-at-risk' && !byId.has(id));
-	const byCode = Map.groupBy([...all, ...handedOver], ({ code }) => code);
-	const withCodes = (codes: readonly Code[]): Incident[] => codes.flatMap((code) => byCode.get(code) ?? []);
-	for (const [effects, codes, ...tests] of RULES) {
-		const causes = withCodes(codes);
-		if (causes.length === 0) continue;
-		for (const effect of (effects === 'any' ? all : withCodes(effects)).filter(isOpen)) {
-			const matches = (cause: Incident): boolean => tests.every((test) => test({ effect, cause, causes, delays }));
-			const cause = causes.find((one) => one !== effect && matches(one));
-			if (byId.has(effect.id)) link(effect, cause && byId.get(rootOf(cause).id));
-		}
+	const causes = [...ordered, ...earlier.filter((one) => componentOf(one) === 'deadline' && !byId.has(one.id))];
+	const byComponent = Map.groupBy(causes, componentOf);
+	for (const effect of ordered.filter(isOpen)) {
+		// An event has an exact time.
+		const slackMs = endingOf(effect) === 'event' ? 0 : delays.togetherMs;
+		const candidates = upstreamOf(effect).flatMap((component) => byComponent.get(component) ?? []);
+		const pairs = candidates.flatMap((cause): Pair | never[] => {
+			if (cause.code === effect.code && cause.causedBy !== undefined) return [];
+			const [root, gapMs] = [rootOf(cause), effect.sinceWallMs - cause.sinceWallMs];
+			if (root === effect || !byId.has(root.id) || gapMs < -slackMs) return [];
+			return { effect, cause, gapMs, isTogether: gapMs <= delays.togetherMs, delays };
+		});
+		const found = RELATIONS.values()
+			.flatMap((holds) => pairs.values().filter(holds))
+			.next().value;
+		if (found !== undefined) effect.causedBy = rootOf(found.cause).id;
 	}
-	for (const { id, causedBy } of earlier) {
-		const effect = byId.get(id);
-		if (effect !== undefined && isOpen(effect)) link(effect, byId.get(causedBy ?? ''));
+	for (const { id, causedBy, nodes } of earlier) {
+		const [effect, cause] = [byId.get(id), byId.get(causedBy ?? '')];
+		if (effect === undefined || cause === undefined || effect.nodes.length > nodes.length) continue;
+		if (isOpen(effect) && rootOf(cause) !== effect) effect.causedBy = cause.id;
 	}
 	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));
 }

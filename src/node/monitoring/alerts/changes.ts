@@ -1,6 +1,7 @@
 /** Compares the mesh's incidents with a receiver's receipts, and says what would bring the receiver up to date. */
-import type { Severity } from './catalogue.ts';
-import { AFTERMATH, explain, PROMPT, SYMPTOMS } from './causes.ts';
+import type { Severity } from '../../../domain/alarms.ts';
+import { explain, mayBeEffect } from './causes.ts';
+import { componentOf, endingOf, isAftermath, isLoss, minersOf } from './faults.ts';
 import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from './group.ts';
 import type { Incident } from './incident.ts';
 import { hasEnded, type MeshStatus } from './mesh-alarms.ts';
@@ -12,6 +13,7 @@ export interface Change {
 	readonly kind: 'fire' | 'resolve' | 'silence' | 'note';
 	readonly receipt: ReceiptBody;
 	readonly consequences?: readonly Incident[];
+	readonly cause?: Incident | undefined;
 	/** The change must have been needed for this long. */
 	readonly delayMs: number;
 	/** The incident may be the consequence of a restart, or of a cause that is not notified yet. */
@@ -40,7 +42,9 @@ export class Changes {
 		const earlier = open.map(({ incident }) => incident);
 		const all = [...mesh.incidents, ...earlier.filter(({ id }) => !this.#present.has(id))];
 		// An incident that the receiver knows by itself must also be resolved by itself.
-		const delivered = new Set(open.filter(isDelivered).map(({ incident }) => incident.id));
+		const delivered = new Set(
+			open.flatMap((one) => (isDelivered(one) && !isLoss(one.incident) ? one.incident.id : [])),
+		);
 		const impending = mesh.impending.filter(({ id }) => !this.#open.has(id));
 		const feared = impending.length === 0 ? [] : explain([...all, ...impending], [], mesh.delays, delivered);
 		this.#held = new Set(feared.filter((one) => impending.some(({ id }) => id === one.causedBy)).map(({ id }) => id));
@@ -49,28 +53,33 @@ export class Changes {
 		}
 	}
 
-	#visit({ cause, consequences: all }: Group): void {
+	#visit({ cause, consequences: all }: Group, root?: Incident): void {
 		const consequences = all.filter(({ id }) => this.#present.has(id));
-		for (const { id } of all) if (!this.#present.has(id)) this.#end(id, []);
+		const covered = consequences.filter((one) => !isLoss(one));
+		for (const one of all) {
+			// A loss is notified by itself, even if its cause is known.
+			if (isLoss(one)) this.#visit({ cause: one, consequences: [] }, cause);
+			else if (!this.#present.has(one.id)) this.#end(one.id, []);
+		}
 		const receipt = this.#open.get(cause.id);
 		const isPresent = this.#present.has(cause.id);
-		const heard = consequences.filter(({ silenced }) => !silenced || cause.silenced);
+		const heard = covered.filter(({ silenced }) => !silenced || cause.silenced);
+		const losses = receipt === undefined || isPresent ? [] : this.#lossesOf(receipt, consequences);
 		// A warning that was sent before `min_severity` was raised must not be reported as resolved while it lasts.
 		const wasSent = receipt !== undefined && isDelivered(receipt) && receipt.incident.severity === 'warning';
 		const isSevere =
 			wasSent || this.#minSeverity === 'warning' || severityOf({ cause, consequences: heard }) === 'critical';
-		if (isPresent && isSevere) this.#continue({ cause, consequences: heard }, receipt);
-		else if (receipt !== undefined && this.#leftFaults(receipt, consequences))
-			this.#awaitRecovery(receipt, consequences);
+		if (isPresent && isSevere) this.#continue({ cause, consequences: heard }, receipt, root);
+		else if (receipt !== undefined && losses.length > 0) this.#awaitRecovery(receipt, losses);
 		else this.#end(cause.id, consequences);
 		if (isPresent && !isSevere && receipt === undefined) {
-			for (const { id } of consequences) this.#end(id, []);
+			for (const { id } of covered) this.#end(id, []);
 			return;
 		}
-		for (const consequence of consequences) this.#cover(consequence, receipt, isPresent);
+		for (const consequence of covered) this.#cover(consequence, receipt, isPresent);
 	}
 
-	#continue(group: Group, receipt: ReceiptBody | undefined): void {
+	#continue(group: Group, receipt: ReceiptBody | undefined, root: Incident | undefined): void {
 		const { cause, consequences } = group;
 		const sectors = sectorsOf([cause, ...consequences]);
 		const before = receipt?.sectors ?? 0;
@@ -88,13 +97,14 @@ export class Changes {
 			this.firing.push({ ...known, incident: { ...cause, severity: known.incident.severity }, consequences });
 		}
 		if (isNews) {
-			const isAftermath = receipt?.quiet === 'covered' && AFTERMATH.has(cause.code) && !isGrown;
+			const isLeftOver = receipt?.quiet === 'covered' && isAftermath(cause) && !isLoss(cause) && !isGrown;
 			this.list.push({
 				kind: 'fire',
 				receipt: { ...next, ...(known && isGrown && { grownTo: sectors }) },
 				consequences,
-				delayMs: isAftermath ? this.#mesh.delays.recoveryMs : this.#delayMs(next.incident, known),
-				isHeld: this.#held.has(cause.id),
+				cause: root,
+				delayMs: isLeftOver ? this.#mesh.delays.recoveryMs : this.#delayMs(next.incident, known),
+				isHeld: this.#held.has(cause.id) && !isLoss(cause),
 			});
 		} else if (sectors > 0 && (before === 0 || hasGrown(sectors, before)) && this.#mesh.starting.size === 0) {
 			// After a partial repair, growth counts from what is left.
@@ -102,26 +112,31 @@ export class Changes {
 		}
 	}
 
-	#delayMs({ code, subject, severity }: Incident, known: ReceiptBody | undefined): number {
+	/** A warning waits for the consequence that turns it critical, and an effect for its cause, unless a close is near. */
+	#delayMs(incident: Incident, known: ReceiptBody | undefined): number {
 		const { fireMs, causeMs, warningMs, holderMs, pathMs } = this.#mesh.delays;
-		if (known !== undefined || PROMPT.has(code)) return fireMs;
-		const isHolder = code === 'member-down' && this.#mesh.holders.has(subject);
-		if (severity === 'warning' && isHolder) return holderMs;
-		if (severity === 'warning' && code === 'storage-unavailable') return pathMs;
-		if (SYMPTOMS.has(code)) return causeMs;
-		return severity === 'warning' ? warningMs : fireMs;
+		const [component, isWarning] = [componentOf(incident), incident.severity === 'warning'];
+		if (known !== undefined || component === 'deadline') return fireMs;
+		if (isWarning && component === 'member' && this.#mesh.holders.has(incident.subject)) return holderMs;
+		if (component === 'path') return isWarning ? pathMs : fireMs;
+		if (mayBeEffect(incident)) return causeMs;
+		return isWarning ? warningMs : fireMs;
 	}
 
-	/** Sectors stop being at risk when they become faulty. That is no repair. */
-	#leftFaults(receipt: ReceiptBody, consequences: readonly Incident[]): boolean {
+	/** The losses into which an incident has turned. That is no repair, so it is resolved only when the power returns. */
+	#lossesOf(receipt: ReceiptBody, consequences: readonly Incident[]): readonly Incident[] {
 		const { incident, sectors = 0 } = receipt;
-		const faulty = consequences.filter(({ code }) => code === 'sectors-faulty');
-		const isSameFault = faulty.length > 0 && !hasGrown(sectors, sectorsOf(faulty));
-		return incident.code === 'sectors-at-risk' && isDelivered(receipt) && isSameFault;
+		const isFaulty = (one: Incident): boolean => endingOf(one) === 'recovery';
+		if (!isDelivered(receipt) || ['repair', 'quiet', 'recovery'].includes(endingOf(incident))) return [];
+		// The miner may have had faulty sectors before, so they need not be a consequence of the miss.
+		if (isLoss(incident) && componentOf(incident) === 'deadline')
+			return this.#mesh.incidents.filter((one) => isFaulty(one) && minersOf(incident)?.includes(one.subject));
+		const losses = consequences.filter((one) => isFaulty(one) || isLoss(one));
+		return hasGrown(sectors, sectorsOf(losses)) ? [] : losses;
 	}
 
 	#awaitRecovery(receipt: ReceiptBody, consequences: readonly Incident[]): void {
-		const silenced = consequences.find(({ code }) => code === 'sectors-faulty')?.silenced;
+		const silenced = consequences.find((one) => one.silenced)?.silenced;
 		const { quiet, ...delivered } = receipt;
 		if (silenced) this.#silence(receipt, silenced);
 		else if (quiet)
@@ -160,7 +175,7 @@ export class Changes {
 		if (receipt === undefined || !hasEnded(receipt.incident, this.#mesh)) return;
 		const { resolveMs, togetherMs } = this.#mesh.delays;
 		const { silenced: _silenced, ...incident } = receipt.incident;
-		const isLingering = receipt.quiet !== 'covered' && consequences.some(({ code }) => !AFTERMATH.has(code));
+		const isLingering = receipt.quiet !== 'covered' && !consequences.every(isAftermath);
 		this.list.push({
 			kind: isDelivered(receipt) ? 'resolve' : 'note',
 			receipt: { ...receipt, status: 'resolved', incident },

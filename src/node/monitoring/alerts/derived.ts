@@ -1,8 +1,9 @@
 /** Alarms that follow from a node's status. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ReportedAlarm } from './incident.ts';
+import type { AlarmFacts, AnyAlarm } from '../../base/runtime/alarms.ts';
 
 export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
@@ -15,11 +16,12 @@ export interface OwnStatus {
 	readonly isStoreStalled: boolean;
 	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
-	readonly alarms: readonly ReportedAlarm[];
+	readonly alarms: readonly AnyAlarm[];
+	readonly isShadowed: (miner: ActorId) => boolean;
 }
 
 /** Returns the node's alarms together with the derived ones. */
-export function withDerivedAlarms(status: OwnStatus): ReportedAlarm[] {
+export function withDerivedAlarms(status: OwnStatus): AnyAlarm[] {
 	const { self, isChainLost, chainError = 'no full node answers', isStoreStalled, items, alarms } = status;
 	const all = [...alarms];
 	if (isStoreStalled)
@@ -33,12 +35,20 @@ export function withDerivedAlarms(status: OwnStatus): ReportedAlarm[] {
 	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
 	for (const { work, miner, deadline, partition, posted, result } of items) {
 		if (posted || reported.has(work)) continue;
-		const reason = result === null ? 'no proof exists yet' : 'the proof has not landed';
+		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
+		const shadow = status.isShadowed(miner) && shadowFacts(minerAddress(miner));
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
-			facts: { miner: minerAddress(miner), deadline, partition, reason },
+			facts: { miner: minerAddress(miner), deadline, partition, reason, ...shadow },
 		});
 	}
 	return all;
+}
+
+function shadowFacts(miner: string): AlarmFacts {
+	return {
+		reason: `No proof has landed, and the mesh sends none, because ${miner} is in shadow mode.`,
+		advice: `Repair the system that submits for ${miner}, or let the mesh submit with \`poster-node mode ${miner} active\`.`,
+	};
 }

@@ -1,6 +1,7 @@
 /** A cause with its consequences. It is what the operator reads as one fault. */
+
+import type { Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Severity } from './catalogue.ts';
 import type { Incident } from './incident.ts';
 
 export interface Group {

@@ -1,11 +1,12 @@
 /** An incident is one problem, however many nodes and partitions raise an alarm for it. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { ALARMS } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import { coarseDuration, countOf } from '../../../domain/text.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
-import { ALARMS, type Code } from './catalogue.ts';
 
 const clean = (text: string): string => safeText(text).slice(0, limits.incidentTextChars).toWellFormed();
 export const text = z.string().overwrite(clean);
@@ -40,6 +41,8 @@ export const incidentSchema = z.object({
 	/** Raw power. */
 	powerBytes: z.number().optional(),
 	epochsLeft: z.number().optional(),
+	/** The miners whose verdict it may put at risk. Absent until a verdict has considered it. */
+	endangers: z.array(text).max(limits.rosterMiners).optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
 	causedBy: z.hex().length(16).optional(),
 	/** Set while an ack or a mute keeps the incident from being notified. */
@@ -47,38 +50,25 @@ export const incidentSchema = z.object({
 });
 export type Incident = z.infer<typeof incidentSchema>;
 
-export interface ReportedAlarm extends Omit<AnyAlarm, 'code'> {
-	readonly code: Code;
-}
-
 const WORK_ID_CHARS = 8;
 
-/** Alarms whose subject is a miner's address. */
-const MINER_SUBJECTS: ReadonlySet<string> = new Set(['miner-unread', 'sender-refused', 'fee-debt', 'low-balance']);
-
-/** Mesh-wide alarms whose subject is the member at fault. */
-const MEMBER_SUBJECTS: ReadonlySet<string> = new Set<Code>([
-	'announcement-differs',
-	'bad-result',
-	'bad-submission',
-	'chain-stalled',
-	'keys-differ',
-	'member-down',
-]);
-
-/** Describes one node's alarms. The partitions of a deadline become one incident. `nameOf` translates peer ids. */
+/**
+ * Describes one node's alarms. The partitions of a deadline become one incident. `nameOf` translates peer ids.
+ * The fact `ageMs` dates an incident back.
+ */
 export function incidentsOf(
-	alarms: readonly ReportedAlarm[],
+	alarms: readonly AnyAlarm[],
 	node: string,
 	nameOf: (id: string) => string,
-	sinceWallMs: number,
+	nowWallMs: number,
 ): Incident[] {
-	const subjectOf = ({ subject, facts }: ReportedAlarm): string =>
+	const subjectOf = ({ subject, facts }: AnyAlarm): string =>
 		// If the facts name a job, the subject is the member that caused the alarm.
 		facts['work'] === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
 	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
-		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as ReportedAlarm);
-		const [, scope, summary] = ALARMS[first.code];
+		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as AnyAlarm);
+		const { scope, title: summary } = ALARMS[first.code];
+		const { cause, fix } = textsOf(first, node, subjectOf(first));
 		return incidentSchema.parse({
 			id: hash('sha256', scope === 'node' ? `${key}/${node}` : key).slice(0, 16),
 			code: first.code,
@@ -87,36 +77,41 @@ export function incidentsOf(
 			scope,
 			nodes: [node],
 			summary,
-			detail: detailOf(first, group),
-			fix: fixOf(first, node, subjectOf(first)),
-			sinceWallMs,
+			detail: detailOf(cause, first, group.length),
+			fix,
+			sinceWallMs: Math.max(0, Math.round(nowWallMs - Number(first.facts['ageMs'] ?? 0))),
 			...figuresOf(group, nameOf),
 		});
 	});
 }
 
-function fixOf({ code, subject: rawSubject, facts }: ReportedAlarm, node: string, subject: string): string {
-	const advice = String(facts['advice'] ?? '');
-	if (advice.includes('`')) return advice;
-	// The subject of a partition's alarm is its work id, and that of a stuck message is `SENDER/NONCE`.
-	const implied = { work: rawSubject.slice(0, WORK_ID_CHARS), sender: rawSubject.split('/')[0], miner: rawSubject };
+/** Fills in the catalogue's texts. The subject of a partition's alarm is its work id, and that of a stuck message is `SENDER/NONCE`. */
+function textsOf(alarm: AnyAlarm, node: string, subject: string): { readonly cause: string; readonly fix: string } {
+	const { code, subject: raw, facts } = alarm;
+	const implied = { work: raw.slice(0, WORK_ID_CHARS), sender: raw.split('/')[0], miner: raw };
 	const names: Record<string, string | number | undefined> = { ...implied, ...facts, node, subject };
-	const fix = ALARMS[code][3].replace(/\{(\w+)\}/g, (field, name: string) => String(names[name] ?? field));
-	return `${advice.replace(/\w$/, '$&.')} ${fix}`.trim();
+	const fill = (template: string, quote: (value: string) => string = String): string =>
+		template.replace(/\{(\w+)\}/g, (field, name: string) => (name in names ? quote(String(names[name])) : field));
+	const { title, cause = `${title}.`, fix } = ALARMS[code];
+	const advice = String(facts['advice'] ?? '');
+	const command = fill(fix.replace(/`[^`]+`/g, (words) => fill(words, (value) => shellCommand([value]))));
+	return {
+		cause: String(facts['reason'] ?? (code === 'infeasible' ? capacityText(facts) : fill(cause))),
+		fix: advice.includes('`') ? advice : `${advice.replace(/\w$/, '$&.')} ${command}`.trim(),
+	};
 }
 
 /** The `severity` fact replaces the catalogue's severity. */
-function severityOf({ code, facts: { severity } }: ReportedAlarm): Incident['severity'] {
-	return severity === 'critical' || severity === 'warning' ? severity : ALARMS[code][0];
+function severityOf({ code, facts: { severity } }: AnyAlarm): Incident['severity'] {
+	return severity === 'critical' || severity === 'warning' ? severity : ALARMS[code].severity;
 }
 
 /** The optional fields. CBOR has no `undefined`, so unknown ones are left out. */
-function figuresOf(group: readonly ReportedAlarm[], nameOf: (id: string) => string): Partial<Incident> {
+function figuresOf(group: readonly AnyAlarm[], nameOf: (id: string) => string): Partial<Incident> {
 	const all = (key: string): (string | number)[] => group.flatMap(({ facts }) => facts[key] ?? []);
 	const numbers = (key: string): number[] => all(key).map(Number).filter(Number.isFinite);
 	const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b);
-	const subjects = group.map(({ subject }) => subject).filter((subject) => /^[ft]0\d+$/.test(subject));
-	const named = MINER_SUBJECTS.has(group[0]?.code ?? '') ? subjects : [];
+	const named = group.map(({ subject }) => subject).filter((subject) => /^[ft]0\d+$/.test(subject));
 	const miners = [...new Set([...all('miner').flatMap((list) => String(list).split(/[ ,]+/)), ...named])];
 	const known = (key: string): string | undefined =>
 		all(key)
@@ -136,25 +131,22 @@ function figuresOf(group: readonly ReportedAlarm[], nameOf: (id: string) => stri
 }
 
 /** The deadline of an alarm about a partition or a recovery, such as `f01000 deadline 3`. */
-export function deadlineText({ miner, deadline, partition, method }: ReportedAlarm['facts']): string | undefined {
+export function deadlineText({ miner, deadline, partition, method }: AnyAlarm['facts']): string | undefined {
 	return partition === undefined && method !== 'DeclareFaultsRecovered' ? undefined : `${miner} deadline ${deadline}`;
 }
 
-function capacityText({ close, items, slots, neededMs, leftMs }: ReportedAlarm['facts']): string {
+function capacityText({ close, items, slots, neededMs, leftMs }: AnyAlarm['facts']): string {
 	const [needed, left] = [neededMs, leftMs].map((ms) => coarseDuration(Math.max(0, Number(ms))));
 	const work = `${countOf(Number(items), 'partition')} must be proven before epoch ${close}`;
 	return `${work}. That takes ${needed}, with ${left} left and ${countOf(Number(slots), 'slot')} in service.`;
 }
 
-function detailOf({ code, facts }: ReportedAlarm, group: readonly ReportedAlarm[]): string {
-	if (code === 'infeasible' && facts['close'] !== undefined) return capacityText(facts);
-	const { reason, advice: _advice, severity: _severity, work, miner, deadline, partition, ...figures } = facts;
-	const pairs = Object.entries(figures).map(([key, value]) => `${key}=${value}`);
-	const cause = reason === undefined ? pairs.join(' ') : String(reason);
+/** Says which partitions the cause concerns. */
+function detailOf(cause: string, { facts }: AnyAlarm, count: number): string {
+	const { work, miner, deadline, partition } = facts;
 	if (partition === undefined) return cause;
-	const partitions = group.length === 1 ? `partition ${partition}` : `${group.length} partitions`;
-	const place = work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`;
-	return cause === '' ? place : `${place}: ${cause}`;
+	const partitions = count === 1 ? `partition ${partition}` : `${count} partitions`;
+	return `${work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`}: ${cause}`;
 }
 
 /** Merges the reports of several nodes. Critical incidents come first, then the oldest. */
@@ -164,13 +156,6 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 		...(group[0] as Incident),
 		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
 	}));
-}
-
-/** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */
-export function membersAtFault({ code, subject, scope, nodes, node }: Incident): readonly string[] {
-	if (node !== undefined) return node.split(',');
-	if (MEMBER_SUBJECTS.has(code)) return [subject];
-	return scope === 'node' ? nodes : [];
 }
 
 /** One line that says what is wrong and where. */

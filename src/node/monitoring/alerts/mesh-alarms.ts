@@ -7,17 +7,12 @@ import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import { explain } from './causes.ts';
 import type { Delays } from './delays.ts';
-import {
-	fitStatement,
-	type Incident,
-	incidentSchema,
-	incidentsOf,
-	mergeIncidents,
-	type ReportedAlarm,
-} from './incident.ts';
-import type { VerdictSource } from './verdicts.ts';
+import { brokenBy, endingOf } from './faults.ts';
+import { fitStatement, type Incident, incidentSchema, incidentsOf, mergeIncidents } from './incident.ts';
+import { judged, type VerdictSource } from './verdicts.ts';
 
 const reportSchema = z.object({
 	/** The node started recently, so its checks may not have raised every alarm again. */
@@ -74,7 +69,7 @@ export interface MeshStatus {
 export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 
 export interface Observation {
-	readonly alarms: readonly ReportedAlarm[];
+	readonly alarms: readonly AnyAlarm[];
 	readonly peers: readonly Liveness[];
 	readonly roster: Roster;
 	readonly synced: boolean;
@@ -87,12 +82,16 @@ export interface Observation {
 	readonly isPast?: (incident: Incident) => boolean;
 }
 
-/** False while the incident's absence may only mean that a node has not found it again since its start. */
-export function hasEnded(
-	{ code, subject, nodes }: Pick<Incident, 'code' | 'subject' | 'nodes'>,
-	mesh: MeshStatus,
-): boolean {
-	return code === 'member-down' ? !mesh.unseen.has(subject) : !nodes.some((name) => mesh.starting.has(name));
+/**
+ * False while the incident's absence may only mean that a node has not found it again since its start, or no longer sees
+ * the chain.
+ */
+export function hasEnded(incident: Pick<Incident, 'code' | 'subject' | 'nodes'>, mesh: MeshStatus): boolean {
+	const { code, subject, nodes } = incident;
+	if (code === 'member-down') return !mesh.unseen.has(subject);
+	const isBlind = (name: string): boolean =>
+		mesh.incidents.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
+	return !nodes.some((name) => mesh.starting.has(name)) && !(endingOf(incident) === 'loss' && nodes.every(isBlind));
 }
 
 export class MeshAlarms {
@@ -109,7 +108,7 @@ export class MeshAlarms {
 		this.#startedMs = options.clock.now();
 	}
 
-	update(observation: Observation, severityOf: VerdictSource['severityOf']): MeshStatus {
+	update(observation: Observation, verdicts: VerdictSource): MeshStatus {
 		const { alarms, peers, roster, delays, relayed = [], isPast } = observation;
 		const { self, clock, values } = this.#options;
 		const notifies = this.#options.notifies();
@@ -125,8 +124,8 @@ export class MeshAlarms {
 		const down = new Set(absentFor(delays.downMs).filter(isDown));
 		this.#down = down;
 		const up = roster.peers.filter(({ id }) => !down.has(id));
-		const describe = (list: readonly ReportedAlarm[], ageMs = 0): Incident[] =>
-			incidentsOf(list, nameOf(self), nameOf, Math.max(0, Math.round(clock.wallMs() - ageMs)));
+		const describe = (list: readonly AnyAlarm[], ageMs = 0): Incident[] =>
+			incidentsOf(list, nameOf(self), nameOf, clock.wallMs() - ageMs);
 		const outages = (ids: readonly NodeId[]): Incident[] =>
 			roster.peers.flatMap((peer) =>
 				ids.includes(peer.id) ? describe([memberDown(peer, up, roster)], absentMs.get(peer.id)) : [],
@@ -154,13 +153,9 @@ export class MeshAlarms {
 		const reported = shared
 			.flatMap(({ author, value }) => value.incidents.filter(({ scope }) => scope === 'node' || !isReplaced(author)))
 			.filter((incident) => !isPast?.(incident));
-		const judge = (incident: Incident): Incident => {
-			const severity = severityOf(incident.id) ?? incident.severity;
-			return severity === incident.severity ? incident : { ...incident, severity, raisedSeverity: incident.severity };
-		};
 		const merged = mergeIncidents(escalateChainLoss([...own, ...reported, ...relayed], up));
 		// Merging again restores the order.
-		this.#incidents = explain(mergeIncidents(merged.map(judge)), this.#incidents, delays);
+		this.#incidents = explain(mergeIncidents(merged.map((one) => judged(one, verdicts))), this.#incidents, delays);
 		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
 			reports.filter(({ author, value }) => value[flag] && !down.has(author)).map(({ author }) => nameOf(author));
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
@@ -198,7 +193,7 @@ export class MeshAlarms {
 }
 
 /** If all other members vanish at once, the fault is more likely this node's network than each of them. */
-function isolated(self: NodeId, absentMs: readonly number[], { peers }: Roster, { downMs }: Delays): ReportedAlarm[] {
+function isolated(self: NodeId, absentMs: readonly number[], { peers }: Roster, { downMs }: Delays): AnyAlarm[] {
 	const [first, last] = [Math.max(...absentMs), Math.min(...absentMs)];
 	if (absentMs.length < Math.max(2, peers.length - 1) || first < downMs || first - last >= downMs) return [];
 	const reason = `it has lost all ${absentMs.length} other members, so it is cut off or they are all down`;
@@ -206,7 +201,7 @@ function isolated(self: NodeId, absentMs: readonly number[], { peers }: Roster, 
 }
 
 /** Critical if a miner has no other node for one of the member's roles. `sectors-at-risk` covers its sectors. */
-function memberDown(member: RosterPeer, up: readonly RosterPeer[], { miners }: Roster): ReportedAlarm {
+function memberDown(member: RosterPeer, up: readonly RosterPeer[], { miners }: Roster): AnyAlarm {
 	const losses = miners.flatMap(({ miner }) => {
 		const lost = member.roles.filter(
 			(role) =>

@@ -13,6 +13,8 @@ export interface Notification {
 	readonly consequences?: readonly Incident[];
 	/** The number of affected sectors, if the fault is notified again because it has grown. */
 	readonly grownTo?: number | undefined;
+	/** The incident that explains a loss. */
+	readonly cause?: Incident | undefined;
 	readonly verdicts?: readonly MinerVerdict[];
 }
 
@@ -44,12 +46,13 @@ export function notificationText(notification: Notification): string {
 }
 
 /** The lines between the headline and the fix. */
-export function bodyLines({ incident, consequences = [], grownTo, verdicts = [] }: Notification): string[] {
+export function bodyLines({ incident, cause, consequences = [], grownTo, verdicts = [] }: Notification): string[] {
 	const { detail, silenced } = incident;
 	return [
 		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
 		grownTo === undefined ? '' : `This has grown to ${countOf(grownTo, 'sector')}.`,
 		detail,
+		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...verdicts.slice(0, limits.alertConsequences).map(verdictLine),
 		...consequenceLines('Also', consequences),
 	].filter((line) => line !== '');
@@ -68,11 +71,12 @@ export function consequenceText(incident: Incident): string {
 	return headline(incident) + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
 }
 
-function verdictLine({ miner, state, powerBytes, leftMs }: MinerVerdict): string {
+function verdictLine({ miner, state, powerBytes, leftMs, requestsOnly }: MinerVerdict): string {
+	if (state === 'safe' && requestsOnly) return `The mesh can still serve the requests of ${miner}.`;
 	if (state !== 'at-risk')
 		return state === 'safe' ? `${miner} is still safe.` : `It is unknown whether ${miner} is safe.`;
 	const figures = [
-		...(powerBytes === null ? [] : [`${powerText(powerBytes)} of power`]),
+		...(!powerBytes ? [] : [`${powerText(powerBytes)} of power`]),
 		...(leftMs === null ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
 	];
 	return `${miner} is at risk${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;

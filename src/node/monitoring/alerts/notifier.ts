@@ -2,10 +2,11 @@
  * Notifies one receiver once per fault. The nodes that have the receiver take turns: a node sends only
  * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
  */
+
+import type { Severity } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { Severity } from './catalogue.ts';
 import { type Change, Changes } from './changes.ts';
 import type { MeshStatus } from './mesh-alarms.ts';
 import type { Notification } from './notification.ts';
@@ -114,12 +115,13 @@ export class Notifier {
 	}
 
 	/** Returns nothing for a change that the receiver need not hear of. */
-	#request({ kind, receipt, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
+	#request({ kind, receipt, cause, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
 		if (kind === 'note') return [];
 		const { incident, grownTo } = receipt;
 		const notification: Notification = {
 			status: kind === 'fire' ? 'firing' : 'resolved',
 			incident,
+			cause,
 			consequences,
 			grownTo,
 		};

@@ -1,13 +1,13 @@
 /** Serves `alerts ack`, `alerts mute`, `alerts unack` and `alerts unmute`. */
 import { z } from 'zod';
 import type { MemberView } from '../../../core/reader.ts';
+import { ALARMS } from '../../../domain/alarms.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { readJson } from '../../base/control/body.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Alerts } from './alerts.ts';
-import { ALARMS } from './catalogue.ts';
 import { type Group, groupsOf } from './group.ts';
 import { type Silence, silenceSchema } from './silences.ts';
 

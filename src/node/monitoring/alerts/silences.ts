@@ -8,8 +8,9 @@ import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { isLoss, membersAtFault } from './faults.ts';
 import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from './group.ts';
-import { fitStatement, type Incident, incidentSchema, membersAtFault, text, wallMs } from './incident.ts';
+import { fitStatement, type Incident, incidentSchema, text, wallMs } from './incident.ts';
 import { hasEnded, type MeshStatus } from './mesh-alarms.ts';
 
 export const silenceSchema = z.object({
@@ -63,13 +64,13 @@ export class Silences {
 			.sort((a, b) => a.untilWallMs - b.untilWallMs);
 	}
 
-	/** Marks the silenced incidents. A consequence is silenced with its cause. */
+	/** Marks the silenced incidents. A consequence is silenced with its cause, unless it reports a loss. */
 	apply(incidents: readonly Incident[]): readonly Incident[] {
 		const silences = this.list();
 		if (silences.length === 0) return incidents;
 		const byId = new Map(incidents.map((incident) => [incident.id, incident]));
 		return incidents.map((incident) => {
-			const cause = byId.get(incident.causedBy ?? '') ?? incident;
+			const cause = (isLoss(incident) ? undefined : byId.get(incident.causedBy ?? '')) ?? incident;
 			const found = silences.findLast((silence) => covers(silence, incident) || covers(silence, cause));
 			return found ? { ...incident, silenced: { kind: found.kind, untilWallMs: found.untilWallMs } } : incident;
 		});

@@ -1,4 +1,5 @@
 /** Connects alerting to the node's state and to the configured receivers. */
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
@@ -41,9 +42,10 @@ export function startAlerts(
 	const relay = new StallRelay(node, () => alerts.notified());
 	const delays = (): Delays => delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 	const isStoreStalled = (): boolean => status().storeStalledMs >= delays().storeMs;
+	const isShadowed = (miner: ActorId): boolean => core.chainView(miner)?.mode?.mode === 'shadow';
 	const observe = (): Observation => {
 		const view = nodeView(core, node.alarms, (item, left) => closingSoon(item, left) && core.isWatched(item.id));
-		const all = withDerivedAlarms({ ...view, ...status(), isStoreStalled: isStoreStalled() });
+		const all = withDerivedAlarms({ ...view, ...status(), isStoreStalled: isStoreStalled(), isShadowed });
 		return {
 			alarms: all.filter((alarm) => !isPastAlarm(core, alarm)),
 			peers: core.members(),

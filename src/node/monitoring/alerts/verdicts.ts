@@ -1,5 +1,6 @@
 /** What alerting needs of the verdicts. They are decided from the incidents, so this folder cannot import their types. */
-import type { Severity } from './catalogue.ts';
+import type { Severity } from '../../../domain/alarms.ts';
+import type { Incident } from './incident.ts';
 
 export interface MinerVerdict {
 	readonly miner: string;
@@ -7,6 +8,7 @@ export interface MinerVerdict {
 	readonly powerBytes: number | null;
 	readonly epochsLeft: number | null;
 	readonly leftMs: number | null;
+	readonly requestsOnly?: true;
 	/** The ids of the incidents that put the miner at risk, and of its other incidents. */
 	readonly causes: readonly string[];
 	readonly warnings: readonly string[];
@@ -16,4 +18,17 @@ export interface MinerVerdict {
 export interface VerdictSource {
 	list(): readonly MinerVerdict[];
 	severityOf(incident: string): Severity | undefined;
+}
+
+/** Gives the incident the severity and the endangered miners that the verdicts have found. */
+export function judged(incident: Incident, source: VerdictSource): Incident {
+	const { id, severity: raisedSeverity } = incident;
+	const severity = source.severityOf(id) ?? raisedSeverity;
+	const concerned = source.list().filter(({ causes, warnings }) => causes.includes(id) || warnings.includes(id));
+	const endangered = concerned.filter(({ state, causes }) => state === 'unknown' || causes.includes(id));
+	return {
+		...incident,
+		...(severity !== raisedSeverity && { severity, raisedSeverity }),
+		...(concerned.length > 0 && { endangers: endangered.map(({ miner }) => miner) }),
+	};
 }

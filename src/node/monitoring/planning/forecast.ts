@@ -4,13 +4,13 @@ import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
-import { type Member, serves } from '../inventory/members.ts';
-import { ableMembers, presentMembers, provingSlots } from './able.ts';
-import { holdersOf, sectorsLostWith, sharedSectors } from './holders.ts';
+import type { Member } from '../inventory/members.ts';
+import { holdersOf, sectorsLostWith, sharedSectors } from '../path/holders.ts';
+import { isSubmitting, type Situation } from '../path/situation.ts';
+import { Able } from './able.ts';
 import type { Misfit, Problem } from './problems.ts';
 import { type Reading, ReadSchedule } from './reading.ts';
 import { type Demand, type Finish, schedule, slotsOf } from './schedule.ts';
-import type { Situation } from './situation.ts';
 
 /** One occurrence of a deadline. */
 export interface Window extends Demand {
@@ -83,11 +83,11 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 /** Ordered by close. Members that are down or draining count as lost too. */
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
 	const { epoch, epochMs, summaries } = situation;
-	const present = presentMembers(situation, lost);
-	const names = present.map(({ name }) => name);
-	const miners = new Map(summaries.map((summary) => [summary.minerId, minerWith(situation, present, summary)]));
-	const reads = new ReadSchedule(names);
-	return schedule(windows, slotsOf(situation, present), epochMs).map((window) => {
+	const paths = summaries.map(({ minerId }) => new Able(situation, actorId(minerId), lost));
+	const miners = new Map(paths.map((path) => [path.miner, minerWith(path)]));
+	const present = situation.members.filter((member) => member.state === 'up' && member !== lost);
+	const reads = new ReadSchedule(present.map(({ name }) => name));
+	return schedule(windows, slotsOf(present, paths), epochMs).map((window) => {
 		const { partitions, proofs, summary, challenge, closeMs, proofMs } = window;
 		const { whole, absent, unserved } = miners.get(window.miner) as ReturnType<typeof minerWith>;
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
@@ -121,30 +121,26 @@ function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] 
 	return path;
 }
 
-/** What a miner lacks with these members: holders of its sectors, and roles. */
-function minerWith(
-	situation: Situation,
-	present: readonly Member[],
-	whole: MinerSummary,
-): { whole: MinerSummary; absent: readonly string[]; unserved: readonly Problem[] } {
-	const miner = actorId(whole.minerId);
-	const roles = situation.shadowed.includes(miner) ? (['chain'] as const) : (['chain', 'submitter'] as const);
-	return {
-		whole,
-		absent: holdersOf(whole).filter((holder) => !present.some(({ name }) => name === holder)),
-		unserved: roles
-			.filter((role) => ableMembers(situation, present, role, miner).length === 0)
-			.map((role) => `no-${role}` as const),
-	};
+/** What a miner lacks: holders of its sectors, roles and an adapter. */
+function minerWith(path: Able): { whole: MinerSummary; absent: readonly string[]; unserved: readonly Problem[] } {
+	const { situation, miner } = path;
+	const whole = path.summary as MinerSummary;
+	const isServing = (holder: string): boolean =>
+		situation.members.some((member) => member.name === holder && path.can(member, 'storage'));
+	const unserved: Problem[] = [];
+	// Another system follows the chain for a watched miner.
+	if (situation.modeOf(miner) !== 'watch' && path.inRole('chain').length === 0) unserved.push('no-chain');
+	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) unserved.push('no-submitter');
+	if (path.lacksAdapter()) unserved.push('no-adapter');
+	return { whole, absent: holdersOf(whole).filter((holder) => !isServing(holder)), unserved };
 }
 
-/** What goes wrong for a miner that is proven on request. Any of its storage nodes may hold a sector's only copy. */
-export function attachedProblems(situation: Situation, miner: ActorId, lost?: Member): readonly Problem[] {
-	const present = presentMembers(situation, lost);
+/** What goes wrong for a miner that no chain node follows. Any of its storage nodes may hold a sector's only copy. */
+export function attachedProblems(path: Able): readonly Problem[] {
 	const problems: Problem[] = [];
-	if (provingSlots(situation, present, miner) === 'none') problems.push('no-prover');
-	if (situation.members.some((member) => serves(member, 'storage', miner) && !present.includes(member)))
-		problems.push('sectors-lost');
+	if (path.bestSlot() === 'none') problems.push('no-prover');
+	if (path.members('storage').some((member) => !path.can(member, 'storage'))) problems.push('sectors-lost');
+	if (path.lacksAdapter()) problems.push('no-adapter');
 	return problems;
 }
 

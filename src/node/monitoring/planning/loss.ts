@@ -1,8 +1,8 @@
 /** What `plan --lose` takes away: a member, or one of its slots. */
 import { PosterError } from '../../../domain/errors.ts';
 import type { Member } from '../inventory/members.ts';
+import type { Situation } from '../path/situation.ts';
 import { findMember } from './forecast.ts';
-import type { Situation } from './situation.ts';
 
 export interface Loss {
 	/** `member` or `member/slot`. */

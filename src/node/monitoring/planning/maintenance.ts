@@ -1,8 +1,12 @@
 /** `maintenance`: the next interval in which no deadline depends on a member. */
 import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
+import { soleSectors } from '../path/holders.ts';
+import { isUnfollowed, type Situation } from '../path/situation.ts';
+import { Able, seriousAlarms } from './able.ts';
 import {
 	attachedProblems,
 	type Forecast,
@@ -12,10 +16,7 @@ import {
 	type Window,
 	windowsOf,
 } from './forecast.ts';
-import { soleSectors } from './holders.ts';
-import { seriousAlarms } from './impairments.ts';
 import { PROBLEMS, type Problem } from './problems.ts';
-import { isAttached, type Situation } from './situation.ts';
 
 export interface Interval {
 	/** Zero means now. */
@@ -52,12 +53,12 @@ const MINUTE_MS = 60_000;
 export function maintenance(situation: Situation, node: string, minutes: number): MaintenanceReport {
 	const { epoch, epochMs, wallMs, summaries } = situation;
 	const member = findMember(situation, node);
-	const onRequest = situation.miners.filter((miner) => isAttached(situation, miner));
+	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
 	requireDeadlines(situation, onRequest);
 	const attached = onRequest
 		.map((miner) => ({
 			miner: minerAddress(miner),
-			problems: attachedProblems(situation, miner, member).filter((one) => serves(member, PROBLEMS[one].role, miner)),
+			problems: attachedProblems(new Able(situation, miner, member)).filter((one) => solves(member, one, miner)),
 		}))
 		.filter(({ problems }) => problems.length > 0);
 	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
@@ -129,6 +130,11 @@ function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
 	return backlog;
 }
 
+function solves(member: Member, problem: Problem, miner: ActorId): boolean {
+	const { role } = PROBLEMS[problem];
+	return role === null ? Boolean(member.profile?.adapters?.length) : serves(member, role, miner);
+}
+
 /** Leaves out the problems that the member could not solve anyway. */
 function problemsWithout(
 	member: Member,
@@ -138,7 +144,7 @@ function problemsWithout(
 	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
 	const hasSectors = member.state === 'down' || soleSectors(summary, member.name) + doubtfulSectors > 0;
 	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
-		(problem) => serves(member, PROBLEMS[problem].role, miner) && (problem !== 'sectors-lost' || hasSectors),
+		(problem) => solves(member, problem, miner) && (problem !== 'sectors-lost' || hasSectors),
 	);
 }
 

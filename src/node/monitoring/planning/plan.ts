@@ -2,12 +2,11 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { MinerSummary } from '../health/api.ts';
-import { presentMembers, provingSlots } from './able.ts';
+import { isUnfollowed, type Situation } from '../path/situation.ts';
+import { Able, seriousAlarms } from './able.ts';
 import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
-import { seriousAlarms } from './impairments.ts';
 import { lossOf } from './loss.ts';
 import type { Misfit, Problem } from './problems.ts';
-import { isAttached, type Situation } from './situation.ts';
 
 export interface PlanRequest {
 	/** A member's name or peer id, optionally followed by `/` and one of its slots. */
@@ -61,7 +60,7 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 	const loss = lose === undefined ? undefined : lossOf(whole, lose);
 	const { situation = whole, member: lost } = loss ?? {};
 	const { epoch, epochMs, members } = situation;
-	const onRequest = situation.miners.filter((id) => addBytes === undefined && isAttached(situation, id));
+	const onRequest = situation.miners.filter((id) => addBytes === undefined && isUnfollowed(situation, id));
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
@@ -93,11 +92,13 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
-	const attached = onRequest.map((id) => ({
-		miner: minerAddress(id),
-		problems: attachedProblems(situation, id, lost),
-		...(provingSlots(situation, presentMembers(situation, lost), id) === 'reserve' && { reserveOnly: true as const }),
-	}));
+	const attached = onRequest
+		.map((id) => new Able(situation, id, lost))
+		.map((path) => ({
+			miner: path.address,
+			problems: attachedProblems(path),
+			...(path.bestSlot() === 'reserve' && { reserveOnly: true as const }),
+		}));
 	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
 	return { epoch, fits, lose: loss?.name ?? null, add, down, alarms, tightest, deadlines, attached };
 }

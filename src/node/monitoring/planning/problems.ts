@@ -4,7 +4,14 @@ import { countOf } from '../../../domain/text.ts';
 import type { Reading } from './reading.ts';
 
 /** `no-prover`: no working slot accepts the partitions and reaches their sectors, or none has been timed. */
-export type Problem = 'too-slow' | 'slow-storage' | 'no-prover' | 'no-chain' | 'no-submitter' | 'sectors-lost';
+export type Problem =
+	| 'too-slow'
+	| 'slow-storage'
+	| 'no-prover'
+	| 'no-chain'
+	| 'no-submitter'
+	| 'no-adapter'
+	| 'sectors-lost';
 
 export interface Misfit {
 	readonly problems: readonly Problem[];
@@ -13,14 +20,15 @@ export interface Misfit {
 	readonly slowStorage: Omit<Reading, 'endMs'> | null;
 }
 
-/** `role` is the one whose members can solve the problem. */
+/** `role` is the one whose members can solve the problem. An adapter needs no role. */
 // biome-ignore format: one row per problem
-export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role; readonly text: string; readonly fix: string }>> = {
+export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; readonly text: string; readonly fix: string }>> = {
 	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
 	'slow-storage': { role: 'storage', text: 'slow storage', fix: 'Reduce the load on that path, run a storage node on its file server, or spread its sectors over more disks.' },
 	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
 	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Restore a chain node, or give another member that role.' },
 	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Restore a submitter, or give another member that role.' },
+	'no-adapter': { role: null, text: 'no adapter', fix: 'Restore the member that takes the requests of Curio or Damocles.' },
 	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
 };
 

@@ -3,7 +3,7 @@
  * paths work in parallel, and a deadline is assumed to use them in proportion to their sectors.
  */
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
-import { sharedSectors, soleSectors } from './holders.ts';
+import { sharedSectors, soleSectors } from '../path/holders.ts';
 
 export interface Reading {
 	/** The path that finishes last. */

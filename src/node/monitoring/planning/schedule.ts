@@ -2,8 +2,7 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Member } from '../inventory/members.ts';
-import { ableMembers, failingSlots } from './able.ts';
-import type { Situation } from './situation.ts';
+import type { Able } from './able.ts';
 
 /** Times are in milliseconds from now. */
 export interface Demand {
@@ -50,16 +49,13 @@ interface Queue {
 const BISECTIONS = 64;
 
 /** Slots that are limited to some miners come first, so that ties leave the general ones free. */
-export function slotsOf(situation: Situation, present: readonly Member[]): readonly Slot[] {
-	const provers = new Map(situation.miners.map((miner) => [miner, ableMembers(situation, present, 'prover', miner)]));
+export function slotsOf(present: readonly Member[], paths: readonly Able[]): readonly Slot[] {
+	const provers = new Map(paths.map((path) => [path, path.inRole('prover')]));
 	const slots = present.flatMap((member) =>
 		listedSlots(member).map(({ name, miners, proofTypes, isReserve, timeOf }) => {
-			const served = situation.miners.filter(
-				(miner) =>
-					miners?.includes(miner) !== false &&
-					provers.get(miner)?.includes(member) &&
-					!failingSlots(situation, member, miner).some((failing) => failing === name),
-			);
+			const served = paths
+				.filter((path) => provers.get(path)?.includes(member) && path.hasSlot(member, name))
+				.flatMap(({ miner }) => (miners?.includes(miner) === false ? [] : miner));
 			return {
 				isGeneral: miners === null && member.miners.length === 0,
 				isReserve,

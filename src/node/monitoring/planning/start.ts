@@ -13,10 +13,10 @@ import type { Health } from '../health/api.ts';
 import type { History } from '../history/history.ts';
 import { gatherMs } from '../history/row.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
+import type { Situation } from '../path/situation.ts';
 import { EVIDENCE } from '../rehearsal/evidence.ts';
 import { maintenance } from './maintenance.ts';
 import { plan } from './plan.ts';
-import type { Situation } from './situation.ts';
 
 /** What the reports know about the mesh and its miners. All of it is in memory. */
 export interface Monitors {
@@ -57,6 +57,7 @@ export function situations(
 			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
 			gather = { ms: percentile(times, 50), untilMs: clock.now() + limits.planGatherMs };
 		}
+		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
 		let made: Map<string, StoredResult[]> | undefined;
 		const evidence = new Map(
 			values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]),
@@ -68,7 +69,7 @@ export function situations(
 			members: members.list(),
 			incidents: alerts.report().incidents,
 			miners: minerIds(roster()),
-			shadowed: roster().miners.flatMap((entry) => (modes.of(entry).mode === 'shadow' ? entry.miner : [])),
+			modeOf: (miner) => modeOf.get(miner) ?? 'active',
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close) => {

@@ -1,23 +1,7 @@
 /** The one answer to "is this miner's power safe?". Every report, the metrics and the notifications show it. */
-import type { Severity } from '../alerts/catalogue.ts';
+import type { Severity } from '../../../domain/alarms.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
-
-/** Why a verdict is unknown. If several apply, the verdict names the first. */
-export const DOUBTS = [
-	'not-synced',
-	'member-absent',
-	'rehearsal-off',
-	'earlier-release',
-	'role-missing',
-	'state-unread',
-	'no-sectors',
-	'unconfirmed',
-	'evidence-stale',
-	'rehearsal-pending',
-	'proof-pending',
-] as const;
-export type Doubt = (typeof DOUBTS)[number];
 
 /** Plain JSON. */
 export interface Verdict {
@@ -34,6 +18,8 @@ export interface Verdict {
 	readonly leftMs: number | null;
 	/** The age of the oldest rehearsal on the miner's freshest whole path. Null if no whole path has passed. */
 	readonly evidenceAgeMs: number | null;
+	/** Set if no chain node follows the miner. `safe` then means only that the mesh can serve a request. */
+	readonly requestsOnly?: true;
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */

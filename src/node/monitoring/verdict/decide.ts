@@ -1,16 +1,15 @@
 /** Decides a miner's verdict. It is never safe on missing or old evidence. */
-import { minerAddress } from '../../../codec/address.ts';
+
+import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { Severity } from '../alerts/catalogue.ts';
-import { AFTERMATH } from '../alerts/causes.ts';
+import { brokenBy, componentOf, isAftermath, minersOf, stoppedRoles } from '../alerts/faults.ts';
 import { headline, type Incident } from '../alerts/incident.ts';
 import type { MinerSummary } from '../health/api.ts';
-import { serves } from '../inventory/members.ts';
-import { isMemberFault } from '../planning/impairments.ts';
-import { isAttached, type Situation } from '../planning/situation.ts';
+import { allOf, type Check, type Doubt, type Unknown, unknown } from '../path/checks.ts';
+import { MinerPath } from '../path/miner-path.ts';
+import { isSubmitting, isUnfollowed, type Situation } from '../path/situation.ts';
 import type { Verdict } from './api.ts';
-import { allOf, type Check, type Unknown, unknown } from './checks.ts';
-import { MinerPath } from './path.ts';
+import { provesOnRequest, wholePath } from './whole-path.ts';
 
 export interface Standing {
 	readonly inRoster: boolean;
@@ -29,30 +28,25 @@ export interface Decision {
 	readonly isBlind: boolean;
 }
 
-const CHOSEN_DOUBTS: readonly string[] = ['rehearsal-off', 'earlier-release', 'no-sectors'];
-/** Each can stop every proof of a miner, although all members pass their steps. */
-const STOPS_ALL: readonly string[] = [
-	'adapter-disconnected',
-	'infeasible',
-	'role-missing',
-	'sender-blocked',
-	'submission-stuck',
-];
+/** The operator has chosen these, or hears of them through another alarm. */
+const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
+
+const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
-const FEE_DEBT = 'fee-debt';
+const sparesPower = (incident: Incident): boolean => ['debt', 'block'].includes(componentOf(incident) ?? '');
 
 export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
-	const path = new MinerPath(situation, miner, standing.fitsWithReserve);
+	const path = new MinerPath(situation, miner);
 	const { incidents, summary } = path;
-	const checks = [...ownChecks(standing), ...path.checks()];
+	const checks = [...ownChecks(standing), ...wholePath(path, standing.fitsWithReserve)];
 	const whole = allOf(checks);
 	const broken = whole.state === 'failed' ? whole.incidents : [];
 	const critical = incidents
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const causes = standing.inRoster ? withRoots([...broken, ...critical], situation.incidents) : [];
+	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];
 	const isTested = checks.every(({ state }) => state !== 'unknown');
 	const severities = new Map(
 		incidents
@@ -60,22 +54,23 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 			.map((fault) => [fault.id, causes.includes(fault) ? 'critical' : isTested ? 'warning' : null] as const),
 	);
 	const safe: Verdict = {
-		miner: minerAddress(miner),
+		miner: path.address,
 		state: 'safe',
 		cause: null,
-		reason: safeReason(situation, miner) + (standing.fitsWithReserve ? ON_RESERVE : ''),
+		reason: safeReason(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
 		advice: null,
 		powerBytes: null,
 		epochsLeft: null,
 		leftMs: null,
 		evidenceAgeMs: whole.state === 'passed' ? Math.round(whole.ageMs) : null,
+		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		causes: causes.map(({ id }) => id),
 		warnings: incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
 	};
 	const [root] = causes;
 	if (root !== undefined) {
 		const lost = causes.some(stopsAll) ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
-		const costly = causes.filter(({ code }) => code !== FEE_DEBT);
+		const costly = causes.filter((cause) => !sparesPower(cause));
 		const stakes = costly.length === 0 ? {} : stakesOf(situation, summary, costly, lost);
 		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
 		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
@@ -84,7 +79,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const first = doubts.length > 0 ? (allOf(doubts) as Unknown) : standing.planDoubt;
 	if (first === undefined) return { verdict: safe, severities, isBlind: false };
 	const { doubt: cause, reason, advice } = first;
-	const isBlind = !doubts.some(({ doubt }) => CHOSEN_DOUBTS.includes(doubt));
+	const isBlind = !doubts.some(({ doubt }) => KNOWN_DOUBTS.includes(doubt));
 	return { verdict: { ...safe, state: 'unknown', cause, reason, advice }, severities, isBlind };
 }
 
@@ -100,12 +95,12 @@ function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 /** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
 function urgencyOf(incident: Incident): number {
 	if (stopsAll(incident)) return 1;
-	return incident.code === FEE_DEBT || AFTERMATH.has(incident.code) ? -1 : 0;
+	return sparesPower(incident) || isAftermath(incident) ? -1 : 0;
 }
 
 /** A consequence has the stakes of its cause. */
-function stopsAll({ code, causedBy }: Incident): boolean {
-	return STOPS_ALL.includes(code) && causedBy === undefined;
+function stopsAll(incident: Incident): boolean {
+	return brokenBy(incident) !== null && !isMemberFault(incident) && incident.causedBy === undefined;
 }
 
 /** Puts the incidents that explain the others first. */
@@ -114,13 +109,14 @@ function withRoots(incidents: readonly Incident[], all: readonly Incident[]): re
 	return [...new Set([...roots, ...incidents])];
 }
 
-function safeReason(situation: Situation, miner: ActorId): string {
-	if (isAttached(situation, miner))
-		return 'The mesh can prove on request. Your other system follows the chain and submits.';
-	if (!situation.shadowed.includes(miner)) return 'Every sector has a tested path from its storage to the chain.';
-	return situation.members.some((member) => serves(member, 'storage', miner))
-		? 'The mesh can prove every sector. Your other system submits.'
-		: 'The mesh can prove on request. Your other system reads the sectors and submits.';
+function safeReason(path: MinerPath): string {
+	const { situation, miner } = path;
+	if (isSubmitting(situation, miner)) return 'Every sector has a tested path from its storage to the chain.';
+	if (isUnfollowed(situation, miner))
+		return 'The mesh can prove on request. Without a chain node it cannot see the deadlines or the power.';
+	if (path.members('storage').length === 0)
+		return 'The mesh can prove on request. Your other system reads the sectors and submits.';
+	return `The mesh can prove every sector${provesOnRequest(path) ? ' on request' : ''}. Your other system submits.`;
 }
 
 /** The most power and the least time that any cause reports. A broken path loses the next deadline that is due. */
@@ -130,8 +126,10 @@ function stakesOf(
 	causes: readonly Incident[],
 	lostSectors: number,
 ): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
-	const powers = causes.flatMap(({ powerBytes }) => powerBytes ?? []);
-	const times = causes.flatMap(({ epochsLeft }) => epochsLeft ?? []);
+	// The figures of an incident that several miners share are not this miner's.
+	const own = causes.filter((cause) => minersOf(cause)?.length === 1);
+	const powers = own.flatMap(({ powerBytes }) => powerBytes ?? []);
+	const times = own.flatMap(({ epochsLeft }) => epochsLeft ?? []);
 	if (summary !== undefined && epoch >= 0) {
 		const { miner, deadlines, sectorSize, provingPeriod } = summary;
 		const named = deadlines.filter(({ index }) =>
@@ -149,7 +147,7 @@ function stakesOf(
 	}
 	const epochsLeft = times.length === 0 ? null : Math.max(0, Math.min(...times));
 	return {
-		powerBytes: powers.length === 0 ? null : Math.max(...powers),
+		powerBytes: Math.max(0, ...powers) || null,
 		epochsLeft,
 		leftMs: epochsLeft === null ? null : epochsLeft * epochMs,
 	};

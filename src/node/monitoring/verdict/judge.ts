@@ -1,9 +1,10 @@
 /** Keeps the verdicts current, and turns them into metrics and the alarm `verdict-unknown`. */
+
+import type { Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import type { Severity } from '../alerts/catalogue.ts';
-import type { Situation } from '../planning/situation.ts';
+import type { Situation } from '../path/situation.ts';
 import { VERDICT_STATES, type Verdict, type Verdicts } from './api.ts';
 import { type Decision, decide, type Standing } from './decide.ts';
 import { PlanWatch } from './plan-watch.ts';

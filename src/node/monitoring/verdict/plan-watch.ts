@@ -5,11 +5,10 @@ import { limits } from '../../../domain/limits.ts';
 import { countOf } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { isReportedDown } from '../planning/impairments.ts';
+import { type Unknown, unknown } from '../path/checks.ts';
+import type { Situation } from '../path/situation.ts';
 import { type PlannedDeadline, plan } from '../planning/plan.ts';
 import { fixesOf, whyNot } from '../planning/problems.ts';
-import type { Situation } from '../planning/situation.ts';
-import { type Unknown, unknown } from './checks.ts';
 
 export class PlanWatch {
 	readonly #ports: Needs<'clock' | 'alarms'>;
@@ -61,16 +60,16 @@ export class PlanWatch {
 
 	/** A plan is reused for a while, unless a member, an incident or a rehearsal changes. */
 	#misfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
-		const { epoch, members, incidents, summaries, shadowed } = situation;
+		const { epoch, members, incidents, summaries } = situation;
 		const miners = situation.miners.filter((miner) => epoch >= 0 && summaries.some(({ minerId }) => minerId === miner));
 		const key = JSON.stringify([
 			miners,
-			shadowed,
+			miners.map((miner) => situation.modeOf(miner)),
 			summaries.map(({ atRisk }) => atRisk),
 			incidents.map(({ id }) => id),
 			members.map(({ id, state, roles, slots, profile, record }) => [
 				[state, roles, slots, profile?.startedWallMs, profile?.slots.length, record?.estimates.length],
-				profile?.reserves,
+				[profile?.reserves, profile?.adapters?.length],
 				miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
 			]),
 		]);
@@ -91,7 +90,8 @@ export class PlanWatch {
 	/** False while a member drains, restarts or has only just started. */
 	#isSettled({ members, incidents, wallMs }: Situation): boolean {
 		return members.every((member) => {
-			if (member.state !== 'up') return isReportedDown(incidents, member);
+			if (member.state !== 'up')
+				return incidents.some(({ code, subject }) => code === 'member-down' && subject === member.name);
 			const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
 			return Math.abs(uptimeMs) >= this.#startMs();
 		});

@@ -7,16 +7,16 @@ import type { Verdicts } from './api.ts';
 import { Judge } from './judge.ts';
 
 export function startVerdicts(
-	node: Needs<'config' | 'clock' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
+	node: Needs<'settings' | 'clock' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
 	monitors: Monitors,
 ): Verdicts {
-	const { config, clock, metrics, alarms, core } = node;
+	const { settings, clock, metrics, alarms, core } = node;
 	const situation = situations(node, monitors);
 	const judge = new Judge({
 		clock,
 		metrics,
 		alarms,
-		startMs: () => delaysFor(core.longEpochMs(), config.alerts.memberDownMs).startMs,
+		startMs: () => delaysFor(core.longEpochMs(), settings.current.alerts.memberDownMs).startMs,
 		observe: () => ({
 			...situation(),
 			inRoster: node.roster().peers.some(({ id }) => id === core.self),

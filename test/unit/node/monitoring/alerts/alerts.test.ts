@@ -112,7 +112,11 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 	const mesh = new AlertMesh();
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
-		Array.from({ length: 70 }, (_, path) => ({ code: 'holdings-too-large', subject: `/${name}/${path}`, facts }));
+		Array.from({ length: 70 }, (_, path) => ({
+			code: 'holdings-too-large',
+			subject: `/${name}/${path}`,
+			facts: { ...facts, node: `${name}-${path}` },
+		}));
 	mesh.alarms = { a: storm('a').slice(0, 15), disks: storm('disks') };
 	const sent = (await mesh.run(120)).map((line) => line.slice(3));
 	assert.ok(sent.length > 50 && sent.length < 85, `${sent.length} were sent`);
@@ -156,11 +160,22 @@ test('control characters in an alarm do not reach a terminal', () => {
 
 test('a partition is at risk until it is posted or reported as missed, if the node can see the chain', () => {
 	const codes = (status) =>
-		withDerivedAlarms({ self: 'a', items: [item({ work: 'work-0' })], alarms: [], ...status }).map(({ code }) => code);
+		withDerivedAlarms({
+			self: 'a',
+			items: [item({ work: 'work-0' })],
+			alarms: [],
+			isShadowed: () => false,
+			...status,
+		}).map(({ code }) => code);
 	assert.deepEqual(codes({}), ['deadline-at-risk']);
 	assert.deepEqual(codes({ items: [item({ posted: true })] }), []);
 	assert.deepEqual(codes({ alarms: [missed(0)] }), ['deadline-missed']);
 	assert.deepEqual(codes({ isChainLost: true, isStoreStalled: true }), ['store-stalled', 'chain-lost']);
+});
+
+test('a deadline at risk in shadow mode is fixed by letting the mesh submit', () => {
+	const [{ facts }] = withDerivedAlarms({ self: 'a', items: [item({})], alarms: [], isShadowed: () => true });
+	assert.match(facts.advice, /`poster-node mode f01000 active`/);
 });
 
 test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {

@@ -4,7 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { program } from '../../../../../src/cli/program.ts';
-import { ALARMS } from '../../../../../src/node/monitoring/alerts/catalogue.ts';
+import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
 
 const repository = join(import.meta.dirname, '../../../../..');
@@ -86,6 +86,11 @@ test('the commands in the advice of alarms have no placeholders', () => {
 		);
 	});
 	assert.deepEqual(wrong, []);
+});
+
+test('a path in a command is quoted', () => {
+	const [{ fix }] = incidentsOf([{ code: 'spool-unusable', subject: '/mnt/my spool', facts: {} }], 'a', String, 0);
+	assert.match(fix, /`df -h '\/mnt\/my spool'`/);
 });
 
 test('a lack of capacity is described in a sentence', () => {

@@ -11,7 +11,7 @@ const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
 const unread = alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' });
 const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
 
-test('a lost disk sends one notification and one resolve, from the first symptom to the recovery', async () => {
+test('a lost disk sends one notification and one resolve up to the recovery, and so does a deadline that it costs', async () => {
 	const mesh = await AlertMesh.settled();
 	mesh.alarms.all = [atRisk(20)];
 	await mesh.run(2);
@@ -29,7 +29,7 @@ test('a lost disk sends one notification and one resolve, from the first symptom
 	assert.deepEqual(await mesh.told(), []);
 	assert.equal(renderIncidents(mesh.shown('c'), 0).filter((line) => line.includes('alarm ')).length, 1);
 	mesh.alarms.all = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
-	assert.deepEqual(await mesh.told(), []);
+	assert.deepEqual(await mesh.told(), ['critical deadline-missed']);
 	mesh.alarms.all = [faulty(20), misfit];
 	assert.deepEqual(await mesh.told(), []);
 	mesh.alarms.disks = [];
@@ -41,7 +41,7 @@ test('a lost disk sends one notification and one resolve, from the first symptom
 	mesh.start('a');
 	assert.deepEqual(await mesh.told(), []);
 	mesh.alarms.all = [];
-	assert.deepEqual(await mesh.told(), []);
+	assert.deepEqual(await mesh.told(), ['resolved deadline-missed']);
 });
 
 const token = alarm('chain-permission', 'http://lotus');

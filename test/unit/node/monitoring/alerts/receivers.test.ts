@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
+import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { ALARMS } from '../../../../../src/node/monitoring/alerts/catalogue.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
 import { httpReceiver, httpReceivers } from '../../../../../src/node/monitoring/alerts/receivers.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
-import { unionOf } from '../../../docs/source.ts';
 
 const options = { network: 'testing', wallMs: () => 5000, signal: new AbortController().signal };
 const alarm = {
@@ -58,8 +57,11 @@ test('an error or a redirect is a failure, and no message shows the secret part 
 
 test('the Prometheus rules treat the same alarms as critical as the notifications do', () => {
 	const rules = readFileSync(new URL('../../../../../bootstrap/alerts.yaml', import.meta.url), 'utf8');
-	const derived = unionOf('DerivedAlarmCode');
-	const critical = Object.keys(ALARMS).filter((code) => ALARMS[code][0] === 'critical' && !derived.includes(code));
+	// Other metrics cover these, so `poster_alarms` does not count them.
+	const derived = ['deadline-at-risk', 'node-isolated'];
+	const critical = Object.keys(ALARMS).filter(
+		(code) => ALARMS[code].severity === 'critical' && !derived.includes(code),
+	);
 	assert.deepEqual(rules.match(/(?<=code[=!]~")[^"]+/g), Array(2).fill(critical.sort().join('|')));
 });
 

@@ -52,9 +52,7 @@ test('losing a member shows what depends on it', () => {
 		['no-chain', 'no-submitter'],
 		[],
 	]);
-	assert.deepEqual(plan({ ...situation, shadowed: situation.miners }, { lose: 'chain' }).tightest?.problems, [
-		'no-chain',
-	]);
+	assert.deepEqual(plan({ ...situation, modeOf: () => 'shadow' }, { lose: 'chain' }).tightest?.problems, ['no-chain']);
 	assert.throws(() => problems('nobody'), { code: 'member-unknown' });
 });
 
@@ -202,7 +200,7 @@ test('without a chain node, a member can be down only if the others can serve a 
 		...situationOf([], [], -1),
 		members: [member('store', ['storage']), ...provers],
 		miners,
-		shadowed: miners,
+		modeOf: () => 'shadow',
 	});
 	assert.partialDeepStrictEqual(plan(attached(two), { lose: 'a' }), { fits: true, attached: [{ miner: 'f01000' }] });
 	assert.equal(plan(attached(two.slice(0, 1)), { lose: 'a' }).fits, false);
@@ -215,7 +213,7 @@ test('without a chain node, a member can be down only if the others can serve a 
 		interval: null,
 		problems: ['sectors-lost'],
 	});
-	assert.throws(() => plan({ ...attached(two), shadowed: [] }, {}), { code: 'plan-no-deadlines' });
+	assert.throws(() => plan({ ...attached(two), modeOf: () => 'active' }, {}), { code: 'plan-no-deadlines' });
 });
 
 /** A GPU that needs 10 minutes, and a reserve slot that needs `minutes`. */
@@ -253,7 +251,7 @@ test('losing a GPU slot leaves the reserve slot, if it is timed and fast enough'
 test('a miner that is proven on request is told when only a reserve slot is left', () => {
 	const base = situationOf([], [withReserve(30)]);
 	const members = base.members.filter(({ roles }) => !roles.includes('chain'));
-	const situation = { ...base, members, miners: [actorId(1000)], shadowed: [actorId(1000)] };
+	const situation = { ...base, members, miners: [actorId(1000)], modeOf: () => 'shadow' };
 	assert.deepEqual(plan(situation, {}).attached, [{ miner: 'f01000', problems: [] }]);
 	assert.deepEqual(plan(situation, { lose: 'a/gpu-0' }).attached, [
 		{ miner: 'f01000', problems: [], reserveOnly: true },

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { actorId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
@@ -24,7 +23,13 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 	const slots = [{ name: 'gpu0', device: 'gpu', miners: null, proofTypes: [13] }];
 	const members = base.members.map((one) => ({
 		...one,
-		profile: { roles: one.roles, submits: [1000, 2000], slots, rehearsal: { enabled: true, proves: true } },
+		profile: {
+			roles: one.roles,
+			submits: [1000, 2000],
+			slots,
+			adapters: [],
+			rehearsal: { enabled: true, proves: true },
+		},
 	}));
 	const owed = ({ roles }) => [
 		...(roles.includes('submitter') ? [['submission', 'f3sender']] : []),
@@ -77,6 +82,11 @@ function mirrored(provers) {
 function cutOff(mesh, name, holder) {
 	mesh.step(name, 'storage', holder).passed = false;
 	return mesh.raise(name, 'storage-unreachable', holder, { node: holder });
+}
+
+function attach(mesh, name, caller, lastRequestWallMs = null) {
+	const adapter = { caller, name: caller, miners: null, window: true, winning: false, lastRequestWallMs };
+	mesh.member(name).profile.adapters.push(adapter);
 }
 
 test('a miner is safe with a whole tested path, whose oldest step gives the age', () => {
@@ -280,7 +290,7 @@ test('any other critical incident is a risk for the miners that it concerns, and
 });
 
 test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
-	for (const code of ['adapter-disconnected', 'infeasible', 'role-missing', 'sender-blocked', 'submission-stuck']) {
+	for (const code of ['infeasible', 'role-missing', 'sender-blocked', 'submission-stuck']) {
 		const mesh = meshOf();
 		mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
 		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
@@ -298,15 +308,50 @@ test('fee debt puts no deadline at stake', () => {
 	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 900 });
 });
 
-test('shadow mode needs no submitter, and a mesh without a chain node needs only its provers and storage', () => {
+test('shadow mode needs no submitter, and a mesh without a chain node needs its provers, its storage and an adapter', () => {
 	const mesh = meshOf();
 	mesh.step('chain', 'submission').passed = null;
-	mesh.state.shadowed = [actorId(1000)];
+	mesh.state.modeOf = () => 'shadow';
 	assert.equal(mesh.verdict().state, 'safe');
 	Object.assign(mesh.state, { epoch: -1, summaries: [], members: mesh.state.members.slice(1) });
-	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', evidenceAgeMs: MINUTE });
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
+	attach(mesh, 'a', 'curio');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', evidenceAgeMs: MINUTE, requestsOnly: true });
 	cutOff(mesh, 'a', 'store');
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, leftMs: null });
+});
+
+test('an adapter that fails is a risk if its caller cannot prove by itself and has no other', () => {
+	for (const [caller, state, severity] of [
+		['curio', 'at-risk', 'critical'],
+		['damocles', 'at-risk', 'critical'],
+		['lotus', 'unknown'],
+	]) {
+		const mesh = meshOf(two());
+		mesh.state.modeOf = () => 'watch';
+		attach(mesh, 'a', caller, 0);
+		assert.equal(mesh.verdict().state, 'safe');
+		assert.deepEqual(plan(mesh.state, { lose: 'a' }).tightest.problems, caller === 'lotus' ? [] : ['no-adapter']);
+		const { id } = mesh.raise('a', 'adapter-disconnected', caller);
+		assert.deepEqual([mesh.verdict().state, mesh.judge.severityOf(id)], [state, severity], caller);
+		attach(mesh, 'b', caller);
+		assert.equal(mesh.verdict().state, caller === 'curio' ? 'at-risk' : 'safe', 'Curio has never called the spare');
+	}
+});
+
+test('a member stands in for a lost one only once it has passed its rehearsal', () => {
+	const mesh = meshOf(two());
+	mesh.step('b', 'storage').passed = null;
+	assert.deepEqual([plan(mesh.state, {}).tightest.slots, plan(mesh.state, { lose: 'a' }).fits], [2, false]);
+});
+
+test("a verdict shows only its own miner's power", () => {
+	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 3 })]);
+	mesh.raise('chain', 'chain-stalled', 'chain', { miner: 'f01000,f02000', powerBytes: 3 * POWER });
+	assert.deepEqual(
+		mesh.judge.decide().map(({ powerBytes }) => powerBytes),
+		[POWER, 3 * POWER],
+	);
 });
 
 test('a plan that does not fit is an alarm once it lasts, and clears with the repair', () => {

@@ -1,6 +1,22 @@
 /** The result of checking a part of a miner's path, and how parts combine. */
 import type { Incident } from '../alerts/incident.ts';
-import { DOUBTS, type Doubt } from './api.ts';
+
+/** Why a verdict is unknown. If several apply, the verdict names the first. */
+export const DOUBTS = [
+	'not-synced',
+	'member-absent',
+	'rehearsal-off',
+	'earlier-release',
+	'role-missing',
+	'no-adapter',
+	'state-unread',
+	'no-sectors',
+	'unconfirmed',
+	'evidence-stale',
+	'rehearsal-pending',
+	'proof-pending',
+] as const;
+export type Doubt = (typeof DOUBTS)[number];
 
 interface Passed {
 	readonly state: 'passed';

@@ -1,5 +1,6 @@
 /** What the plans and the verdict are computed from. */
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import type { MinerMode } from '../../../domain/mode.ts';
 import { isGranted } from '../../../domain/roster.ts';
 import type { Incident } from '../alerts/incident.ts';
 import type { MinerSummary } from '../health/api.ts';
@@ -15,18 +16,22 @@ export interface Situation {
 	readonly incidents: readonly Incident[];
 	/** The roster's miners. */
 	readonly miners: readonly ActorId[];
-	/** The miners for which the mesh sends no messages. */
-	readonly shadowed: readonly ActorId[];
 	readonly summaries: readonly MinerSummary[];
 	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
 	readonly gatherMs: number;
+	modeOf(miner: ActorId): MinerMode['mode'];
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number): number;
 	/** What the member has rehearsed for the miner. */
 	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
 }
 
-/** True if the mesh proves for the miner only on request, and so does not know its deadlines or sectors. */
-export function isAttached({ members, shadowed }: Situation, miner: ActorId): boolean {
-	return shadowed.includes(miner) && !members.some((member) => isGranted(member, 'chain', miner));
+/** True if the mesh sends the miner's messages, at least when the other system fails to. */
+export function isSubmitting(situation: Situation, miner: ActorId): boolean {
+	return ['active', 'standby'].includes(situation.modeOf(miner));
+}
+
+/** True if no chain node follows the miner, so the mesh knows neither its deadlines nor its sectors. */
+export function isUnfollowed(situation: Situation, miner: ActorId): boolean {
+	return !isSubmitting(situation, miner) && !situation.members.some((member) => isGranted(member, 'chain', miner));
 }

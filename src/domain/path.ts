@@ -1,0 +1,90 @@
+/**
+ * The components through which a miner is proven, and what each depends on. Every alarm belongs to one of them. The
+ * verdict, the plans and the grouping of alarms derive from this table (docs/adr/0024).
+ */
+import type { Role } from './roster.ts';
+
+export type Component =
+	| (typeof CHAIN)[number]
+	| (typeof PROVER)[number]
+	| 'member'
+	| 'clock'
+	| 'reader'
+	| 'path'
+	| 'read'
+	| 'connection'
+	| 'adapter'
+	| 'roles'
+	| 'sender'
+	| 'debt'
+	| 'sectors'
+	| 'caller'
+	| 'plan'
+	| 'capacity'
+	| 'proof'
+	| 'message'
+	| 'deadline'
+	| 'power'
+	| 'block'
+	| 'evidence';
+
+export interface Dependencies {
+	/** What it needs on its own member. */
+	readonly uses?: readonly Component[];
+	/** What comes before it on the miner's path, on any member. */
+	readonly follows?: readonly Component[];
+	/** The roles that the member cannot do without it. Only a member's component has this, and can have a spare. */
+	readonly stops?: readonly Role[];
+	/** Several members can depend on the same one, such as a full node or a file server. */
+	readonly isShared?: true;
+}
+
+const CHAIN = ['token', 'full-node', 'head', 'submitter'] as const;
+const PROVER = ['params', 'verifier', 'slot', 'spool', 'link'] as const;
+/** What a proof needs, apart from its sectors. */
+const PROVING = ['member', 'roles', 'reader', ...PROVER] as const;
+
+// biome-ignore format: one row per component
+export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
+	// The parts of a member
+	/** Its process, store, keys and network. */
+	member: { stops: ['chain', 'submitter', 'prover'] },
+	clock: {},
+	token: { stops: ['submitter'], isShared: true },
+	'full-node': { uses: ['token'], stops: ['chain', 'submitter'], isShared: true },
+	/** The chain state that the full node delivers. */
+	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'], isShared: true },
+	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isShared: true },
+	params: { stops: ['prover'], isShared: true },
+	verifier: { uses: ['params'], stops: ['prover', 'submitter'] },
+	slot: { uses: ['params', 'verifier'], stops: [] },
+	spool: { stops: ['prover'] },
+	/** The worker through which a storage node reads all its paths. */
+	reader: { stops: ['storage'] },
+	path: { uses: ['reader'], stops: [], isShared: true },
+	/** The stream from a storage node to a prover. */
+	link: { uses: ['member', 'reader'], stops: [], isShared: true },
+	/** The sectors that a prover samples over that link. */
+	read: { uses: ['member', 'reader', 'path', 'sectors'], stops: [], isShared: true },
+	/** A chain node's connection to another member. */
+	connection: { uses: ['member', 'link'], isShared: true },
+	adapter: { follows: PROVING, stops: [], isShared: true },
+
+	// The stages of a miner
+	roles: {},
+	sender: { follows: ['submitter'] },
+	debt: {},
+	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
+	/** The system that requests the proofs. */
+	caller: { follows: [...PROVING, 'adapter'] },
+	/** The forecast of the coming deadlines. */
+	plan: { follows: [...PROVING, ...CHAIN, 'sender', 'path', 'read', 'connection', 'sectors'] },
+	capacity: { follows: [...PROVING, 'plan'] },
+	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
+	message: { uses: CHAIN, follows: ['submitter', 'sender'] },
+	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'sender', 'plan', 'capacity', 'proof', 'message'] },
+	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'] },
+	block: { follows: [...PROVING, 'adapter', 'path', 'sectors', 'debt'] },
+	/** What the mesh knows about the miner. */
+	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'sender'] },
+};

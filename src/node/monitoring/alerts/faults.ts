@@ -1,0 +1,60 @@
+/** Places an incident on the proving path: its component, its members and its miners. */
+import { ALARMS, type AlarmRow, type Code, type Ending } from '../../../domain/alarms.ts';
+import { COMPONENTS, type Component } from '../../../domain/path.ts';
+import type { Role } from '../../../domain/roster.ts';
+import type { Incident } from './incident.ts';
+
+/** Undefined for an alarm of a later release. */
+function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
+	return Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
+}
+
+export function componentOf(incident: Incident): Component | null {
+	const { subject, severity, raisedSeverity = severity } = incident;
+	const component = rowOf(incident)?.component ?? null;
+	return typeof component === 'function' ? component({ subject, severity: raisedSeverity }) : component;
+}
+
+export function endingOf(incident: Pick<Incident, 'code'>): Ending {
+	return rowOf(incident)?.ends ?? 'repair';
+}
+
+/** True if it stays for up to a day after its cause is repaired, and needs no action. */
+export function isAftermath(incident: Incident): boolean {
+	return ['event', 'quiet', 'recovery'].includes(endingOf(incident));
+}
+
+/** True for an event that has cost the operator something. */
+export function isLoss(incident: Pick<Incident, 'code' | 'severity'>): boolean {
+	return endingOf(incident) === 'event' && incident.severity === 'critical';
+}
+
+/** The component that does not work at all, if there is one. */
+export function brokenBy(incident: Incident): Component | null {
+	return rowOf(incident)?.breaks ? componentOf(incident) : null;
+}
+
+/** The roles that its members cannot do. Undefined unless it breaks a component of a member, which a spare may cover. */
+export function stoppedRoles(incident: Incident): readonly Role[] | undefined {
+	const component = brokenBy(incident);
+	return component === null ? undefined : COMPONENTS[component].stops;
+}
+
+/** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */
+export function membersAtFault(incident: Incident): readonly string[] {
+	const { subject, scope, nodes, node } = incident;
+	if (node !== undefined) return node.split(',');
+	if (rowOf(incident)?.blames === 'subject') return [subject];
+	return scope === 'node' ? nodes : [];
+}
+
+/** The names of the members on which it happens: those at fault, or else those that report it. */
+export function hostsOf(incident: Incident): readonly string[] {
+	const atFault = membersAtFault(incident);
+	return atFault.length > 0 ? atFault : incident.nodes;
+}
+
+/** Undefined if it concerns every miner of its members. Some alarms name their miner only in the subject. */
+export function minersOf({ miners, subject }: Incident): readonly string[] | undefined {
+	return miners ?? /^f0\d+(?=$|[ /])/.exec(subject)?.slice(0, 1);
+}

@@ -1,0 +1,111 @@
+/** Combines a miner's components into what "safe" requires: a tested path for every sector. */
+import { limits } from '../../../domain/limits.ts';
+import type { Role } from '../../../domain/roster.ts';
+import { countOf } from '../../../domain/text.ts';
+import type { Member } from '../inventory/members.ts';
+import { allOf, anyOf, type Check, failedBy, passed, unknown } from '../path/checks.ts';
+import { type MinerPath, WINNING } from '../path/miner-path.ts';
+import { isSubmitting, isUnfollowed } from '../path/situation.ts';
+
+/** One check for each part that the miner needs. A reserve slot counts only while the plan shows that it is fast enough. */
+export function wholePath(path: MinerPath, countsReserves: boolean): readonly Check[] {
+	const { situation, miner } = path;
+	const role = (name: Role, check = (member: Member) => allOf(path.parts(member, name))): Check =>
+		anyOf(path.members(name).map(check)) ?? missing(path, name);
+	const proving = [role('prover', (member) => prover(path, member, countsReserves)), winning(path), ...callers(path)];
+	const storage = path.members('storage');
+	if (isUnfollowed(situation, miner)) {
+		// Without the chain's list of sectors, the mesh cannot tell that a lost path or node has a copy.
+		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
+		return [failedBy(path.faults('path')) ?? passed(), ...nodes, ...proving];
+	}
+	const own = [sectors(path), role('chain'), ...proving];
+	// Without a storage node no sector counts as at risk, because another system may read them.
+	const stored = storage.length > 0 ? passed() : missing(path, 'storage');
+	return isSubmitting(situation, miner) ? [...own, role('submitter'), stored] : own;
+}
+
+/** True if the mesh makes a proof only when another system asks for it. */
+export function provesOnRequest(path: MinerPath): boolean {
+	const { situation, miner } = path;
+	if (isSubmitting(situation, miner)) return false;
+	return situation.modeOf(miner) !== 'shadow' || isUnfollowed(situation, miner) || path.members('storage').length === 0;
+}
+
+function missing({ address }: MinerPath, role: Role): Check {
+	const fix = 'Compare `poster-node roster show` with `poster-node nodes`.';
+	return unknown('role-missing', `No member runs as a ${role} node for ${address}.`, fix);
+}
+
+function sectors(path: MinerPath): Check {
+	const { summary, address } = path;
+	const { epoch } = path.situation;
+	if (summary === undefined || epoch < 0 || epoch - summary.epoch > limits.verdictStaleEpochs) {
+		const reason = `No chain node has reported the current state of ${address}.`;
+		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
+	}
+	if (summary.live === 0) return unknown('no-sectors', `${address} has no live sectors.`);
+	if (summary.atRisk + summary.faulty === 0) return passed();
+	const absences = path.members('storage').flatMap((member) => path.absence(member) ?? []);
+	// `sectors-at-risk` and `sectors-faulty` make this a risk. They tell a loss from a restart, and name the sectors.
+	const reason = `${countOf(summary.atRisk + summary.faulty, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
+	const advice = `Run \`poster-node sectors --miner ${address} --no-holder\`.`;
+	return absences.find(({ state }) => state === 'unknown') ?? unknown('unconfirmed', reason, advice);
+}
+
+/** One prover needs every sector of a partition, so two provers that each reach a part of them are no path. */
+function prover(path: MinerPath, member: Member, countsReserves: boolean): Check {
+	const own = allOf(path.parts(member, 'prover'));
+	if (own.state === 'failed' || member.state !== 'up') return own;
+	const { slots = [], reserves = [] } = member.profile ?? {};
+	const inService = [...slots, ...reserves].filter(({ miners }) => miners?.includes(path.miner) ?? true);
+	const isCounted = (name: string): boolean =>
+		name !== WINNING && (countsReserves || !reserves.some((reserve) => reserve.name === name));
+	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
+	// A slot that is out of service is in neither list if the member does not rehearse.
+	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
+	return allOf([own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), reads(path, member)]);
+}
+
+function reads(path: MinerPath, prover: Member): Check {
+	const links = path
+		.links(prover)
+		.map(({ holder, check }) => ({ holder, check: path.parts(holder, 'storage')[0] ?? check }));
+	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
+	const all = allOf(links.flatMap(({ check }) => (lost > 0 || check.state === 'passed' ? check : [])));
+	return all.state === 'failed' ? { ...all, sectors: lost } : all;
+}
+
+/** If the mesh makes WinningPoSt for the miner, one member must be able to. */
+function winning(path: MinerPath): Check {
+	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
+	return anyOf(members.map((member) => path.absence(member) ?? path.slot(member, WINNING))) ?? passed();
+}
+
+function callers(path: MinerPath): readonly Check[] {
+	const { situation, address } = path;
+	const all = path.callers();
+	const checks = all.flatMap(({ name, provesItself, needsWindow, adapters }): Check | never[] => {
+		const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
+		if (check.state === 'passed' || !provesItself) return check;
+		const reason = `lotus-miner at ${name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`;
+		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
+	});
+	// Members before release 0.6 do not list their adapters.
+	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
+	const faults = unlisted.flatMap((member) => path.faults('adapter', member));
+	if (faults.length > 0) checks.push(failedBy(faults) as Check);
+	if (!provesOnRequest(path) || all.some(({ needsWindow }) => needsWindow)) return checks;
+	const [older] = unlisted;
+	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
+	return [
+		...checks,
+		older === undefined
+			? unknown('no-adapter', reason, 'Connect your other system as docs/migrating.md describes.')
+			: unknown(
+					'earlier-release',
+					`${older.name} has not listed its adapters.`,
+					`If this lasts, upgrade ${older.name}.`,
+				),
+	];
+}

@@ -1,0 +1,82 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
+import { notificationText } from '../../../../../src/node/monitoring/alerts/notification.ts';
+import { AlertMesh, alarm, faulty, ofDeadline } from '../../../../support/alert-mesh.ts';
+
+const params = alarm('params-unusable', '/params/v28', { node: 'c' });
+const [atRisk, missed] = [ofDeadline('deadline-at-risk'), ofDeadline('deadline-missed')];
+
+test('a miss is notified with its cause, even if that is acknowledged', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.alarms = { c: [params], a: [atRisk] };
+	assert.deepEqual(await mesh.told(), ['critical params-unusable']);
+	const cause = mesh.shown('a').find(({ code }) => code === 'params-unusable');
+	mesh.nodes.get('a').silences.ack({ cause, consequences: [] }, { forMs: 1e9, by: 'a', reason: '' });
+	mesh.alarms.a = [missed];
+	assert.deepEqual(await mesh.told(), ['critical deadline-missed']);
+	assert.match(notificationText(mesh.last[0]), /\nCaused by: A parameter file is unusable/);
+});
+
+test('a miss resolves nothing until the power has returned', async () => {
+	for (const kind of ['webhook', 'alertmanager']) {
+		for (const warning of [atRisk, alarm('infeasible', 'capacity'), ofDeadline('nothing-left-to-prove')]) {
+			const mesh = await AlertMesh.settled(kind);
+			const told = [];
+			for (const alarms of [[warning], [warning, atRisk], [missed, faulty(4)], [faulty(4)]]) {
+				mesh.alarms.a = alarms;
+				told.push(...(await mesh.told()));
+			}
+			const codes = [warning.code, missed.code];
+			assert.deepEqual(new Set(told), new Set(codes.map((code) => `critical ${code}`)));
+			mesh.alarms.a = [];
+			const ends = (await mesh.told()).filter((line) => line.startsWith('resolved'));
+			assert.deepEqual(ends.sort(), codes.map((code) => `resolved ${code}`).sort());
+		}
+	}
+});
+
+test('a deadline at risk is not resolved by losing sight of the chain', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.alarms.a = [atRisk];
+	await mesh.told();
+	mesh.alarms.a = [alarm('chain-lost', 'id-a')];
+	assert.deepEqual(await mesh.told(), ['warning chain-lost']);
+});
+
+test('an outage that began after the close does not explain the miss', async () => {
+	for (const [ageMs, isExplained] of [
+		[0, true],
+		[50_000, false],
+	]) {
+		const mesh = await AlertMesh.settled();
+		await mesh.run(60);
+		mesh.alarms.c = [params];
+		await mesh.told();
+		mesh.alarms.a = [{ ...missed, facts: { ...missed.facts, ageMs } }];
+		assert.deepEqual(await mesh.told(), ['critical deadline-missed']);
+		assert.equal(mesh.last[0].cause !== undefined, isExplained);
+	}
+});
+
+test("a fault that endangers one miner does not explain another's deadline", async () => {
+	const mesh = await AlertMesh.settled();
+	const [{ id }] = incidentsOf([params], 'c', String, 0);
+	const verdict = { state: 'at-risk', powerBytes: null, epochsLeft: null, leftMs: null };
+	const list = () => [
+		{ ...verdict, miner: 'f02000', causes: [id], warnings: [] },
+		{ ...verdict, miner: 'f01000', causes: [], warnings: [id] },
+	];
+	for (const node of mesh.nodes.values()) node.follow({ list, severityOf: () => undefined });
+	mesh.alarms.c = [params];
+	await mesh.told(60);
+	mesh.alarms.a = [atRisk];
+	assert.deepEqual(await mesh.told(), ['critical deadline-at-risk']);
+});
+
+test('a member that was restored with an old mesh key is named as such', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.cuts = new Set(['a>c', 'b>c', 'disks>c', 'c>a', 'c>b', 'c>disks']);
+	mesh.alarms.all = [alarm('mesh-key-missing', 'c', { advice: 'Run `poster-node roster invite`.' })];
+	assert.deepEqual(new Set(await mesh.told()), new Set(['critical mesh-key-missing']));
+});
