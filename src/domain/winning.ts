@@ -15,4 +15,16 @@ export interface WinningChallenge {
 export type WinningRequest =
 	| { readonly kind: 'open'; readonly challenge: WinningChallenge }
 	| { readonly kind: 'offer'; readonly proofType: PoStProofType; readonly miner: ActorId }
-	| { readonly kind: 'prove'; readonly challenge: WinningChallenge; readonly vanilla: Uint8Array };
+	| {
+			readonly kind: 'prove';
+			readonly challenge: WinningChallenge;
+			readonly vanilla: Uint8Array;
+			/** The prover refuses if more proofs than this are ahead of it. Release 0.5 does not have the field. */
+			readonly maxAhead?: number;
+	  };
+
+export interface SectorRead {
+	readonly vanilla: Uint8Array;
+	/** The storage path that holds the sector, if the source names it. */
+	readonly path?: string | undefined;
+}

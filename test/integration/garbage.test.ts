@@ -49,6 +49,7 @@ const FORMS: Readonly<Record<string, Form>> = {
 	'/poster/vanilla/1': 'cbor',
 	'/poster/params/1': 'cbor',
 	'/poster/winning/1': 'cbor',
+	'/poster/winning/2': 'cbor',
 	// It resets a member's stream unread.
 	'/poster/join/1': 'closed',
 	'/poster/peers/1': 'plain',

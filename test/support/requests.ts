@@ -85,6 +85,20 @@ const dryRun = (): Uint8Array => encodeCbor([nonce++, MINER, 0, null]);
 const kad = (type: number, ...more: readonly Uint8Array[]): Buffer =>
 	prefixed(Buffer.concat([Buffer.of(0x08, type), field(2, randomBytes(34)), ...more]));
 
+const winning = (): Buffer =>
+	framed(
+		encodeWinningRequest({
+			kind: 'prove',
+			challenge: {
+				proofType: 4,
+				miner: MINER,
+				randomness: hex32('11'.repeat(32)),
+				sector: { number: sectorNumber(1), commR: hex32('22'.repeat(32)) },
+			},
+			vanilla: randomBytes(proofShape(4).vanillaBytes),
+		}),
+	);
+
 /** The bytes sent on one stream. Null if the dialer sends nothing. */
 const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>> = {
 	'/poster/sync/1': () => framed(largestDigest()),
@@ -108,19 +122,8 @@ const REQUESTS: Readonly<Record<string, ((other: NodeId) => Uint8Array) | null>>
 			}),
 		),
 	'/poster/params/1': () => framed(encodeCbor([PUBLISHED_PARAMETERS[0]?.name ?? '', 0])),
-	'/poster/winning/1': () =>
-		framed(
-			encodeWinningRequest({
-				kind: 'prove',
-				challenge: {
-					proofType: 4,
-					miner: MINER,
-					randomness: hex32('11'.repeat(32)),
-					sector: { number: sectorNumber(1), commR: hex32('22'.repeat(32)) },
-				},
-				vanilla: randomBytes(proofShape(4).vanillaBytes),
-			}),
-		),
+	'/poster/winning/1': winning,
+	'/poster/winning/2': winning,
 	'/poster/peers/1': () => framed(randomBytes(16)),
 	'/poster/instance/1': () => framed(randomBytes(16)),
 	'/poster/kad/1.0.0': () => kad(4),

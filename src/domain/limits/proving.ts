@@ -129,17 +129,18 @@ export const provingLimits = {
 	winningOfferMs: 2_000,
 	/** Peers asked for an offer. That is plenty for choosing two. */
 	winningOffers: 16,
-	/** Storage nodes and provers asked in parallel. The first valid response wins. */
+	/** Storage nodes asked in parallel. The first valid response wins. */
 	winningHolders: 2,
-	winningProvers: 2,
+	/** A free prover races for a proof after this long. The other wins of the epoch get the free provers first. */
+	winningRaceMs: 250,
 	/** Hedging delay: the next peer is asked after this long without a response. */
 	winningPatienceMs: 2_500,
 	/** Retry interval for an unavailable disk. A sleeping disk takes about ten seconds to spin up. */
 	winningReopenMs: 1_000,
 	/** Cap on a prover's hedging delay, which is otherwise twice its own estimate. */
 	winningPatienceMaxMs: 10_000,
-	/** Queued proofs per node. A third proof would finish too late. */
-	winningQueue: 1,
+	/** Queued proofs per node. Fewer may queue if their turn would come after `winningMs`. */
+	winningQueue: 7,
 	/** Concurrent requests through one node. */
 	winningRequests: 8,
 	/** Longest pause of WindowPoSt. A worker paused by a frame resumes by itself after twice this time. */

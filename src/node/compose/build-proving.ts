@@ -54,11 +54,7 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const engines = await Engines.load({ ...node, ...workers, setting: node.config.proofs.engine });
 	const { proving, pause, measuring, startSlots } = buildSlots(node, engines, gatherer);
 	const winningSlot = workers.winning && new ObservedSlot(engines.manage(workers.winning));
-	const winning = await openWinning(
-		{ ...node, workers: { ...workers, winning: winningSlot } },
-		storage?.vanilla,
-		pause,
-	);
+	const winning = await openWinning({ ...node, workers: { ...workers, winning: winningSlot } }, storage, pause);
 	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
 	const prober = new Prober(node, enqueue);
 	const sync = new SyncExchange(

@@ -33,6 +33,7 @@ test('requests round trip for every sector size and fit the size limit', () => {
 			{ kind: 'open', challenge },
 			{ kind: 'offer', proofType, miner: challenge.miner },
 			{ kind: 'prove', challenge, vanilla },
+			{ kind: 'prove', challenge, vanilla, maxAhead: 0 },
 		];
 		for (const ask of asks) {
 			const bytes = encodeWinningRequest(ask);
@@ -42,7 +43,10 @@ test('requests round trip for every sector size and fit the size limit', () => {
 		}
 		const answer = encodeWinningAnswer(vanilla);
 		assert.ok(answer.length <= limits.winningBytes);
-		assert.deepEqual(new Uint8Array(decodeVanillaAnswer(answer, challenge)), vanilla);
+		assert.deepEqual(new Uint8Array(decodeVanillaAnswer(answer, challenge).vanilla), vanilla);
+		const named = encodeWinningAnswer(vanilla, `${'盘'.repeat(4096)}/disk-7`);
+		assert.ok(named.length <= limits.winningBytes);
+		assert.match(decodeVanillaAnswer(named, challenge).path, /盘\/disk-7$/);
 	}
 });
 

@@ -105,6 +105,10 @@ export class LocalSource implements VanillaSource {
 		return this.#current.source.folderOf(miner, sector);
 	}
 
+	pathOf(miner: ActorId, sector: SectorNumber): string | undefined {
+		return this.#current.paths[this.folderOf(miner, sector) ?? -1];
+	}
+
 	queueOf(miner: ActorId, sector: SectorNumber): number | undefined {
 		const folder = this.folderOf(miner, sector);
 		// A `storage.worker` can have more folders than the config lists.

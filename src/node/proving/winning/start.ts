@@ -8,15 +8,15 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { WinningTypes } from '../params/proof-keys.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
+import type { Storage } from '../storage/start.ts';
 import type { Workers } from '../workers/workers.ts';
 import { EpochBudget } from './epoch-budget.ts';
 import type { WindowPause } from './window-pause.ts';
 import { WinningProver } from './winning-prover.ts';
 import { WinningRequests } from './winning-requests.ts';
-import { WinningServer } from './winning-server.ts';
+import { type LocalSectors, WinningServer } from './winning-server.ts';
 
 export interface Winning {
 	readonly requests: WinningRequests;
@@ -34,16 +34,20 @@ export interface WinningParts
 	readonly proofTimes: ProofTimes;
 }
 
-/** Undefined without [winning]. `local` is undefined without the storage role. */
+/** Undefined without [winning]. `storage` is undefined without the storage role. */
 export async function openWinning(
 	node: WinningParts,
-	local: LocalVanilla | undefined,
+	storage: Storage | undefined,
 	pause: WindowPause,
 ): Promise<Winning | undefined> {
 	const { home, config, clock, log, metrics, streams, roster, core, enqueue, stack, alarms } = node;
 	const { workers, winningTypes, proofTimes } = node;
 	if (config.winning === undefined || winningTypes === undefined || workers.checker === undefined) return undefined;
 	const self = home.identity.id;
+	const local: LocalSectors | undefined = storage && {
+		generate: (request, signal) => storage.vanilla.generate(request, signal),
+		pathOf: ({ miner, sector }) => workers.local?.pathOf(miner, sector.number),
+	};
 	const folder = join(config.spool.path ?? home.paths.spool, 'winning');
 	await makeFolder(folder);
 	const { miners, perEpoch, maxProofMs } = config.winning;

@@ -12,7 +12,9 @@ export class WindowPause {
 	/** Total length of the finished pauses, by slot. */
 	readonly #pausedMs = new Map<string, number>();
 	/** The active pause. */
-	#current: { readonly slots: ReadonlySet<string>; readonly sinceMs: number } | undefined;
+	#current:
+		| { readonly slots: ReadonlySet<string>; readonly sinceMs: number; readonly hold: () => () => void }
+		| undefined;
 	/** The earliest start of the next pause. */
 	#earliestMs = Number.NEGATIVE_INFINITY;
 
@@ -35,19 +37,28 @@ export class WindowPause {
 	}
 
 	/**
-	 * Pauses until the returned function is called, at most for `limits.winningPauseMs`. Each pause is followed by an
-	 * equally long time without one, so WindowPoSt always gets half of the time.
+	 * Pauses until every caller has called the returned function, at most for `limits.winningPauseMs`. Each pause is
+	 * followed by an equally long time without one, so WindowPoSt always gets half of the time.
 	 */
 	begin(): () => void {
 		const startedMs = this.#clock.now();
-		if (this.isOn || startedMs < this.#earliestMs) return () => undefined;
+		if (this.#current !== undefined) return this.#current.hold();
+		if (startedMs < this.#earliestMs) return () => undefined;
 		const resumes = new Map<string, () => void>();
 		for (const slot of this.#slots) {
 			const resume = slot.pause?.();
 			if (resume !== undefined) resumes.set(slot.name, resume);
 		}
 		const slots = new Set(resumes.keys());
-		this.#current = { slots, sinceMs: startedMs };
+		const holders = new Set<() => void>();
+		const hold = (): (() => void) => {
+			const release = (): void => {
+				if (holders.delete(release) && holders.size === 0) end();
+			};
+			holders.add(release);
+			return release;
+		};
+		this.#current = { slots, sinceMs: startedMs, hold };
 		let isOver = false;
 		const end = (): void => {
 			if (isOver) return;
@@ -70,6 +81,6 @@ export class WindowPause {
 			this.#report(slots);
 		};
 		tick();
-		return end;
+		return hold();
 	}
 }

@@ -1,6 +1,6 @@
 /**
  * Proves WinningPoSt in a separate worker with resident parameters, so that a block never waits for a WindowPoSt. The
- * WindowPoSt slots are paused meanwhile. One proof runs at a time, and one more may queue.
+ * WindowPoSt slots are paused meanwhile. One proof runs at a time. Others queue while their turn comes in time.
  */
 
 import { join } from 'node:path';
@@ -20,6 +20,7 @@ import type { ProofTimes } from '../prover/proof-times.ts';
 import { engineEvents } from '../prover/proving.ts';
 import { BlockSpeed } from './block-speed.ts';
 import { withChecked } from './checked-spool.ts';
+import { mostAhead } from './prover-queues.ts';
 import type { WindowPause } from './window-pause.ts';
 
 export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
@@ -57,6 +58,12 @@ export class WinningProver {
 	#hung = 0;
 	/** The engine of each type's latest proof. */
 	readonly #engines = new Map<PoStProofType, ProofOutput['engine']>();
+	/** The time of each type's latest proof by a new process, which includes reading the parameters. */
+	readonly #coldMs = new Map<PoStProofType, number>();
+	/** The types that stay on offer although a block has restarted the worker. */
+	readonly #reloading = new Set<PoStProofType>();
+	/** The running proof of a sample. */
+	#sample: { readonly proofType: PoStProofType; readonly startedMs: number; readonly end: AbortController } | undefined;
 	/** Running and queued jobs. */
 	#jobs = 0;
 	#files = 0;
@@ -80,26 +87,36 @@ export class WinningProver {
 
 	/** The types to advertise. A slow prover still makes offers, because some callers have no prover of their own. */
 	fastTypes(): readonly PoStProofType[] {
-		return this.#options.proofTypes.filter((type) => this.#isWarm(type) && this.#speed.fits(type));
+		return this.#options.proofTypes.filter((type) => this.#isOffered(type) && this.#speed.fits(type));
 	}
 
 	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
 	offer(proofType: PoStProofType): number {
-		if (!this.#options.proofTypes.includes(proofType))
-			throw refusal('winning-no-params', 'no parameters for this sector size');
-		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
-		const usual = this.#ports.proofTimes.whole(this.#ports.slot.name, proofType);
-		if (usual === undefined || !this.#isWarm(proofType)) throw refusal('winning-cold', 'not warm yet');
-		return usual.p95Ms;
+		this.admit(proofType);
+		const usualMs = this.#usualMs(proofType);
+		if (usualMs === undefined || !this.#isOffered(proofType)) throw refusal('winning-cold', 'not warm yet');
+		return usualMs;
 	}
 
-	/** Rejects like `offer` (but a cold prover proves), `winning-vanilla`, `prover-…`, `check-…`, or the signal's reason. */
-	async prove(challenge: WinningChallenge, vanilla: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-		signal.throwIfAborted();
-		const { proofType, miner, randomness, sector } = challenge;
+	/** Throws `winning-no-params`, or `winning-busy`. A measurement counts as a proof ahead, so free provers go first. */
+	admit(proofType: PoStProofType, maxAhead: number = Number.POSITIVE_INFINITY): void {
 		if (!this.#options.proofTypes.includes(proofType))
 			throw refusal('winning-no-params', 'no parameters for this sector size');
-		if (this.#jobs > limits.winningQueue) throw refusal('winning-busy', 'the queue is full');
+		const ahead = this.#jobs + (this.#sample === undefined ? 0 : 1);
+		if (ahead > maxAhead || this.#jobs > mostAhead(this.#usualMs(proofType) ?? 0))
+			throw refusal('winning-busy', 'the queue is full');
+	}
+
+	/** Rejects like `admit`, or with `winning-vanilla`, `prover-…`, `check-…` or the signal's reason. */
+	async prove(
+		challenge: WinningChallenge,
+		vanilla: Uint8Array,
+		signal: AbortSignal,
+		maxAhead?: number,
+	): Promise<Uint8Array> {
+		signal.throwIfAborted();
+		const { proofType, miner, randomness, sector } = challenge;
+		this.admit(proofType, maxAhead);
 		this.#jobs++;
 		const path = join(this.#options.folder, `winning-${this.#files++}.vanilla`);
 		const statement = { proofType, miner, randomness, sectors: [sector] };
@@ -123,7 +140,7 @@ export class WinningProver {
 		signal.addEventListener('abort', resume, { once: true });
 		let releasePermit = ignore;
 		try {
-			releasePermit = await this.#turn.acquire(signal);
+			releasePermit = await this.#turn.acquire(signal).finally(this.#interrupt(job.statement.proofType));
 			signal.throwIfAborted();
 			resumes.push(pause.begin());
 			return await this.#prove(job, this.#stop.signal, true);
@@ -132,6 +149,26 @@ export class WinningProver {
 			resume();
 			releasePermit();
 		}
+	}
+
+	/**
+	 * Cancels a running measurement once waiting for it costs more than a restart of the worker, which cancelling causes.
+	 * Returns a function that withdraws the interruption.
+	 */
+	#interrupt(proofType: PoStProofType): () => void {
+		const { clock } = this.#ports;
+		const sample = this.#sample;
+		const coldMs = this.#coldMs.get(proofType);
+		const usualMs = this.#usualMs(proofType);
+		if (sample === undefined || coldMs === undefined || usualMs === undefined || this.#madeOf(proofType) === 0)
+			return ignore;
+		const restartMs = limits.nativeRestartMs + Math.max(0, coldMs - usualMs);
+		const leftMs = sample.startedMs + (this.#usualMs(sample.proofType) ?? coldMs) - clock.now();
+		return clock.after(leftMs > restartMs ? 0 : restartMs, () => {
+			if (this.#sample !== sample) return;
+			for (const type of this.#options.proofTypes) if (this.#isWarm(type)) this.#reloading.add(type);
+			sample.end.abort(new PosterError('prover-cancelled', 'a block interrupted the measurement'));
+		});
 	}
 
 	async #prove(job: ProofJob, signal: AbortSignal, isBlock: boolean): Promise<ProofOutput> {
@@ -165,6 +202,7 @@ export class WinningProver {
 			const made = await slot.prove(job, onPhase, ends).catch((error: unknown) => {
 				// A worker drops its resident parameters when a proof fails.
 				if (isPosterError(error) && error.meta['code'] === 'proof-failed') this.#made.delete(proofType);
+				if (!signal.aborted) this.#reloading.clear();
 				throw error;
 			});
 			if (hasTimeouts) this.#hung = 0;
@@ -172,9 +210,11 @@ export class WinningProver {
 			const isFirst = before === 0 || made.alarm !== undefined || made.engine !== this.#engines.get(proofType);
 			this.#engines.set(proofType, made.engine);
 			this.#made.set(proofType, isFirst ? 1 : before + 1);
+			if (before === 0) this.#coldMs.set(proofType, clock.now() - startedMs);
 			for (const event of engineEvents(slot.name, proofType, made)) this.#options.enqueue(event);
 			// A first proof includes reading the parameters, so its time is not representative.
 			if (isFirst) return made;
+			this.#reloading.delete(proofType);
 			const done = { ms: clock.now() - startedMs, ...made };
 			this.#speed.record(proofType, done);
 			if (isBlock) this.#ports.log.info({ proofType, ms: done.ms }, 'proved a WinningPoSt');
@@ -199,6 +239,14 @@ export class WinningProver {
 	/** The first proof reads the parameters, and the second is timed. */
 	#isWarm(proofType: PoStProofType): boolean {
 		return this.#madeOf(proofType) >= WARM;
+	}
+
+	#isOffered(proofType: PoStProofType): boolean {
+		return this.#isWarm(proofType) || this.#reloading.has(proofType);
+	}
+
+	#usualMs(proofType: PoStProofType): number | undefined {
+		return this.#ports.proofTimes.whole(this.#ports.slot.name, proofType)?.p95Ms;
 	}
 
 	#isDue(proofType: PoStProofType): boolean {
@@ -234,13 +282,12 @@ export class WinningProver {
 		const job = await this.#ports.sample(proofType, signal);
 		let alarm: string | undefined;
 		try {
-			// A block waits for at most one of these proofs, because cancelling it would kill the worker.
 			for (let i = 0; i < WARM; i++) alarm = await this.#warmOnce(job, signal);
 		} finally {
 			await dropJob(job, this.#ports.log);
 		}
 		if (alarm !== undefined) throw refusal('winning-cold', alarm);
-		this.#ports.log.info({ proofType }, 'WinningPoSt warm-up finished');
+		if (this.#isWarm(proofType)) this.#ports.log.info({ proofType }, 'WinningPoSt warm-up finished');
 	}
 
 	/** Proves the sample unless a real block has taken its place. Returns the alarm of an engine fallback. */
@@ -249,10 +296,17 @@ export class WinningProver {
 		const { proofType } = job.statement;
 		// Only a repeated measurement pauses WindowPoSt, to get a block's conditions.
 		const resume = this.#isWarm(proofType) && this.#isDue(proofType) ? this.#ports.pause.begin() : ignore;
+		const end = new AbortController();
 		try {
-			if (!this.#isDue(proofType)) return undefined;
-			return (await this.#prove({ ...job, isTrial: this.#hasTrial(proofType) }, signal, false)).alarm;
+			if (this.#jobs > 0 || !this.#isDue(proofType)) return undefined;
+			this.#sample = { proofType, startedMs: this.#ports.clock.now(), end };
+			const until = AbortSignal.any([signal, end.signal]);
+			return (await this.#prove({ ...job, isTrial: this.#hasTrial(proofType) }, until, false)).alarm;
+		} catch (error) {
+			if (end.signal.aborted) return undefined;
+			throw error;
 		} finally {
+			this.#sample = undefined;
 			resume();
 			releasePermit();
 		}

@@ -1,5 +1,5 @@
 /**
- * Gets a WinningPoSt from the mesh: fetches the vanilla proof, asks two warm provers, and returns the first proof that
+ * Gets a WinningPoSt from the mesh: fetches the vanilla proof, queues it at the warm provers, and returns the first proof that
  * verifies. Signing the block is the caller's job.
  */
 
@@ -10,28 +10,29 @@ import {
 	decodeVanillaAnswer,
 	encodeWinningRequest,
 	WINNING_PROTOCOL,
+	WINNING_PROTOCOL_1,
 } from '../../../codec/winning-wire.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
+import type { SectorRead, WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { LocalVanilla } from '../gather/work-gather.ts';
 import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
-import { type Attempt, firstGood } from './first-good.ts';
+import { firstGood } from './first-good.ts';
+import { type Offer, type Place, proveSoonest } from './prover-queues.ts';
 import type { WinningProver } from './winning-prover.ts';
-import { generateVanilla } from './winning-server.ts';
+import { generateVanilla, type LocalSectors } from './winning-server.ts';
 
 export interface WinningRequestsParts extends Needs<'streams' | 'clock' | 'log' | 'metrics'> {
 	readonly self: NodeId;
 	readonly checker: VanillaChecker;
 	readonly verifier: Verifier;
 	/** This node's storage and prover, if it has those roles. */
-	readonly local: LocalVanilla | undefined;
+	readonly local: LocalSectors | undefined;
 	readonly prover: WinningProver | undefined;
 	/** Rate limit per miner. */
 	readonly budget: EpochBudget;
@@ -50,11 +51,20 @@ export interface WinningProof {
 	readonly ms: number;
 }
 
-interface Offer {
-	readonly peer: NodeId;
-	readonly usualMs: number;
+/** What a request has done so far. It is filled in step by step, so it also describes a failure. */
+export interface WinningSteps {
+	sector?: number;
+	/** Until the vanilla proof was here and checked. */
+	readMs?: number;
+	/** Undefined if the caller read the sector. */
+	holder?: NodeId | undefined;
+	path?: string | undefined;
+	/** From then until the proof was verified. It includes the wait for a prover. */
+	proofMs?: number;
+	prover?: NodeId;
 }
 
+type Vanilla = SectorRead & { readonly holder?: NodeId };
 type Read = (signal: AbortSignal) => Promise<Uint8Array>;
 
 const SECOND_MS = 1000;
@@ -78,8 +88,10 @@ export class WinningRequests {
 		outer: AbortSignal,
 		supplied?: Uint8Array,
 		read?: Read,
+		steps: WinningSteps = {},
 	): Promise<WinningProof> {
 		const { clock, metrics, log } = this.#parts;
+		steps.sector = challenge.sector.number;
 		this.#admit(challenge);
 		const startedMs = clock.now();
 		const timeout = new AbortController();
@@ -88,12 +100,17 @@ export class WinningRequests {
 		this.#running++;
 		let outcome = 'good';
 		try {
-			const checked =
-				supplied === undefined ? this.#vanilla(challenge, signal, read) : this.#check(challenge, supplied);
+			const source =
+				supplied === undefined ? this.#vanilla(challenge, signal, read) : this.#check(challenge, { vanilla: supplied });
+			const checked = source.then(({ vanilla, ...from }) => {
+				Object.assign(steps, from, { readMs: clock.now() - startedMs });
+				return vanilla;
+			});
 			const offered = this.#awaitOffers(challenge, read === undefined ? limits.winningOfferRounds : 1, signal);
 			const [vanilla, offers] = await Promise.all([checked, offered]);
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
+			Object.assign(steps, { prover: peer, proofMs: ms - (steps.readMs ?? 0) });
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
 			log.info({ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms }, 'WinningPoSt computed');
 			return { proof, prover: peer, ms };
@@ -129,37 +146,32 @@ export class WinningRequests {
 		});
 	}
 
-	/** Fetches and checks the vanilla proof. An invalid one would waste the time of two provers. */
-	async #vanilla(challenge: WinningChallenge, signal: AbortSignal, read?: Read): Promise<Uint8Array> {
-		const own = read === undefined ? [] : [read];
-		const holders = this.#parts.holders(challenge).map(
-			(peer): Read =>
-				(until) =>
-					this.#fetchVanilla(peer, challenge, until),
-		);
+	/** Fetches and checks the vanilla proof. An invalid one would waste a prover's time. */
+	#vanilla(challenge: WinningChallenge, signal: AbortSignal, read?: Read): Promise<Vanilla> {
+		const own = read === undefined ? [] : [async (until: AbortSignal) => ({ vanilla: await read(until) })];
+		const holders = this.#parts.holders(challenge).map((holder) => async (until: AbortSignal) => ({
+			...(await this.#fetchVanilla(holder, challenge, until)),
+			holder,
+		}));
 		const attempts = [...own, ...holders].map((source) => ({
 			go: async (until: AbortSignal) => this.#check(challenge, await source(until)),
 			patienceMs: limits.winningPatienceMs,
 		}));
-		return this.#first(
-			attempts,
-			own.length + limits.winningHolders,
-			signal,
-			'winning-no-holder',
-			'no storage node supplied the vanilla proof',
-		);
+		const first = firstGood(this.#parts.clock, attempts, own.length + limits.winningHolders, signal);
+		return orFail(first, signal, 'winning-no-holder', 'no storage node supplied the vanilla proof');
 	}
 
-	#check(challenge: WinningChallenge, vanilla: Uint8Array): Promise<Uint8Array> {
+	#check(challenge: WinningChallenge, read: Vanilla): Promise<Vanilla> {
 		const { checker, folder } = this.#parts;
 		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
-		return withChecked(checker, path, challenge, vanilla, async () => vanilla);
+		return withChecked(checker, path, challenge, read.vanilla, async () => read);
 	}
 
-	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<Uint8Array> {
+	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<SectorRead> {
 		const { self, local, clock } = this.#parts;
 		if (peer === self) return generateVanilla(local, challenge, clock, signal);
-		return decodeVanillaAnswer(await this.#ask(peer, { kind: 'open', challenge }, signal), challenge);
+		const ask = { kind: 'open', challenge } as const;
+		return decodeVanillaAnswer(await this.#ask(peer, ask, ask, signal), challenge);
 	}
 
 	/** A restarting prover may be warm in time. Only Lotus, which passes `read`, has a prover to fall back on. */
@@ -178,7 +190,8 @@ export class WinningRequests {
 		const answers = asked.map(async (peer): Promise<Offer[]> => {
 			try {
 				if (peer === self) return prover === undefined ? [] : [{ peer, usualMs: prover.offer(proofType) }];
-				const answer = await this.#ask(peer, { kind: 'offer', proofType, miner }, signal, limits.winningOfferMs);
+				const ask = { kind: 'offer', proofType, miner } as const;
+				const answer = await this.#ask(peer, ask, ask, signal, limits.winningOfferMs);
 				return [{ peer, usualMs: decodeOfferAnswer(answer) }];
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
@@ -195,27 +208,27 @@ export class WinningRequests {
 		offers: readonly Offer[],
 		signal: AbortSignal,
 	): Promise<{ readonly proof: Uint8Array; readonly peer: NodeId }> {
-		const attempts = offers.map(({ peer, usualMs }) => ({
-			go: async (until: AbortSignal) => {
-				const proof = await this.#ofProver(peer, challenge, vanilla, until);
-				await this.#verify(peer, challenge, proof, until);
-				return { proof, peer };
-			},
-			patienceMs: Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
-		}));
+		const prove = async (place: Place, until: AbortSignal) => {
+			const proof = await this.#ofProver(place, challenge, vanilla, until);
+			await this.#verify(place.peer, challenge, proof, until);
+			return { proof, peer: place.peer };
+		};
 		const code = offers.length === 0 ? 'winning-no-prover' : 'winning-failed';
-		return this.#first(attempts, limits.winningProvers, signal, code, 'no prover returned a valid proof');
+		const first = proveSoonest(this.#parts.clock, offers, prove, signal);
+		return orFail(first, signal, code, 'no prover returned a valid proof');
 	}
 
 	async #ofProver(
-		peer: NodeId,
+		{ peer, maxAhead, isRace }: Place,
 		challenge: WinningChallenge,
 		vanilla: Uint8Array,
 		signal: AbortSignal,
 	): Promise<Uint8Array> {
 		const { self, prover } = this.#parts;
-		if (peer === self && prover !== undefined) return prover.prove(challenge, vanilla, signal);
-		return decodeProofAnswer(await this.#ask(peer, { kind: 'prove', challenge, vanilla }, signal));
+		if (peer === self && prover !== undefined) return prover.prove(challenge, vanilla, signal, maxAhead);
+		const ask = { kind: 'prove', challenge, vanilla } as const;
+		// A prover of release 0.5 would queue a race ahead of another block.
+		return decodeProofAnswer(await this.#ask(peer, { ...ask, maxAhead }, isRace ? undefined : ask, signal));
 	}
 
 	async #verify(peer: NodeId, challenge: WinningChallenge, proof: Uint8Array, signal: AbortSignal): Promise<void> {
@@ -230,30 +243,27 @@ export class WinningRequests {
 		});
 	}
 
+	/** `older` goes to a peer that has only version 1 of the protocol. */
 	#ask(
 		peer: NodeId,
 		ask: WinningRequest,
+		older: WinningRequest | undefined,
 		signal: AbortSignal,
 		timeoutMs: number = limits.winningMs,
 	): Promise<Uint8Array> {
-		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes };
+		const fallback = older && { fallback: { protocol: WINNING_PROTOCOL_1, request: encodeWinningRequest(older) } };
+		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes, ...fallback };
 		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);
 	}
+}
 
-	async #first<T>(
-		attempts: readonly Attempt<T>[],
-		width: number,
-		signal: AbortSignal,
-		code: string,
-		message: string,
-	): Promise<T> {
-		try {
-			return await firstGood(this.#parts.clock, attempts, width, signal);
-		} catch (cause) {
-			signal.throwIfAborted();
-			if (!isPosterError(cause)) throw cause;
-			throw new PosterError(code, `${message}: ${cause.message}`, { cause, advice: ADVICE });
-		}
+async function orFail<T>(step: Promise<T>, signal: AbortSignal, code: string, message: string): Promise<T> {
+	try {
+		return await step;
+	} catch (cause) {
+		signal.throwIfAborted();
+		if (!isPosterError(cause)) throw cause;
+		throw new PosterError(code, `${message}: ${cause.message}`, { cause, advice: ADVICE });
 	}
 }
 

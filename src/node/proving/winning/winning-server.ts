@@ -8,11 +8,12 @@ import {
 	encodeWinningAnswer,
 	encodeWinningRefusal,
 	WINNING_PROTOCOL,
+	WINNING_PROTOCOL_1,
 } from '../../../codec/winning-wire.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
+import type { SectorRead, WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -21,9 +22,13 @@ import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import type { WinningProver } from './winning-prover.ts';
 
+export interface LocalSectors extends LocalVanilla {
+	readonly pathOf?: (challenge: WinningChallenge) => string | undefined;
+}
+
 export interface WinningServerParts extends Needs<'clock' | 'metrics'> {
 	/** Undefined without the storage role. */
-	readonly local: LocalVanilla | undefined;
+	readonly local: LocalSectors | undefined;
 	/** Undefined without WinningPoSt parameters. */
 	readonly prover: WinningProver | undefined;
 	/** Rate limit per peer and miner. */
@@ -40,33 +45,39 @@ export class WinningServer {
 	}
 
 	serveOn(streams: Streams): void {
-		streams.onCall(
-			WINNING_PROTOCOL,
-			limits.winningBytes,
-			async (peer, bytes, signal) => {
-				const ask = asRequest(() => decodeWinningRequest(bytes));
-				try {
-					const content = await this.#answer(peer, ask, signal);
-					this.#count(ask, 'good');
-					return encodeWinningAnswer(content);
-				} catch (error) {
-					if (!isPosterError(error)) throw error;
-					this.#count(ask, error.code);
-					return encodeWinningRefusal(error.code);
-				}
-			},
-			'costly',
-		);
+		for (const protocol of [WINNING_PROTOCOL, WINNING_PROTOCOL_1]) {
+			streams.onCall(
+				protocol,
+				limits.winningBytes,
+				async (peer, bytes, signal) => {
+					const ask = asRequest(() => decodeWinningRequest(bytes));
+					try {
+						const answer = await this.#answer(peer, ask, protocol === WINNING_PROTOCOL, signal);
+						this.#count(ask, 'good');
+						return answer;
+					} catch (error) {
+						if (!isPosterError(error)) throw error;
+						this.#count(ask, error.code);
+						return encodeWinningRefusal(error.code);
+					}
+				},
+				'costly',
+			);
+		}
 	}
 
-	async #answer(peer: NodeId, ask: WinningRequest, signal: AbortSignal): Promise<Uint8Array | number> {
+	async #answer(peer: NodeId, ask: WinningRequest, namesPath: boolean, signal: AbortSignal): Promise<Uint8Array> {
 		const { local, prover, serves, budget, clock } = this.#parts;
 		const miner = ask.kind === 'offer' ? ask.miner : ask.challenge.miner;
 		if (!serves(peer, miner)) throw refused('winning-not-served', 'this node does not serve that miner for the peer');
-		if (ask.kind === 'offer') return present(prover).offer(ask.proofType);
+		if (ask.kind === 'offer') return encodeWinningAnswer(present(prover).offer(ask.proofType));
+		// A request for a place in the queue that is taken does not use up the miner's budget.
+		if (ask.kind === 'prove') prover?.admit(ask.challenge.proofType, ask.maxAhead);
 		if (!budget.take(`${ask.kind} ${peer} ${miner}`)) throw refused('winning-budget', 'too many requests in one epoch');
-		if (ask.kind === 'prove') return present(prover).prove(ask.challenge, ask.vanilla, signal);
-		return generateVanilla(local, ask.challenge, clock, signal);
+		if (ask.kind === 'prove')
+			return encodeWinningAnswer(await present(prover).prove(ask.challenge, ask.vanilla, signal));
+		const { vanilla, path } = await generateVanilla(local, ask.challenge, clock, signal);
+		return encodeWinningAnswer(vanilla, namesPath ? path : undefined);
 	}
 
 	#count({ kind }: WinningRequest, outcome: string): void {
@@ -79,17 +90,18 @@ export class WinningServer {
  * spinning up. Rejects with `winning-not-here` or the signal's reason.
  */
 export async function generateVanilla(
-	local: LocalVanilla | undefined,
-	{ proofType, miner, randomness, sector }: WinningChallenge,
+	local: LocalSectors | undefined,
+	challenge: WinningChallenge,
 	clock: Clock,
 	signal: AbortSignal,
-): Promise<Uint8Array> {
+): Promise<SectorRead> {
+	const { proofType, miner, randomness, sector } = challenge;
 	if (local === undefined) throw refused('winning-not-here', 'this node has no storage role');
 	for (;;) {
 		const groups = await Array.fromAsync(local.generate({ proofType, miner, randomness, sectors: [sector] }, signal));
 		const record = groups.flat()[0];
 		assert(record !== undefined, 'each sector is answered');
-		if ('proof' in record) return record.proof;
+		if ('proof' in record) return { vanilla: record.proof, path: local.pathOf?.(challenge) };
 		if (record.failure !== 'unavailable') {
 			throw refused('winning-not-here', `cannot generate the vanilla proof: ${record.failure}`);
 		}

@@ -221,7 +221,7 @@ test('a disk that sleeps is asked again until it answers', async () => {
 	const answer = mesh.streams.call(nodeId('sleeps'), WINNING_PROTOCOL, ask, options);
 	await until('it was asked again', () => source.attempts.length > 1);
 	source.failures.clear();
-	assert.deepEqual([...decodeVanillaAnswer(await answer, challenge)], [...vanilla]);
+	assert.deepEqual([...decodeVanillaAnswer(await answer, challenge).vanilla], [...vanilla]);
 });
 
 /** Keeps the timeouts, and runs `onSleep` in place of each pause. */
@@ -278,12 +278,12 @@ test('a peer is served only for its miners, and malformed requests are rejected'
 	await assert.rejects(call(encodeCbor([9, 9])), { code: 'stream-bad-request' });
 });
 
-test('a WinningPoSt pauses WindowPoSt, a second one queues, and a third is refused', async () => {
+test('a WinningPoSt pauses WindowPoSt, a second one queues, and a third that cannot wait for both is refused', async () => {
 	const { slot, prover, told } = await proverOf();
 	slot.hold();
 	const first = prover.prove(challenge, vanilla, never);
 	const second = prover.prove(challenge, vanilla, never);
-	await assert.rejects(prover.prove(challenge, vanilla, never), { code: 'winning-busy' });
+	await assert.rejects(prover.prove(challenge, vanilla, never, 1), { code: 'winning-busy' });
 	await until('the first begins', () => told.length > 0);
 	assert.deepEqual(told, ['stopped']);
 	slot.release();

@@ -1,0 +1,70 @@
+/**
+ * Gives a WinningPoSt to the prover that will finish it first. Requests enter at several nodes at once, so only a prover
+ * knows its queue. A request therefore asks for one place after another, in the order of their expected finishing
+ * times, until a prover still has that place free.
+ */
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import { type Attempt, firstGood } from './first-good.ts';
+
+export interface Offer {
+	readonly peer: NodeId;
+	readonly usualMs: number;
+}
+
+export interface Place {
+	readonly peer: NodeId;
+	readonly maxAhead: number;
+	/** Another prover has the request already. */
+	readonly isRace: boolean;
+}
+
+/** The most proofs that may be ahead of a request. Its turn must come before its timeout. */
+export function mostAhead(usualMs: number): number {
+	return Math.min(limits.winningQueue, Math.ceil(limits.winningMs / usualMs) - 1);
+}
+
+/** `offers` is sorted, fastest first. Rejects with a prover's failure or the signal's reason. */
+export async function proveSoonest<T>(
+	clock: Clock,
+	offers: readonly Offer[],
+	prove: (place: Place, signal: AbortSignal) => Promise<T>,
+	signal: AbortSignal,
+): Promise<T> {
+	/** The provers that have this request or have failed at it. */
+	const used = new Set<NodeId>();
+	let failure: unknown;
+	const attempt = ({ peer, usualMs }: Offer, maxAhead: number, isRace: boolean): Attempt<T> => ({
+		patienceMs:
+			maxAhead * usualMs + Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
+		go: async (until) => {
+			if (used.has(peer)) throw new PosterError('winning-busy', 'the prover has this request already');
+			used.add(peer);
+			return prove({ peer, maxAhead, isRace }, until).catch((error: unknown) => {
+				// A prover of release 0.5 fails every race, and still takes the request if the first prover fails.
+				if (isBusy(error) || isRace) used.delete(peer);
+				if (failure === undefined || !(isBusy(error) || isRace)) failure = error;
+				throw error;
+			});
+		},
+	});
+	const queued = offers
+		.flatMap((offer) => Array.from({ length: mostAhead(offer.usualMs) + 1 }, (_, ahead) => ({ offer, ahead })))
+		.sort((a, b) => (a.ahead + 1) * a.offer.usualMs - (b.ahead + 1) * b.offer.usualMs || a.ahead - b.ahead)
+		.map(({ offer, ahead }) => attempt(offer, ahead, false));
+	const racing = offers.map((offer) => attempt(offer, 0, true));
+	// The race starts late, so that the other wins of this epoch get the free provers first.
+	const both = [queued, racing].map((attempts) => ({
+		go: (until: AbortSignal) => firstGood(clock, attempts, 1, until),
+		patienceMs: limits.winningRaceMs,
+	}));
+	return firstGood(clock, both, 1, signal).catch((error: unknown) => {
+		throw signal.aborted ? error : (failure ?? error);
+	});
+}
+
+function isBusy(error: unknown): boolean {
+	return isPosterError(error) && (error.meta['code'] ?? error.code) === 'winning-busy';
+}
