@@ -8,7 +8,7 @@ import { currentLoad, neededMs } from '../../src/core/leases/load.ts';
 import type { State } from '../../src/core/poster.ts';
 import { inspect, longEpochMs } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { hex32, type WorkId } from '../../src/domain/ids.ts';
+import { type ActorId, hex32, type WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { SimNode } from './node.ts';
@@ -41,6 +41,10 @@ interface Call {
 
 export class Callers {
 	readonly counts = { answered: 0, reported: 0, excused: 0 };
+	/** The partitions for which a caller got a proof of every sector. */
+	readonly whole = new Set<WorkId>();
+	/** False for a machine that takes no requests for the miner. */
+	hasAdapter = (node: SimNode, _miner: ActorId): boolean => node.config.roles.join() !== 'bootstrap';
 	readonly #world: World;
 	readonly #calls = new Set<Call>();
 	readonly #listed = new Map<SimNode, { readonly works: string; readonly at: number }>();
@@ -97,7 +101,7 @@ export class Callers {
 		const { nodes } = this.#world;
 		const { node } = call;
 		const isOpen = node.isAwake && !node.stopper.isDraining && this.#world.isHonest(node);
-		if (isOpen && node.config.roles.join() !== 'bootstrap') call.life = node.life;
+		if (isOpen && this.hasAdapter(node, call.item.miner)) call.life = node.life;
 		else Object.assign(call, { life: null, node: nodes[(node.index + 1) % nodes.length] });
 	}
 
@@ -122,6 +126,7 @@ export class Callers {
 		this.#calls.delete(call);
 		if ('proof' in outcome) {
 			this.counts.answered++;
+			if (call.request.sectorRoot === call.item.sectorRoot) this.whole.add(call.item.id);
 			return;
 		}
 		this.counts.reported += outcome.unreadable.size;
