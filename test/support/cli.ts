@@ -15,7 +15,7 @@ export interface CliResult {
 export const NOTHING_TO_DISCOVER = {
 	...{ FULLNODE_API_INFO: '', MINER_API_INFO: '', STORAGE_API_INFO: '', CUDA_VISIBLE_DEVICES: '' },
 	...Object.fromEntries(
-		['LOTUS', 'LOTUS_MINER', 'LOTUS_WORKER', 'DAMOCLES'].map((name) => [`${name}_PATH`, '/nonexistent']),
+		['LOTUS', 'LOTUS_MINER', 'LOTUS_WORKER', 'DAMOCLES', 'CURIO_REPO'].map((name) => [`${name}_PATH`, '/nonexistent']),
 	),
 };
 

@@ -2,11 +2,22 @@
 import { randomBytes } from 'node:crypto';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { minerAddress } from '../../codec/address.ts';
-import { hasSender, ROLES, type Role, type Roster, type RosterMiner, withoutSender } from '../../domain/roster.ts';
+import type { Caller } from '../../compat/adapter-list.ts';
+import {
+	hasSender,
+	minerIds,
+	ROLES,
+	type Role,
+	type Roster,
+	type RosterMiner,
+	withoutSender,
+} from '../../domain/roster.ts';
 import { type Config, checkNetwork, configuredRoles } from '../../node/base/config/config.ts';
 import { createHome, homePaths, requireNewHome } from '../../node/base/home/home.ts';
 import { saveRoster, signRoster } from '../../node/base/membership/roster-file.ts';
+import { startInWatchMode } from '../../node/proving/modes/first-modes.ts';
 import { missingParameters } from '../../node/proving/params/required.ts';
+import { attachmentFor } from '../../node/setup/discovery/attach.ts';
 import { draftConfig } from '../../node/setup/discovery/draft.ts';
 import { type Survey, surveyChain, surveyMachine, surveyMiner } from '../../node/setup/discovery/survey.ts';
 import { MAX_SLOTS } from '../../node/setup/join/messages.ts';
@@ -14,7 +25,7 @@ import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
 import { printJson, printText } from '../output.ts';
-import { renderChoices } from '../render/choices.ts';
+import { renderChoices, renderSteps } from '../render/choices.ts';
 
 export interface InitOptions extends NewHomeOptions {
 	readonly site: string;
@@ -35,13 +46,18 @@ export async function init(options: InitOptions): Promise<void> {
 
 async function createMesh(options: InitOptions): Promise<void> {
 	const { root, config: file, operatorKey } = homePaths(options.home);
+	const { attach } = options;
+	if (attach !== undefined && hasOwnConfig(file)) {
+		throw usageError(`--attach writes the config, but ${file} exists`, 'Move that file away, or pass another --home.');
+	}
 	const discover = !isManualSetup(options);
 	const survey = await surveyMachine({ ...options, discover }, process.env, file);
 	await surveyMiner(survey);
 	await surveyChain(survey);
+	const attachment = attach && (await attachmentFor(attach, survey.findings, root));
 	const miners = minersOf(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
-	const draft = await draftConfig(survey, { file, roles: options.roles, miners });
+	const draft = await draftConfig(survey, { file, roles: options.roles, miners, defaults: attachment?.sections ?? {} });
 	checkNetwork(draft.config, network);
 	const config = hasOwnConfig(file) ? undefined : draft.config;
 	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
@@ -52,10 +68,15 @@ async function createMesh(options: InitOptions): Promise<void> {
 	// Sign before writing, so that an invalid roster leaves no partial home behind.
 	const signed = signRoster(roster, operator);
 	const { chosen, notes } = await writeConfig(file, draft, roster, survey);
-	await saveRoster(
-		await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } }),
-		signed,
-	);
+	const home = await createHome(root, { identity, meshKey: randomBytes(MESH_KEY_BYTES), operator: { key: operator } });
+	const watches = attach !== undefined && roles.includes('chain');
+	if (watches) await startInWatchMode(home.paths, operator, minerIds(roster));
+	await saveRoster(home, signed);
+	if (attach !== undefined) {
+		chosen.push({ setting: 'attached to', value: attach, source: null });
+		if (watches) chosen.push({ setting: 'mode', value: 'watch', source: null });
+		notes.push(...blindSpots(attach, roles));
+	}
 	if (!discover && config !== undefined) {
 		notes.push(
 			'With --miner and --sender, init leaves the config to you. To take it from Lotus or Damocles, delete this new home and repeat the command with --discover.',
@@ -64,7 +85,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	if (survey.findings.get('network') === undefined) {
 		notes.push('No full node named the network. If it is not mainnet, run `poster-node roster network NAME`.');
 	}
-	if (!miners.every(hasSender)) {
+	if (attach === undefined && !miners.every(hasSender)) {
 		notes.push('The mesh sends no proofs for a miner without a sender. To add one later, see docs/setup.md.');
 	}
 	if (options.json) {
@@ -78,6 +99,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 			roles,
 			chosen,
 			notes,
+			...(attachment && { attach, mode: watches ? 'watch' : null, steps: attachment.steps }),
 		});
 	}
 	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
@@ -85,6 +107,25 @@ async function createMesh(options: InitOptions): Promise<void> {
 	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
 	printText('A spare key can replace it: poster-node roster operator add spare --out FILE');
 	printText(`Next: ${nextStep(options, config)}poster-node start${homeFlag(root)}`);
+	if (attachment !== undefined) printText(renderSteps(attachment.steps));
+}
+
+/** What an attached mesh with these roles cannot see or do. */
+function blindSpots(attach: Caller, roles: readonly Role[]): string[] {
+	const [hasChain, hasStorage] = [roles.includes('chain'), roles.includes('storage')];
+	const noSectors =
+		attach === 'damocles'
+			? 'The mesh has no sectors yet, and Damocles does not supply them. To add them before you change the manager'
+			: 'The mesh has no sectors, so it cannot check them. To add them';
+	return [
+		hasChain
+			? []
+			: 'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/migrating.md#watch-mode.',
+		hasStorage ? [] : `${noSectors}, see docs/migrating.md#sectors.`,
+		hasChain && hasStorage
+			? 'Sectors on other machines count as at risk until a node can read them. See docs/migrating.md#sectors.'
+			: [],
+	].flat();
 }
 
 /** Peers count on what the roster grants. All roles are granted only if the operator still has to write the config. */
@@ -101,12 +142,14 @@ function nextStep({ home, roles }: InitOptions, config: Config | undefined): str
 	return mustFetch ? `poster-node params fetch${homeFlag(root)} && ` : '';
 }
 
-function minersOf({ findings, flags: { sender = [], wallet } }: Survey): RosterMiner[] {
+function minersOf({ findings, flags: { sender = [], wallet, attach } }: Survey): RosterMiner[] {
 	const miner = findings.get('miners') ?? [];
 	if (miner.length === 0) {
 		throw usageError(
 			['init found no miner', ...findings.notes].join('\n  '),
-			'Pass --miner, set MINER_API_INFO, or pass --from with a Lotus or Damocles config. Example: poster-node init --miner f01000',
+			attach === 'curio'
+				? 'Run `curio config get base > base.toml` and pass --from base.toml, or pass --miner.'
+				: 'Pass --miner, set MINER_API_INFO, or pass --from with a Lotus or Damocles config. Example: poster-node init --miner f01000',
 		);
 	}
 	if (miner.length !== sender.length && (sender.length > 0 || wallet !== undefined)) {

@@ -27,6 +27,8 @@ Values without a flag come from --from, FULLNODE_API_INFO, MINER_API_INFO and th
 With both --miner and --sender, you write the config, unless you add --discover, --from, --roles or a machine flag.
 
 Examples:
+  poster-node init --attach lotus
+  poster-node init --attach curio --from base.toml
   poster-node init --sender f3…
   poster-node init --from ~/.damocles-manager
   poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
@@ -41,11 +43,16 @@ Examples:
 export function addHomeCommands(root: Command): void {
 	const init = root
 		.command('init')
-		.description("create a new mesh from this machine's Lotus or Damocles setup, or join one")
+		.description("create a new mesh from this machine's Lotus, Curio or Damocles setup, or join one")
 		.addOption(homeOption())
 		.option('--name <name>', 'name of this machine in the roster (default: its host name)', nameText)
 		.option('--site <name>', 'site or data center of this machine', nameText, 'main')
-		.option('--from <path>', 'Lotus or Damocles repo or config file to read (repeatable)', pathList)
+		.addOption(
+			new Option('--attach <system>', 'prove for this system, which keeps sending the proofs')
+				.choices(['lotus', 'curio', 'damocles'])
+				.conflicts(['sender', 'wallet', 'join']),
+		)
+		.option('--from <path>', 'Lotus, Curio or Damocles repo or config file to read (repeatable)', pathList)
 		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
 		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)

@@ -57,3 +57,15 @@ export function renderChoices(choices: readonly Choice[], notes: readonly string
 	});
 	return [...lines, ...notes.map((note) => `Note: ${safeText(note)}`)].join('\n');
 }
+
+/** The changes to make in an attached system. */
+export function renderSteps(steps: readonly string[]): string {
+	const lines = steps.map(
+		(step, i) =>
+			`  ${i + 1}. ${step
+				.split('\n')
+				.map((line) => safeText(line))
+				.join('\n       ')}`,
+	);
+	return ['Once the node is running, and while no deadline is due:', ...lines].join('\n');
+}

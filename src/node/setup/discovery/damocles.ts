@@ -71,6 +71,7 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 				: { section: { damocles_config: file }, paths: stores },
 		prover: proverOf(provers, dirname(file)),
 		winning: winpost.length > 0 ? {} : undefined,
+		extProverFile: (wdpost ?? []).length + winpost.length > 0 ? file : undefined,
 		params: [...provers, ...winpost].map(({ envs }) => envs['FIL_PROOFS_PARAMETER_CACHE']).find(Boolean),
 	};
 }

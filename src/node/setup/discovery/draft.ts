@@ -108,6 +108,7 @@ async function foundLayer(
 		storage ??
 		findings.get('prover') ??
 		findings.get('sectorSizes') ??
+		flags.attach ??
 		flags.from ??
 		flags.params ??
 		flags.testParameters;

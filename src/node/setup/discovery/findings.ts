@@ -29,6 +29,8 @@ export interface Facts {
 	readonly maxFee: string;
 	/** The [winning] section. */
 	readonly winning: Table;
+	/** The ext-prover.cfg of a Damocles manager that has ext-provers. */
+	readonly extProverFile: string;
 }
 
 export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
@@ -49,6 +51,11 @@ export class Findings {
 
 	override(source: Source): void {
 		this.#sources.unshift(source);
+	}
+
+	/** Forgets what the sources so far say about one fact. */
+	drop(key: keyof Facts): void {
+		for (const source of this.#sources) Object.assign(source, { [key]: undefined });
 	}
 
 	get<K extends keyof Facts>(key: K): Facts[K] | undefined {

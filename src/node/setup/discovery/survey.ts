@@ -1,4 +1,5 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
+import type { Caller } from '../../../compat/adapter-list.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Role } from '../../../domain/roster.ts';
@@ -16,6 +17,7 @@ export const COMMAND_LINE = 'the command line';
 export interface SurveyFlags extends MachineFlags {
 	/** If false, only the flags count. */
 	readonly discover?: boolean;
+	readonly attach?: Caller;
 	readonly from?: readonly string[];
 	readonly roles?: readonly Role[];
 	readonly network?: string;
@@ -45,7 +47,7 @@ export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, 
 	const { table: shared } = await withBases({ extends: given['extends'] }, file);
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
-	await addSources(findings, flags.from ?? [], env);
+	await addSources(findings, flags, env);
 	const gpus = findings.get('prover') === undefined ? await findGpus(env) : [];
 	if (gpus.length > 0)
 		findings.add({ origin: 'nvidia-smi', prover: { slots: await gpuSlots(gpus, env), external: [] } });
@@ -106,6 +108,12 @@ async function askChain({ flags, findings }: Survey, miners: readonly ActorId[])
 		const isUnasked = origin !== COMMAND_LINE && (isComplete || flags.roles?.includes('chain') === false);
 		if (isUnasked || (isDown && flags.network !== undefined)) {
 			findings.notes.push(`Check the full node from ${origin} before you start: ${error.message}`);
+			return undefined;
+		}
+		// An attached mesh answers requests without a full node, so only one that the operator named is an error.
+		if (flags.attach !== undefined && (flags.fullNode ?? flags.tokenFile) === undefined) {
+			findings.notes.push(`Skipped the full node from ${origin}: ${error.message}`);
+			findings.drop('fullNodes');
 			return undefined;
 		}
 		throw new PosterError(error.code, `${error.message} (the full node comes from ${origin})`, {

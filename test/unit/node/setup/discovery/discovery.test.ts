@@ -1,6 +1,7 @@
 /** Discovery from repos on disk, and from a server with the recorded answers of Lotus. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { existsSync } from 'node:fs';
 import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -11,6 +12,7 @@ import { startConfig } from '../../../../../src/cli/commands/start.ts';
 import { ROLES, withoutSender } from '../../../../../src/domain/roster.ts';
 import { localMinerPaths } from '../../../../../src/node/base/config/compat-targets.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { lotusWorkerMiners } from '../../../../../src/node/base/config/live-targets.ts';
 import { readToken } from '../../../../../src/node/base/config/token-file.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
@@ -60,6 +62,9 @@ for (const [path, text] of Object.entries({
 	'miner/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
 	'damocles/sector-manager.cfg': `[Common.API]\nGateway = ["${API}"]\nToken = "${TOKEN}"\n[[Common.PersistStores]]\n[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001\n[[Miners]]\nActor = 1002`,
 	'damocles/ext-prover.cfg': `[[WdPost]]\n[WdPost.Envs]\nCUDA_VISIBLE_DEVICES = "3"\nTMPDIR = "${root}"\nFIL_PROOFS_PARAMETER_CACHE = "/params"\n[[WdPost]]\nBin = "${process.execPath}"\nArgs = ["a,b"]\nConcurrent = 2\nEnvs = { My_Key = "1" }`,
+	'curio/storage.json': JSON.stringify({ StoragePaths: [{ Path: at('disk') }] }),
+	'layers/base.toml': `[Apis]\nChainApiInfo = ["${TOKEN}:${API}"]\n[Proving]\n[[Addresses]]\nMinerAddresses = ["t01004", "t01005"]`,
+	'manager/sector-manager.cfg': `[[Common.PersistStores]]\nPath = "${at('disk')}"\n[[Miners]]\nActor = 1001`,
 	'broken/storage.json': '{"StoragePaths":[{"Path":7}]}',
 	'empty/storage.json': '{"StoragePaths":null}',
 	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
@@ -256,4 +261,62 @@ test('only a WinPost entry enables WinningPoSt', async () => {
 	const { config } = await discover({ from: [at('winning')] });
 	assert.deepEqual([config.winning !== undefined, config.proofs.params], [true, '/winning']);
 	assert.equal((await discover({ from: [at('damocles')] })).config.winning, undefined);
+});
+
+/** `init --attach` in a new home. Only watch mode leaves a settings file there. */
+async function attach(env, ...flags) {
+	const home = await mkdtemp(at('home-'));
+	const { stdout, stderr } = await cliWith(env, 'init', '--home', home, '--json', '--attach', ...flags);
+	assert.doesNotMatch(stdout + stderr, /s3cret/);
+	const report = JSON.parse(stdout);
+	if (report.error) return report;
+	assert.equal(existsSync(join(home, 'settings.cbor')), report.mode === 'watch');
+	return { ...report, config: await loadConfig(join(home, 'config.toml')) };
+}
+
+test('init --attach sets up the adapter, the sectors, WinningPoSt and watch mode for each system', async () => {
+	const env = { LOTUS_PATH: at('lotus'), MINER_API_INFO: `${TOKEN}:${API}`, CURIO_REPO_PATH: at('curio') };
+	const lotus = await attach(env, 'lotus');
+	const curio = await attach(env, 'curio', '--from', at('layers/base.toml'));
+	const worker = await attach({ ...env, DAMOCLES_PATH: at('manager') }, 'damocles');
+	const extProver = await attach(env, 'damocles', '--from', at('damocles'));
+	const all = [lotus, curio, worker, extProver];
+	for (const { roles, mode, config } of all) {
+		assert.deepEqual([roles, mode, config.winning !== undefined], [['chain', 'storage', 'prover'], 'watch', true]);
+	}
+	assert.deepEqual(
+		all.map(({ chosen, config }) => [
+			chosen[1].value,
+			...['lotusWorker', 'curio', 'damoclesWorker'].filter((key) => config[key]),
+		]),
+		[['f01234', 'lotusWorker'], ['f01004, f01005', 'curio'], ['f01001', 'damoclesWorker'], ['f01001, f01002']],
+	);
+	assert.equal(lotusWorkerMiners({ current: lotus.config, follow() {} })[0].token, TOKEN);
+	assert.ok(curio.steps[0].includes(`Address = "${curio.config.curio.listen}"`));
+	assert.ok(extProver.steps[0].includes(`"winning_post", "--home", "${extProver.home}"`));
+});
+
+test('init --attach goes on without a full node that it found and cannot use, but not without one that was named', async () => {
+	for (const [info, flags, cause] of [
+		['', [], /^Without a full node/],
+		[DOWN, [], /^Skipped the full node from FULLNODE_API_INFO/],
+		[`wrong:${API}`, [], /^Skipped the full node .*token/],
+		[`${TOKEN}:${API}`, ['--network', 'mainnet'], /^Skipped the full node .* is on calibrationnet/],
+	]) {
+		const { roles, mode, notes, config } = await attach(
+			{ FULLNODE_API_INFO: info },
+			'curio',
+			'--miner',
+			'f01000',
+			...flags,
+		);
+		assert.deepEqual([roles, mode, config.chain], [['prover'], null, undefined]);
+		assert.ok(
+			notes.some((note) => cause.test(note)),
+			notes.join('\n'),
+		);
+	}
+	const named = await attach({}, 'curio', '--miner', 'f01000', '--full-node', `wrong:${API}`);
+	assert.match(named.error.message, /token/);
+	assert.match((await attach({}, 'lotus', '--miner', 'f01000')).error.advice, /lotus-miner auth api-info/);
 });

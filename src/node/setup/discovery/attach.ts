@@ -1,0 +1,83 @@
+/** What `init --attach` adds to the config, and what the operator then changes in the other system. */
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import type { Caller } from '../../../compat/adapter-list.ts';
+import { isLoopback } from '../../../compat/listen.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Table } from '../../base/config/normalize.ts';
+import { readToken } from '../../base/config/token-file.ts';
+import type { Findings } from './findings.ts';
+
+export interface Attachment {
+	readonly sections: Table;
+	/** To be done once the node is running. Further lines of a step are text to paste. */
+	readonly steps: readonly string[];
+}
+
+const CURIO_ADDRESS = '127.0.0.1:9820';
+
+/** `home` is the node's home. Rejects `usage` without the API of lotus-miner, or like `readToken`. */
+export async function attachmentFor(caller: Caller, findings: Findings, home: string): Promise<Attachment> {
+	const { sections, steps } = await { lotus, curio, damocles }[caller](findings, home);
+	return { sections: { ...sections, winning: {} }, steps };
+}
+
+async function lotus(findings: Findings): Promise<Attachment> {
+	const api = findings.get('minerApi');
+	const info = api && parseApiInfo(api.url, 'v0');
+	const token = api?.tokenFile === undefined ? info?.token : await readToken(api.tokenFile);
+	if (info === undefined || token === undefined) {
+		throw new PosterError('usage', '--attach lotus needs the API address and an admin token of lotus-miner', {
+			advice:
+				'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.',
+		});
+	}
+	const isLocal = isLoopback(new URL(info.href).hostname.replace(/^\[|\]$/g, ''));
+	const remote =
+		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
+	const others =
+		'This node registers with one lotus-miner. Add the others to lotus_worker.api_info in its config.toml.';
+	return {
+		// A service does not inherit MINER_API_INFO from this shell, so the token is saved.
+		sections: { lotus_worker: { api_info: [`${token}:${info.href}`], ...(!isLocal && { listen: '0.0.0.0:4160' }) } },
+		steps: [
+			...(isLocal ? [] : [remote]),
+			...((findings.get('miners')?.length ?? 0) > 1 ? [others] : []),
+			'Leave DisableBuiltinWindowPoSt and DisableBuiltinWinningPoSt off under [Proving], so that lotus-miner proves by itself when the mesh cannot.',
+			'Check that `lotus-miner proving workers` lists poster-node. The node registers by itself.',
+		],
+	};
+}
+
+function curio(): Attachment {
+	return {
+		sections: { curio: { listen: CURIO_ADDRESS } },
+		steps: [
+			`Save this as poster.toml, and run \`curio config set poster.toml\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
+			'Add poster to the --layers of Curio on this machine, and restart Curio. Keep the layer off machines that seal: the mesh refuses PoRep and SnapDeals, and Curio has no local fallback.',
+		],
+	};
+}
+
+/** The manager runs either ext-provers or worker-provers, and the mesh follows the choice that it finds. */
+function damocles(findings: Findings, home: string): Attachment {
+	const file = findings.get('extProverFile');
+	if (file === undefined) {
+		return {
+			sections: { damocles_worker: { managers: ['/ip4/127.0.0.1/tcp/1789'] } },
+			steps: [
+				"If the manager is not at 127.0.0.1:1789, correct damocles_worker.managers in this node's config.toml and restart the node.",
+				'Restart the manager with `damocles-manager daemon run --poster --worker-prover` and your other flags. In this mode it computes WinningPoSt itself. To move that to the mesh too, see docs/migrating.md#damocles.',
+			],
+		};
+	}
+	const entry = (table: string, stage: string, concurrent: number): string =>
+		`[[${table}]]\nBin = "poster-node"\nArgs = ["ext-prover", "${stage}", "--home", ${JSON.stringify(home)}]\nConcurrent = ${concurrent}\nReadyTimeoutSecs = 15`;
+	return {
+		sections: {},
+		steps: [
+			`Keep a copy of ${file}, and replace its entries with:\n${entry('WdPost', 'window_post', 8)}\n${entry('WinPost', 'winning_post', 2)}`,
+			'Restart the manager with --ext-prover. It must run as the same user as this node.',
+		],
+	};
+}
