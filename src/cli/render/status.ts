@@ -1,8 +1,10 @@
 /** The text of `poster-node status`. */
 
+import type { MinerMode } from '../../domain/mode.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { duration, epochText } from '../../domain/text.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
+import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { minerText } from './deadlines.ts';
 import { notReadyReason } from './readiness.ts';
@@ -12,6 +14,13 @@ const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 	none: 'learned from other nodes',
 	following: 'following the full node',
 	lost: 'FULL NODE UNREACHABLE',
+};
+
+const MODES: Readonly<Record<MinerMode['mode'], string>> = {
+	watch: ', so the mesh proves only on request',
+	shadow: ', so another system must submit its proofs',
+	standby: ', so another system must submit its proofs',
+	active: '',
 };
 
 export function renderStatus(report: StatusReport, wallMs: number): string {
@@ -31,9 +40,13 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 				? 'no chain node; the mesh proves only on request'
 				: `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
 		],
+		...(report.fullNodes ?? []).map(
+			(one) => ['Full node', safeText(`${one.url} on ${one.node}: ${stateText(one)}`)] as const,
+		),
 		['State', notReadyReason(report) ?? (report.chainStalled ? 'the chain head is stalled' : 'in sync')],
 		...(report.miners ?? []).map((miner) => ['Miner', `${minerText(miner)}, at epoch ${miner.epoch}`] as const),
 		...modeLines(report),
+		...(report.adapters ?? []).map((adapter) => ['Adapter', adapterText(adapter, wallMs)] as const),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
 		...report.proofTimes.map((times) => ['Proofs', timesText(times)] as const),
@@ -55,8 +68,23 @@ function verdictLines({ verdicts = [] }: StatusReport): (readonly [string, strin
 
 function modeLines({ modes = [], chainNodes }: StatusReport): (readonly [string, string])[] {
 	if (modes.some(({ known }) => known === false)) return [['Mode', 'not known until this node has synced with a peer']];
-	const held = chainNodes === 0 ? [] : modes.filter(({ mode }) => mode !== 'active');
-	return held.map(({ miner, mode }) => ['Mode', `${miner}: ${mode}, so another system must submit its proofs`]);
+	return [...Map.groupBy(modes, ({ mode }) => mode)].map(([mode, rows]) => {
+		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : MODES[mode];
+		return ['Mode', `${rows.map(({ miner }) => miner).join(', ')}: ${mode}${meaning}`];
+	});
+}
+
+function adapterText(adapter: AdapterRow, wallMs: number): string {
+	const { name, node, miners, lastRequestWallMs: last } = adapter;
+	const request =
+		last === null ? 'no request since the start' : `last request ${duration(Math.max(0, wallMs - last))} ago`;
+	return safeText(
+		`${name} on ${node}${miners === null ? '' : ` for ${miners.join(', ')}`}: ${stateText(adapter)}, ${request}`,
+	);
+}
+
+function stateText({ state, alarm }: Connection): string {
+	return { ready: 'ready', failing: `FAILING (${alarm})`, 'node-down': 'NODE DOWN' }[state];
 }
 
 /** A release 0.1 node does not report `inactiveRoles`. */

@@ -122,7 +122,7 @@ export async function runNode(
 
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
-	watchRoles(node, members);
+	watchRoles(node, members, modes);
 	watchClocks(node, members);
 	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node)];
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);

@@ -103,7 +103,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
 	};
 	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };
-	await startInventory(node, members, []);
+	await startInventory(node, members, [], () => [], { list: () => [] });
 	startPlanning(node, monitors);
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	const claims = startClaims(node, monitors, {});

@@ -3,8 +3,10 @@ import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { type Enabled, missingRoles } from '../../base/config/roles.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from './members.ts';
 import { serveMinerRoles } from './miner-roles.ts';
+import { MissingAdapters } from './missing-adapters.ts';
 import { type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 
 export function watchRoles(
@@ -13,11 +15,13 @@ export function watchRoles(
 			readonly keeper: { onChange(listener: () => void): void };
 		},
 	members: Pick<MemberDirectory, 'list'>,
+	modes: MinerModes,
 ): void {
 	const { settings, roster, core, clock, alarms, tasks, keeper, wallet } = node;
 	/** The roster that the profiles have had time to follow. */
 	let settled = roster();
 	let changedAt = clock.now();
+	const adapters = new MissingAdapters(modes);
 	const update = tasks.guard('roles', () => {
 		if (clock.now() - changedAt >= limits.roleCheckWaitMs) settled = roster();
 		const isNew = ({ miner, sender }: (typeof settled.miners)[number]): boolean =>
@@ -30,7 +34,8 @@ export function watchRoles(
 				enabled.set(id, { ...profile, submits: [...profile.submits, ...fresh] });
 		}
 		enabled.set(core.self, { roles: core.config.roles, submits: wallet?.miners() ?? [] });
-		alarms.replace('role-missing', missingRoles(settings.current, roster(), core.self, enabled));
+		const roles = missingRoles(settings.current, roster(), core.self, enabled);
+		alarms.replace('role-missing', new Map([...roles, ...adapters.alarms(roster(), members.list(), clock.now())]));
 	});
 	keeper.onChange(() => {
 		changedAt = clock.now();

@@ -66,6 +66,8 @@ const Profile = z.object({
 	reserves: z.array(Reserve).readonly().optional(),
 	/** Absent before release 0.6. */
 	adapters: z.array(Adapter).optional(),
+	/** The URLs of its full nodes, without secrets. Absent before release 0.6. */
+	fullNodes: z.array(text).optional(),
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),

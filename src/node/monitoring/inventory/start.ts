@@ -1,11 +1,13 @@
 /** Publishes this node's profile, and serves `nodes`. */
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import type { AdapterList } from '../../../compat/adapter-list.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import { queryFlag, readQuery } from '../../base/control/body.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { slotName } from '../../proving/workers/builtin-provers.ts';
 import { thisMachine } from '../../proving/workers/resources.ts';
 import type { MemberDirectory } from './members.ts';
@@ -75,6 +77,9 @@ async function ownProfile(
 				spares.includes(name) ? [] : { name, ...accepts, device: core.deviceOf(name) },
 			),
 		reserves: core.reserveSlots(),
+		fullNodes: core.config.roles.includes('chain')
+			? fullNodesOf(settings.current).map(({ url }) => parseApiInfo(url).label)
+			: [],
 		draining: core.load().isDraining,
 		rehearsal: {
 			enabled: settings.current.rehearsal.enabled,

@@ -12,6 +12,7 @@ import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { SlotTimes } from '../../proving/prover/proof-times.ts';
 import type { ClaimDetail } from '../claims/attempts.ts';
+import type { Connections } from './connections.ts';
 
 /** Status fields that do not come from the core's view. */
 export interface NodeFacts extends OwnRoles {
@@ -36,7 +37,7 @@ export interface NodeFacts extends OwnRoles {
 	readonly miners?: readonly Omit<MinerSummary, 'deadlines' | 'paths'>[];
 }
 
-export interface StatusReport extends NodeFacts {
+export interface StatusReport extends NodeFacts, Partial<Connections> {
 	readonly id: NodeId;
 	readonly network: string;
 	readonly rosterVersion: number;

@@ -15,10 +15,11 @@ import type { Verdicts } from '../../monitoring/verdict/api.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts } from './api.ts';
+import { connectionsOf } from './connections.ts';
 import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
-export interface StatusParts extends Pick<Monitors, 'health' | 'alerts' | 'modes'> {
+export interface StatusParts extends Pick<Monitors, 'members' | 'health' | 'alerts' | 'modes'> {
 	readonly verdicts: Verdicts;
 	readonly metrics: NodeMetrics;
 	readonly loop: Pick<Loop, 'stalledMs'>;
@@ -42,7 +43,7 @@ export async function startStatus(
 		| 'tasks'
 		| 'stack'
 	>,
-	{ health, alerts, modes, verdicts, metrics, loop, proofTimes, follower }: StatusParts,
+	{ members, health, alerts, modes, verdicts, metrics, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
@@ -65,14 +66,17 @@ export async function startStatus(
 		miners: health.summaries().map(({ deadlines: _deadlines, paths: _paths, ...totals }) => totals),
 		storeStalledMs: loop.stalledMs(),
 	});
-	routes.get('/status', (context) =>
-		context.json({
+	routes.get('/status', (context) => {
+		const decided = verdicts.decide();
+		const { incidents } = alerts.report();
+		return context.json({
 			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 			modes: modes.rows(roster()),
-			verdicts: verdicts.decide(),
-			meshAlarms: alerts.report().incidents,
-		}),
-	);
+			verdicts: decided,
+			meshAlarms: incidents,
+			...connectionsOf(members.list(), incidents),
+		});
+	});
 	routes.get('/modes', (context) => context.json({ miners: modes.rows(roster()) }));
 	routes.get('/peers', (context) => context.json({ peers: core.view(noItems).peers }));
 	routes.get('/times', (context) => context.json({ times: node.times.all() }));

@@ -9,26 +9,41 @@ export interface Banner {
 	readonly reason: string;
 }
 
+const POWER = {
+	critical: 'Your power is at risk',
+	unknown: 'Your power is not confirmed safe',
+	warning: 'Your power is safe for now',
+	ok: 'Your power is safe',
+};
+/** Without a chain node, the mesh knows only whether it could answer a request. */
+const REQUESTS = {
+	critical: 'The mesh is not ready for requests',
+	unknown: 'The mesh is not confirmed ready for requests',
+	warning: 'The mesh is ready for requests, with warnings',
+	ok: 'The mesh is ready for requests',
+};
+
 export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]): Banner {
+	const titles = all.some(({ requestsOnly }) => requestsOnly) ? REQUESTS : POWER;
+	const banner = (level: Banner['level'], reason: string): Banner => ({
+		level,
+		title: titles[level],
+		reason,
+	});
 	// A miner without sectors has no power that could be in doubt.
 	const verdicts = all.filter(({ cause }) => cause !== 'no-sectors');
 	const reasonOf = ({ miner, reason }: Verdict): string => (all.length > 1 ? `${miner}: ${reason}` : reason);
 	const atRisk = verdicts.find(({ state }) => state === 'at-risk');
-	if (atRisk !== undefined) return { level: 'critical', title: 'Your power is at risk', reason: reasonOf(atRisk) };
+	if (atRisk !== undefined) return banner('critical', reasonOf(atRisk));
 	const unknown = verdicts.find(({ state }) => state === 'unknown');
-	if (unknown !== undefined)
-		return { level: 'unknown', title: 'Your power is not confirmed safe', reason: reasonOf(unknown) };
+	if (unknown !== undefined) return banner('unknown', reasonOf(unknown));
 	const [first] = verdicts;
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
 	const warnings = incidents.filter(({ causedBy }) => causedBy === undefined).length;
 	if (warnings > 0) {
 		const reason = `${countOf(warnings, 'warning')} ${warnings === 1 ? 'needs' : 'need'} your attention.`;
-		return { level: 'warning', title: 'Your power is safe for now', reason };
+		return banner('warning', reason);
 	}
 	const isAlike = verdicts.every(({ reason }) => reason === first.reason);
-	return {
-		level: 'ok',
-		title: 'Your power is safe',
-		reason: isAlike ? first.reason : 'Every miner has a tested path.',
-	};
+	return banner('ok', isAlike ? first.reason : 'Every miner has a tested path.');
 }

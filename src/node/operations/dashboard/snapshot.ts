@@ -2,9 +2,12 @@
 import { limits } from '../../../domain/limits.ts';
 import type { AlertsReport } from '../../monitoring/alerts/alerts.ts';
 import type { MinerSummary } from '../../monitoring/health/api.ts';
+import type { Member } from '../../monitoring/inventory/members.ts';
 import type { NodeRow } from '../../monitoring/inventory/report.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
+import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
+import { type Connections, connectionsOf } from '../control/connections.ts';
 import type { Funds } from '../recovery/funds-watch.ts';
 import { type Banner, bannerOf } from './banner.ts';
 
@@ -18,6 +21,8 @@ export interface Reports {
 	/** The name of the replaced holder, by work id. */
 	readonly takeovers: ReadonlyMap<string, string>;
 	readonly nodes: readonly NodeRow[];
+	readonly members: readonly Member[];
+	readonly modes: readonly ModeRow[];
 }
 
 export interface PartitionBar
@@ -33,15 +38,16 @@ export interface PartitionBar
 
 export interface Snapshot
 	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
+		Connections,
 		Pick<AlertsReport, 'incidents' | 'notifiers'>,
-		Pick<Reports, 'verdicts' | 'funds' | 'miners' | 'nodes'> {
+		Pick<Reports, 'verdicts' | 'funds' | 'miners' | 'nodes' | 'modes'> {
 	readonly wallMs: number;
 	readonly verdict: Banner;
 	readonly partitions: readonly PartitionBar[];
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
-	const { claims, alerts, verdicts, funds, miners, nodes, takeovers } = reports;
+	const { claims, alerts, verdicts, funds, miners, nodes, members, modes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
 	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
@@ -59,6 +65,8 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		notifiers,
 		miners,
 		nodes,
+		modes,
+		...connectionsOf(members, incidents),
 		partitions,
 	};
 }

@@ -23,7 +23,7 @@ export async function startDashboard(
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
-	const { members, health, history, alerts, verdicts } = monitors;
+	const { members, health, history, alerts, verdicts, modes } = monitors;
 	// A lease names the holder that it replaces only while it lasts.
 	const takeovers = new Map<WorkId, string>();
 	node.tasks.every('dashboard', limits.dashboardSnapshotMs, () => {
@@ -40,6 +40,8 @@ export async function startDashboard(
 		reports: () => ({
 			claims: claims(false),
 			nodes: members.report().nodes,
+			members: members.list(),
+			modes: modes.rows(node.roster()),
 			alerts: alerts.report(),
 			miners: health.summaries(),
 			verdicts: verdicts.list(),

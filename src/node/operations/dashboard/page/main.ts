@@ -5,6 +5,7 @@ import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { Alarms } from './alarms.ts';
+import { Adapters, FullNodes } from './connections.ts';
 import { Deadlines } from './deadlines.ts';
 import { number } from './format.ts';
 import { Nodes, Storage } from './machines.ts';
@@ -34,7 +35,7 @@ function Page(): VNode {
 		</header>
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
-			${data && [Miners, Alarms, Deadlines, Partitions, Nodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
+			${data && [Miners, Alarms, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
 			${data && html`<${Plots} theme=${theme} />`}
 		</main>`;
 }

@@ -1,4 +1,4 @@
-/** Each miner's verdict, power and funds. */
+/** Each miner's verdict, mode, power and funds. */
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import type { Verdict } from '../../../monitoring/verdict/api.ts';
@@ -8,6 +8,12 @@ import { card, tag, useFirst, withCode } from './parts.ts';
 
 /** Worst first. */
 const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
+const MODES = {
+	watch: 'proves on request',
+	shadow: 'sends nothing',
+	standby: 'sends if needed',
+	active: 'sends every proof',
+};
 const YEAR_DAYS = 365;
 
 export function Miners(snapshot: Snapshot): VNode | null {
@@ -20,17 +26,18 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return card('Miners', null, html`<ul>${shown.map((verdict) => row(verdict, snapshot))}</ul>${more}`);
 }
 
-function row(verdict: Verdict, { miners, funds, verdict: banner }: Snapshot): VNode {
-	const { miner, state, reason, advice, powerBytes, leftMs, evidenceAgeMs } = verdict;
+function row(verdict: Verdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
+	const { miner, state, reason, advice, powerBytes, leftMs, evidenceAgeMs, requestsOnly } = verdict;
 	const summary = miners.find((one) => one.miner === miner);
 	const sender = funds.find((one) => one.miner === miner);
+	const mode = modes.find((one) => one.miner === miner);
 	const stakes = [
 		powerBytes === null ? [] : `${size(powerBytes)} at stake`,
 		leftMs === null ? [] : `${duration(leftMs)} left`,
 	].flat();
 	const adjusted = summary?.qualityAdjustedBytes;
 	return html`<li key=${miner} class="miner" aria-label=${miner}>
-		<h3>${miner} ${tag(TONES[state], state.replace('-', ' '))}</h3>
+		<h3>${miner} ${tag(TONES[state], state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' '))}</h3>
 		<div>
 			${stakes.length > 0 && html`<p><b>${stakes.join(', ')}</b></p>`}
 			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
@@ -38,8 +45,9 @@ function row(verdict: Verdict, { miners, funds, verdict: banner }: Snapshot): VN
 			${evidenceAgeMs !== null && html`<p class="muted">The oldest evidence is ${duration(evidenceAgeMs)} old.</p>`}
 		</div>
 		<dl>
-			${figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
-			${figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
+			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', mode?.known ? mode.mode : null, mode?.known && MODES[mode.mode])}
+			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
+			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
 		</dl>
 	</li>`;
 }

@@ -34,6 +34,18 @@ test('the banner shows the worst verdict, and a miner without sectors casts no d
 	for (const verdicts of [[], [unknown('no-sectors')]]) assert.equal(level(verdicts), 'unknown');
 });
 
+test('without a chain node the headline makes no claim about power', () => {
+	for (const [state, incidents] of [
+		['safe', []],
+		['safe', [{}]],
+		['unknown', []],
+		['at-risk', []],
+	]) {
+		assert.match(bannerOf([{ state }], incidents).title, /^Your power/);
+		assert.match(bannerOf([{ state, requestsOnly: true }], incidents).title, /^The mesh .* for requests/);
+	}
+});
+
 test('a plot has a bounded number of points, and keeps the closest call and every miss', () => {
 	const rows = Array.from({ length: 5000 }, (_, wallMs) => ({ wallMs, outcome: 'landed', marginMs: 900, gasUsed: 7 }));
 	rows[1234].marginMs = 30;

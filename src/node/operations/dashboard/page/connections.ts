@@ -1,0 +1,44 @@
+/** The adapters through which other systems request proofs, and the full nodes. */
+import { html } from 'htm/preact';
+import type { VNode } from 'preact';
+import type { Connection } from '../../control/connections.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { duration } from './format.ts';
+import { card, table, tag, useFirst } from './parts.ts';
+
+const CALLERS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
+
+export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
+	const [shown, more] = useFirst(failingFirst(adapters), 8);
+	if (shown.length === 0) return null;
+	const rows = table('Adapter table', shown, {
+		Node: ({ node }) => html`<b>${node}</b>`,
+		State: stateTag,
+		Caller: ({ caller }) => CALLERS[caller],
+		Adapter: ({ name }) => name,
+		Miners: ({ miners }) => miners?.join(', ') ?? 'any',
+		Proofs: ({ window, winning }) => [window ? 'WindowPoSt' : [], winning ? 'WinningPoSt' : []].flat().join(', '),
+		'Last request': ({ lastRequestWallMs: last }) =>
+			last === null ? 'none since the start' : `${duration(wallMs - last)} ago`,
+	});
+	return card('Adapters', null, [rows, more]);
+}
+
+export function FullNodes({ fullNodes }: Snapshot): VNode | null {
+	const [shown, more] = useFirst(failingFirst(fullNodes), 8);
+	if (shown.length === 0) return null;
+	const rows = table('Full node table', shown, {
+		Node: ({ node }) => html`<b>${node}</b>`,
+		State: stateTag,
+		URL: ({ url }) => url,
+	});
+	return card('Full nodes', null, [rows, more]);
+}
+
+function failingFirst<Row extends Connection>(rows: readonly Row[]): Row[] {
+	return rows.toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'));
+}
+
+function stateTag({ state, alarm }: Connection): VNode {
+	return tag(state === 'ready' ? 'ok' : 'critical', alarm ?? state.replace('-', ' '));
+}
