@@ -154,14 +154,14 @@ function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message:
 	}
 }
 
-/** The cause, if the mesh chose to pay twice (docs/adr/0013). */
+/** In the first two cases, the mesh chose to pay twice (docs/adr/0013). */
 function whySentTwice(landed: Message, failed: Message): Facts {
 	const advice = 'Only the gas of one message was lost. `poster-node history` shows the proof that landed.';
 	if (landed.sender !== failed.sender)
 		return { reason: `The previous sender's message landed after the new sender had taken over`, advice };
 	return landed.seenEpoch > failed.seenEpoch && landed.hash === failed.hash
 		? { reason: `The proof was sent again at nonce ${landed.nonce}, to pass a message that was stuck there`, advice }
-		: {};
+		: { reason: `Message ${failed.nonce} was paid for, although message ${landed.nonce} had proven the partition` };
 }
 
 /**
@@ -187,9 +187,8 @@ function noteFailedMessage(
 	const place = (order.indexOf(state.config.self) + 1 + codes.length * (order.length - 1)) % Math.max(1, order.length);
 	const wait = limits.confirmationEpochs + (again ? place * limits.turnEpochs : 0);
 	progressOf(state, target).retryEpoch = epoch + (hasTime ? wait : pause);
-	if (again)
-		raiseTargetAlarm(state, 'submission-fails', target, {
-			messages: codes.length,
-			code: codes.at(-1) ?? '',
-		});
+	if (!again) return;
+	const code = codes.at(-1) ?? '';
+	const reason = `${codes.length} messages landed and failed, the last with ${code.replace('exit-', 'exit code ')}`;
+	raiseTargetAlarm(state, 'submission-fails', target, { messages: codes.length, code, reason });
 }

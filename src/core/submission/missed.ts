@@ -31,9 +31,16 @@ export function detectMissed(state: Uses<'partitions' | 'submissions' | 'message
 			setWatched(state, partition, false);
 			clearAlarm(state, 'deadline-missed', id);
 		} else if (!awaited.includes(true)) {
-			raisePartitionAlarm(state, 'deadline-missed', id, { deadline: item.deadline, partition: item.partition });
+			raisePartitionAlarm(state, 'deadline-missed', id, { close: item.close, reason: whyMissed(item.close, known) });
 		}
 	}
+}
+
+function whyMissed(close: number, known: readonly Message[]): string {
+	const fate = known.every(isInvalid)
+		? 'This node knows of no message for it'
+		: "The mesh's message did not land, or failed";
+	return `No proof was on chain when the deadline closed at epoch ${close}. ${fate}.`;
 }
 
 function setWatched(state: Uses<'submissions'>, partition: Partition, watched: boolean): void {

@@ -1,5 +1,6 @@
 /** Pushes messages to the mpool, and adopts the sender's messages found there. */
 
+import { minerAddress } from '../../codec/address.ts';
 import type { Shortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Submission } from '../../domain/submission.ts';
@@ -54,11 +55,13 @@ export function noteRejection(
 	submission.rejections++;
 	logDecision(state, 'submission-refused', code, { work: id, facts: { detail } });
 	if (submission.rejections < limits.refusalsAlarming) return;
-	const cause = actor && {
-		...actor,
-		reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
-		advice: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
-	};
+	const cause = actor
+		? {
+				...actor,
+				reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
+				advice: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
+			}
+		: { reason: `The message could not be sent: ${detail}` };
 	// The actor's reason replaces an earlier cause, such as a timeout.
 	if (actor && state.alarms.get(`submission-refused/${id}`)?.alarm.facts['exit'] !== actor.exit)
 		clearAlarm(state, 'submission-refused', id);
@@ -140,7 +143,9 @@ function adoptFromMpool(
 		}
 	}
 	if (known !== undefined) return;
-	raiseAlarm(state, 'foreign-message', cid, { nonce: signed.message.nonce, method: signed.message.method });
+	const { from, nonce, method } = signed.message;
+	const reason = `The mpool holds message ${nonce} of ${from}, which calls method ${method}. No known member signed it.`;
+	raiseAlarm(state, 'foreign-message', cid, { miner: minerAddress(view.miner), nonce, method, reason });
 }
 
 function findOpenPartition(

@@ -57,7 +57,7 @@ function whyStuck(view: ChainView, message: Message): Facts {
 	if (message.nonce !== next) {
 		return {
 			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
-			advice: `Look for another program's message with \`lotus mpool pending --from ${address}\`, and replace it. The mesh takes that nonce ${limits.hurryEpochs} epochs before the close.`,
+			advice: `Look for another program's message with \`lotus mpool pending --from ${address}\`, and let that program raise its fee. The mesh takes that nonce ${limits.hurryEpochs} epochs before the close.`,
 		};
 	}
 	const gas = gasOf(message);

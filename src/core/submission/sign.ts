@@ -260,9 +260,12 @@ export function onSignFailed(
 	if (sender !== undefined && replaced !== undefined) sender.replaceFailedEpoch = epoch;
 	progressOf(state, target).retryEpoch = epoch + 1;
 	logDecision(state, 'submission-refused', code, { work: id });
+	const node = nameOf(state, state.config.self);
+	const reason = `${node} has no key for the miner's current sender`;
 	raiseTargetAlarm(state, 'submission-refused', target, {
 		code,
-		detail: `signing failed on ${nameOf(state, state.config.self)}`,
+		detail: `signing failed on ${node}`,
+		reason,
 		...cause,
 	});
 }

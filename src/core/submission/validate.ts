@@ -73,7 +73,10 @@ export function onSubmission(state: SubmissionContext, statement: MessageStateme
 		logDecision(state, 'submission-refused', fault, { work: partition.item.id, peer: from });
 		// A wrong sender is no misconduct: the peer may have used another roster version.
 		if (fault === 'sender') noteOtherSender(state, partition, body.signed.message.from, statement.envelope.epoch);
-		else raisePartitionAlarm(state, 'bad-submission', from, { work: partition.item.id, fault });
+		else {
+			const reason = `A member published a message that fails the ${fault} check for its partition`;
+			raisePartitionAlarm(state, 'bad-submission', from, { work: partition.item.id, fault, reason });
+		}
 		return;
 	}
 	if (countUnvalidated(state, from) >= limits.challengeSubmissions || state.messages.size >= limits.works) {
@@ -201,7 +204,8 @@ function rejectMessage(state: Uses<'partitions'>, message: Message, fault: 'sign
 	markDead(state, message, { name: 'invalid', fault });
 	const from = authorOf(state, message);
 	logDecision(state, 'submission-refused', fault, { work: message.submission.work, peer: from });
-	raisePartitionAlarm(state, 'bad-submission', from, { work: message.submission.work, fault });
+	const reason = `A member published a message with ${fault === 'skips' ? 'unjustified skips' : `an invalid ${fault}`}`;
+	raisePartitionAlarm(state, 'bad-submission', from, { work: message.submission.work, fault, reason });
 }
 
 /** A forged message cannot use a nonce. Only its hash is kept, to recognize repeats. */

@@ -126,7 +126,7 @@ export async function runNode(
 	watchClocks(node, members);
 	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node)];
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);
-	const history = startHistory(node, members);
+	const history = startHistory(node, members, chain);
 	const ownStatus = () => ({
 		isChainLost: follower?.isUnreachable === true,
 		chainError: follower?.error,

@@ -8,7 +8,8 @@ import type { CoreReader } from '../../../core/reader.ts';
 import type { Code } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 
-export type NodeAlarmCode = Exclude<Code, AlarmCode>;
+/** Both raise `deadline-missed`, for different partitions. */
+export type NodeAlarmCode = Exclude<Code, AlarmCode> | 'deadline-missed';
 
 /** What is wrong, how to fix it, and any figures that help. */
 export type AlarmFacts = Alarm['facts'] & { readonly reason: string; readonly advice: string };

@@ -16,6 +16,7 @@ import type { MemberDirectory } from '../inventory/members.ts';
 import { EventSources } from './event-sources.ts';
 import { EventLog } from './events.ts';
 import { History } from './history.ts';
+import { type AuditedChain, MissAudit } from './miss-audit.ts';
 import { OutcomeObserver } from './observer.ts';
 import { EVENT_CHANGES, fetchChanges, fetchEvents, HISTORY_CHANGES, historySources } from './replication.ts';
 import type { HistoryReport } from './row.ts';
@@ -39,8 +40,10 @@ export function startHistory(
 		| 'queries'
 		| 'control'
 		| 'stack'
+		| 'alarms'
 	>,
 	members: MemberDirectory,
+	chain?: AuditedChain,
 ): History {
 	const { clock, log, roster, core, tasks, queries, stack } = node;
 	const history = new History(node.store, clock);
@@ -48,6 +51,7 @@ export function startHistory(
 	const sources = new EventSources(node, events);
 	const eventCursors = new Map<NodeId, number>();
 	const observer = new OutcomeObserver(core, clock, history, (id) => sources.nameOf(id));
+	const audit = chain && new MissAudit(node, chain, history);
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
 	let loading: Promise<void> | undefined;
@@ -86,6 +90,8 @@ export function startHistory(
 			setBounded(eventCursors, id, cursor, limits.rosterPeers);
 		};
 		await Promise.all([...historySources(others, minerIds(roster()))].map(fetchFrom));
+		// The fetched rows show which misses other members have reported.
+		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
 	});
 	every('save', limits.historyPollMs, save);
 	stack.defer(() =>

@@ -16,6 +16,7 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
+import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
 import { acceptedPart, type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
@@ -228,10 +229,8 @@ export class Submitter {
 		const { chain } = this.#ports;
 		const { key } = work;
 		try {
-			// Read the deadline's last epoch, before the actor clears PostSubmissions.
-			const last = await chain.tipSetByHeight(epoch(work.close - 1), (await chain.head()).key);
-			const deadlines = await chain.deadlines(work.miner, last.key);
-			this.#options.enqueue({ type: 'looked-back', key, posted: deadlines[work.deadline]?.postSubmissions ?? null });
+			const { posted } = await readClosedDeadline(chain, work, await chain.head());
+			this.#options.enqueue({ type: 'looked-back', key, posted });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.debug(

@@ -367,7 +367,14 @@ test('a second rejected push raises an alarm with the reason, until the mpool ac
 	assert.deepEqual(raised?.alarm, {
 		code: 'submission-refused',
 		subject: submission.work,
-		facts: { miner: 'f01000', deadline: 3, partition: 0, code: 'chain-rpc', detail },
+		facts: {
+			miner: 'f01000',
+			deadline: 3,
+			partition: 0,
+			code: 'chain-rpc',
+			detail,
+			reason: `The message could not be sent: ${detail}`,
+		},
 	});
 	bench.see(NOW + 2);
 	assert.equal(of(bench.give({ type: 'pushed', cid: submission.cid, code: null }), 'alarm-cleared').length, 1);

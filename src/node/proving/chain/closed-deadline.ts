@@ -1,0 +1,55 @@
+/** Reads from past chain state what became of a closed deadline's partitions. */
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import { epoch } from '../../../domain/ids.ts';
+import type { WorkItem } from '../../../domain/work.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import { sectorsToProve } from './due-partitions.ts';
+
+type PastChain = Pick<Chain, 'tipSetByHeight' | 'deadlines' | 'partitions'>;
+
+export interface ClosedDeadline {
+	/** The partitions that any sender proved. */
+	readonly posted: Bitfield;
+	/** The number of sectors that were due, by missed partition. */
+	readonly missed: ReadonlyMap<number, number>;
+}
+
+/**
+ * The actor clears PostSubmissions at the close, so no tipset shows a proof that landed in the last one before it. Such a
+ * proof shows only in that the sectors did not become faulty. Rejects with the errors of the chain.
+ */
+export async function readClosedDeadline(
+	chain: PastChain,
+	{ miner, deadline, close }: Pick<WorkItem, 'miner' | 'deadline' | 'close'>,
+	head: TipSet,
+): Promise<ClosedDeadline> {
+	const last = await chain.tipSetByHeight(epoch(close - 1), head.key);
+	const shown = (await chain.deadlines(miner, last.key))[deadline]?.postSubmissions ?? Bitfield.empty;
+	const unproven = (await chain.partitions(miner, deadline, last.key))
+		.map((state, partition) => ({ partition, due: sectorsToProve(state) }))
+		.filter(({ partition, due }) => due.size > 0 && !shown.has(partition));
+	const missed = new Map<number, number>();
+	if (unproven.length === 0) return { posted: shown, missed };
+	// A tipset shows its parent's state, and the parent must have run the cron of the deadline's last epoch.
+	const closing = last.height === close - 1 ? last : await tipSetFrom(chain, close, head);
+	const after = await chain.partitions(miner, deadline, (await tipSetFrom(chain, closing.height + 1, head)).key);
+	const late: number[] = [];
+	for (const { partition, due } of unproven) {
+		const { live = Bitfield.empty, faulty = Bitfield.empty } = after[partition] ?? {};
+		if (due.intersect(live).subtract(faulty).size > 0) late.push(partition);
+		else if (due.intersect(faulty).size > 0) missed.set(partition, due.size);
+	}
+	return { posted: shown.union(Bitfield.of(late)), missed };
+}
+
+/** A tipset at the height, or soon after it if that is a null round. */
+async function tipSetFrom(chain: PastChain, height: number, head: TipSet): Promise<TipSet> {
+	if (head.height < height) throw new PosterError('chain-timeout', `the chain has not reached epoch ${height}`);
+	for (let step = 0; height + step < head.height; step = 2 * step + 1) {
+		const found = await chain.tipSetByHeight(epoch(height + step), head.key);
+		if (found.height >= height) return found;
+	}
+	return head;
+}
