@@ -1,6 +1,5 @@
 /** Asks the simulator whether the next deadline lands in a damaged mesh. */
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { limits } from '../../../src/domain/limits.ts';
 import { skipsOf } from '../chain.ts';
 import type { SimNode } from '../node.ts';
 import { closeEpoch, type Plan, sectorsOf } from '../plan.ts';
@@ -8,7 +7,9 @@ import { World } from '../world.ts';
 import type { Damage, Fault } from './faults.ts';
 import { MINERS, OBSERVER } from './meshes.ts';
 
-const EPOCH_MS = 3_750;
+/** A run costs by its length, so epochs are short and a standby mesh steps in early. */
+const EPOCH_MS = 1_000;
+const STANDBY_EPOCHS = 55;
 /** After every machine has started, and before the first challenge. */
 const FAULT_MS = 2_500;
 const SHAPE = { firstChallenge: 4, miners: MINERS.length, minerStep: 0, deadlines: 1, partitions: 1, sectors: 6 };
@@ -82,7 +83,7 @@ function planOf(damage: Damage, effects): Plan {
 	// The caller makes the worst choice.
 	const entrance = stores.find((node) => damage.has(node, 'verifier')) ?? (caller ? stores[0] : OBSERVER);
 	const attached = {
-		mode: mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode },
+		mode: mode === 'standby' ? { mode, beforeCloseEpochs: STANDBY_EPOCHS } : { mode },
 		node: place(entrance),
 		supplied: caller === 'curio',
 		regroups: true,
@@ -94,7 +95,7 @@ function planOf(damage: Damage, effects): Plan {
 		epochMs: EPOCH_MS,
 		endMs,
 		calmMs: 2 * endMs,
-		proveMs: 8_000,
+		proveMs: 3_000,
 		delayMs: 150,
 		machines: members.map((member) => ({ ...member, slots: member.roles.includes('prover') ? 1 : 0 })),
 		holdings: members.map(({ name }) => Bitfield.of(heldBy(name))),

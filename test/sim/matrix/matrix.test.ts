@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../src/node/monitoring/alerts/derived.ts';
-import { notificationText } from '../../../src/node/monitoring/alerts/notification.ts';
+import { type Notification, notificationText } from '../../../src/node/monitoring/alerts/notification.ts';
 import { alarm } from '../../support/alert-mesh.ts';
 import { Damage, type Fault, faultsOf, label, namingOf, pairsOf } from './faults.ts';
 import { lands } from './lands.ts';
@@ -61,10 +61,13 @@ function isAbout(fault: Fault, incident): boolean {
 }
 
 /** Equal faults that start together may be one fault, such as a shared full node. One notification may then list both. */
-function names(fault: Fault, together: readonly Fault[], { incident, consequences = [] }): boolean {
+function notificationsOf(fault: Fault, together: readonly Fault[], sent: readonly Notification[]): Notification[] {
+	const firing = sent.filter(({ status }) => status === 'firing');
+	const own = firing.filter(({ incident }) => isAbout(fault, incident));
 	const twins = together.filter((other) => namingOf(other).codes.join() === namingOf(fault).codes.join());
-	const isOfTwin = twins.some((twin) => isAbout(twin, incident));
-	return isAbout(fault, incident) || (isOfTwin && consequences.some((one) => isAbout(fault, one)));
+	const listsBoth = ({ incident, consequences = [] }) =>
+		twins.some((twin) => isAbout(twin, incident)) && consequences.some((one) => isAbout(fault, one));
+	return own.length > 0 ? own : firing.filter(listsBoth);
 }
 
 async function judgeStory(mesh: Mesh, story: Story): Promise<string[]> {
@@ -73,7 +76,7 @@ async function judgeStory(mesh: Mesh, story: Story): Promise<string[]> {
 	const problems = new Set<string>();
 	const healthy = monitor.verdicts;
 	const togetherWith = (fault) => story.find((faults) => faults.includes(fault));
-	const naming = (fault) => sent.filter((one) => one.status === 'firing' && names(fault, togetherWith(fault), one));
+	const naming = (fault) => notificationsOf(fault, togetherWith(fault), sent);
 	const checkSafe = (damage: Damage) => {
 		for (const [index, miner] of MINERS.entries()) {
 			if (monitor.verdicts[index].state === 'safe' && !lands(damage, miner))
@@ -118,7 +121,8 @@ async function judgeStory(mesh: Mesh, story: Story): Promise<string[]> {
 async function judgeMiss(mesh: Mesh, faults: readonly Fault[], miner: number, receiver: string): Promise<string[]> {
 	const monitor = await Monitor.start(mesh, receiver);
 	const item = { work: 'a'.repeat(64), miner, deadline: DEADLINE, partition: 0, posted: false, result: null };
-	const raise = (alarms) => monitor.raise(withDerivedAlarms({ items: [item], alarms }));
+	const raise = (alarms) =>
+		monitor.raise(withDerivedAlarms({ items: [item], alarms, isShadowed: () => mesh.mode === 'shadow' }));
 	monitor.inflict(faults);
 	await monitor.runTo(CLOSE - limits.atRiskEpochs);
 	raise([]);

@@ -285,7 +285,6 @@ export class Monitor {
 			members: this.#members,
 			incidents: this.#alerts.get(OBSERVER).report().incidents,
 			miners: MINERS,
-			shadowed: mode === 'shadow' || mode === 'watch' ? MINERS : [],
 			modeOf: () => mode,
 			summaries: this.#summaries(),
 			gatherMs: 0,
