@@ -152,8 +152,11 @@ test('without a chain node, a prover fetches real sectors and tells a bad sector
 		await writeFile(replica, new Uint8Array(2048));
 		const alarm = await raised('rehearsal-failed', /store-1 answers, but cannot read .*: 2 \(failed\)/);
 		assert.equal(alarm?.facts['node'], 'store-1');
+		const own = alarmsOf(bench, 'store-1');
+		assert.equal((await own.raised('storage-unavailable', /For f0\d+ \(2\)/))?.facts['path'], path);
 		await rm(replica);
 		await cleared('rehearsal-failed');
+		await own.cleared('storage-unavailable');
 		assert.deepEqual(raisedCodes(bench), ['rehearsal-failed']);
 	});
 	bench.finish();

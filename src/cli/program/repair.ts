@@ -1,4 +1,4 @@
-/** `sectors repair`. It is declared after `sectors`. */
+/** `sectors repair` and `sectors forget`. They are declared after `sectors`. */
 import type { Command } from 'commander';
 import { assert } from '../../domain/errors.ts';
 import { count, homeOption, jsonOption, minerId, pathText } from '../options.ts';
@@ -36,5 +36,18 @@ export function addRepairCommand(root: Command): void {
 				self.error('error: repair cannot be combined with --no-holder, --one-holder or --lose');
 			}
 			await (await import('../commands/repair.ts')).repair(numbers, { home: options['home'], ...options });
+		});
+	sectors
+		.command('forget')
+		.description('without a chain node: accept that the sectors which left this node were removed on purpose')
+		.addOption(homeOption())
+		.addOption(jsonOption())
+		.addHelpText('after', '\nExamples:\n  poster-node sectors forget')
+		.action(async (_, self: Command) => {
+			const { holder, oneHolder, lose, miner, home, json } = self.optsWithGlobals();
+			if (!holder || oneHolder || lose !== undefined || miner !== undefined) {
+				self.error('error: forget cannot be combined with --miner, --no-holder, --one-holder or --lose');
+			}
+			await (await import('../commands/forget.ts')).forget({ home, json });
 		});
 }

@@ -21,8 +21,11 @@ export const rehearsalLimits = {
 	/** The sectors of a storage node from which a prover draws its samples, and how long it keeps them. */
 	rehearsalPoolSectors: 16,
 	rehearsalPoolEpochs: 240,
-	/** The sectors that a storage node offers in a mesh without a chain node. Each costs it two reads. */
+	/** The sectors of a miner without a chain node that a storage node samples or offers at once. Each costs it two reads. */
 	rehearsalStoredSectors: 4,
+	/** Without a chain node, this many sectors of a miner that leave one path within this many epochs raise an alarm. */
+	vanishedSectors: 16,
+	vanishedEpochs: 120,
 	/** A sample proof waits this long for a time without real work on its node. Then it needs only its own device. */
 	rehearsalQuietEpochs: 120,
 	/** A sample proof is hung after this many times the slot's p95, which covers a cold start with the slower engine. */

@@ -15,6 +15,7 @@ import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
 import { SpoolFolder } from '../proving/gather/spool-folder.ts';
 import type { LocalVanilla } from '../proving/gather/work-gather.ts';
+import { startEngineTrials } from '../proving/prover/engine-trials.ts';
 import { type EngineRow, Engines } from '../proving/prover/engines.ts';
 import { SlotBenchmark } from '../proving/prover/measure.ts';
 import type { PausedMs } from '../proving/prover/proof-stopwatch.ts';
@@ -104,7 +105,15 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	};
 	const keys = verifies(node.config) ? await workers.verifier.keys() : [];
 	const rehearsalSteps = (health: HealthMonitor): readonly StepSource[] =>
-		provingSteps({ ...node, health, gatherer, measuring, winningSlot, keys });
+		provingSteps({
+			...node,
+			health,
+			gatherer,
+			measuring,
+			winningSlot,
+			keys,
+			slots: startEngineTrials({ ...node, health, measuring }),
+		});
 	return { effects, storage, start, engines: () => engineRows(node, engines), rehearsalSteps };
 }
 

@@ -124,7 +124,7 @@ export async function runNode(
 	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
 	watchRoles(node, members, modes);
 	watchClocks(node, members);
-	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node)];
+	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node), repair.fileSteps];
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);
 	const history = startHistory(node, members, chain);
 	const ownStatus = () => ({

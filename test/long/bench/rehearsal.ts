@@ -91,8 +91,14 @@ const ask = async (query, { sectors }) =>
 		: { proofType: ZERO_SECTOR_TYPE, sectors: [...sectors].map((number) => ({ number, commR: ZERO_COMM_R })) };
 const sources = provingSteps({
 	settings: { current: config },
-	...{ config, clock, log, core, workers, gatherer, roster: () => roster, queries: { handle: () => undefined } },
-	...{ health: { summaries: () => summaries, ask }, proofTypes: [ZERO_SECTOR_TYPE], slotFilters: [], keys: [] },
+	...{ config, clock, log, core, workers, gatherer, roster: () => roster },
+	...{
+		health: { summaries: () => summaries, ask },
+		proofTypes: [ZERO_SECTOR_TYPE],
+		slotFilters: [],
+		keys: [],
+		slots: [],
+	},
 });
 const running = [];
 const tasks = { signal: new AbortController().signal, run: (_name, task) => running.push(task()) };

@@ -5,7 +5,7 @@ import { limits } from '../../../domain/limits.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { bytesText } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { DiskCheck, withTimeout } from './patience.ts';
+import { DiskCheck } from './disk-check.ts';
 import type { Step, StepSource } from './step.ts';
 
 const TEST_FILE = 'write-test';
@@ -13,13 +13,13 @@ const TEST_BYTES = 4096;
 
 export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'>): StepSource {
 	const path = home.paths.root;
-	const check = new DiskCheck(() => testWrite(path));
+	const check = new DiskCheck(clock, () => testWrite(path));
 	const step: Step = {
 		step: 'home',
 		target: path,
 		miners: [],
 		async run(attempt) {
-			const problem = await withTimeout(clock, attempt, (signal) => check.run(signal));
+			const problem = await check.run(attempt);
 			if (problem === null) return [];
 			const node = core.nameOf(core.self);
 			const reason = `The home ${path} cannot take the next proof or message: ${problem === 'hung' ? 'a test write hangs' : problem}.`;

@@ -3,15 +3,11 @@ import { readKeyFiles } from '../../../adapters/chain/key-file-wallet.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { IN_FULL_NODE, type Wallets } from '../../proving/chain/wallets.ts';
+import { DiskCheck, hungFacts } from './disk-check.ts';
 import { ownProblem } from './parts.ts';
-import { DiskCheck, withTimeout } from './patience.ts';
 import type { Step, StepSource } from './step.ts';
-
-interface Fault {
-	readonly cause: string;
-	readonly advice: string;
-}
 
 export function keyFileSteps({
 	settings,
@@ -22,14 +18,14 @@ export function keyFileSteps({
 	readonly wallet?: Pick<Wallets, 'sendersInFiles'> | undefined;
 }): StepSource {
 	const paths = (): readonly string[] => walletsOf(settings.current.submitter).filter((path) => path !== IN_FULL_NODE);
-	const problemOf = async (path: string): Promise<Fault | undefined> => {
+	const problemOf = async (path: string): Promise<AlarmFacts | undefined> => {
 		const { errors, directory } = await readKeyFiles([path]);
 		const [error] = errors;
 		if (error !== undefined) {
 			const file = String(error.meta['path']);
 			const restore = error.code === 'wallet-key-mode' ? 'Run' : `Export the sender's key to ${file} again, then run`;
 			return {
-				cause: `its next start would fail: ${error.message}`,
+				reason: `its next start would fail: ${error.message}`,
 				advice: `${restore} \`${shellCommand(['chmod', '600', file])}\`.`,
 			};
 		}
@@ -38,28 +34,26 @@ export function keyFileSteps({
 		const gone = wallet?.sendersInFiles().find((sender) => !keys.has(sender));
 		if (gone === undefined) return undefined;
 		const advice = `Export the key to ${path}/${gone}.key again, and give that file mode 0600.`;
-		return { cause: `its next start would not find the key of ${gone}`, advice };
+		return { reason: `its next start would not find the key of ${gone}`, advice };
 	};
-	const checks = new Map<string, DiskCheck<Fault | undefined>>();
-	const check = async (path: string, signal: AbortSignal): Promise<Fault | undefined> => {
-		const disk = checks.get(path) ?? new DiskCheck(() => problemOf(path).finally(() => checks.delete(path)));
-		checks.set(path, disk);
-		const found = await disk.run(signal);
-		if (found !== 'hung') return found;
-		return {
-			cause: `${path} does not respond`,
-			advice: `Restore the disk or mount of ${path}. \`dmesg\` shows its errors.`,
-		};
-	};
+	const checks = new Map<string, DiskCheck<AlarmFacts | undefined>>();
 	const stepOf = (path: string): Step => ({
 		step: 'key-file',
 		target: path,
 		miners: [],
 		async run(attempt) {
-			const problem = await withTimeout(clock, attempt, (signal) => check(path, signal));
-			if (problem === undefined) return [];
-			const reason = `The running node still signs, but ${problem.cause}`;
-			return [ownProblem({ core }, 'key-file-unusable', path, { reason, advice: problem.advice, path })];
+			const disk = checks.get(path) ?? new DiskCheck(clock, () => problemOf(path).finally(() => checks.delete(path)));
+			checks.set(path, disk);
+			const found = await disk.run(attempt);
+			if (found === undefined) return [];
+			const { reason, advice } = found === 'hung' ? hungFacts(path) : found;
+			return [
+				ownProblem({ core }, 'key-file-unusable', path, {
+					reason: `A running node still signs, but ${reason}`,
+					advice,
+					path,
+				}),
+			];
 		},
 	});
 	return () => paths().map(stepOf);

@@ -11,8 +11,10 @@ import { type PoStProofType, PROOF_BYTES, proofShape } from '../../../domain/pro
 import { shellCommand } from '../../../domain/shell.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../ports/verifier.ts';
+import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
+import { DiskCheck, hungFacts } from './disk-check.ts';
 import { minersOfSize, ownProblem, type StepParts } from './parts.ts';
-import { DiskCheck, withTimeout } from './patience.ts';
 import type { Attempt, Problem, Step } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
@@ -34,7 +36,7 @@ export class ParamsStep {
 	#verifierError: PosterError | undefined;
 	/** The result of hashing the parameters, which takes minutes. It holds until the files change. */
 	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
-	readonly #disk = new DiskCheck(() => this.#inspect());
+	readonly #disk: DiskCheck<readonly Problem[]>;
 
 	constructor(parts: StepParts, proofType: PoStProofType, isProven: boolean) {
 		const { params, testParameters = params } = parts.config.proofs;
@@ -44,6 +46,7 @@ export class ParamsStep {
 		this.#folder = testParameters;
 		this.#key = key as ParameterFile;
 		this.#parameters = parameters;
+		this.#disk = new DiskCheck(parts.clock, () => this.#inspect());
 	}
 
 	steps(): readonly Step[] {
@@ -52,13 +55,10 @@ export class ParamsStep {
 		return miners.length === 0 ? [] : [{ step: 'params', target, miners, run: (attempt) => this.check(attempt) }];
 	}
 
-	check(attempt: Attempt): Promise<readonly Problem[]> {
-		return withTimeout(this.#parts.clock, attempt, async (signal) => {
-			const found = await this.#disk.run(signal);
-			if (found !== 'hung') return found.length > 0 ? found : this.#askVerifier(signal);
-			const advice = `Restore the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
-			return [this.#unusable(this.#folder, `${this.#folder} does not respond`, advice)];
-		});
+	async check(attempt: Attempt): Promise<readonly Problem[]> {
+		const found = await this.#disk.run(attempt);
+		if (found === 'hung') return [this.#unusable(this.#folder, hungFacts(this.#folder))];
+		return found.length > 0 ? found : withTimeout(this.#parts.clock, attempt, (signal) => this.#askVerifier(signal));
 	}
 
 	/**
@@ -132,28 +132,22 @@ export class ParamsStep {
 	#fileProblem(file: ParameterFile, error: Error): Problem {
 		const path = this.#pathOf(file);
 		const cause = isPosterError(error) ? error.cause : error;
-		if (hasCode(cause, 'ENOENT')) return this.#unusable(path, `${path} is missing`, this.#replaceAdvice(file, false));
+		if (hasCode(cause, 'ENOENT'))
+			return this.#unusable(path, { reason: `${path} is missing`, advice: this.#replaceAdvice(file, false) });
 		if (hasCode(cause, 'EACCES')) {
 			const advice = `Run \`${shellCommand(['chmod', 'a+r', path])}\`, and let the node's user enter its folder.`;
-			return this.#unusable(path, `${path} is unreadable: permission denied`, advice);
+			return this.#unusable(path, { reason: `${path} is unreadable: permission denied`, advice });
 		}
 		if (isPosterError(error) && error.code !== 'params-io') return this.#damaged(file, error.message);
-		const advice = `Repair the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
-		return this.#unusable(
-			path,
-			`${path} is unreadable: ${cause instanceof Error ? cause.message : error.message}`,
-			advice,
-		);
+		const reason = `${path} is unreadable: ${cause instanceof Error ? cause.message : error.message}`;
+		return this.#unusable(path, { ...hungFacts(this.#folder), reason });
 	}
 
 	#damaged(file: ParameterFile, symptom: string): Problem {
 		const path = this.#pathOf(file);
 		const what = `the ${circuitName(this.#proofType)} ${file.part === 'key' ? 'verifying key' : 'parameter file'}`;
-		return this.#unusable(
-			path,
-			`${what} is damaged: ${symptom.replace(`${path}: `, '').replace(path, 'it')}`,
-			this.#replaceAdvice(file, true),
-		);
+		const reason = `${what} is damaged: ${symptom.replace(`${path}: `, '').replace(path, 'it')}`;
+		return this.#unusable(path, { reason, advice: this.#replaceAdvice(file, true) });
 	}
 
 	#replaceAdvice(file: ParameterFile, exists: boolean): string {
@@ -165,8 +159,8 @@ export class ParamsStep {
 		return `Run ${exists ? `\`${shellCommand(['rm', path])}\` and ` : ''}\`${fetch}\`. No restart is needed.`;
 	}
 
-	#unusable(path: string, reason: string, advice: string): Problem {
-		return ownProblem(this.#parts, 'params-unusable', path, { reason, advice, path });
+	#unusable(path: string, facts: AlarmFacts): Problem {
+		return ownProblem(this.#parts, 'params-unusable', path, { ...facts, path });
 	}
 
 	#pathOf({ name }: ParameterFile): string {

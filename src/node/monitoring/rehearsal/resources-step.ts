@@ -9,8 +9,8 @@ import {
 	type Shortage,
 	usableMemory,
 } from '../../proving/workers/shortages.ts';
+import { DiskCheck } from './disk-check.ts';
 import { ownProblem, type StepParts } from './parts.ts';
-import { DiskCheck, withTimeout } from './patience.ts';
 import type { Step, StepResult, StepSource } from './step.ts';
 
 interface ResourceParts extends Pick<StepParts, 'config' | 'clock' | 'core' | 'proofTypes' | 'slotFilters'> {
@@ -31,14 +31,14 @@ export function resourceSteps(parts: ResourceParts): StepSource {
 	};
 	const disk = parameterDisk(workload);
 	if (disk === undefined) return () => [memory];
-	const check = new DiskCheck(() => readSpeed(disk.path, clock));
+	const check = new DiskCheck(clock, () => readSpeed(disk.path, clock));
 	const speed: Step = {
 		step: 'resources',
 		target: disk.path,
 		miners: [],
 		everyEpochs: limits.paramsSampleEpochs,
 		async run(attempt) {
-			const found = await withTimeout(clock, attempt, (signal) => check.run(signal));
+			const found = await check.run(attempt);
 			// The params step reports a hung or unreadable file.
 			return typeof found === 'number' ? problems(disk.path, diskShortage(disk, found)) : 'later';
 		},

@@ -7,12 +7,13 @@ import { shellCommand } from '../../../domain/shell.ts';
 import { bytesText } from '../../../domain/text.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../proving/gather/probe.ts';
 import { dropJob } from '../../proving/prover/drop-job.ts';
+import { DiskCheck, hungFacts } from './disk-check.ts';
 import { minersOfSize, ownProblem, provenMiners, type StepParts } from './parts.ts';
-import { DiskCheck, withTimeout } from './patience.ts';
-import type { Problem, Step } from './step.ts';
+import type { Attempt, Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
 const CHECK_WORKER = { component: 'spool', subject: 'check worker' } as const;
@@ -23,26 +24,28 @@ export class SpoolStep {
 	readonly #folder: string;
 	/** Why the check worker last failed, until it works again. */
 	#workerFault: Problem | undefined;
-	readonly #disk = new DiskCheck(() => this.#inspect());
+	readonly #disk: DiskCheck<AlarmFacts | undefined>;
 
 	constructor(parts: StepParts, gatherer: Pick<Gatherer, 'probe'>) {
 		this.#parts = parts;
 		this.#gatherer = gatherer;
 		this.#folder = parts.config.spool.path ?? parts.home.paths.spool;
+		this.#disk = new DiskCheck(parts.clock, () => this.#inspect());
 	}
 
 	steps(): readonly Step[] {
 		const miners = provenMiners(this.#parts);
-		const run: Step['run'] = (attempt) => withTimeout(this.#parts.clock, attempt, (signal) => this.#run(signal));
+		const run: Step['run'] = async (attempt) => {
+			const problems = await this.folderProblems(attempt);
+			return problems.length > 0 ? problems : withTimeout(this.#parts.clock, attempt, (signal) => this.#probe(signal));
+		};
 		return miners.length === 0 ? [] : [{ step: 'spool', target: 'spool', miners, run }];
 	}
 
 	/** Checks that the folder is writable and has room for a full partition. */
-	async folderProblems(signal: AbortSignal): Promise<readonly Problem[]> {
-		const found = await this.#disk.run(signal);
-		if (found !== 'hung') return found === undefined ? [] : [this.#unusable(found)];
-		const advice = `Restore the disk or mount of ${this.#folder}. \`dmesg\` shows its errors.`;
-		return [this.#unusable({ reason: `${this.#folder} does not respond`, advice })];
+	async folderProblems(attempt: Attempt): Promise<readonly Problem[]> {
+		const found = await this.#disk.run(attempt);
+		return found === undefined ? [] : [this.#unusable(found === 'hung' ? hungFacts(this.#folder) : found)];
 	}
 
 	/** The problems that a probe met on this machine. */
@@ -63,11 +66,10 @@ export class SpoolStep {
 		return [this.#unusable({ reason: causeText(localError), advice })];
 	}
 
-	async #run(signal: AbortSignal): Promise<readonly Problem[]> {
+	async #probe(signal: AbortSignal): Promise<readonly Problem[]> {
 		const { workers, core, log } = this.#parts;
-		const problems = await this.folderProblems(signal);
 		const [proofType] = this.#proofTypes();
-		if (problems.length > 0 || proofType === undefined) return problems;
+		if (proofType === undefined) return [];
 		// This also shows that a worker can still be started, which every cancelled proof needs.
 		const job = await workers.sample(proofType, signal).catch(expected);
 		if (job instanceof PosterError) return [workerProblem(this.#parts, CHECK_WORKER, 'a new worker cannot run', job)];

@@ -10,11 +10,11 @@ import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../proving/gather/probe.ts';
 import { randomChallenge } from '../health/checker.ts';
 import { proofTypeOfMiner, provenMiners, type StepParts } from './parts.ts';
-import { withTimeout } from './patience.ts';
 import { numbersOf, type SectorPools } from './sector-pools.ts';
 import type { SpoolStep } from './spool-step.ts';
 import type { Attempt, Problem, Step, StepResult } from './step.ts';
@@ -110,7 +110,7 @@ export class StorageStep {
 
 	async #fetch(holder: Holder, attempt: Attempt): Promise<StepResult> {
 		const { clock, gatherer, spool } = this.#parts;
-		const unusable = await withTimeout(clock, attempt, (signal) => spool.folderProblems(signal));
+		const unusable = await spool.folderProblems(attempt);
 		if (unusable.length > 0) return unusable;
 		// A slow chain node must not use up the time of the storage node.
 		const search = { ...attempt, timeoutMs: attempt.timeoutMs / 3 };

@@ -1,10 +1,11 @@
-/** Keeps copies of `p_aux` on a storage node, and serves the routes of `sectors repair` on every node. */
+/** A storage node keeps copies of `p_aux` and watches its files. Every node serves `sectors repair` and `sectors forget`. */
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { readPAuxFiles } from '../../../adapters/native/repair.ts';
+import { listReplicas, readPAuxFiles } from '../../../adapters/native/repair.ts';
 import { minerAddress } from '../../../codec/address.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
@@ -13,12 +14,16 @@ import { readJson } from '../../base/control/body.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import { chooseMiner } from '../../monitoring/health/reports.ts';
+import type { StepSource } from '../../monitoring/rehearsal/step.ts';
 import type { Storage } from '../../proving/storage/start.ts';
 import { nativeCommand } from '../../proving/workers/native-command.ts';
+import { FileWatch, type FileWatchPorts } from './file-watch.ts';
+import { OwnSectors, serveStoredSectors } from './own-sectors.ts';
 import { type KeeperPorts, PAuxKeeper } from './p-aux-keeper.ts';
 import { PAuxStore } from './p-aux-store.ts';
 import { findSuspects, planSectors, type RepairPlan } from './plan.ts';
 import { pathsOf } from './storage-paths.ts';
+import { VanishedSectors } from './vanished-sectors.ts';
 
 const number = z.int().min(0);
 const MinerBody = z.strictObject({ miner: number.transform(actorId).optional() });
@@ -27,7 +32,14 @@ const PlanBody = MinerBody.extend({
 	onlyBad: z.boolean().default(false),
 });
 
-type Node = Needs<'home' | 'config' | 'settings' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control'>;
+type Node = Needs<
+	'home' | 'config' | 'settings' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control' | 'store' | 'queries'
+>;
+
+/** The response to `POST /sectors/forget`. */
+export interface ForgetReport {
+	readonly forgotten: readonly { readonly miner: string; readonly path: string | null; readonly count: number }[];
+}
 
 interface Shared {
 	readonly store: PAuxStore;
@@ -41,14 +53,41 @@ export async function startRepair(
 	node: Node,
 	health: HealthMonitor,
 	storage: Storage | undefined,
-): Promise<{ readonly scanned: (miner: ActorId, holdings: Holdings) => void }> {
+): Promise<{ readonly scanned: (miner: ActorId, holdings: Holdings) => void; readonly fileSteps: StepSource }> {
 	const { home, config, log, tasks } = node;
 	const scans = new Map<ActorId, Holdings>();
 	const worker = config.storage?.paths.length ? await nativeCommand(config, log, tasks.signal) : [];
 	const shared = { store: new PAuxStore(join(home.paths.root, 'p-aux')), worker, scans };
 	if (storage !== undefined && worker.length > 0) keepCopies(node, storage, shared);
 	repairRoutes(node, health, shared);
-	return { scanned: (miner, holdings) => void scans.set(miner, holdings) };
+	const watch = storage && (await watchFiles(node, storage, shared));
+	node.control.routes.post('/sectors/forget', async (context) => {
+		const entries = (await watch?.forget()) ?? [];
+		const forgotten = entries.map(({ miner, path, sectors }) => ({
+			miner: minerAddress(miner),
+			path,
+			count: sectors.size,
+		}));
+		return context.json({ forgotten } satisfies ForgetReport);
+	});
+	const scanned = (miner: ActorId, holdings: Holdings): void => {
+		scans.set(miner, holdings);
+		watch?.scanned(miner, holdings);
+	};
+	return { scanned: tasks.guard('repair/scans', scanned), fileSteps: () => watch?.steps() ?? [] };
+}
+
+async function watchFiles(node: Node, { source }: Storage, { store, worker }: Shared): Promise<FileWatch> {
+	const own = new OwnSectors(source);
+	serveStoredSectors(node, own, store);
+	const vanished = new VanishedSectors(node.store);
+	await vanished.load();
+	const replicas: FileWatchPorts['replicas'] = async (miner, path, signal) => {
+		const search = { worker, storage: [path], minerId: miner, timeoutMs: limits.repairLookupMs };
+		const found = await listReplicas(search, signal).catch(expected);
+		return found instanceof Bitfield ? found : undefined;
+	};
+	return new FileWatch({ ...node, source, own: worker.length > 0 ? own : undefined, vanished, replicas });
 }
 
 function keepCopies({ settings, clock, log, core, tasks }: Node, { source, vanilla }: Storage, shared: Shared): void {

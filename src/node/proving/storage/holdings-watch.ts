@@ -38,6 +38,7 @@ export class HoldingsWatch {
 	readonly #options: HoldingsOptions;
 	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
+	#unavailable: readonly string[] = [];
 	#wake = (): void => undefined;
 	#running: Promise<void> = Promise.resolve();
 
@@ -97,7 +98,11 @@ export class HoldingsWatch {
 		}
 		const { unavailable, slow } = pathAlarms(node, scans);
 		if (failure !== undefined) unavailable.set('worker', failure);
-		alarms.replace('storage-unavailable', unavailable);
+		// The rehearsal raises this code too, so only the scan's own alarms are cleared.
+		for (const subject of this.#unavailable)
+			if (!unavailable.has(subject)) alarms.clear('storage-unavailable', subject);
+		for (const [subject, facts] of unavailable) alarms.raise('storage-unavailable', subject, facts);
+		this.#unavailable = [...unavailable.keys()];
 		alarms.replace('storage-slow', slow);
 	}
 

@@ -6,6 +6,7 @@ import { after, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { ProofStep } from '../../../../../src/node/monitoring/rehearsal/proof-step.ts';
 import { WinningStep } from '../../../../../src/node/monitoring/rehearsal/winning-step.ts';
+import { IdleSlot } from '../../../../../src/node/proving/prover/idle-slot.ts';
 import { SlotBenchmark } from '../../../../../src/node/proving/prover/measure.ts';
 import { ObservedSlot } from '../../../../../src/node/proving/winning/observed-slot.ts';
 import { MINER } from '../../../../support/core.ts';
@@ -66,7 +67,8 @@ async function world(slot = {}) {
 		proofTimes: { whole: () => ({ p95Ms: 10 * EPOCH_MS }) },
 	};
 	const files = { changes: 0, check: async () => [], blame: async () => [{ code: 'params-unusable' }] };
-	const step = new ProofStep(parts, { name: 'cpu-0', sharesGpu: false, ...slot }, 10, files);
+	const idle = new IdleSlot(parts, { name: 'cpu-0', sharesGpu: false, ...slot }, 10);
+	const step = new ProofStep(parts, idle, files);
 	const current = () => step.steps()[0];
 	return {
 		clock,
@@ -78,6 +80,7 @@ async function world(slot = {}) {
 		parts,
 		files,
 		step,
+		idle,
 		current,
 		run: () => current().run(attempt),
 	};
@@ -112,35 +115,35 @@ test('no sample starts if it would still run at the next challenge', async () =>
 });
 
 test('a trial waits for idle time, and is timed only if it changes the engine', async () => {
-	const { step, fakes, jobs, events, deadlines, parts } = await world();
+	const { idle, fakes, jobs, events, deadlines, parts } = await world();
 	const { prove } = fakes[0];
 	let isSelected = false;
 	fakes[0].prove = async (...job) => ({ ...(await prove(...job)), engine: 'own', isSelected });
 	parts.proofTimes.latest = () => ({ engine: 'stock', device: 'fake' });
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	fakes[0].hasTrial = () => true;
 	deadlines.push({ duePartitions: 1, challenge: 105 });
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	assert.deepEqual(jobs, []);
 	deadlines.pop();
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	assert.deepEqual([jobs[0].isTrial, events], [true, []]);
 	isSelected = true;
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	assert.deepEqual(events, ['measured']);
 });
 
 test('a trial times a node whose first engine failed, and leaves the estimate of a timed node alone', async () => {
-	const { step, fakes, events, parts } = await world();
+	const { idle, fakes, events, parts } = await world();
 	const { prove } = fakes[0];
 	fakes[0].prove = async (...job) => ({ ...(await prove(...job)), engine: 'own', isSelected: true, alarm: 'failed' });
 	fakes[0].hasTrial = () => true;
 	parts.proofTimes.latest = () => undefined;
 	parts.core.timedProofTypes = () => [10];
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	assert.deepEqual(events, []);
 	parts.core.timedProofTypes = () => [];
-	await step.tryEngine(attempt.signal);
+	await idle.tryEngine(attempt.signal);
 	assert.deepEqual(events, ['measured']);
 });
 

@@ -1,0 +1,157 @@
+/**
+ * Without a chain node, nothing lists the sectors that a miner must prove. A storage node then watches the files that it
+ * has held: it samples them for damage, and notices when they vanish.
+ */
+import { minerAddress } from '../../../codec/address.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { expected } from '../../../domain/errors.ts';
+import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { safeText } from '../../../domain/safe-text.ts';
+import { countOf } from '../../../domain/text.ts';
+import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { servedMinerIds } from '../../base/config/served-miners.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
+import { rangesText } from '../../monitoring/health/text.ts';
+import type { Attempt, Problem, Step } from '../../monitoring/rehearsal/step.ts';
+import { randomSectors } from '../../monitoring/rehearsal/stored-sectors.ts';
+import type { OwnSectors } from './own-sectors.ts';
+import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
+
+export interface FileWatchPorts extends Needs<'clock' | 'core' | 'roster'> {
+	readonly source: Pick<VanillaSource, 'folderOf'>;
+	/** Undefined without local paths. */
+	readonly own: Pick<OwnSectors, 'read'> | undefined;
+	readonly vanished: VanishedSectors;
+	/** The sectors that have a replica on the path. Undefined if the path cannot be listed. */
+	readonly replicas: (miner: ActorId, path: string, signal: AbortSignal) => Promise<Bitfield | undefined>;
+}
+
+/** Sectors of one miner on one path that cannot be proven. */
+interface Loss extends Omit<Vanished, 'sinceWallMs'> {
+	readonly cause: string;
+}
+
+export class FileWatch {
+	readonly #ports: FileWatchPorts;
+	readonly #scans = new Map<ActorId, Holdings>();
+	/** Each is read again in every round, until it passes or is no longer listed. */
+	readonly #damaged = new Map<ActorId, ReadonlyMap<number, string>>();
+	#changes = 0;
+
+	constructor(ports: FileWatchPorts) {
+		this.#ports = ports;
+	}
+
+	scanned(miner: ActorId, holdings: Holdings): void {
+		const { vanished, clock } = this.#ports;
+		const before = this.#scans.get(miner);
+		this.#scans.set(miner, holdings);
+		if (before && this.#isUnfollowed(miner) && vanished.compare(miner, before, holdings, clock.wallMs()))
+			this.#changes++;
+	}
+
+	steps(): readonly Step[] {
+		const { core, roster } = this.#ports;
+		const miners = servedMinerIds(roster(), core.self).filter(
+			(miner) => this.#scans.has(miner) && this.#isUnfollowed(miner),
+		);
+		const step = { step: 'files', target: 'files', miners: [], inputs: [this.#changes] };
+		return miners.length === 0 ? [] : [{ ...step, run: (attempt) => this.#run(miners, attempt) }];
+	}
+
+	/** Accepts that the vanished sectors are gone, and returns them. */
+	async forget(): Promise<readonly Vanished[]> {
+		const { vanished } = this.#ports;
+		const entries = vanished.list();
+		for (const entry of entries) vanished.set({ ...entry, sectors: Bitfield.empty });
+		this.#changes++;
+		await vanished.save();
+		return entries;
+	}
+
+	#isUnfollowed(miner: ActorId): boolean {
+		return this.#ports.core.members('chain', miner).length === 0;
+	}
+
+	async #run(miners: readonly ActorId[], attempt: Attempt): Promise<readonly Problem[]> {
+		const { clock, core, vanished } = this.#ports;
+		const entries = vanished.list().filter(({ miner }) => miners.includes(miner));
+		const losses = await withTimeout(clock, attempt, async (signal) => {
+			const sampled = Promise.all(miners.map((miner) => this.#sample(miner, signal)));
+			const gone = Array.fromAsync(entries, (entry) => this.#judge(entry, signal));
+			return (await Promise.all([gone, sampled])).flat(2);
+		});
+		await vanished.save();
+		const node = core.nameOf(core.self);
+		return [...Map.groupBy(losses, ({ path }) => path)].map(([path, some]) => problemOf(node, path, some));
+	}
+
+	/** A few sectors may end, any number may move, and the operator may remove a path. */
+	async #judge({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
+		const { clock, core, vanished, replicas } = this.#ports;
+		// A scan or `forget` may have changed the entry since the round began.
+		const current = (): Vanished | undefined => vanished.list().find((one) => one.miner === miner && one.path === path);
+		const entry = current();
+		if (entry === undefined) return [];
+		const { paths, pages } = this.#scans.get(miner) as Holdings;
+		const isInService = path === null || (paths?.some((one) => one.path === path) ?? true);
+		const sectors = core
+			.members('storage', miner)
+			.reduce(
+				(rest, { id, self }) =>
+					self ? rest : rest.subtract(core.holdingsOf(id, miner)?.intersect(rest) ?? Bitfield.empty),
+				isInService ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty,
+			);
+		vanished.set({ ...entry, sectors });
+		if (sectors.size === 0) return [];
+		if (sectors.size >= Math.min(limits.vanishedSectors, Math.max(2, heldIn(pages).size))) {
+			return [{ miner, path, sectors, cause: 'the replica or the cache is gone' }];
+		}
+		// A sector that ends loses its replica too.
+		const cacheless = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
+		if (cacheless?.size) return [{ miner, path, sectors: cacheless, cause: 'the cache is gone' }];
+		const isOld = clock.wallMs() - entry.sinceWallMs > limits.vanishedEpochs * core.longEpochMs();
+		if (cacheless && isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
+		return [];
+	}
+
+	async #sample(miner: ActorId, signal: AbortSignal): Promise<readonly Loss[]> {
+		const { own, source } = this.#ports;
+		const { pages, paths } = this.#scans.get(miner) as Holdings;
+		const held = heldIn(pages);
+		const damaged = new Map([...(this.#damaged.get(miner) ?? [])].filter(([sector]) => held.has(sector)));
+		const fresh = randomSectors(held, damaged.size < limits.sectorsNamed ? limits.rehearsalStoredSectors : 0);
+		for (const sector of fresh.union(Bitfield.of(damaged.keys()))) {
+			const read = await own?.read(miner, sector, signal).catch(expected);
+			if (read === undefined || read instanceof Error) continue;
+			if ('damage' in read) damaged.set(sector, safeText(read.damage));
+			else damaged.delete(sector);
+		}
+		this.#damaged.set(miner, damaged);
+		return [...damaged].map(([sector, cause]) => {
+			const path = paths?.[source.folderOf(miner, sectorNumber(sector)) ?? -1]?.path ?? null;
+			return { miner, path, sectors: Bitfield.of([sector]), cause };
+		});
+	}
+}
+
+function heldIn(pages: Holdings['pages']): Bitfield {
+	return Bitfield.concat([...pages].sort(([a], [b]) => a - b).map(([, sectors]) => sectors));
+}
+
+function problemOf(node: string, path: string | null, losses: readonly Loss[]): Problem {
+	const { miner, sectors, cause } = losses[0] as Loss;
+	const count = losses.reduce((sum, loss) => sum + loss.sectors.size, 0);
+	const first = rangesText(Iterator.from(sectors).take(limits.sectorsNamed).toArray(), sectors.size);
+	const facts = {
+		reason: `${countOf(count, 'sector')} that ${node} held${path === null ? '' : ` on ${path}`} cannot be proven. For ${minerAddress(miner)} (${first}): ${cause}.`,
+		advice: `Restore the files. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. If the sectors have ended, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
+		miner: [...new Set(losses.map((loss) => minerAddress(loss.miner)))].join(),
+		node,
+		count,
+		...(path !== null && { path }),
+	};
+	return { code: 'storage-unavailable', subject: `sectors on ${path ?? node}`, facts };
+}

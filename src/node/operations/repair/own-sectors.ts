@@ -1,0 +1,97 @@
+/** Reads this node's sectors without a commitment from the chain or a caller. It takes each one from the sector's own files. */
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { type ActorId, actorId, type Hex32, hex32, sectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { CommittedSector } from '../../../domain/manifest.ts';
+import { WINDOW_TYPES } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { randomChallenge } from '../../monitoring/health/checker.ts';
+import { NO_COMMITMENT, randomSectors, STORED_SECTORS } from '../../monitoring/rehearsal/stored-sectors.ts';
+import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
+
+/** How the worker names the commitment that a sector's files have (docs/worker-protocol.md). */
+const FOUND_COMMITMENT = /comm_r ([0-9a-f]{64})/;
+const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
+
+/** Undefined if the read says nothing about the sector. */
+export type Reading =
+	| (CommittedSector & { readonly proofType: PoStProofType; readonly pAux: Uint8Array })
+	| { readonly damage: string }
+	| undefined;
+
+export class OwnSectors {
+	readonly #source: Pick<VanillaSource, 'generate'>;
+	/** A vanilla proof shows a miner's type. Until then, every type is tried. */
+	readonly #types = new Map<ActorId, PoStProofType>();
+
+	constructor(source: Pick<VanillaSource, 'generate'>) {
+		this.#source = source;
+	}
+
+	/** Rejects with `vanilla-unavailable`. */
+	async read(miner: ActorId, sector: number, signal: AbortSignal): Promise<Reading> {
+		const number = sectorNumber(sector);
+		const generate = (proofType: PoStProofType, commR: Hex32): Promise<VanillaResult[]> =>
+			Array.fromAsync(
+				this.#source.generate(
+					{ miner, proofType, randomness: randomChallenge(), sectors: [{ number, commR }] },
+					signal,
+				),
+			);
+		const known = this.#types.get(miner);
+		const types = known === undefined ? Object.values(WINDOW_TYPES) : [known];
+		const results = await generate(types[0] as PoStProofType, NO_COMMITMENT);
+		const [refusal = ''] = results.flatMap((result) => ('detail' in result ? result.detail : []));
+		const found = FOUND_COMMITMENT.exec(refusal)?.[1];
+		// A refusal that names no file comes from proxy storage, or concerns a sector that has just left.
+		if (found === undefined) return refusal.startsWith('/') ? damageIn(results) : undefined;
+		const failures: VanillaResult[] = [];
+		for (const proofType of types) {
+			for (const result of await generate(proofType, hex32(found))) {
+				if ('proof' in result) {
+					this.#types.set(miner, proofType);
+					return { number, commR: hex32(found), proofType, pAux: result.proof.subarray(-P_AUX_BYTES) };
+				}
+				failures.push(result);
+			}
+		}
+		return damageIn(failures);
+	}
+}
+
+function damageIn(results: readonly VanillaResult[]): Reading {
+	const failures = results.filter((result) => 'failure' in result);
+	if (failures.some(({ failure, arriving }) => failure === 'unavailable' || failure === 'mismatch' || arriving)) {
+		return undefined;
+	}
+	// Every wrong type finds a replica of the wrong length.
+	const worst = failures.find(({ failure }) => failure !== 'short') ?? failures[0];
+	return worst && { damage: worst.detail };
+}
+
+/**
+ * A prover's vanilla proof of an offered sector replaces the saved `p_aux`. A sector is therefore offered only if its
+ * file equals that copy, so that only a commitment from the chain or a caller can change a copy.
+ */
+export function serveStoredSectors(
+	{ core, queries }: Needs<'core' | 'queries'>,
+	own: OwnSectors,
+	copies: Pick<PAuxStore, 'get'>,
+): void {
+	queries.handle(STORED_SECTORS, async (request, _peer, signal) => {
+		const miner = actorId(request.miner);
+		const held = core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS) ?? Bitfield.empty;
+		const sectors: CommittedSector[] = [];
+		let proofType: PoStProofType | undefined;
+		for (const number of randomSectors(held, limits.rehearsalStoredSectors)) {
+			const read = await own.read(miner, number, signal);
+			if (read === undefined || 'damage' in read || !request.proofTypes.includes(read.proofType)) continue;
+			if ((await copies.get(miner, number))?.equals(read.pAux) === false) continue;
+			sectors.push({ number: read.number, commR: read.commR });
+			({ proofType } = read);
+		}
+		return proofType === undefined ? null : { proofType, sectors };
+	});
+}

@@ -1,0 +1,148 @@
+/** Uses a slot's idle time for sample proofs, which give way to real work. The rehearsal and the trials of engines need them. */
+
+import type { SlotFilter } from '../../../core/api.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import { type ActorId, actorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { sectorSizeOf } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import { duration } from '../../../domain/text.ts';
+import type { ProofJob, ProofOutput } from '../../../ports/prover.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
+import { dropJob } from './drop-job.ts';
+import type { SlotBenchmark } from './measure.ts';
+import type { ProofTimes } from './proof-times.ts';
+
+interface MinerDeadlines {
+	readonly minerId: number;
+	readonly proofType: PoStProofType;
+	readonly deadlines: readonly { readonly challenge: number; readonly duePartitions: number }[];
+}
+
+export interface IdleSlotParts extends Needs<'clock' | 'log' | 'core'> {
+	readonly health: { summaries(): readonly MinerDeadlines[] };
+	readonly workers: { sample(proofType: PoStProofType, signal: AbortSignal): Promise<ProofJob> };
+	readonly slotFilters: readonly SlotFilter[];
+	readonly measuring: Pick<SlotBenchmark, 'isFree' | 'rehearse' | 'hasTrial' | 'learn'>;
+	readonly proofTimes: Pick<ProofTimes, 'whole' | 'latest'>;
+}
+
+export interface ConfiguredSlot {
+	readonly name: string;
+	/** Set for an external prover. */
+	readonly program: string | undefined;
+	/** The slot may have to wait for a sealing job. */
+	readonly sharesGpu: boolean;
+	readonly isReserve?: boolean | undefined;
+}
+
+/** One slot with one of its proof types. */
+export class IdleSlot {
+	readonly slot: ConfiguredSlot;
+	readonly proofType: PoStProofType;
+	readonly #parts: IdleSlotParts;
+	#trialSinceMs: number | undefined;
+
+	constructor(parts: IdleSlotParts, slot: ConfiguredSlot, proofType: PoStProofType) {
+		this.#parts = parts;
+		this.slot = slot;
+		this.proofType = proofType;
+	}
+
+	accepts(miner: ActorId): boolean {
+		const { core, slotFilters } = this.#parts;
+		const allowed = slotFilters.find(({ slot }) => slot === this.slot.name)?.miners;
+		return core.hasRole('prover', miner) && (allowed?.includes(miner) ?? true);
+	}
+
+	/** Gives a sample to the engine whose trial is due, if the slot is idle. The slot judges the engine. */
+	async tryEngine(signal: AbortSignal): Promise<void> {
+		const { core, clock, log, measuring, workers } = this.#parts;
+		const { name: slot } = this.slot;
+		const isDue = measuring.hasTrial(slot, this.proofType) && core.slots().some(({ name }) => name === slot);
+		this.#trialSinceMs = isDue ? (this.#trialSinceMs ?? clock.now()) : undefined;
+		if (this.#trialSinceMs === undefined) return;
+		const isAlone = this.wantsIdleNode(this.#trialSinceMs);
+		if (!this.isIdle(isAlone)) return;
+		// Another engine may be much slower than the one whose times are known.
+		const attempt = { signal, timeoutMs: limits.measureMs };
+		const job = await workers.sample(this.proofType, signal).catch(expected);
+		if (job instanceof PosterError) return;
+		await using cleanup = new AsyncDisposableStack();
+		cleanup.defer(() => dropJob(job, log));
+		const made = await this.prove({ ...job, isTrial: true }, isAlone, attempt);
+		if (made === undefined || signal.aborted) return;
+		if (made instanceof PosterError) log.warn({ error: made, slot }, 'the trial of an engine failed');
+		else if (made.engine === 'own') await this.followEngine(made);
+	}
+
+	/** On a node that is never idle, the proof runs beside those of the other slots. */
+	wantsIdleNode(waitingSinceMs: number): boolean {
+		const { core, clock } = this.#parts;
+		return clock.now() - waitingSinceMs < limits.rehearsalQuietEpochs * core.longEpochMs();
+	}
+
+	isIdle(isAlone: boolean): boolean {
+		const { core, measuring } = this.#parts;
+		return !core.load().isDraining && measuring.isFree(this.slot.name, isAlone) && !(isAlone && this.#expectsWork());
+	}
+
+	/**
+	 * A valid sample is timed only if the slot's timings are those of an engine that it no longer uses, or if the node has
+	 * none, because an engine failed in its first proof.
+	 */
+	async followEngine(made: ProofOutput): Promise<void> {
+		const { core, proofTimes, measuring } = this.#parts;
+		const { name, sharesGpu } = this.slot;
+		if (made.isSelected !== true || sharesGpu) return;
+		const timed = proofTimes.latest(name, this.proofType);
+		const isCurrent =
+			timed === undefined
+				? core.timedProofTypes().includes(this.proofType)
+				: timed.engine === made.engine && timed.device === made.device;
+		if (isCurrent) return;
+		// The phases leave out the attempts of other engines.
+		const ms = Object.values(made.phaseMs).reduce((sum, phaseMs) => sum + phaseMs, 0);
+		await measuring.learn(name, this.proofType, { ...made, ms }, { anew: true });
+	}
+
+	/** Preempting a proof restarts its worker, which then has to load the parameters again. */
+	#expectsWork(): boolean {
+		const { core, health } = this.#parts;
+		const proofEpochs = (this.usualMs() ?? 0) / core.shortEpochMs();
+		const isNear = (challenge: number): boolean => challenge > core.epoch() && challenge - core.epoch() <= proofEpochs;
+		const deadlines = health
+			.summaries()
+			.filter(
+				({ minerId, proofType }) =>
+					this.accepts(actorId(minerId)) && sectorSizeOf(proofType) === sectorSizeOf(this.proofType),
+			)
+			.flatMap(({ deadlines }) => deadlines);
+		return core.load().jobs.length > 0 || deadlines.some((one) => one.duePartitions > 0 && isNear(one.challenge));
+	}
+
+	usualMs(): number | undefined {
+		return this.#parts.proofTimes.whole(this.slot.name, this.proofType)?.p95Ms;
+	}
+
+	/** Returns undefined if the proof gave way. */
+	prove(
+		job: ProofJob,
+		isAlone: boolean,
+		attempt: { readonly signal: AbortSignal; readonly timeoutMs: number },
+	): Promise<ProofOutput | PosterError | undefined> {
+		const { clock, measuring } = this.#parts;
+		const { name, sharesGpu } = this.slot;
+		const hungMs = limits.rehearsalHungProofs * (this.usualMs() ?? limits.measureMs);
+		const timeoutMs = Math.min(limits.measureMs, Math.max(hungMs, attempt.timeoutMs, limits.hedgeLeastMs));
+		const prove = async (signal: AbortSignal): Promise<ProofOutput | PosterError | undefined> => {
+			const made = await measuring.rehearse(name, job, isAlone, signal).catch(expected);
+			if (!(made instanceof PosterError) || !signal.aborted) return made;
+			const advice = 'Check the load of the machine, the disk of the parameters and the GPU.';
+			return sharesGpu ? undefined : new PosterError('prover-hung', `no proof in ${duration(timeoutMs)}`, { advice });
+		};
+		// A wait for a sealing job must not count against the engine.
+		return withTimeout(clock, { ...attempt, timeoutMs }, prove, sharesGpu ? 'prover-cancelled' : 'prover-hung');
+	}
+}
