@@ -103,6 +103,7 @@ const ROWS = {
 	'deadline-at-risk': { component: 'deadline', ends: 'loss', severity: 'critical', scope: 'mesh', title: 'A deadline closes soon without a proof on chain', fix: 'Run `poster-node claims --detail` on {node} to see what the partition waits for.' },
 	'deadline-missed': { component: 'deadline', ends: 'event', severity: 'critical', scope: 'mesh', title: 'A deadline was missed', cause: 'The deadline closed without a proof on chain.', fix: 'Find the cause in `poster-node history --miner {miner}` and fix it. `poster-node faults --miner {miner}` follows the recovery.' },
 	'sectors-faulty': { component: 'power', ends: 'recovery', severity: 'critical', scope: 'mesh', title: 'Sectors are faulty', fix: '`poster-node faults --miner {miner}` follows the recovery.' },
+	'block-lost': { component: 'block', ends: 'event', severity: 'critical', scope: 'mesh', title: 'A block was lost', fix: '`poster-node blocks --miner {miner}` shows the times of each request.' },
 	'precheck-behind': { component: 'evidence', ends: 'repair', severity: 'warning', scope: 'mesh', title: 'Pre-checks do not reach every sector', fix: '`poster-node plan` shows the speed of each storage path.' },
 	'verdict-unknown': { component: 'evidence', ends: 'repair', severity: 'warning', scope: 'mesh', title: 'The mesh cannot tell whether a miner is safe', fix: '`poster-node status` says which evidence is missing.' },
 

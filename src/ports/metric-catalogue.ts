@@ -216,6 +216,30 @@ export const METRICS = {
 		labels: {},
 		help: 'Time from a WinningPoSt request to the verified proof.',
 	},
+	poster_winning_step_seconds: {
+		kind: 'histogram',
+		unit: 'seconds',
+		labels: { step: '`read`, or `proof` with the wait for a prover' },
+		help: 'The steps of the WinningPoSt requests that entered at this node.',
+	},
+	poster_miner_blocks: {
+		kind: 'gauge',
+		unit: 'blocks',
+		labels: { miner: 'the miner address', outcome: 'included, lost or unknown' },
+		help: 'Blocks for which the mesh was asked in the last 24 hours. Every member reports the whole mesh.',
+	},
+	poster_miner_blocks_expected: {
+		kind: 'gauge',
+		unit: 'blocks',
+		labels: { miner: 'the miner address' },
+		help: "Blocks that the miner's power leads one to expect in the period of poster_miner_blocks. It needs a chain node.",
+	},
+	poster_miner_eligible: {
+		kind: 'gauge',
+		unit: 'boolean',
+		labels: { miner: 'the miner address' },
+		help: '1 if the miner can win blocks. It needs a chain node.',
+	},
 	poster_measurements_failed_total: {
 		kind: 'counter',
 		unit: 'measurements',

@@ -17,7 +17,7 @@ import { type MemberPlan, makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts
 import { ownCommand, Processes } from '../../src/cli/demo/processes.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, type Hex32, hex32 } from '../../src/domain/ids.ts';
-import { CLI_MAIN } from '../support/cli.ts';
+import { CLI_MAIN, cli } from '../support/cli.ts';
 import { ensureNative, ensureParams, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { until } from '../support/until.ts';
 
@@ -145,6 +145,17 @@ test('the mesh computes the WinningPoSt of a block', { timeout: 600_000 }, async
 		};
 		await until('the rate limit allows a request', isAsked, PATIENCE_MS, AGAIN_MS);
 		assert.equal(lastCode, 'winning-no-holder');
+	});
+
+	await t.test('`blocks` shows each request on every member, and claims no loss without a chain node', async () => {
+		const blocks = async (...words) => (await cli('blocks', '--home', first.home.paths.root, ...words)).stdout;
+		const hasBoth = async () => /winning-no-holder/.test(await blocks('--csv'));
+		await until('the rows reach a prover', hasBoth, PATIENCE_MS, AGAIN_MS);
+		const { rows, miners } = JSON.parse(await blocks('--json'));
+		const { node, storage, path, outcome } = rows.find(({ error }) => error === null);
+		assert.deepEqual([node, storage, path, outcome], ['asker', 'holder', sealed.dir, 'unknown']);
+		assert.deepEqual([miners[0].unknown, miners[0].lost, miners[0].expected], [2, 0, null]);
+		assert.match(await blocks(), /unknown .* prover-\d +holder:.*need a chain node/s);
 	});
 
 	await t.test('a node without [winning] neither requests nor serves proofs', async () => {

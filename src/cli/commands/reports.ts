@@ -1,13 +1,15 @@
-/** `nodes`, `history`, `plan` and `maintenance`. */
+/** `nodes`, `history`, `blocks`, `plan` and `maintenance`. */
 
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { HistoryReport } from '../../node/monitoring/history/row.ts';
 import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { BlocksReport } from '../../node/operations/blocks/report.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printText } from '../output.ts';
+import { blocksCsv, renderBlocks } from '../render/blocks.ts';
 import { historyCsv, renderHistory } from '../render/history.ts';
 import { renderNodes } from '../render/nodes.ts';
 import { renderMaintenance, renderPlan } from '../render/plan.ts';
@@ -33,6 +35,13 @@ export async function history(options: HistoryOptions): Promise<void> {
 	const { miner, since, csv, json, limit = csv || json ? undefined : limits.historyShown } = options;
 	const query = { miner: addressOf(miner), sinceWallMs: since, limit };
 	await show<HistoryReport>(options, '/history', query, csv ? historyCsv : renderHistory);
+}
+
+export async function blocks(options: HistoryOptions & { readonly until?: number }): Promise<void> {
+	const { miner, since, until, csv, json, limit = csv || json ? undefined : limits.historyShown } = options;
+	if ((until ?? Infinity) < (since ?? 0)) throw usageError('--until is before --since', 'Swap the two times.');
+	const query = { miner: addressOf(miner), sinceWallMs: since, untilWallMs: until, limit };
+	await show<BlocksReport>(options, '/blocks', query, csv ? blocksCsv : renderBlocks);
 }
 
 export async function plan(options: PlanOptions): Promise<void> {

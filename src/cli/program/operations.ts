@@ -24,6 +24,20 @@ export function addReportCommands(root: Command): void {
 		)
 		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
 		.action(async (options) => (await import('../commands/reports.ts')).history(options));
+	declare(root, 'blocks', 'show each WinningPoSt request of the last 90 days, and whether its block is on chain', [
+		'blocks --miner f01000 --since 24h',
+		'blocks --since 2026-01-01 --until 2026-02-01 --csv > blocks.csv',
+	])
+		.option('--miner <id>', 'only this miner', minerId)
+		.option('--since <time>', 'a duration such as 7d, or a date such as 2026-01-31 (UTC)', (text) => sinceWallMs(text))
+		.option('--until <time>', 'the end of the period, in the same form', (text) => sinceWallMs(text))
+		.option(
+			'--limit <rows>',
+			`only the newest rows (default: ${limits.historyShown} in the table, else all)`,
+			count(1, limits.historyRows),
+		)
+		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
+		.action(async (options) => (await import('../commands/reports.ts')).blocks(options));
 }
 
 export function addMaintenanceCommands(root: Command): void {

@@ -48,6 +48,16 @@ export const operationLimits = {
 	historySources: 2,
 	/** Rows in the table of `history`, unless `--limit` is given. */
 	historyShown: 100,
+	/** Epochs after which a block that is not on chain counts as lost. Curio waits as long. */
+	blockConfirmEpochs: 5,
+	/** A chain node checks the WinningPoSt requests up to this age, and at most `blockChecks` of them for each head. */
+	blockCheckMs: DAY_MS,
+	blockChecks: 64,
+	/** A chain node reads each miner's power and eligibility this often, for at most `blockChanceMiners` per head. */
+	blockChanceEpochs: 20,
+	blockChanceMiners: 8,
+	/** How long `block-lost` stays listed. */
+	blockAlarmMs: 1_800_000,
 	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 	attemptsShownMs: DAY_MS / 8,
 	/** The shortest and longest pause between two verdicts. Within these, it is a quarter of an epoch. */

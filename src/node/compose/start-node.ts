@@ -26,6 +26,7 @@ import { startRehearsal } from '../monitoring/rehearsal/start.ts';
 import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
+import { startBlocks } from '../operations/blocks/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
 import { startClaims } from '../operations/control/claims.ts';
 import { startStatus } from '../operations/control/status.ts';
@@ -94,6 +95,7 @@ export async function runNode(
 	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
 	startCompute(node, health, chain);
 	const repair = await startRepair(node, health, storage);
+	const blocks = startBlocks(node, members, requests.winningLog, chain);
 	await watchRosterEdits(node);
 
 	// The network, and the parts of the proving path that need it.
@@ -142,7 +144,7 @@ export async function runNode(
 	startGiveUp(node, health);
 	startBackup(node);
 	const claims = startClaims(node, monitors, requests);
-	await startDashboard(node, monitors, claims);
+	await startDashboard(node, { ...monitors, blocks }, claims);
 	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
 	const finishAndStop = startStop(node, requests, stop);
 	startReload(node, options.configSource);

@@ -19,6 +19,7 @@ import { MemberDirectory } from '../../../src/node/monitoring/inventory/members.
 import { startInventory } from '../../../src/node/monitoring/inventory/start.ts';
 import { startPlanning } from '../../../src/node/monitoring/planning/start.ts';
 import { startVerdicts } from '../../../src/node/monitoring/verdict/start.ts';
+import { startBlocks } from '../../../src/node/operations/blocks/start.ts';
 import { ATTEMPTS } from '../../../src/node/operations/claims/attempts.ts';
 import { startClaims } from '../../../src/node/operations/control/claims.ts';
 import { startStatus } from '../../../src/node/operations/control/status.ts';
@@ -106,12 +107,13 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	await startInventory(node, members, [], () => [], { list: () => [] });
 	startPlanning(node, monitors);
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
+	const blocks = startBlocks(node, members, {}, undefined);
 	const claims = startClaims(node, monitors, {});
 	const server = await node.control.listen('127.0.0.1:0', homePaths(home).control);
 	stack.defer(() => server.close());
 
 	/** Returns the URL of a dashboard whose caches follow `now`. */
 	const dashboard = (now) =>
-		startDashboard({ ...node, clock: { now, wallMs: () => clock.wallMs() } }, monitors, claims);
+		startDashboard({ ...node, clock: { now, wallMs: () => clock.wallMs() } }, { ...monitors, blocks }, claims);
 	return { home, dashboard };
 }

@@ -1,6 +1,7 @@
 /** Keeps the history up to date in the background, and serves it. */
 import { ReadableStream as NodeStream } from 'node:stream/web';
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
+import type { Context } from 'hono';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -19,7 +20,6 @@ import { History } from './history.ts';
 import { type AuditedChain, MissAudit } from './miss-audit.ts';
 import { OutcomeObserver } from './observer.ts';
 import { EVENT_CHANGES, fetchChanges, fetchEvents, HISTORY_CHANGES, historySources } from './replication.ts';
-import type { HistoryReport } from './row.ts';
 
 const HistoryQuery = z
 	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, limit: queryAmount.int() })
@@ -105,10 +105,7 @@ export function startHistory(
 		const filter = readQuery(context, HistoryQuery);
 		await load();
 		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
-		const body = NodeStream.from(
-			jsonChunks({ ...history.report(filter), events: events.list(filter) }),
-		) as ReadableStream;
-		return context.body(body, 200, { 'content-type': 'application/json' });
+		return jsonBody(context, { ...history.report(filter), events: events.list(filter) });
 	});
 	return history;
 }
@@ -121,9 +118,17 @@ function requireKnownMiner(history: History, miners: readonly string[], wanted: 
 	});
 }
 
+export function jsonBody<Report extends { readonly rows: readonly object[] }>(
+	context: Context,
+	report: Report,
+): Response {
+	const body = NodeStream.from(jsonChunks(report)) as ReadableStream;
+	return context.body(body, 200, { 'content-type': 'application/json' });
+}
+
 /** Serializing the whole history at once would delay heartbeats. */
-async function* jsonChunks({ totals, rows, events }: HistoryReport): AsyncGenerator<Uint8Array> {
-	yield Buffer.from(`{"totals":${JSON.stringify(totals)},"events":${JSON.stringify(events)},"rows":[`);
+async function* jsonChunks({ rows, ...rest }: { readonly rows: readonly object[] }): AsyncGenerator<Uint8Array> {
+	yield Buffer.from(`${JSON.stringify(rest).slice(0, -1)},"rows":[`);
 	for (let i = 0; i < rows.length; i += limits.historyPage) {
 		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));
 		await yieldToLoop();

@@ -17,7 +17,9 @@ import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { DeadlineReport } from '../../monitoring/health/reports.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
+import type { Blocks } from '../blocks/start.ts';
 import { loadAssets } from './assets.ts';
+import { blockTrendOf } from './block-trend.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 
@@ -30,6 +32,7 @@ export interface DashboardOptions extends Needs<'clock' | 'log'> {
 	/** Rejects if no chain node answers. */
 	readonly deadline: (miner: ActorId, index: DeadlineIndex) => Promise<DeadlineReport>;
 	readonly history: (sinceWallMs: number) => HistoryReport;
+	readonly blocks: Blocks;
 }
 
 export interface Dashboard extends AsyncDisposable {
@@ -66,7 +69,7 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 	return { ...listener, url: `http://${hostPort(reachable, port)}/#${token}` };
 }
 
-function dashboardApp({ clock, log, reports, deadline, history }: DashboardOptions, token: string): Hono {
+function dashboardApp({ clock, log, reports, deadline, history, blocks }: DashboardOptions, token: string): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
 	const app = new Hono();
 	app.onError((error, context) => {
@@ -100,6 +103,11 @@ function dashboardApp({ clock, log, reports, deadline, history }: DashboardOptio
 			`/api/trend/${days}`,
 			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
 			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * limits.dashboardMsPerRow,
+		);
+		serveCached(
+			`/api/blocks/${days}`,
+			() => blockTrendOf(blocks({ sinceWallMs: clock.wallMs() - days * DAY_MS })),
+			({ requests }) => requests * limits.dashboardMsPerRow,
 		);
 	}
 	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {

@@ -11,6 +11,7 @@ import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import { chooseMiner, readDeadline } from '../../monitoring/health/reports.ts';
 import type { Monitors } from '../../monitoring/planning/start.ts';
 import type { Verdicts } from '../../monitoring/verdict/api.ts';
+import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import { FUNDS } from '../recovery/funds-watch.ts';
 import { type DashboardOptions, serveDashboard } from './server.ts';
@@ -19,7 +20,7 @@ import type { Reports } from './snapshot.ts';
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
 	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'>,
-	monitors: Monitors & { readonly health: HealthMonitor; readonly verdicts: Verdicts },
+	monitors: Monitors & { readonly health: HealthMonitor; readonly verdicts: Verdicts; readonly blocks: Blocks },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
@@ -50,6 +51,7 @@ export async function startDashboard(
 		}),
 		deadline: (miner, index) => readDeadline(health, chooseMiner(minerIds(node.roster()), miner), index),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
+		blocks: monitors.blocks,
 	};
 	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));
 	node.control.routes.get('/dashboard', (context) => {

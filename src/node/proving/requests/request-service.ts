@@ -9,6 +9,7 @@ import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { ProofRequest, ProofService, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { WinningLog } from '../winning/request-log.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
 import { type ParsedRequest, parseRequest } from './parse-request.ts';
 import type { RequestSlots } from './request-slots.ts';
@@ -31,6 +32,7 @@ export interface RequestServiceParts extends Needs<'clock' | 'log' | 'metrics'> 
 }
 
 export class RequestService implements ProofService {
+	readonly winningLog: WinningLog;
 	readonly #parts: RequestServiceParts;
 	readonly #winningCalls = new SharedCalls<WinningProof>();
 	readonly #callers = { window: 0, winning: 0 };
@@ -38,6 +40,7 @@ export class RequestService implements ProofService {
 
 	constructor(parts: RequestServiceParts) {
 		this.#parts = parts;
+		this.winningLog = new WinningLog(parts.clock);
 	}
 
 	proveWindow(
@@ -56,12 +59,15 @@ export class RequestService implements ProofService {
 	/** Also names the prover and the time that it took. */
 	winningProof(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<WinningProof> {
 		const { winning } = this.#parts;
-		return this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
-			assert(sector !== undefined && winning !== undefined, 'the request was admitted');
-			const challenge = { ...rest, sector };
-			const prove = (abandoned: AbortSignal) => winning.prove(challenge, abandoned, vanilla?.get(sector.number), read);
-			return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
-		});
+		return this.winningLog.track(request, signal, (steps) =>
+			this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
+				assert(sector !== undefined && winning !== undefined, 'the request was admitted');
+				const challenge = { ...rest, sector };
+				const prove = (abandoned: AbortSignal) =>
+					winning.prove(challenge, abandoned, vanilla?.get(sector.number), read, steps);
+				return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
+			}),
+		);
 	}
 
 	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {

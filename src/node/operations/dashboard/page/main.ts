@@ -5,6 +5,7 @@ import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
 import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { Alarms } from './alarms.ts';
+import { Blocks } from './blocks.ts';
 import { Adapters, FullNodes } from './connections.ts';
 import { Deadlines } from './deadlines.ts';
 import { number } from './format.ts';
@@ -36,7 +37,7 @@ function Page(): VNode {
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
 			${data && [Miners, Alarms, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
-			${data && html`<${Plots} theme=${theme} />`}
+			${data && html`<${Plots} theme=${theme} /><${Blocks} theme=${theme} />`}
 		</main>`;
 }
 

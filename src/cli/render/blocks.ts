@@ -1,0 +1,90 @@
+/** The tables and the CSV of `poster-node blocks`. */
+
+import { safeText } from '../../domain/safe-text.ts';
+import { countOf, duration } from '../../domain/text.ts';
+import { causeText } from '../../node/operations/blocks/cause.ts';
+import type { BlocksReport, MinerBlocks } from '../../node/operations/blocks/report.ts';
+import { type BlockRow, perChallenge } from '../../node/operations/blocks/row.ts';
+import { type CsvColumns, renderCsv } from './csv.ts';
+import { dateText } from './date.ts';
+import { type Column, renderTable } from './table.ts';
+
+const OUTCOME_STYLE = { included: 'green', lost: 'red', unknown: 'yellow', test: 'dim' } as const;
+const time = (ms: number | null): string => (ms === null ? '-' : duration(ms));
+
+const columns: readonly Column<BlockRow>[] = [
+	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
+	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
+	{ title: 'Epoch', align: 'right', cell: ({ epoch }) => String(epoch ?? '-') },
+	{ title: 'Block', align: 'left', cell: ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] }) },
+	{ title: 'Read', align: 'right', cell: ({ readMs }) => time(readMs) },
+	{ title: 'Proof', align: 'right', cell: ({ proofMs }) => time(proofMs) },
+	{ title: 'Total', align: 'right', cell: ({ totalMs }) => time(totalMs) },
+	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
+	{
+		title: 'Prover',
+		align: 'left',
+		cell: ({ prover, error }) => (error === null ? (prover ?? '-') : { text: error.code, style: 'red' }),
+	},
+	{ title: 'Disk', align: 'left', cell: diskText },
+];
+
+const minerColumns: readonly Column<MinerBlocks>[] = [
+	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
+	{ title: 'Included', align: 'right', cell: ({ included }) => String(included) },
+	{ title: 'Lost', align: 'right', cell: ({ lost }) => String(lost) },
+	{ title: 'Unknown', align: 'right', cell: ({ unknown }) => String(unknown) },
+	{ title: 'Expected', align: 'right', cell: ({ expected }) => expected?.toFixed(1) ?? '-' },
+];
+
+const csvColumns: CsvColumns<BlockRow> = {
+	time: ({ wallMs }) => new Date(wallMs).toISOString(),
+	miner: (row) => row.miner,
+	epoch: (row) => row.epoch,
+	outcome: (row) => row.outcome,
+	cause: (row) => row.cause,
+	error: (row) => row.error?.code,
+	source: (row) => row.source,
+	node: (row) => row.node,
+	sector: (row) => row.sector,
+	storage: (row) => row.storage,
+	path: (row) => row.path,
+	prover: (row) => row.prover,
+	read_ms: (row) => row.readMs,
+	proof_ms: (row) => row.proofMs,
+	total_ms: (row) => row.totalMs,
+	margin_ms: (row) => row.marginMs,
+};
+
+export function blocksCsv({ rows }: BlocksReport): string {
+	return renderCsv(csvColumns, rows);
+}
+
+export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows }: BlocksReport): string {
+	const lost = perChallenge(rows).filter(({ outcome }) => outcome === 'lost');
+	const notes = [
+		...miners.flatMap(({ miner, ineligibleReason: why }) =>
+			why === null ? [] : `Warning: ${miner} is not eligible for blocks. ${safeText(why)}`,
+		),
+		miners.some(({ expected }) => expected === null) &&
+			'Inclusion and the expected number need a chain node. Watch mode gives them with a read-only token.',
+		miners.some(({ unknown }) => unknown > 0) &&
+			'A request is unknown until a chain node has checked it, a few epochs later. It may be a test of the caller.',
+		rows.length < requests && `The table shows the newest ${rows.length}. For more, use --limit or --csv.`,
+	];
+	const period = `from ${dateText(sinceWallMs).slice(0, -3)} to ${dateText(untilWallMs).slice(0, -3)} UTC`;
+	return [
+		rows.length === 0 ? '' : renderTable(columns, rows),
+		lost.map((row) => `${row.miner} lost epoch ${row.epoch}. ${safeText(causeText(row))}`).join('\n'),
+		`${countOf(requests, 'WinningPoSt request')} ${period}.`,
+		renderTable(minerColumns, miners),
+		notes.filter(Boolean).join('\n'),
+	]
+		.filter(Boolean)
+		.join('\n\n');
+}
+
+function diskText({ readMs, storage, path, source }: BlockRow): string {
+	if (storage === null) return readMs === null ? '-' : `read through ${source}`;
+	return path === null ? storage : `${storage}:${path}`;
+}

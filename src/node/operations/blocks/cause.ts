@@ -1,0 +1,54 @@
+/** The most likely cause of a lost block. */
+import { duration } from '../../../domain/text.ts';
+import type { BlockRow, Cause } from './row.ts';
+
+/** Lotus and Curio ask two thirds of an epoch before a block is due. A late answer that took less than half was asked late. */
+export function causeOf({ error, totalMs, marginMs }: BlockRow, epochMs: number): Cause {
+	const isSlow = totalMs > epochMs / 2;
+	if (error?.code === 'winning-timeout') return 'slow';
+	if (error?.code === 'cancelled') return isSlow ? 'slow' : 'caller';
+	if (error !== null) return 'error';
+	if (marginMs === null) return totalMs > (epochMs * 2) / 3 ? 'slow' : 'after-answer';
+	if (marginMs >= 0) return 'after-answer';
+	return isSlow ? 'slow' : 'caller';
+}
+
+export function isOurFault({ cause }: BlockRow): boolean {
+	return cause === 'slow' || cause === 'error';
+}
+
+/** One or two sentences. */
+export function causeText(row: BlockRow): string {
+	const { cause, error, totalMs, marginMs } = row;
+	const total = duration(totalMs);
+	if (cause === 'slow')
+		return `The mesh was too slow: it ${error === null ? 'answered' : 'had no proof'} after ${total}. ${slowStep(row)}`;
+	if (cause === 'error') return `The mesh failed with ${error?.code}: ${error?.message}.`;
+	if (cause === 'caller' && error !== null) return `The caller gave up after ${total}.`;
+	if (cause === 'caller')
+		return `The caller asked late. The mesh answered in ${total}, ${duration(-(marginMs ?? 0))} after the block was due.`;
+	const margin = marginMs === null ? '' : `, ${duration(marginMs)} before the block was due`;
+	return `The mesh answered in ${total}${margin}. The block was lost after that.`;
+}
+
+export function adviceFor(row: BlockRow): string {
+	if (!isOurFault(row)) return "Check the block producer's log and clock, and the sync and peers of its full node.";
+	if (isReadSlowest(row)) return `Check the disk that holds ${sectorText(row)}.`;
+	return `Run \`poster-node doctor\` on ${row.prover ?? `${row.node} and on the provers with [winning]`}.`;
+}
+
+function isReadSlowest({ sector, readMs, totalMs, error }: BlockRow): boolean {
+	if (readMs !== null) return readMs > totalMs / 2;
+	return sector !== null && ['winning-timeout', 'winning-no-holder', 'cancelled'].includes(error?.code ?? '');
+}
+
+function slowStep(row: BlockRow): string {
+	const { readMs, totalMs, prover } = row;
+	if (isReadSlowest(row))
+		return `Reading ${sectorText(row)} ${readMs === null ? 'did not finish' : `took ${duration(readMs)}`}.`;
+	return prover === null ? 'No prover finished.' : `The proof on ${prover} took ${duration(totalMs - (readMs ?? 0))}.`;
+}
+
+function sectorText({ sector, storage, path }: BlockRow): string {
+	return `sector ${sector}${path === null ? '' : ` in ${path}`}${storage === null ? '' : ` on ${storage}`}`;
+}

@@ -1,0 +1,57 @@
+/**
+ * Finds out on a full node what became of a request. No caller sends the epoch, but a real challenge is drawn from the
+ * epoch's beacon entry, the epoch and the miner (Lotus `miner/miner.go`, Curio `tasks/winning/winning_task.go`). Lotus's
+ * warm-up uses random bytes (`miner/warmup.go`), so a challenge that fits no nearby epoch is a test.
+ */
+import type { TipSet } from '../../../domain/chain.ts';
+import { actorId, epoch } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import { causeOf } from './cause.ts';
+import type { BlockRow } from './row.ts';
+
+/** From the epoch in which a request arrives to that of its block, the most likely first. */
+const OFFSETS = [1, 2, 0, 3, -1, -2];
+
+export class InclusionCheck {
+	readonly #chain: Pick<Chain, 'winningRandomness' | 'blockMiners'>;
+	/** The epochs that do not fit a row's challenge. */
+	readonly #excluded = new WeakMap<BlockRow, Set<number>>();
+
+	constructor(chain: Pick<Chain, 'winningRandomness' | 'blockMiners'>) {
+		this.#chain = chain;
+	}
+
+	/** Returns the row with its outcome, or undefined if the chain has not come far enough. Rejects with `chain-…`. */
+	async check(row: BlockRow, head: TipSet, epochMs: number): Promise<BlockRow | undefined> {
+		const miner = actorId(Number(row.miner.slice(2)));
+		const headMs = head.timestamp * 1000;
+		// The known epoch is stale while the full node is down, and the clock is no help on a chain that runs behind it.
+		const byClock =
+			Math.abs(row.wallMs - headMs) < limits.blockCheckMs
+				? head.height + Math.floor((row.wallMs - headMs) / epochMs)
+				: null;
+		const arrivals = [byClock, row.seenEpoch].filter((height) => height !== null);
+		const confirmed = head.height - limits.blockConfirmEpochs;
+		// Waiting for the likely epoch saves the calls for the unlikely ones.
+		if (Math.min(...arrivals) >= confirmed) return undefined;
+		const heights = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset)).filter(
+			(height) => height > 0,
+		);
+		const excluded = this.#excluded.get(row) ?? new Set();
+		this.#excluded.set(row, excluded);
+		for (const height of heights) {
+			if (excluded.has(height) || height > confirmed) continue;
+			if ((await this.#chain.winningRandomness(miner, epoch(height), head.key)) !== row.randomness) {
+				excluded.add(height);
+				continue;
+			}
+			const dueMs = headMs - (head.height - height) * epochMs;
+			const isComparable = byClock !== null && OFFSETS.includes(height - byClock);
+			const won = { ...row, epoch: height, marginMs: isComparable ? dueMs - row.wallMs - row.totalMs : null };
+			const isIncluded = (await this.#chain.blockMiners(epoch(height), head.key)).includes(miner);
+			return isIncluded ? { ...won, outcome: 'included' } : { ...won, outcome: 'lost', cause: causeOf(won, epochMs) };
+		}
+		return heights.every((height) => excluded.has(height)) ? { ...row, outcome: 'test' } : undefined;
+	}
+}

@@ -1,0 +1,143 @@
+/** Records every WinningPoSt request in a table of the history, and reports what became of the blocks. */
+import { z } from 'zod';
+import { minerAddress } from '../../../codec/address.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import { queryAmount, queryMiner, readQuery } from '../../base/control/body.ts';
+import { list, u53 } from '../../base/messaging/bounds.ts';
+import type { Query } from '../../base/messaging/queries.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { Task } from '../../base/runtime/tasks.ts';
+import { fetchChanges, historySources } from '../../monitoring/history/replication.ts';
+import { jsonBody } from '../../monitoring/history/start.ts';
+import { type Changes, Table } from '../../monitoring/history/table.ts';
+import type { MemberDirectory } from '../../monitoring/inventory/members.ts';
+import type { EndedRequest, WinningLog } from '../../proving/winning/request-log.ts';
+import { type FollowedChain, watchChain } from './chain-watch.ts';
+import { CHANCES } from './chances.ts';
+import { lostBlocks } from './lost-alarm.ts';
+import { type BlocksFilter, type BlocksReport, blocksReport } from './report.ts';
+import { BLOCKS, BlockRow } from './row.ts';
+
+export type Blocks = (filter: BlocksFilter) => BlocksReport;
+
+const BLOCK_CHANGES: Query<number, Changes<BlockRow>> = {
+	name: 'history-blocks',
+	callers: 'members',
+	request: u53,
+	response: z.object({ rows: list(BlockRow, limits.historyPage), cursor: u53 }),
+};
+const BlocksQuery = z
+	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, untilWallMs: queryAmount, limit: queryAmount.int() })
+	.partial();
+const DAY_MS = 86_400_000;
+
+export function startBlocks(
+	node: Needs<
+		| 'clock'
+		| 'log'
+		| 'metrics'
+		| 'store'
+		| 'roster'
+		| 'core'
+		| 'values'
+		| 'alarms'
+		| 'tasks'
+		| 'queries'
+		| 'control'
+		| 'stack'
+	>,
+	members: Pick<MemberDirectory, 'list'>,
+	requests: WinningLog,
+	chain: FollowedChain | undefined,
+): Blocks {
+	const { clock, log, metrics, roster, core, tasks, queries } = node;
+	const table = new Table(BLOCKS, node.store, clock);
+	const warn = (error: unknown): void =>
+		log.warn({ error, code: expected(error).code }, 'cannot read or write the history of blocks');
+	const loaded = table.load().catch(warn);
+	const startedWallMs = Math.floor(clock.wallMs());
+	const miners = (): readonly string[] => minerIds(roster()).map(minerAddress);
+	const report: Blocks = (filter) => {
+		const oldestFirst = node.values.list(CHANCES).sort((a, b) => a.epoch - b.epoch);
+		const chances = new Map(oldestFirst.map(({ subject, value }) => [subject, value]));
+		const wallMs = Math.ceil(clock.wallMs());
+		return blocksReport({ rows: table.byTime(), miners: miners(), chances, startedWallMs, wallMs }, filter);
+	};
+	requests.listener = tasks.guard('blocks/record', async (ended) => {
+		const row = rowOf(ended, core);
+		if (row === undefined || !miners().includes(row.miner)) return;
+		if (row.readMs !== null) metrics.observe('poster_winning_step_seconds', row.readMs / 1000, { step: 'read' });
+		if (row.proofMs !== null) metrics.observe('poster_winning_step_seconds', row.proofMs / 1000, { step: 'proof' });
+		await loaded;
+		table.add(row);
+	});
+	const every = (name: string, pauseMs: number, task: Task): void =>
+		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
+	if (chain !== undefined) every('chain', limits.operationsPollMs, watchChain(node, chain, table));
+	every('exchange', limits.historyPollMs, async (signal) => {
+		// A request can enter at any member, so the sources collect from all of them.
+		const all = members.list();
+		const sources = historySources(all, minerIds(roster()));
+		const from = all.filter(
+			({ id, self, state, profile }) =>
+				!self && state !== 'down' && profile !== null && (sources.has(core.self) || sources.has(id)),
+		);
+		await Promise.all(from.map(({ id }) => fetchChanges(table, BLOCK_CHANGES, queries, id, signal)));
+	});
+	every('save', limits.historyPollMs, () => table.save().catch(warn));
+	node.stack.defer(() => loaded.then(() => table.save()).catch(warn));
+	every('report', limits.historyPollMs, () => {
+		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
+		if (chain !== undefined) node.alarms.replace('block-lost', lostBlocks(lastDay.rows, clock.wallMs()));
+		for (const { miner, expected: blocks, eligible, ...totals } of lastDay.miners) {
+			for (const outcome of ['included', 'lost', 'unknown'] as const)
+				metrics.gauge('poster_miner_blocks', totals[outcome], { miner, outcome });
+			if (blocks === null) continue;
+			metrics.gauge('poster_miner_blocks_expected', blocks, { miner });
+			metrics.gauge('poster_miner_eligible', Number(eligible), { miner });
+		}
+	});
+	queries.handle(BLOCK_CHANGES, (cursor) => loaded.then(() => table.changesAfter(cursor)));
+	node.control.routes.get('/blocks', async (context) => {
+		const filter = readQuery(context, BlocksQuery);
+		await loaded;
+		const found = report(filter);
+		if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, found);
+		throw new PosterError('miner-unknown', `the roster has no miner ${filter.miner}`, {
+			advice: `Its miners are: ${miners().join(', ')}`,
+		});
+	});
+	return report;
+}
+
+/** Undefined for a malformed request. */
+function rowOf(ended: EndedRequest, core: Needs<'core'>['core']): BlockRow | undefined {
+	const { request, holder, prover } = ended;
+	const whole = (ms: number | undefined): number | null => (ms === undefined ? null : Math.round(ms));
+	const lastByte = Number.parseInt(request.randomness.slice(62), 16) & 0x3f;
+	// The epoch may have changed while the request ran.
+	const seenEpoch = core.epoch() - Math.floor(ended.totalMs / core.longEpochMs());
+	return BlockRow.safeParse({
+		miner: minerAddress(request.miner),
+		randomness: request.randomness.slice(0, 62) + lastByte.toString(16).padStart(2, '0'),
+		wallMs: whole(ended.wallMs),
+		seenEpoch: seenEpoch < 0 ? null : seenEpoch,
+		source: request.source,
+		node: core.nameOf(core.self),
+		sector: ended.sector ?? null,
+		readMs: whole(ended.readMs),
+		proofMs: whole(ended.proofMs),
+		totalMs: whole(ended.totalMs),
+		storage: holder === undefined ? null : core.nameOf(holder),
+		path: ended.path ?? null,
+		prover: prover === undefined ? null : core.nameOf(prover),
+		error: ended.error ?? null,
+		outcome: 'unknown',
+		epoch: null,
+		marginMs: null,
+		cause: null,
+		checkedWallMs: null,
+	}).data;
+}
