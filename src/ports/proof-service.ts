@@ -60,7 +60,7 @@ export interface ProofService {
 	 * those of any miner. It is 0 while this node stops, and cheap enough to poll every second.
 	 */
 	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
-	/** False if requests for this miner must supply vanilla proofs. */
+	/** False if requests for this miner must supply vanilla proofs, or a source of them. */
 	hasStorage(miner: ActorId): boolean;
 	/** Whether reachable storage nodes list all of the sectors. Otherwise a request may wait minutes for one. */
 	holds(miner: ActorId, sectors: readonly SectorNumber[]): boolean;

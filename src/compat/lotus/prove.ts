@@ -135,8 +135,7 @@ export async function generateWinning(context: ProveContext, params: unknown, si
 			advice: 'Check its files with `lotus-miner storage find`.',
 		});
 	};
-	const source = service.hasStorage(miner) ? { sectors } : { vanilla: [await read(signal)] };
-	const proof = await service.proveWinning({ ...request, ...source }, signal, read);
+	const proof = await service.proveWinning({ ...request, sectors }, signal, read);
 	return [encodeProof(proofType, proof)];
 }
 

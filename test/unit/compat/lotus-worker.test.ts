@@ -96,7 +96,7 @@ test('a sector that only lotus-miner can read is proven, not skipped', async (t)
 		const replayed = replay(exchange);
 		fail?.(await ports.nextCall());
 		const call = await ports.nextCall();
-		assert.equal(call.request.vanilla.length, count);
+		assert.equal((call.request.vanilla ?? [await call.read(call.signal)]).length, count);
 		call.resolve(result);
 		await replayed;
 	}

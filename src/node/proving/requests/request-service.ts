@@ -59,15 +59,16 @@ export class RequestService implements ProofService {
 	/** Also names the prover and the time that it took. */
 	winningProof(request: ProofRequest, signal: AbortSignal, read?: Read): Promise<WinningProof> {
 		const { winning } = this.#parts;
-		return this.winningLog.track(request, signal, (steps) =>
-			this.#run('winning', request, signal, ({ sectors: [sector], vanilla, ...rest }) => {
+		return this.winningLog.track(request, signal, (steps) => {
+			const join = ({ sectors: [sector], vanilla, ...rest }: ParsedRequest): Promise<WinningProof> => {
 				assert(sector !== undefined && winning !== undefined, 'the request was admitted');
 				const challenge = { ...rest, sector };
 				const prove = (abandoned: AbortSignal) =>
 					winning.prove(challenge, abandoned, vanilla?.get(sector.number), read, steps);
 				return this.#winningCalls.join(JSON.stringify(challenge), prove, signal);
-			}),
-		);
+			};
+			return this.#run('winning', request, signal, join, read !== undefined);
+		});
 	}
 
 	slots(kind: Kind, miner?: ActorId, proofType?: PoStProofType): number {
@@ -110,6 +111,7 @@ export class RequestService implements ProofService {
 		request: ProofRequest,
 		signal: AbortSignal,
 		prove: (parsed: ParsedRequest) => Promise<T>,
+		callerReads = false,
 	): Promise<T> {
 		const { clock, log, metrics } = this.#parts;
 		const { source } = request;
@@ -118,7 +120,7 @@ export class RequestService implements ProofService {
 		let outcome = 'cancelled';
 		this.#callers[kind]++;
 		try {
-			const result = await prove(this.#admit(kind, request));
+			const result = await prove(this.#admit(kind, request, callerReads));
 			const { skipped = [] } = result;
 			outcome = skipped.length === 0 ? 'good' : 'skipped';
 			if (outcome === 'good') log.info({ ...facts, ms: clock.now() - startedMs }, 'requested proof delivered');
@@ -140,7 +142,7 @@ export class RequestService implements ProofService {
 		}
 	}
 
-	#admit(kind: Kind, request: ProofRequest): ParsedRequest {
+	#admit(kind: Kind, request: ProofRequest, callerReads: boolean): ParsedRequest {
 		const { winning, verifiable, hasStorage } = this.#parts;
 		if (this.#isDraining && kind === 'window' && request.source !== 'curio') throw nodeStopped();
 		if (this.#callers[kind] > limits.requestCallers) throw tooMany(limits.requestCallers);
@@ -158,7 +160,7 @@ export class RequestService implements ProofService {
 				'Run `poster-node params fetch` for that sector size, and restart the node.',
 			);
 		}
-		if (vanilla === undefined && !hasStorage(miner)) {
+		if (vanilla === undefined && !callerReads && !hasStorage(miner)) {
 			throw new PosterError('request-no-storage', `the mesh has no storage node for ${minerAddress(miner)}`, {
 				advice: 'Add a [storage] section on a member, and grant it the storage role.',
 			});

@@ -40,7 +40,10 @@ export async function proveSoonest<T>(
 		patienceMs:
 			maxAhead * usualMs + Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
 		go: async (until) => {
-			if (used.has(peer)) throw new PosterError('winning-busy', 'the prover has this request already');
+			if (used.has(peer))
+				throw new PosterError('winning-busy', 'the prover has this request already', {
+					advice: 'No action is needed.',
+				});
 			used.add(peer);
 			return prove({ peer, maxAhead, isRace }, until).catch((error: unknown) => {
 				// A prover of release 0.5 fails every race, and still takes the request if the first prover fails.

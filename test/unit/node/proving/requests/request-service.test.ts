@@ -28,7 +28,7 @@ const winning = { prove: async () => ({ proof: 1 }) };
 const never = new AbortController().signal;
 
 function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProver = true, ...change } = {}) {
-	const clock = { now: () => bench.now };
+	const clock = { now: () => bench.now, wallMs: () => bench.now };
 	const window = new WindowRequests({
 		core: new CoreReader(bench.state, clock.now),
 		manifestStore: { put: async (manifest) => manifestRoot(encodeManifest(manifest)) },
@@ -207,4 +207,13 @@ test('equal WinningPoSt calls share one proof', async () => {
 	const { service } = requester({ winning: { prove: async () => ({ proof: ++proofs }) } });
 	assert.deepEqual(await Promise.all([1, 2].map(() => service.proveWinning(WINNING, never))), [1, 1]);
 	await assert.rejects(requester().service.proveWinning(WINNING, never), { code: 'request-unsupported' });
+});
+
+test("a block needs a storage node or the caller's own source, and a refused request is logged too", async () => {
+	const { service } = requester({ winning, hasStorage: () => false });
+	const codes = [];
+	service.winningLog.listener = ({ error }) => codes.push(error?.code);
+	await assert.rejects(service.proveWinning(WINNING, never));
+	await service.proveWinning(WINNING, never, async () => new Uint8Array());
+	assert.deepEqual(codes, ['request-no-storage', undefined]);
 });

@@ -20,7 +20,6 @@ import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
-import { until } from '../../../../support/until.ts';
 
 const STEP_MS = 50;
 const never = new AbortController().signal;
@@ -115,9 +114,10 @@ async function meshOf(t, proofMs, { entries = ['entry'], loadMs = 1_000 } = {}) 
 	const measure = async (name) => {
 		clock.advance(limits.winningMeasureMaxMs);
 		nodes[name].prover.start(assert.ifError);
-		await until('it measures', () => nodes[name].slot.started.length > 0);
+		await pass(0);
+		assert.deepEqual(nodes[name].slot.started, [0]);
 	};
-	return { nodes, win, pass, measure };
+	return { nodes, clock, win, pass, measure };
 }
 
 const times = (count, name) => Array(count).fill(name);
@@ -154,22 +154,19 @@ test('a free prover races, and saves the block if the first one hangs', async (t
 });
 
 test('the queue of a prover that disconnects moves to the other one', async (t) => {
-	const { nodes, win } = await meshOf(t, { a: 4_000, b: 4_000 });
-	const results = win(...times(4, 'entry'));
-	await until('both prove', () => nodes.a.slot.started.length > 0 && nodes.b.slot.started.length > 0);
-	nodes.entry.streams.cut('a');
-	assert.deepEqual(await results, [4_000, 8_000, 12_000, 16_000]);
+	const { nodes, clock, win } = await meshOf(t, { a: 4_000, b: 4_000 });
+	clock.after(1_000, () => nodes.entry.streams.cut('a'));
+	assert.deepEqual(await win(...times(4, 'entry')), [4_000, 8_000, 12_000, 16_000]);
 });
 
 test('a block interrupts a measurement, and the prover stays on offer', async (t) => {
-	const { nodes, win, measure, pass } = await meshOf(t, { a: 12_000 });
+	const { nodes, clock, win, measure } = await meshOf(t, { a: 12_000 });
+	const { prover, pause, slot } = nodes.a;
 	await measure('a');
-	const results = win('entry');
-	await until('the block runs', () => nodes.a.slot.started.length === 2);
-	assert.deepEqual([nodes.a.prover.fastTypes(), nodes.a.prover.offer(3), nodes.a.pause.isOn], [[3], 12_000, true]);
-	assert.deepEqual(await results, [13_000 + STEP_MS]);
-	await pass(0);
-	assert.equal(nodes.a.slot.deaths, 1);
+	let meanwhile = [];
+	clock.after(5_000, () => (meanwhile = [prover.fastTypes(), prover.offer(3), pause.isOn, slot.deaths]));
+	assert.deepEqual(await win('entry'), [13_000 + STEP_MS]);
+	assert.deepEqual(meanwhile, [[3], 12_000, true, 1]);
 });
 
 test('a block waits for a measurement if a restart takes longer', async (t) => {
