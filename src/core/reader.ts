@@ -252,6 +252,11 @@ export class CoreReader {
 		return this.#state.chain.views.get(miner);
 	}
 
+	/** The miners in watch mode. */
+	watchedMiners(): readonly ActorId[] {
+		return this.#state.watchedMiners;
+	}
+
 	isChainReachable(): boolean {
 		return this.#state.chain.reachable;
 	}

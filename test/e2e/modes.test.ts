@@ -2,13 +2,12 @@
 import assert from 'node:assert/strict';
 import { readFile, rm } from 'node:fs/promises';
 import { test } from 'node:test';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
 import { cli } from '../support/cli.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
+import { pushPost } from '../support/push-post.ts';
 
-const { challenge, close } = epochsOf(1);
+const { close } = epochsOf(1);
 
 test('a miner goes from shadow to standby mode', async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, [
@@ -69,24 +68,3 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	);
 	bench.finish();
 });
-
-/** The chain accepts a proof without verifying it. */
-async function pushPost(chain, from: string) {
-	const { Cids } = await chain.call('Filecoin.ChainHead');
-	const random = await chain.call('Filecoin.StateGetRandomnessFromTickets', [9, challenge, null, Cids]);
-	const commit = { commitEpoch: challenge, commitRandomness: Buffer.from(random, 'base64').toString('hex') };
-	const { method, params } = encodeMinerCall({
-		kind: 'submit-post',
-		params: {
-			deadline: 1,
-			partition: 0,
-			skipped: Bitfield.empty,
-			proofType: 10,
-			proof: new Uint8Array(192),
-			...commit,
-		},
-	});
-	const zero = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
-	const message = { ...zero, To: 'f01100', From: from, Method: method, Params: Buffer.from(params).toString('base64') };
-	await chain.call('Filecoin.MpoolPushMessage', [message, null]);
-}

@@ -9,7 +9,7 @@ import { signedMessageFromJson } from '../../src/codec/lotus-json.ts';
 import { signedMessageCid } from '../../src/codec/message.ts';
 import { type Devnet, startDevnet } from '../../src/devnet/devnet.ts';
 import { sectorNumber } from '../../src/domain/ids.ts';
-import { ROLES } from '../../src/domain/roster.ts';
+import { ROLES, withoutSender } from '../../src/domain/roster.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { loadRoster } from '../../src/node/base/membership/roster-file.ts';
 import { openServices } from '../../src/node/compose/services.ts';
@@ -18,6 +18,7 @@ import { openFullNode } from '../../src/node/proving/chain/open-full-node.ts';
 import { BENCH_MINER, MINER } from '../support/devnet-bench.ts';
 import { FakeProverSlot, FakeVerifier } from '../support/fakes/fake-prover.ts';
 import { FakeChecker, FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
+import { memoryMetrics } from '../support/memory-metrics.ts';
 import { type NodeRequest, result, scriptedNode } from '../support/scripted-node.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -93,6 +94,26 @@ async function assertDeadlineLands(chain: Devnet): Promise<void> {
 	const { acceptedPartitions, missedPartitions, paidTwice } = chain.node.statistics.report(chain.node.chain.head);
 	assert.deepEqual([acceptedPartitions, missedPartitions, paidTwice], [2, 0, 0]);
 }
+
+test('a full node on another network, or a refused token, stops only a node that serves no other system', async (t) => {
+	const { url, tokens, workers } = await startChain(t);
+	const ports = { clock: systemClock, log: silentLog, metrics: memoryMetrics(), verifier };
+	const open = async (token, network, miner, more = '') => {
+		await using stack = new AsyncDisposableStack();
+		const config = parseConfig(`[chain]\nurl = "${token}:${url}"\n${more}`, 'config.toml');
+		const options = { config, signal: new AbortController().signal };
+		return (await openFullNode(options, { network, miners: [miner] }, ports, stack)).blockDelaySeconds;
+	};
+	const sending = { miner: MINER, sender: workers.get(MINER).address };
+	for (const [token, network, code] of [
+		[tokens.read, 'elsewhere', 'chain-network'],
+		['not.a.token', NETWORK, 'chain-permission'],
+	]) {
+		await assert.rejects(open(token, network, sending), { code });
+		assert.equal(await open(token, network, sending, '[curio]'), undefined);
+		assert.equal(await open(token, network, withoutSender(MINER)), undefined);
+	}
+});
 
 test('a deadline lands although the first full node keeps messages to itself', async (t) => {
 	const chain = await startChain(t);

@@ -109,6 +109,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			storage: () => [...stores].map(([one, store]) => ({ id: nodeId(one), name: one, ...store })),
 			chain: () => (name === 'chain' ? [] : [nodeId('chain')]),
 			lotusPaths: () => script.lotusPaths,
+			mode: () => script.mode ?? 'active',
 			epochMs: () => EPOCH_MS,
 		};
 		return {

@@ -134,7 +134,7 @@ async function askMode(node: ControlClient, miner: ActorId): Promise<ModeRow | n
 function rolesInRoster({ miners, peers }: Roster, miner: ActorId): readonly RoleRow[] {
 	return miners
 		.filter((entry) => entry.miner === miner)
-		.flatMap(requiredRoles)
+		.flatMap((entry) => requiredRoles(entry, false))
 		.map((role) => {
 			const ready = grantedPeers(peers, role, miner).map(({ name }) => name);
 			return { role, ready, faults: ready.length > 0 ? [] : [{ member: null, ...notGranted(role, miner, undefined) }] };

@@ -20,6 +20,7 @@ import { walletsOf } from './served-miners.ts';
 const REQUIRED_ROLES = ['chain', 'storage', 'prover', 'submitter'] as const;
 /** Without a sender, an outside system follows the chain and submits. It may also read the sectors. */
 const ROLES_WITHOUT_SENDER = ['prover'] as const;
+const ROLES_IN_WATCH_MODE = ['chain', 'prover'] as const;
 
 export interface OwnRoles {
 	/** Effective roles: configured on this node and granted by the roster. */
@@ -47,7 +48,8 @@ export interface Enabled {
 /** Why a member cannot do a role, and the fix. */
 export type RoleFault = { readonly reason: string; readonly advice: string };
 
-export function requiredRoles(entry: RosterMiner): readonly Role[] {
+export function requiredRoles(entry: RosterMiner, isWatched: boolean): readonly Role[] {
+	if (isWatched) return ROLES_IN_WATCH_MODE;
 	return hasSender(entry) ? REQUIRED_ROLES : ROLES_WITHOUT_SENDER;
 }
 
@@ -66,12 +68,13 @@ export function missingRoles(
 	roster: Roster,
 	self: NodeId,
 	running: ReadonlyMap<NodeId, Enabled> = new Map(),
+	watched: readonly ActorId[] = [],
 ): Map<string, AlarmFacts> {
 	const submits = minerIds(roster).filter((miner) => walletsOf(config.submitter, miner).length > 0);
 	const enabled = new Map([[self, { roles: configuredRoles(config), submits }], ...running]);
 	const missing = new Map<string, AlarmFacts>();
 	for (const { miner, sender } of roster.miners) {
-		for (const role of requiredRoles({ miner, sender })) {
+		for (const role of requiredRoles({ miner, sender }, watched.includes(miner))) {
 			const enables = ({ id }: RosterPeer): boolean | undefined => {
 				const own = enabled.get(id);
 				return own && (role === 'submitter' ? own.submits.includes(miner) : own.roles.includes(role));

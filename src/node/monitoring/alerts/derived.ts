@@ -1,7 +1,7 @@
 /** Alarms that follow from a node's status. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
-import type { ActorId } from '../../../domain/ids.ts';
+import type { ActorId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { AlarmFacts, AnyAlarm } from '../../base/runtime/alarms.ts';
 
@@ -18,6 +18,8 @@ export interface OwnStatus {
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly AnyAlarm[];
 	readonly isShadowed: (miner: ActorId) => boolean;
+	/** Why a partition is late, if its miner is in watch mode. */
+	readonly explainLate?: (work: WorkId) => AlarmFacts | undefined;
 }
 
 /** Returns the node's alarms together with the derived ones. */
@@ -40,7 +42,7 @@ export function withDerivedAlarms(status: OwnStatus): AnyAlarm[] {
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
-			facts: { miner: minerAddress(miner), deadline, partition, reason, ...shadow },
+			facts: { miner: minerAddress(miner), deadline, partition, reason, ...shadow, ...status.explainLate?.(work) },
 		});
 	}
 	return all;

@@ -29,7 +29,7 @@ export function startAlerts(
 		| 'hub'
 	>,
 	members: MemberDirectory,
-	status: () => Pick<OwnStatus, 'isChainLost' | 'chainError'> & { readonly storeStalledMs: number },
+	status: () => Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & { readonly storeStalledMs: number },
 ): Alerts {
 	const { settings, clock, core, tasks, control } = node;
 	const { self, network } = core.config;

@@ -19,5 +19,7 @@ export interface MinerMembers {
 	chain(miner: ActorId): readonly NodeId[];
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
 	lotusPaths(miner: ActorId): readonly string[];
+	/** As of the last view of this node's full node. */
+	mode(miner: ActorId): string;
 	epochMs(): number;
 }

@@ -82,11 +82,14 @@ export class MinerWatch {
 			summary,
 			copies: this.copies,
 			lotusPaths: members.lotusPaths(state.miner),
+			mode: members.mode(state.miner),
 			epochMs: members.epochMs(),
 		};
 		const now = this.#ports.clock.now();
 		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
-		const largest = risks.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
+		// Curio sends its own vanilla proofs, so a mesh that watches its miner may have no storage node.
+		const isBlind = situation.mode === 'watch' && members.storage(state.miner).length === 0;
+		const largest = (isBlind ? [] : risks).toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
 		const all = largest.map((risk) => riskAlarm(situation, risk));
 		this.#riskSince = new Map(
 			all.map(({ subject, isCertain }) => [

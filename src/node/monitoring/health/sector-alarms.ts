@@ -29,6 +29,7 @@ export interface Situation {
 	readonly summary: MinerSummary;
 	readonly copies: Copies;
 	readonly lotusPaths: readonly string[];
+	readonly mode: string;
 	readonly epochMs: number;
 }
 
@@ -94,6 +95,9 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 	const lost = summary.noHolder - summary.atRisk;
 	const unusable = first.filter((sector) => situation.copies.of(sector).every(({ problem }) => problem !== null));
 	const fix = unusable.length > 0 ? `${fixFor(situation, unusable, lost)} ` : '';
+	const declarer = ['active', 'unknown'].includes(situation.mode)
+		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
+		: `The mesh declares no recoveries in ${situation.mode} mode, so check that the other system declares the good ones.`;
 	return {
 		code: 'sectors-faulty',
 		subject: miner,
@@ -101,7 +105,7 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: `${fix}\`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` names the bad sectors. The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.`,
+				: `${fix}\`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` names the bad sectors. ${declarer}`,
 			miner,
 			sectors,
 			count: faulty,

@@ -51,7 +51,8 @@ export function serveMinerRoles(parts: Parts, members: Pick<MemberDirectory, 'li
 
 async function roleRows(parts: Parts, members: readonly Member[], miner: ActorId): Promise<readonly RoleRow[]> {
 	const roster = parts.roster();
-	const roles = roster.miners.filter((entry) => entry.miner === miner).flatMap(requiredRoles);
+	const isWatched = parts.core.watchedMiners().includes(miner);
+	const roles = roster.miners.flatMap((entry) => (entry.miner === miner ? requiredRoles(entry, isWatched) : []));
 	const answers = new Map<NodeId, RoleCheck | Error>();
 	const behind = (): readonly NodeId[] =>
 		parts.core

@@ -34,7 +34,7 @@ export function watchRoles(
 				enabled.set(id, { ...profile, submits: [...profile.submits, ...fresh] });
 		}
 		enabled.set(core.self, { roles: core.config.roles, submits: wallet?.miners() ?? [] });
-		const roles = missingRoles(settings.current, roster(), core.self, enabled);
+		const roles = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());
 		alarms.replace('role-missing', new Map([...roles, ...adapters.alarms(roster(), members.list(), clock.now())]));
 	});
 	keeper.onChange(() => {

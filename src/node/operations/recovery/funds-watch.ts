@@ -1,9 +1,7 @@
-/** Publishes how long each sender's balance lasts. Raises `low-balance`, `low-fee-limit`, and `fee-debt` for a miner that cannot recover sectors. */
+/** Publishes how long each sender's balance lasts. Raises `low-balance` and `low-fee-limit`. */
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ChainView } from '../../../core/api.ts';
-import type { TipSet } from '../../../domain/chain.ts';
-import { isPosterError } from '../../../domain/errors.ts';
 import {
 	type Expense,
 	filText,
@@ -34,19 +32,6 @@ export type Funds = z.infer<typeof Funds>;
 /** Each submitter's figures. The subject is the miner's address. */
 export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: limits.fundsEpochs, renew: false };
 
-/** `available` is the miner's available balance. Returns null unless it is negative. */
-export function feeDebtFacts(miner: ActorId, available: bigint): AlarmFacts | null {
-	if (available >= 0n) return null;
-	const address = minerAddress(miner);
-	const debtFil = filText(attoFil(-available));
-	return {
-		miner: address,
-		debtFil,
-		reason: `${address} has ${debtFil} FIL of fee debt, so the chain refuses its recoveries`,
-		advice: `Send more than the debt, for example with \`lotus send ${address} ${Math.floor(Number(debtFil)) + 1}\`. Fault fees add to the debt.`,
-	};
-}
-
 const LOW_LIMIT_CLEARS_AT = 1.125;
 
 /** The dearest message that the deadline needs next, if its faulty sectors recover and its `lost` ones are skipped. */
@@ -69,7 +54,6 @@ export class FundsWatch {
 	readonly #alarms: NodeAlarms;
 	readonly #values: Pick<SharedValues, 'publish'>;
 	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
-	#debts = new Map<string, AlarmFacts>();
 	#low = new Map<string, AlarmFacts>();
 	#lowLimits = new Map<string, AlarmFacts>();
 	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
@@ -85,11 +69,7 @@ export class FundsWatch {
 		this.#lastEstimate = lastEstimate;
 	}
 
-	hasFeeDebt(miner: ActorId): boolean {
-		return this.#debts.has(minerAddress(miner));
-	}
-
-	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
+	update(miners: readonly ActorId[]): void {
 		const low = new Map<string, AlarmFacts>();
 		const views = miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? []);
 		this.#lowLimits = new Map(views.flatMap((view) => this.#lowFeeLimit(view)));
@@ -103,23 +83,6 @@ export class FundsWatch {
 		}
 		this.#low = low;
 		this.#alarms.replace('low-balance', low);
-		const debts = new Map<string, AlarmFacts>();
-		for (const miner of miners) {
-			const facts = await this.#feeDebt(miner, head);
-			if (facts) debts.set(minerAddress(miner), facts);
-		}
-		this.#debts = debts;
-		this.#alarms.replace('fee-debt', debts);
-	}
-
-	async #feeDebt(miner: ActorId, { key }: TipSet): Promise<AlarmFacts | null> {
-		try {
-			return feeDebtFacts(miner, await this.#ports.chain.availableBalance(miner, key));
-		} catch (error) {
-			if (!isPosterError(error)) throw error;
-			this.#ports.log.debug({ code: error.code, miner }, "failed to read a miner's available balance");
-			return this.#debts.get(minerAddress(miner)) ?? null;
-		}
 	}
 
 	/** A proving period is one day on public networks. */

@@ -10,7 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import { undeclared, unionOf } from '../../proving/chain/recovery-batch.ts';
 import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
-import { feeDebtFacts } from './funds-watch.ts';
+import { feeDebtFacts } from './fee-debt.ts';
 import type { DeadlineRecovery, RecoverReport, RecoverRequest } from './report.ts';
 
 interface Deadline {

@@ -1,4 +1,4 @@
-/** Starts automatic recovery and the funds alarms on a submitter, and serves `recover` on every node. */
+/** Starts automatic recovery and the funds alarms on a submitter, watches fee debt on a chain node, and serves `recover` on every node. */
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
@@ -12,10 +12,11 @@ import { chooseMiner } from '../../monitoring/health/reports.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { Submitter } from '../../proving/chain/submitter.ts';
 import { AutomaticRecovery } from './automatic.ts';
+import { FeeDebtWatch } from './fee-debt.ts';
 import { forwardRecover, RECOVER } from './forward.ts';
 import { FundsWatch } from './funds-watch.ts';
 import { ManualRecovery } from './manual.ts';
-import { RecoverRequest } from './report.ts';
+import { type RecoverReport, RecoverRequest } from './report.ts';
 
 const RecoverBody = RecoverRequest.partial({ miner: true }).strict();
 
@@ -54,19 +55,21 @@ export function startRecovery(
 		const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
 		return context.json(await forwardRecover(queries, submitters, { ...request, miner }));
 	});
-	if (chain === undefined || config.submitter === undefined) return;
+	if (chain === undefined) return;
 	const miners = (): readonly ActorId[] =>
 		minerIds({ miners: roster().miners.filter(hasSender) }).filter(
 			(miner) => chain.signs(miner) && core.hasRole('submitter', miner),
 		);
 	const ports = { ...node, chain: chain.client, health };
 	const manual = new ManualRecovery(ports, tasks.signal);
-	queries.handle(RECOVER, (request) => {
+	const recover = (request: RecoverRequest): Promise<RecoverReport> => {
 		if (miners().includes(actorId(request.miner))) return manual.poll(request);
 		throw new PosterError('wallet-not-allowed', 'the node has no sender or wallet for the miner', {
 			advice: 'Set the sender in the roster, and give this node its key.',
 		});
-	});
+	};
+	if (config.submitter !== undefined) queries.handle(RECOVER, recover);
+	const debts = new FeeDebtWatch(ports, node.alarms);
 	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
@@ -75,9 +78,11 @@ export function startRecovery(
 		if (head === undefined || head.height === seen) return;
 		seen = head.height;
 		// These are separate tasks, so that a failure of one leaves the others running. Each runs again at the next head.
-		await tasks.run('funds', () => funds.update(miners(), head));
+		await tasks.run('funds', () => funds.update(miners()));
+		const followed = minerIds(roster()).filter((miner) => chain.follower.follows(miner));
+		await tasks.run('fee-debt', () => debts.update(followed, head));
 		for (const miner of settings.current.recovery.enabled ? miners() : []) {
-			if (funds.hasFeeDebt(miner)) continue;
+			if (debts.has(miner)) continue;
 			void tasks.run(`recovery/${minerAddress(miner)}`, () => automatic.run(miner, head.height, signal));
 		}
 	});

@@ -4,12 +4,13 @@ import { raceSignal } from 'race-signal';
 import { missingPermission } from '../../../adapters/chain/errors.ts';
 import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
-import { isPosterError } from '../../../domain/errors.ts';
-import type { Roster } from '../../../domain/roster.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import { hasSender, type Roster } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
+import type { Config } from '../../base/config/config.ts';
 import type { StartOptions } from '../../base/config/start-options.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import { requiredPermission, Wallets } from './wallets.ts';
@@ -19,6 +20,11 @@ export interface FullNodePorts {
 	readonly log: Log;
 	readonly metrics: Metrics;
 	readonly verifier: Verifier;
+}
+
+interface FullNodeEntry {
+	readonly url: string;
+	readonly tokenFile?: string | undefined;
 }
 
 export interface OpenedFullNode {
@@ -38,26 +44,39 @@ export async function openFullNode(
 ): Promise<OpenedFullNode> {
 	if (config.chain === undefined) return { chain: undefined, wallet: undefined, blockDelaySeconds: undefined };
 	const { fallback, ...first } = config.chain;
-	const endpoints = await Promise.all([first, ...fallback].map(endpointOptions));
+	const mustStart = servesCallers(config, roster);
+	const open = (entry: FullNodeEntry): Promise<EndpointOptions> =>
+		endpointOptions(entry).catch((error: unknown) => {
+			const { url, tokenFile } = entry;
+			if (!mustStart || tokenFile === undefined) throw error;
+			ports.log.error({ error: expected(error) }, "cannot read a full node's token: the node starts without it");
+			return { url, readToken: () => readToken(tokenFile) };
+		});
+	const endpoints = await Promise.all([first, ...fallback].map(open));
 	const chain = new LotusChain(ports, { endpoints, network: roster.network });
 	stack.defer(() => chain.close());
 	const signing = { chain, verifier, log: ports.log };
 	const wallet = config.submitter && (await Wallets.open(config.submitter, roster, home.identity.id, signing));
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
-	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, hasOtherRoles);
+	const fatalCodes = mustStart ? [] : ['chain-network', ...(hasOtherRoles ? [] : ['chain-permission'])];
+	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, fatalCodes);
 	return { chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
+}
+
+/** Another system's proofs may depend on this node, and they need no full node. */
+function servesCallers({ lotusWorker, damoclesWorker, curio }: Config, { miners }: Roster): boolean {
+	return (lotusWorker ?? damoclesWorker ?? curio) !== undefined || !miners.every(hasSender);
 }
 
 /**
  * Checks the full nodes and returns the block delay in seconds. An outage or an expired token must not stop the storage
- * and prover roles, so it only yields undefined. Rejects `chain-network`, and `chain-permission` on a node without
- * those roles.
+ * and prover roles, so any error outside `fatalCodes` only yields undefined.
  */
 async function checkFullNodes(
 	chain: LotusChain,
 	signsRemotely: boolean,
 	log: Log,
-	hasOtherRoles: boolean,
+	fatalCodes: readonly string[],
 ): Promise<number | undefined> {
 	try {
 		await chain.admit();
@@ -66,8 +85,7 @@ async function checkFullNodes(
 		}
 		return (await chain.version()).blockDelaySeconds;
 	} catch (error) {
-		if (!isPosterError(error) || error.code === 'chain-network') throw error;
-		if (error.code === 'chain-permission' && !hasOtherRoles) throw error;
+		if (!isPosterError(error) || fatalCodes.includes(error.code)) throw error;
 		log.error(
 			{ error },
 			'no usable full node: the node starts without it and cannot announce or sign until it recovers',
@@ -76,13 +94,7 @@ async function checkFullNodes(
 	}
 }
 
-export async function endpointOptions({
-	url,
-	tokenFile,
-}: {
-	url: string;
-	tokenFile?: string | undefined;
-}): Promise<EndpointOptions> {
+export async function endpointOptions({ url, tokenFile }: FullNodeEntry): Promise<EndpointOptions> {
 	if (tokenFile === undefined) return { url };
 	return { url, token: await readToken(tokenFile), readToken: () => readToken(tokenFile) };
 }

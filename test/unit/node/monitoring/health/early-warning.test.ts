@@ -94,6 +94,17 @@ test('faults from before the start are reported, and are not at risk a second ti
 	assert.partialDeepStrictEqual(alarms, [{ code: 'sectors-faulty', facts: { sectors: '2-3', epochsLeft: 2860 } }]);
 });
 
+test('in watch mode the other system declares recoveries, and a mesh without storage misses no copy', async () => {
+	const world = healthWorld({ 1: [partition([1, 2, 3], [2, 3])] });
+	world.script.mode = 'watch';
+	const alarms = await world.pass(10);
+	assert.deepEqual(
+		alarms.map(({ code }) => code),
+		['sectors-faulty'],
+	);
+	assert.match(alarms[0].facts.advice, /declares no recoveries in watch mode/);
+});
+
 test('a closed deadline is read at once and any other within 8 epochs, with at most 8 calls per epoch', async () => {
 	const deadlines = { 0: [partition([1])], 40: [partition([2])] };
 	const world = healthWorld(deadlines);

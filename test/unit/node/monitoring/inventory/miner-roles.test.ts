@@ -52,7 +52,7 @@ async function report(entries) {
 		handlers.get(id)?.(request) ?? Promise.reject(new PosterError('query-unknown', 'unknown query'));
 	const routes = new Hono();
 	const heard = entries.map(({ name, rosterVersion = 2 }) => ({ id: name, isUp: true, record: { rosterVersion } }));
-	const core = { view: () => ({ items: [] }), members: () => heard };
+	const core = { view: () => ({ items: [] }), members: () => heard, watchedMiners: () => [] };
 	serveMinerRoles({ clock, roster, core, queries: { ask }, control: { routes } }, { list: () => members });
 	const response = await routes.request('/roster/miner', { method: 'POST', body: JSON.stringify({ miner }) });
 	const { roles } = await response.json();

@@ -9,6 +9,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { AutomaticRecovery } from '../../../../../src/node/operations/recovery/automatic.ts';
+import { FeeDebtWatch } from '../../../../../src/node/operations/recovery/fee-debt.ts';
 import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
 import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
 import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
@@ -158,14 +159,17 @@ test('fee debt and a balance of under seven days raise alarms until they are fix
 	const published = [];
 	const values = { publish: (_type, miner, { daysLeft }) => published.push(`${miner} ${daysLeft}`) };
 	const funds = new FundsWatch(ports, { alarms, values }, () => undefined);
+	const debts = new FeeDebtWatch(ports, alarms);
 	const alarmsAt = async (days, available = 0n) => {
 		world.view.sender.actor.balance = days * 10n * 24_000_000n * 1_000_000n;
 		world.available = available;
-		await funds.update([MINER], {});
+		funds.update([MINER]);
+		await debts.update([MINER], {});
 		return alarms.list().map(({ code, facts }) => `${code} ${facts.daysLeft ?? facts.debtFil}`);
 	};
 	assert.deepEqual(await alarmsAt(7n), []);
 	assert.deepEqual(await alarmsAt(6n, -25n * 10n ** 17n), ['low-balance 6', 'fee-debt 2.5']);
+	assert.match(alarms.list()[1].facts.reason, /Any fee debt makes a miner ineligible for blocks/);
 	assert.deepEqual(await alarmsAt(8n), ['low-balance 8']);
 	assert.deepEqual(await alarmsAt(10n), []);
 	await alarmsAt(10n);
@@ -185,7 +189,7 @@ test('low-fee-limit prices the dearest proof of the period, and outlasts a small
 		// Gas costs 1,000,000 attoFIL, and the limit pays twice for this much.
 		const reasonAt = async (gas) => {
 			world.view.sender.maxFee = 2_000_000n * BigInt(gas);
-			await funds.update([MINER], {});
+			funds.update([MINER]);
 			return alarms.list().find(({ code }) => code === 'low-fee-limit')?.facts.reason;
 		};
 		return { world, reasonAt };

@@ -70,6 +70,12 @@ test('a view has no mode until the settings are known', async () => {
 	assert.equal(await mode(), 'active');
 });
 
+test('a watched miner needs a chain node and a prover, even if it has a sender', () => {
+	const roster = { miners: [{ miner: MINER, sender: 'f1a' }], peers: [] };
+	const missing = missingRoles(parseConfig('', 'config.toml'), roster, 'self', new Map(), [MINER]);
+	assert.deepEqual([...missing.keys()], ['f01000/chain', 'f01000/prover']);
+});
+
 test('a miner without a sender needs only a prover', () => {
 	const missing = missingRoles(parseConfig('', 'config.toml'), { miners: [withoutSender(MINER)], peers: [] }, 'self');
 	assert.deepEqual([...missing.keys()], ['f01000/prover']);
