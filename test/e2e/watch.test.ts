@@ -1,6 +1,6 @@
 /** One node with a read-only token watches a miner. The test plays the other system. */
 import assert from 'node:assert/strict';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { withoutSender } from '../../src/domain/roster.ts';
@@ -77,12 +77,12 @@ test('watch mode proves only requests, and reports what the other system fails t
 		await chain.call('Devnet.Mine', [2, 0]);
 		assert.match(await raised('fee-debt'), /ineligible for blocks/);
 	});
-	await bench.rule(t, 'the node starts and answers without its token', async () => {
+	await bench.rule(t, 'the node starts and answers with an empty token file', async () => {
 		await node.stop();
-		await rm(token);
+		await writeFile(token, '');
 		await cluster.startNodes(['one'], []);
 		await prove('01'.repeat(32));
-		assert.match(await raised('chain-permission'), /token does not exist/);
+		assert.match(await raised('chain-permission'), /must contain exactly one token/);
 	});
 	bench.finish();
 });

@@ -114,7 +114,8 @@ export class OutcomeObserver {
 		const landed = outcome === 'landed' ? known.message : null;
 		const message = outcome === 'missed' ? known.message : landed;
 		const receipt = notes.receipt?.cid === landed?.cid ? notes.receipt : undefined;
-		const includedAt = landed?.includedAt ?? null;
+		const isExternal = outcome === 'posted' && known.message === null;
+		const includedAt = isExternal ? seenIncludedAt(notes, item.close) : (landed?.includedAt ?? null);
 		const stored = this.#storedRow(partition);
 		return {
 			work: item.id,
@@ -136,9 +137,14 @@ export class OutcomeObserver {
 			gasUsed: receipt?.gasUsed ?? null,
 			fee: receipt?.fee ?? null,
 			...marginOf(item.close, includedAt, epochMs),
-			leadMs: outcome === 'posted' && known.message === null ? leadOf(notes) : null,
+			leadMs: isExternal ? leadOf(notes) : null,
 		};
 	}
+}
+
+/** The latest epoch at which another system's proof can have landed. Null unless this node saw it appear. */
+function seenIncludedAt({ landedAt, postedEpoch }: Notes, close: number): number | null {
+	return landedAt === undefined || postedEpoch == null ? null : Math.min(postedEpoch, close) - 1;
 }
 
 function leadOf({ provenAt, landedAt }: Notes): number | null {

@@ -30,7 +30,7 @@ test('a proof that a reorg removes ends as missed', () => {
 	assert.partialDeepStrictEqual(rowsAt(workOf(0).close + limits.confirmationEpochs + 1), [missed, missed]);
 });
 
-test("another system's proof is recorded with our lead over it", () => {
+test("another system's proof is recorded with its epoch, and our lead over it", () => {
 	const { bench, observer, rowsAt } = observed();
 	bench.prove(0);
 	assert.partialDeepStrictEqual(rowsAt(NOW), [{ outcome: 'proven', prover: 'p' }]);
@@ -38,5 +38,7 @@ test("another system's proof is recorded with our lead over it", () => {
 	secondsOf(bench, 90);
 	rowsAt(NOW + 3, [0]);
 	const leadMs = 90_000 - longEpochMs(bench.state.clock);
-	assert.partialDeepStrictEqual(rowsAt(NOW + 20, [0]), [{ outcome: 'posted', signer: null, leadMs }]);
+	assert.partialDeepStrictEqual(rowsAt(NOW + 20, [0]), [
+		{ outcome: 'posted', signer: null, leadMs, includedAt: NOW + 2 },
+	]);
 });
