@@ -20,7 +20,8 @@ export function whyModeHolds(
 	{ mode, pendingPosts }: ChainView,
 ): string | null {
 	if (mode?.mode === 'unknown') return 'mode-unknown';
-	if (mode !== undefined && sendsNothing(mode.mode)) return mode.mode;
+	if (mode?.mode === 'watch') return 'watch';
+	if (mode?.mode === 'shadow') return 'shadow';
 	if (mode?.mode !== 'standby') return null;
 	if (!isEpochReached(state, item.close - mode.beforeCloseEpochs)) return 'standby';
 	// Near the close, the risk of a collision is better than a miss.

@@ -2,7 +2,6 @@
 
 import { addAbortListener } from 'node:events';
 import { PosterError } from '../../domain/errors.ts';
-import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
@@ -11,7 +10,7 @@ import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
 import { startAlerts } from '../monitoring/alerts/start.ts';
-import { CallerWatch } from '../monitoring/health/caller-watch.ts';
+import { watchCallers } from '../monitoring/health/caller-watch.ts';
 import { startHealth } from '../monitoring/health/start.ts';
 import { startHistory } from '../monitoring/history/start.ts';
 import { listAdapters } from '../monitoring/inventory/adapters.ts';
@@ -131,10 +130,9 @@ export async function runNode(
 	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node), repair.fileSteps];
 	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);
 	const history = startHistory(node, members, chain);
-	const callers = new CallerWatch(node, members);
-	node.tasks.every('callers', limits.requestCheckMs, () => callers.update());
+	const explainLate = watchCallers(node, members);
 	const ownStatus = () => ({
-		explainLate: (work: WorkId) => callers.explain(work),
+		explainLate,
 		isChainLost: follower?.isUnreachable === true,
 		chainError: follower?.error,
 		storeStalledMs: loop.stalledMs(),

@@ -53,6 +53,13 @@ const CALLERS = {
 type Caller = (typeof CALLERS)[keyof typeof CALLERS];
 type Ports = Needs<'core' | 'clock' | 'alarms'>;
 
+/** Returns `CallerWatch.explain`. It polls often, because the core forgets a failed request at once. */
+export function watchCallers(node: Ports & Needs<'tasks'>, members: MemberDirectory): CallerWatch['explain'] {
+	const watch = new CallerWatch(node, members);
+	node.tasks.every('callers', limits.requestCheckMs, () => watch.update());
+	return (work) => watch.explain(work);
+}
+
 export class CallerWatch {
 	readonly #ports: Ports;
 	readonly #members: Pick<MemberDirectory, 'list'>;
@@ -68,7 +75,6 @@ export class CallerWatch {
 		this.#startedWallMs = ports.clock.wallMs();
 	}
 
-	/** Call this often, because the core forgets a failed request at once. */
 	update(): void {
 		const { core, alarms } = this.#ports;
 		const watched = core.watchedMiners().filter((miner) => core.hasRole('chain', miner));
