@@ -27,6 +27,8 @@ export class FullNodeWatch {
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
 	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
+	/** The first head of the current network version, if this node saw the version change. */
+	#upgradeEpoch: number | undefined;
 	#version: { readonly value: number; readonly at: TipSet } | undefined;
 
 	constructor(clock: Clock, options: FullNodeOptions) {
@@ -41,7 +43,10 @@ export class FullNodeWatch {
 
 	async readVersion(chain: Pick<Chain, 'networkVersion'>): Promise<void> {
 		const at = this.head();
-		if (at !== undefined && at !== this.#version?.at) this.#version = { value: await chain.networkVersion(at.key), at };
+		if (at === undefined || at === this.#version?.at) return;
+		const value = await chain.networkVersion(at.key);
+		if (value > (this.#version?.value ?? value)) this.#upgradeEpoch = at.height;
+		this.#version = { value, at };
 	}
 
 	alarms(miners: readonly MinerSummary[]): readonly HealthAlarm[] {
@@ -60,8 +65,15 @@ export class FullNodeWatch {
 	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): HealthAlarm {
 		const node = this.#options.name();
 		const epoch = this.#progress?.height ?? 0;
-		const stalled = `The full node of ${node} is stalled or syncing: its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
-		const advice = "Check the full node's sync status, peers, disk and version. Add another one to [chain] fallback.";
+		// The first tipset of a version becomes the head before the full node migrates the state to execute it.
+		const isMigrating = this.#upgradeEpoch !== undefined && epoch - this.#upgradeEpoch < limits.chainStallEpochs;
+		const state = isMigrating
+			? `has paused at the network upgrade to version ${this.#version?.value}`
+			: 'is stalled or syncing';
+		const stalled = `The full node of ${node} ${state}: its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
+		const advice = isMigrating
+			? "Follow the upgrade's migration in the full node's log and with `lotus sync status`. Do not restart the full node while it runs."
+			: "Check the full node's sync status, peers and disk, and that its version supports the last network upgrade. Add another one to [chain] fallback.";
 		const alarm = {
 			code: 'chain-stalled',
 			subject: node,
@@ -78,7 +90,13 @@ export class FullNodeWatch {
 		const { miner, index: deadline } = next;
 		const count = next.live - next.faulty + next.recovering;
 		const [powerBytes, epochsLeft] = [count * next.sectorSize, next.close - epoch - epochsBehind];
-		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${coarseDuration(epochsLeft * this.#options.epochMs())}.`;
+		const left = coarseDuration(epochsLeft * this.#options.epochMs());
+		// The stall concerns every miner, so the figures of one would be wrong for the others.
+		if (miners.length > 1) {
+			const reason = `${stalled} The next deadline of its ${miners.length} miners closes in ${left}.`;
+			return { ...alarm, facts: { ...alarm.facts, reason, epochsLeft } };
+		}
+		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${left}.`;
 		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
 	}
 

@@ -18,10 +18,20 @@ export interface MeshKeyReport {
 	readonly members: readonly KeyHolder[];
 }
 
+const BEHIND = 'missed a rotation or was restored from an older backup';
+
 export const timeText = (wallMs: number): string => new Date(wallMs).toISOString().replace(/\.\d+/, '');
 
 export function wayBack(name: string): string {
 	return `Run \`poster-node roster invite --out invite.json\` on a member that has the current key, and copy invite.json to ${name}. Restart the node there with \`poster-node start --invite invite.json\`. It keeps its identity and its store.`;
+}
+
+/** What a node knows about itself. A refused handshake does not say which side is behind. */
+export interface OwnPast {
+	/** The home was restored from a backup, and has not synced with a member since. */
+	readonly isRestored?: boolean;
+	/** The node has had a peer since it started. */
+	readonly hadPeer?: boolean;
 }
 
 /** The facts of `mesh-key-missing`, by member name. `isLate` is false for a member that may be fetching the key now. */
@@ -29,29 +39,33 @@ export function keyAlarms(
 	{ meshKey, members }: MeshKeyReport,
 	nowWallMs: number,
 	isLate: (name: string) => boolean,
+	{ isRestored = false, hadPeer = false }: OwnPast = {},
 ): ReadonlyMap<string, AlarmFacts> {
-	const alarms = new Map<string, AlarmFacts>();
 	const generation = meshKey?.generation ?? 0;
-	const isAlone = !members.some(({ self, up }) => up && !self);
 	const own = members.find(({ self }) => self)?.name ?? 'this node';
-	const isTie = isAlone && members.filter(({ refuses }) => refuses).length === 1;
+	const refusing = members.filter(({ refuses }) => refuses).map(({ name }) => name);
+	// A node that hears nobody may be the one that is behind, unless it has merely lost its only peer.
+	const isOutside = !members.some(({ self, up }) => up && !self) && (!hadPeer || refusing.length > 1);
+	const alarms = new Map<string, AlarmFacts>();
+	if (refusing.length > 0 && (meshKey === null || isOutside)) {
+		if (meshKey === null || isRestored || refusing.length > 1) {
+			const cause = isRestored ? 'was restored from a backup that is older than the last key rotation' : BEHIND;
+			const reason = `${own} ${cause}. Its mesh key, generation ${generation}, is no longer accepted by ${refusing.join(', ')}.`;
+			return alarms.set(own, { reason, advice: wayBack(own), generation, node: own, severity: 'critical' });
+		}
+		const reason = `${own} and ${refusing[0]} have no mesh key in common. ${own} has generation ${generation}. One of them ${BEHIND}.`;
+		const advice = wayBack('the member whose `roster show` prints the lower generation, or none');
+		alarms.set(`${own} or ${refusing[0]}`, { reason, advice, generation, node: `${own},${refusing[0]}` });
+	}
+	// A restored node has not received the members' announcements yet.
+	if (meshKey === null || isRestored) return alarms;
 	for (const member of members) {
 		const { name, hasKey, refuses } = member;
-		// A node that is behind hears no announcement, so to it every member seems to lack the key.
-		if (meshKey !== null && !hasKey && !(refuses && isAlone)) {
-			if (refuses || isLate(name)) alarms.set(name, lacking(member, meshKey, nowWallMs));
-		} else if (refuses) {
-			// A refusal does not say which side is behind. A node that several members refuse, and none hears, is the likely one.
-			const likely = isAlone ? own : name;
-			const behind = meshKey === null ? own : isTie ? `${own} or ${name}` : likely;
-			const advice = wayBack(
-				meshKey === null ? own : 'the member whose `roster show` prints the lower generation, or none',
-			);
-			const reason =
-				meshKey === null
-					? `${own} has the mesh's first key, which other members no longer accept. It missed a rotation or was restored from an older backup.`
-					: `${own} and ${name} have no mesh key in common. ${own} has generation ${generation}. One of them missed a rotation or was restored from an older backup.`;
-			if (!alarms.has(behind)) alarms.set(behind, { reason, advice, generation });
+		if (refuses && isOutside) continue;
+		if (!hasKey && (refuses || isLate(name))) alarms.set(name, { ...lacking(member, meshKey, nowWallMs), node: name });
+		else if (refuses) {
+			const reason = `${name} runs, but no longer has mesh key generation ${generation}. It was probably restored from an older backup.`;
+			alarms.set(name, { reason, advice: wayBack(name), generation, node: name });
 		}
 	}
 	return alarms;

@@ -2,12 +2,14 @@
  * Follows the roster's mesh key. Each node fetches the keys that its roster names from any member, so a rotation has no
  * coordinator and resumes after any crash.
  */
+import { existsSync } from 'node:fs';
 import { z } from 'zod';
 import type { MeshKey } from '../../../codec/mesh-key.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { readJson } from '../../base/control/body.ts';
+import { restoredFile } from '../../base/home/restored.ts';
 import { bytes, count, list } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
@@ -68,12 +70,15 @@ class Rotation {
 	readonly #startedWallMs: number;
 	/** When each member that lacks the key is reported. */
 	#lateAt = new Map<string, number>();
+	readonly #wasRestored: boolean;
+	#hadPeer = false;
 	#fetchOlderAt = 0;
 
 	constructor(node: RotationParts, keyring: Keyring) {
 		this.#node = node;
 		this.#keyring = keyring;
 		this.#startedWallMs = node.clock.wallMs();
+		this.#wasRestored = existsSync(restoredFile(node.home.paths));
 	}
 
 	report(): MeshKeyReport {
@@ -91,7 +96,7 @@ class Rotation {
 
 	/** Gives the transport its keys, announces the current one and updates the alarm. */
 	apply(): void {
-		const { net, values, alarms, clock } = this.#node;
+		const { net, mesh, values, alarms, clock } = this.#node;
 		net.keys.use(this.#keyring.accepted());
 		const report = this.report();
 		const { meshKey, members } = report;
@@ -102,7 +107,9 @@ class Rotation {
 		const lacking = members.filter(({ hasKey }) => !hasKey);
 		this.#lateAt = new Map(lacking.map(({ name }) => [name, Math.min(lateAt, this.#lateAt.get(name) ?? lateAt)]));
 		const isLate = (name: string): boolean => (this.#lateAt.get(name) ?? lateAt) <= clock.now();
-		alarms.replace('mesh-key-missing', keyAlarms(report, clock.wallMs(), isLate));
+		this.#hadPeer ||= mesh.peers().length > 0;
+		const past = { isRestored: this.#wasRestored && !this.#hadPeer, hadPeer: this.#hadPeer };
+		alarms.replace('mesh-key-missing', keyAlarms(report, clock.wallMs(), isLate, past));
 	}
 
 	/** Asks a few members for the missing keys. An older key serves only to meet a member that is behind, so it can wait. */

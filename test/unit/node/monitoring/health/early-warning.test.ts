@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { FullNodeWatch } from '../../../../../src/node/monitoring/health/full-node-watch.ts';
 import { readDeadline } from '../../../../../src/node/monitoring/health/reports.ts';
 import { LOCATE, SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
@@ -138,6 +139,31 @@ test('a head that moves is stalled if it lags the other chain nodes or, on a pub
 		assert.partialDeepStrictEqual(await world.pass(1), [{ code: 'chain-stalled' }]);
 		assert.deepEqual(await world.pass(1, 120), []);
 	}
+});
+
+test('a stall at the first tipset of a network version is reported as an upgrade', async () => {
+	const world = healthWorld({});
+	world.script.version = 27;
+	await world.pass(2);
+	world.script.version = 28;
+	await world.pass(1);
+	assert.match((await world.pass(12, 0))[0].facts.reason, /paused at the network upgrade to version 28/);
+	await world.pass(20);
+	assert.match((await world.pass(12, 0))[0].facts.reason, /is stalled or syncing/);
+});
+
+test("a stall that concerns several miners carries no single miner's figures", () => {
+	const options = { name: () => 'chain', head: () => ({ height: 100 }), meshEpoch: () => 120, epochMs: () => 30_000 };
+	const deadlines = [
+		{ index: 2, close: 180, provenPartitions: 0, duePartitions: 1, live: 4, faulty: 0, recovering: 0 },
+	];
+	const miners = ['f01000', 'f01001'].map((miner) => ({ miner, sectorSize: 2048, deadlines }));
+	const [{ facts }] = new FullNodeWatch(healthWorld({}).clock, options).alarms(miners);
+	assert.deepEqual(
+		[facts.miner, facts.deadline, facts.powerBytes, facts.epochsLeft],
+		[undefined, undefined, undefined, 60],
+	);
+	assert.doesNotMatch(facts.reason, /f0100/);
 });
 
 test('an unknown network version raises a warning', async () => {

@@ -147,3 +147,21 @@ test('a restored node that every member refuses reports itself, although it has 
 	const meshKey = { generation: 1, graceEndsMs: 0 };
 	assert.deepEqual([...keyAlarms({ meshKey, members } as never, 1, () => true).keys()], ['op']);
 });
+
+test('both members of a mesh of two name the one that was restored', () => {
+	const seenBy = (self, other, generation, past) => {
+		const members = [
+			{ name: self, self: true, up: true, hasKey: true, refuses: false },
+			{ name: other, self: false, up: false, hasKey: !past.isRestored, refuses: true },
+		];
+		return [...keyAlarms({ meshKey: { generation, graceEndsMs: 0 }, members } as never, 1, () => true, past)];
+	};
+	for (const alarms of [seenBy('op', 'b', 2, { hadPeer: true }), seenBy('b', 'op', 1, { isRestored: true })]) {
+		assert.deepEqual(
+			alarms.map(([subject, { node }]) => [subject, node]),
+			[['b', 'b']],
+		);
+		assert.match(alarms[0][1].reason, /restored from a/);
+		assert.match(alarms[0][1].advice, /copy invite\.json to b\./);
+	}
+});
