@@ -1,5 +1,6 @@
 /** Deadlines that close while the only chain node is down. */
 import assert from 'node:assert/strict';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 
@@ -12,9 +13,8 @@ test('the only chain node reports the deadlines that it missed while it was stop
 	await bench.createMesh(bench.mesh([{ name: 'op', example: 'chain-submitter', roles: ['chain'], config }]));
 	await cluster.startNodes(['op'], []);
 	const node = cluster.node('op');
-	await bench.waitFor('the miner is read', async () =>
-		(await node.status()).alarms.some(({ code }) => code === 'sectors-faulty'),
-	);
+	const stored = async () => text(await node.control.stream('/backup/store'));
+	await bench.waitFor('the node follows the miner', async () => (await stored()).includes('history/audit'));
 	await node.stop();
 	await bench.mineTo(epochsOf(7).close);
 	await cluster.startNodes(['op'], []);
