@@ -20,7 +20,10 @@ test('the only chain node reports the deadlines that it missed while it was stop
 	await cluster.startNodes(['op'], []);
 	const missed = async () => (await node.get('/alerts')).incidents.filter(({ code }) => code === 'deadline-missed');
 	await bench.waitFor('both incidents', async () => (await missed()).length >= 2);
-	assert.deepEqual((await missed()).map(({ deadline }) => deadline).sort(), [3, 4]);
+	assert.deepEqual(
+		(await missed()).map(({ deadline }) => deadline).sort((a, b) => a - b),
+		[3, 4],
+	);
 	assert.partialDeepStrictEqual(await node.get('/history'), {
 		totals: { missed: 2 },
 		rows: [3, 4].map((deadline) => ({ deadline, close: epochsOf(deadline).close, outcome: 'missed' })),
