@@ -27,8 +27,9 @@ export function watchChain(
 	const inclusion = new InclusionCheck(client);
 	const nextChance = new Map<ActorId, number>();
 	let [done, epochMs] = [follower.head, 0];
-	const failed = (error: unknown): undefined =>
-		void log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
+	const failed = (error: unknown): undefined => {
+		log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
+	};
 	return async (signal) => {
 		const { head } = follower;
 		if (head === undefined || head === done || follower.status === 'lost') return;

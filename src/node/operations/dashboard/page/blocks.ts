@@ -25,7 +25,7 @@ interface Series {
 const COUNTS: readonly Series[] = [
 	{
 		label: 'Unknown',
-		tone: 'upcoming',
+		tone: 'unknown',
 		value: (bar) => bar.unknown,
 		top: (bar) => bar.included + bar.lost + bar.unknown,
 	},

@@ -23,7 +23,7 @@ import { silentLog as log } from '../../../../support/silent-log.ts';
 
 const STEP_MS = 50;
 const never = new AbortController().signal;
-const nothing = async () => undefined;
+const nothing = () => undefined;
 const checker = { begin: async () => ({ check: async () => ({ ok: true }), finish: nothing, drop: nothing }) };
 const challengeOf = (miner) => ({
 	proofType: 3,
@@ -131,7 +131,10 @@ for (const [where, entries] of Object.entries({
 		const { nodes, win } = await meshOf(t, { a: 4_000, b: 4_000 }, { entries });
 		const pausedMs = nodes.a.pause.pausedMs('window');
 		assert.deepEqual(await win(...entries), [4_000, 4_000, 8_000, 8_000, 12_000, 12_000]);
-		assert.deepEqual([...nodes.a.slot.started, ...nodes.b.slot.started].sort(), [1000, 1001, 1002, 1003, 1004, 1005]);
+		assert.deepEqual(
+			[...nodes.a.slot.started, ...nodes.b.slot.started].sort((a, b) => a - b),
+			[1000, 1001, 1002, 1003, 1004, 1005],
+		);
 		assert.equal(nodes.a.pause.pausedMs('window') - pausedMs, 12_000, 'WindowPoSt stays paused for the whole queue');
 	});
 }
@@ -194,7 +197,7 @@ test('members with only version 1 of the protocol serve and are served', async (
 	served.clear();
 	served.set(WINNING_PROTOCOL_1, { ...first, handler });
 	assert.deepEqual(await win('entry', 'entry'), [4_000, 8_000]);
-	assert.deepEqual([...fields].sort(), ['3,2', '6,2', '7,2']);
+	assert.deepEqual(fields, new Set(['3,2', '6,2', '7,2']));
 	const open = encodeWinningRequest({ kind: 'open', challenge: challengeOf(1000) });
 	const options = { timeoutMs: 60_000, maxResponseBytes: limits.winningBytes };
 	const answer = await nodes.old.streams.call('entry', WINNING_PROTOCOL_1, open, options);
