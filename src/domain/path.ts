@@ -63,12 +63,12 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	reader: { stops: ['storage'] },
 	path: { uses: ['reader'], stops: [], isShared: true },
 	/** The stream from a storage node to a prover. */
-	link: { uses: ['member', 'reader'], stops: [], isShared: true },
+	link: { uses: ['member'], stops: [], isShared: true },
 	/** The sectors that a prover samples over that link. */
 	read: { uses: ['member', 'reader', 'path', 'sectors'], stops: [], isShared: true },
 	/** A chain node's connection to another member. */
 	connection: { uses: ['member', 'link'], isShared: true },
-	adapter: { follows: PROVING, stops: [], isShared: true },
+	adapter: { stops: [], isShared: true },
 
 	// The stages of a miner
 	roles: {},
@@ -76,9 +76,10 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	debt: {},
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
-	caller: { follows: [...PROVING, 'adapter'] },
+	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
 	/** The forecast of the coming deadlines. */
-	plan: { follows: [...PROVING, ...CHAIN, 'sender', 'path', 'read', 'connection', 'sectors'] },
+	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'sender', 'path', 'read', 'connection', 'sectors'] },
+	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'] },

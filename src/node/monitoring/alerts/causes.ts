@@ -50,13 +50,14 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 
 	/** The cause comes earlier on the miner's path, and no spare covers it there. */
 	(pair) => {
-		const { effect, cause, isTogether } = pair;
-		if (!dependsOn(pair, 'follows') || !sameMiner(pair)) return false;
+		const { effect, cause } = pair;
+		if (!precedes(pair)) return false;
 		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
-		// One lost sector makes the plan fail, and that must not explain the trouble of every deadline.
-		if (componentOf(cause) === 'plan' && cause.causedBy !== undefined) return false;
-		return cause.severity === 'critical' ? overlap(minersOf(effect), cause.endangers) : isTogether;
+		return cause.severity === 'critical' && overlap(minersOf(effect), cause.endangers);
 	},
+
+	/** A spare covers it, but may be too slow. */
+	(pair) => precedes(pair) && pair.isTogether && pair.cause.severity === 'warning' && endingOf(pair.cause) !== 'close',
 
 	/** The first of equal incidents stands for all: those of a shared component, and those that one member raises at once. */
 	({ effect, cause, gapMs, isTogether, delays }) => {
@@ -70,8 +71,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
 	},
 
-	/** A fault that was notified before its better description showed needs no second notification. */
-	(pair) => brokenBy(pair.cause) !== null && pair.isTogether && pair.gapMs > 0 && sameComponent(pair),
+	/** A slot can report its failure, and be notified, before the rehearsal does. */
+	(pair) => brokenBy(pair.cause) === 'slot' && pair.isTogether && pair.gapMs > 0 && sameComponent(pair),
 ];
 
 function sameComponent(pair: Pair): boolean {
@@ -80,6 +81,12 @@ function sameComponent(pair: Pair): boolean {
 	if (component === null || component !== componentOf(effect) || effect.code === cause.code) return false;
 	if (component === 'proof' || component === 'deadline') return sameMiner(pair) && effect.deadline === cause.deadline;
 	return samePlace(pair) && (isTogether || (brokenBy(cause) !== null && effect.subject === cause.subject));
+}
+
+function precedes(pair: Pair): boolean {
+	// One lost sector makes the plan fail, and that must not explain the trouble of every deadline.
+	const isExplainedForecast = componentOf(pair.cause) === 'plan' && pair.cause.causedBy !== undefined;
+	return dependsOn(pair, 'follows') && sameMiner(pair) && !isExplainedForecast;
 }
 
 function dependsOn({ effect, cause }: Pair, how: 'uses' | 'follows'): boolean {

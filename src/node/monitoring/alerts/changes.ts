@@ -85,14 +85,22 @@ export class Changes {
 		const before = receipt?.sectors ?? 0;
 		const isGrown = hasGrown(before, sectors);
 		const known = receipt !== undefined && isDelivered(receipt) ? receipt : undefined;
-		const severity = known?.incident.severity === 'critical' ? 'critical' : severityOf(group);
+		const isSettled = known?.incident.severity === 'critical' || this.#hasLostSpare(cause);
+		const severity = known !== undefined && isSettled ? known.incident.severity : severityOf(group);
+		// A restarted node raises a miss again.
+		const isRepeat =
+			isLoss(cause) && cause.sinceWallMs - (known?.incident.sinceWallMs ?? 0) < this.#mesh.delays.togetherMs;
 		const next: ReceiptBody = { status: 'firing', incident: { ...cause, severity }, sectors };
 		if (cause.silenced) {
 			if (known !== undefined) this.#silence(known, cause.silenced);
 			else if (receipt?.quiet !== 'unsent') this.#note({ ...next, quiet: 'unsent' });
 			return;
 		}
-		const isNews = known?.quiet !== undefined || known?.leftFaults || known?.incident.severity !== severity || isGrown;
+		const isNews =
+			known?.quiet !== undefined ||
+			(known?.leftFaults && !isRepeat) ||
+			known?.incident.severity !== severity ||
+			isGrown;
 		if (known?.quiet === undefined && known !== undefined) {
 			this.firing.push({ ...known, incident: { ...cause, severity: known.incident.severity }, consequences });
 		}
@@ -110,6 +118,19 @@ export class Changes {
 			// After a partial repair, growth counts from what is left.
 			this.#note({ ...known, sectors }, before > 0);
 		}
+	}
+
+	/** True if a later fault has taken the incident's spare. The notification of that fault is the critical one. */
+	#hasLostSpare({ id, sinceWallMs, endangers = [] }: Incident): boolean {
+		const later = this.#mesh.incidents.filter(
+			(one) =>
+				one.id !== id &&
+				one.sinceWallMs >= sinceWallMs &&
+				one.severity === 'critical' &&
+				!one.causedBy &&
+				!one.silenced,
+		);
+		return endangers.length > 0 && endangers.every((miner) => later.some((one) => one.endangers?.includes(miner)));
 	}
 
 	/** A warning waits for the consequence that turns it critical, and an effect for its cause, unless a close is near. */

@@ -10,9 +10,9 @@ function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
 }
 
 export function componentOf(incident: Incident): Component | null {
-	const { subject, severity, raisedSeverity = severity } = incident;
+	const { subject, detail, severity, raisedSeverity = severity } = incident;
 	const component = rowOf(incident)?.component ?? null;
-	return typeof component === 'function' ? component({ subject, severity: raisedSeverity }) : component;
+	return typeof component === 'function' ? component({ subject, detail, severity: raisedSeverity }) : component;
 }
 
 export function endingOf(incident: Pick<Incident, 'code'>): Ending {
@@ -55,6 +55,9 @@ export function hostsOf(incident: Incident): readonly string[] {
 }
 
 /** Undefined if it concerns every miner of its members. Some alarms name their miner only in the subject. */
-export function minersOf({ miners, subject }: Incident): readonly string[] | undefined {
+export function minersOf(incident: Incident): readonly string[] | undefined {
+	const { miners, subject } = incident;
+	// A fault of a whole member may name the miners that it hits first.
+	if (rowOf(incident)?.blames !== undefined) return undefined;
 	return miners ?? /^f0\d+(?=$|[ /])/.exec(subject)?.slice(0, 1);
 }

@@ -2,13 +2,14 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { nodeView } from '../../base/runtime/alarms.ts';
+import { type AnyAlarm, nodeView } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
 import { Alerts } from './alerts.ts';
 import { type Delays, delaysFor } from './delays.ts';
 import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
+import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
-import { isPastAlarm, isPastIncident } from './past.ts';
+import { Past } from './past.ts';
 import { httpReceivers, type Receiver } from './receivers.ts';
 import { StallRelay } from './relay.ts';
 import { silenceRoutes } from './silence-routes.ts';
@@ -43,18 +44,24 @@ export function startAlerts(
 	const delays = (): Delays => delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 	const isStoreStalled = (): boolean => status().storeStalledMs >= delays().storeMs;
 	const isShadowed = (miner: ActorId): boolean => core.chainView(miner)?.mode?.mode === 'shadow';
+	const past = new Past(core);
+	/** An event begins at the close of its deadline, however late this node learns of it. */
+	const dated = (alarm: AnyAlarm): AnyAlarm => {
+		const ageMs = (core.epoch() - Number(alarm.facts['close'])) * core.longEpochMs();
+		return endingOf(alarm) === 'event' && ageMs > 0 ? { ...alarm, facts: { ...alarm.facts, ageMs } } : alarm;
+	};
 	const observe = (): Observation => {
 		const view = nodeView(core, node.alarms, (item, left) => closingSoon(item, left) && core.isWatched(item.id));
 		const all = withDerivedAlarms({ ...view, ...status(), isStoreStalled: isStoreStalled(), isShadowed });
 		return {
-			alarms: all.filter((alarm) => !isPastAlarm(core, alarm)),
+			alarms: all.filter((alarm) => !past.hasAlarm(alarm)).map(dated),
 			peers: core.members(),
 			synced: view.synced,
 			roster: node.roster(),
 			delays: delays(),
 			isStoreStalled: isStoreStalled(),
 			relayed: relay.list(),
-			isPast: (incident) => isPastIncident(core, incident),
+			isPast: (incident) => past.hasIncident(incident),
 		};
 	};
 	const inTurn = members.inTurn.bind(members);

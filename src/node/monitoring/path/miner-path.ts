@@ -24,6 +24,8 @@ export interface Caller {
 	/** The miner's deadlines depend on it, and not only its blocks. */
 	readonly needsWindow: boolean;
 	readonly adapters: readonly { readonly member: Member; readonly check: Check }[];
+	/** The faults of members that take its requests and cannot verify the proofs. No spare helps, because the caller chooses. */
+	readonly traps: readonly Incident[];
 }
 
 export class MinerPath {
@@ -134,7 +136,10 @@ export class MinerPath {
 						const faults = this.faults('adapter', member).filter((fault) => fault.subject === subject);
 						return { member, check: this.absence(member) ?? failedBy(faults) ?? passed() };
 					});
-					return { name, provesItself: all[0]?.caller === 'lotus', needsWindow: kind === 'window', adapters };
+					const traps = adapters.flatMap(({ member, check }) =>
+						check.state === 'passed' ? this.faults('verifier', member) : [],
+					);
+					return { name, provesItself: all[0]?.caller === 'lotus', needsWindow: kind === 'window', adapters, traps };
 				},
 			);
 		});
@@ -165,8 +170,7 @@ export class MinerPath {
 
 	#concerns(incident: Incident): boolean {
 		const named = minersOf(incident);
-		// `member-down` names only the miners that it leaves without a role.
-		if (named !== undefined && incident.code !== 'member-down') return named.includes(this.address);
+		if (named !== undefined) return named.includes(this.address);
 		const hosts = this.situation.members.filter(({ name }) => hostsOf(incident).includes(name));
 		return hosts.length === 0 || hosts.some((member) => isAssigned(member, this.miner));
 	}

@@ -39,6 +39,7 @@ export class HoldingsWatch {
 	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
 	#unavailable: readonly string[] = [];
+	#scans: ReadonlyMap<ActorId, Holdings> = new Map();
 	#wake = (): void => undefined;
 	#running: Promise<void> = Promise.resolve();
 
@@ -89,13 +90,16 @@ export class HoldingsWatch {
 				this.#options.scanned?.(miner, holdings);
 				await this.#report(miner, holdings.pages);
 			} catch (error) {
-				// The last reported holdings stay valid until a scan succeeds.
+				// The last reported holdings and problems stay valid until a scan succeeds.
+				const last = this.#scans.get(miner);
+				if (last !== undefined) scans.set(miner, last);
 				if (!isPosterError(error)) throw error;
 				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
 				const cause = error.cause instanceof Error ? `: ${error.cause.message}` : '';
 				failure = { reason: `${error.message}${cause}`, advice: error.advice ?? WORKER_ADVICE, node };
 			}
 		}
+		this.#scans = scans;
 		const { unavailable, slow } = pathAlarms(node, scans);
 		if (failure !== undefined) unavailable.set('worker', failure);
 		// The rehearsal raises this code too, so only the scan's own alarms are cleared.

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { notificationText } from '../../../../../src/node/monitoring/alerts/notification.ts';
-import { isPastAlarm, isPastIncident } from '../../../../../src/node/monitoring/alerts/past.ts';
+import { Past } from '../../../../../src/node/monitoring/alerts/past.ts';
 import { AlertMesh, alarm, atRisk, faulty, lostDisk, ofDeadline } from '../../../../support/alert-mesh.ts';
 
 const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
@@ -250,22 +250,21 @@ test("the verdict sets the severity, and a notification carries the miner's powe
 	assert.match(notificationText(mesh.last[0]), /\nf01000 is at risk: 1 TiB of power, 30 min left\.\n/);
 });
 
-test("a proof's alarm ends at the close, and a missed deadline a little later, also if another node still shares it", () => {
+test("a proof's alarm ends at the close, and a missed deadline a while after it is found, also if another node still shares it", () => {
 	const partition = { item: { miner: 1000, deadline: 7, close: 100 }, posted: false };
-	const isPast = (code, epoch) => {
-		const core = {
-			epoch: () => epoch,
-			partition: () => partition,
-			partitions: () => [partition],
-			outcomeOf: () => ({}),
-		};
-		const past = isPastAlarm(core, ofDeadline(code));
-		assert.equal(isPastIncident(core, { code, subject: 'f01000 deadline 7' }), past);
-		return past;
+	const isPast = (code, epochs) => {
+		const core = { partition: () => partition, partitions: () => [partition], outcomeOf: () => ({}) };
+		const past = new Past(core);
+		return epochs.map((epoch) => {
+			core.epoch = () => epoch;
+			assert.equal(past.hasIncident({ code, subject: 'f01000 deadline 7' }), past.hasAlarm(ofDeadline(code)));
+			return past.hasAlarm(ofDeadline(code));
+		});
 	};
-	assert.deepEqual([isPast('many-skips', 99), isPast('many-skips', 100)], [false, true]);
-	assert.deepEqual([isPast('deadline-missed', 160), isPast('deadline-missed', 161)], [false, true]);
-	assert.equal(isPast('deadline-at-risk', 105), false);
+	assert.deepEqual(isPast('many-skips', [99, 100]), [false, true]);
+	assert.deepEqual(isPast('deadline-missed', [105, 165, 166]), [false, false, true]);
+	assert.deepEqual(isPast('deadline-missed', [900, 960, 961]), [false, false, true]);
+	assert.deepEqual(isPast('deadline-at-risk', [105]), [false]);
 });
 
 test('a refused token explains a stalled head, but a bad token file explains nothing while the old token works', async () => {
