@@ -36,7 +36,7 @@ export function poll(
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
 		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
-			adapters.report(adapter, { reason: message, advice });
+			adapters.report(adapter, { reason: message, advice, ...(isPosterError(error) && { code: error.code }) });
 	};
 	const attempt = (): Promise<void> => {
 		pauseMs = limits.compatPollMs;

@@ -16,7 +16,8 @@ export type Ending = 'repair' | 'close' | 'loss' | 'event' | 'quiet' | 'recovery
 
 interface Raised {
 	readonly subject: string;
-	readonly detail: string;
+	/** The fact `code`. */
+	readonly error: string | undefined;
 	readonly severity: Severity;
 }
 
@@ -59,7 +60,7 @@ const ROWS = {
 	'chain-stalled': { component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A full node has stalled', blames: 'subject', fix: 'Run `lotus sync status` for the full node of {subject}.' },
 	'miner-unread': { component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: "A full node does not return a miner's state", cause: 'The full node of {node} delivers new heads, but fails to return the state of {subject}. During a network upgrade, this lasts until the migration ends.', fix: 'Repair the state of the full node of {node}. If the miner is wrong, run `poster-node roster miner remove {subject}`.' },
 	'announcement-differs': { component: 'head', ends: 'quiet', severity: 'warning', scope: 'mesh', title: 'Chain nodes disagree about a deadline', blames: 'subject', cause: '{subject} announced other sectors or another challenge than the full node of {node} shows.', fix: 'Run `lotus sync status` for the full nodes of {subject} and {node}. Resync the one that is behind or on a fork.' },
-	'sender-refused': { component: 'submitter', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'The sender cannot submit proofs', fix: '`poster-node doctor` on {node} tests the sender.' },
+	'sender-refused': { component: ({ error }) => (error === 'not-enough-funds' ? 'sender' : 'submitter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'The sender cannot submit proofs', fix: '`poster-node doctor` on {node} tests the sender.' },
 	'submitter-fails': { component: 'submitter', breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'A submitter cannot sign or estimate gas', fix: '`poster-node doctor` on {node} tests the wallet and the full node.' },
 
 	// Provers
@@ -82,13 +83,13 @@ const ROWS = {
 	'storage-slow': { component: 'path', ends: 'repair', severity: 'warning', scope: 'node', title: 'A storage path is slow', fix: 'Watch the load with `iostat -x 5` on {node}.' },
 	'storage-unreachable': { component: 'link', breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'A prover cannot fetch from a storage node', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
 	'member-unreachable': { component: 'connection', ends: 'repair', severity: 'warning', scope: 'node', title: 'A chain node cannot connect to a running member', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
-	'adapter-disconnected': { component: ({ detail }) => (detail.includes('prover is in service') ? 'capacity' : 'adapter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'lotus-miner or Damocles cannot use the mesh', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
+	'adapter-disconnected': { component: ({ error }) => (error === 'request-no-prover' ? 'capacity' : 'adapter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'lotus-miner or Damocles cannot use the mesh', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
 
 	// The stages of a miner
-	'role-missing': { component: ({ subject }) => (subject.endsWith('/submitter') ? 'sender' : 'roles'), breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A miner lacks a required role', fix: '`poster-node nodes` shows the roles of each member.' },
+	'role-missing': { component: ({ subject }) => (subject.endsWith('/submitter') ? 'signers' : 'roles'), breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A miner lacks a required role', fix: '`poster-node nodes` shows the roles of each member.' },
 	'sender-blocked': { component: 'sender', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: "Another program's message blocks the sender", fix: 'Find the message with `lotus mpool pending --local`, and replace it.' },
 	'low-balance': { component: 'sender', ends: 'repair', severity: 'warning', scope: 'mesh', title: 'The sender runs out of funds within days', fix: 'Fund the sender, for example with `lotus send {sender} 1`.' },
-	'low-fee-limit': { component: 'sender', ends: 'repair', severity: 'warning', scope: 'mesh', title: 'The fee limit is too low for a coming proof', fix: 'Raise [submitter] max_fee_fil on {node}, and run `poster-node reload` there.' },
+	'low-fee-limit': { component: 'submitter', ends: 'repair', severity: 'warning', scope: 'mesh', title: 'The fee limit is too low for a coming proof', fix: 'Raise [submitter] max_fee_fil on {node}, and run `poster-node reload` there.' },
 	'foreign-message': { component: 'sender', ends: 'quiet', severity: 'warning', scope: 'mesh', title: "Another program uses the mesh's sender", cause: 'A message that the mesh did not sign calls method {method} with the nonce {nonce} of its sender.', fix: 'Find the program with `lotus chain getmessage {subject}`, and give it or the mesh another control address.' },
 	'fee-debt': { component: 'debt', ends: 'repair', severity: 'critical', scope: 'mesh', title: 'Fee debt stops blocks and the recovery of sectors', fix: 'Send funds to the miner, for example with `lotus send {miner} {debtFil}`.' },
 	'sectors-at-risk': { component: 'sectors', ends: 'loss', severity: 'critical', scope: 'mesh', title: 'Sectors cannot be proven', fix: 'Run `poster-node sectors --miner {miner} --no-holder`.' },

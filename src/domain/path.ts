@@ -15,6 +15,7 @@ export type Component =
 	| 'connection'
 	| 'adapter'
 	| 'roles'
+	| 'signers'
 	| 'sender'
 	| 'debt'
 	| 'sectors'
@@ -72,20 +73,22 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 
 	// The stages of a miner
 	roles: {},
-	sender: { follows: ['submitter'] },
+	/** The role of the submitters, which a missing key also takes away. */
+	signers: { follows: ['submitter'] },
+	sender: {},
 	debt: {},
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
 	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
 	/** The forecast of the coming deadlines. */
-	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'sender', 'path', 'read', 'connection', 'sectors'] },
+	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'connection', 'sectors'] },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'] },
-	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'sender', 'plan', 'capacity', 'proof', 'message'] },
+	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'] },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'] },
 	block: { follows: [...PROVING, 'adapter', 'path', 'sectors', 'debt'] },
 	/** What the mesh knows about the miner. */
-	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'sender'] },
+	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'signers', 'sender'] },
 };

@@ -3,7 +3,7 @@ import { limits } from '../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../src/node/monitoring/alerts/derived.ts';
 import { pathAlarms } from '../../../src/node/proving/storage/path-alarms.ts';
 import { alarm } from '../../support/alert-mesh.ts';
-import { type Damage, SLOT } from './faults.ts';
+import { Damage, SLOT } from './faults.ts';
 import { adaptersOf, address, type Mesh, MINERS, pathOf, senderOf } from './meshes.ts';
 
 export const EPOCH_MS = 30_000;
@@ -54,7 +54,11 @@ function fullNodeChecks(node: string): Check[] {
 function submitterChecks(node: string): Check[] {
 	const ofMiner = (miner: number): Check[] => {
 		const [subject, sender] = [address(miner), senderOf(miner)];
-		const refused = alarm('sender-refused', subject, facts(`${sender} has no funds`, { miner: subject, sender }));
+		const refused = alarm(
+			'sender-refused',
+			subject,
+			facts(`${sender} has no funds`, { miner: subject, sender, code: 'not-enough-funds' }),
+		);
 		const fails = alarm('submitter-fails', subject, facts(`${sender} cannot sign`, { node }));
 		const isRefused = (damage) => damage.hits('sender', undefined, miner);
 		const rehearse = (damage) => {
@@ -89,8 +93,12 @@ function paramsStep(node: string, extension: string): Check {
 
 function storageChecks(mesh: Mesh, node: string): Check[] {
 	const scan = (damage) => {
-		if (damage.has(node, 'reader'))
-			return [alarm('storage-unavailable', 'worker', facts('the worker fails', { node }))];
+		// A failed scan keeps the problems of the last one.
+		const dead = damage.faults.findIndex((fault) => fault.kind === 'reader' && fault.node === node);
+		if (dead >= 0) {
+			const worker = alarm('storage-unavailable', 'worker', facts('the worker fails', { node }));
+			return [worker, ...scan(new Damage(mesh, damage.faults.slice(0, dead)))];
+		}
 		const paths = MINERS.map((miner) => ({ path: pathOf(node, miner) }));
 		const problems = paths
 			.filter((_, index) => damage.hits('path', node, MINERS[index]))
@@ -105,15 +113,19 @@ function storageChecks(mesh: Mesh, node: string): Check[] {
 			severity: mesh.caller === 'lotus' ? 'warning' : 'critical',
 			...(miners && { miner: address(miners[0]) }),
 		};
-		const raised = (reason) => alarm('adapter-disconnected', name, facts(reason, more));
+		const raised = (reason, code) => alarm('adapter-disconnected', name, facts(reason, { ...more, code }));
 		const isRefused = (damage) => damage.hits('adapter', node, (miners ?? MINERS)[0]);
 		const idleMs = mesh.caller === 'lotus' ? limits.lotusNoProverMs : 0;
 		return [
-			{ node, delayMs: SOON_MS, find: (damage) => when(isRefused(damage), raised('the token is refused')) },
+			{
+				node,
+				delayMs: SOON_MS,
+				find: (damage) => when(isRefused(damage), raised('the token is refused', 'adapter-refused')),
+			},
 			{
 				node,
 				delayMs: EPOCH_MS + idleMs,
-				find: (damage) => when(damage.lacksSlots, raised('no prover is in service')),
+				find: (damage) => when(damage.lacksSlots, raised('no prover is in service', 'request-no-prover')),
 			},
 		];
 	});

@@ -136,7 +136,7 @@ export class Damage {
 		if (kind === 'sender') return !this.mesh.submitters.some((one) => this.seesChain(one));
 		if (kind === 'adapter') return this.lacksSlots;
 		const before = {
-			wallet: ['outage', 'token'],
+			wallet: FULL_NODE,
 			path: ['reader'],
 			link: ['spool'],
 			slot: ['params', 'verifier'],

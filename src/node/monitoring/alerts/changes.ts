@@ -16,7 +16,7 @@ export interface Change {
 	readonly cause?: Incident | undefined;
 	/** The change must have been needed for this long. */
 	readonly delayMs: number;
-	/** The incident may be the consequence of a restart, or of a cause that is not notified yet. */
+	/** The incident may be the consequence of a restart, or of a cause that is not notified yet, or may turn critical with it. */
 	readonly isHeld?: boolean;
 	/** Only the author of the last receipt does this while it runs. Otherwise nodes that disagree would alternate forever. */
 	readonly isForAuthor?: boolean;
@@ -47,7 +47,14 @@ export class Changes {
 		);
 		const impending = mesh.impending.filter(({ id }) => !this.#open.has(id));
 		const feared = impending.length === 0 ? [] : explain([...all, ...impending], [], mesh.delays, delivered);
-		this.#held = new Set(feared.filter((one) => impending.some(({ id }) => id === one.causedBy)).map(({ id }) => id));
+		const isImpending = (id: string | undefined): boolean => impending.some((one) => one.id === id);
+		const awaiting = ({ id, causedBy }: Incident): string[] => {
+			if (isImpending(causedBy)) return [id];
+			return isImpending(id) && all.some((one) => one.id === causedBy && one.severity === 'warning')
+				? [causedBy as string]
+				: [];
+		};
+		this.#held = new Set(feared.flatMap(awaiting));
 		for (const group of groupsOf(explain(all, [...earlier, ...mesh.incidents], mesh.delays, delivered))) {
 			this.#visit(group);
 		}
@@ -124,10 +131,9 @@ export class Changes {
 	#hasLostSpare({ id, sinceWallMs, endangers = [] }: Incident): boolean {
 		const later = this.#mesh.incidents.filter(
 			(one) =>
-				one.id !== id &&
+				(one.causedBy ?? one.id) !== id &&
 				one.sinceWallMs >= sinceWallMs &&
 				one.severity === 'critical' &&
-				!one.causedBy &&
 				!one.silenced,
 		);
 		return endangers.length > 0 && endangers.every((miner) => later.some((one) => one.endangers?.includes(miner)));

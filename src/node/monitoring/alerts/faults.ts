@@ -10,9 +10,9 @@ function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
 }
 
 export function componentOf(incident: Incident): Component | null {
-	const { subject, detail, severity, raisedSeverity = severity } = incident;
+	const { subject, error, severity, raisedSeverity = severity } = incident;
 	const component = rowOf(incident)?.component ?? null;
-	return typeof component === 'function' ? component({ subject, detail, severity: raisedSeverity }) : component;
+	return typeof component === 'function' ? component({ subject, error, severity: raisedSeverity }) : component;
 }
 
 export function endingOf(incident: Pick<Incident, 'code'>): Ending {

@@ -34,6 +34,8 @@ export const incidentSchema = z.object({
 	/** The name of the member at fault, if it is known. It may differ from those that report. */
 	node: text.optional(),
 	path: text.optional(),
+	/** The code of the error behind it. */
+	error: text.optional(),
 	/** The index of the first deadline that it affects. */
 	deadline: z.number().optional(),
 	/** The size of the problem, such as a number of sectors. */
@@ -123,6 +125,7 @@ function figuresOf(group: readonly AnyAlarm[], nameOf: (id: string) => string): 
 		...(miners.length > 0 && { miners: miners.slice(0, limits.rosterMiners) }),
 		...(node !== undefined && { node: nameOf(node) }),
 		...(path !== undefined && { path }),
+		...(known('code') !== undefined && { error: known('code') }),
 		...(deadline !== undefined && { deadline }),
 		...(count.length > 0 && { count: sum(count) }),
 		...(powerBytes.length > 0 && { powerBytes: sum(powerBytes) }),

@@ -29,7 +29,7 @@ export class Copies {
 	readonly #places: Place[] = [];
 	/** Positions in `#places`, plus one. */
 	readonly #placeNumbers = new Map<string, number>();
-	/** By page and offset: a place number. It outlives the copy, so that an alarm can say where a sector was. */
+	/** By page and offset: the place number of the last usable copy. It outlives the copy, so that an alarm can name the loss. */
 	readonly #lastSeen = new Map<number, Uint16Array>();
 
 	/** Returns true if anything changed. */
@@ -50,6 +50,9 @@ export class Copies {
 		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
 		const lastSeen = this.#lastSeen.get(page) ?? new Uint16Array(PAGE_SECTORS);
 		this.#lastSeen.set(page, lastSeen);
+		/** Whether `lastSeen` names a copy that is still listed. */
+		const isListed = new Uint8Array(PAGE_SECTORS);
+		const before = lastSeen.slice();
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedIn(inventory, page);
@@ -61,8 +64,11 @@ export class Copies {
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				const path = paths[index];
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
-					lastSeen[offset] = path.place;
-					if (path.storage === NONE || hasFailed.has(offset)) continue;
+					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
+					const wasLast = before[offset] === path.place && node[offset] === NONE;
+					if (isUsable || wasLast || isListed[offset] === 0) lastSeen[offset] = path.place;
+					isListed[offset] = 1;
+					if (!isUsable) continue;
 					add(node, offset, position + 1);
 					add(storage, offset, path.storage);
 				}
@@ -75,7 +81,7 @@ export class Copies {
 		return this.#places[(this.#lastSeen.get(pageOf(sector))?.[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
 	}
 
-	/** Every copy of the sector, usable or not. If there is none, its last place. */
+	/** Every copy of the sector, ending with the last usable one. If there is none, its last place. */
 	of(sector: number): readonly Copy[] {
 		const offset = sector % PAGE_SECTORS;
 		const found: Copy[] = [];
@@ -86,6 +92,8 @@ export class Copies {
 			});
 		}
 		const place = this.lastSeen(sector);
+		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
+		found.sort((a, b) => isLast(a) - isLast(b));
 		return found.length > 0 || place === null ? found : [{ ...place, id: null, problem: FILES_GONE }];
 	}
 

@@ -56,7 +56,7 @@ function sectors(path: MinerPath): Check {
 /** One prover needs every sector of a partition, so two provers that each reach a part of them are no path. */
 function prover(path: MinerPath, member: Member, countsReserves: boolean): Check {
 	const own = allOf(path.parts(member, 'prover'));
-	if (own.state === 'failed' || member.state !== 'up') return own;
+	if (member.state !== 'up') return own;
 	const { slots = [], reserves = [] } = member.profile ?? {};
 	const inService = [...slots, ...reserves].filter(({ miners }) => miners?.includes(path.miner) ?? true);
 	const isCounted = (name: string): boolean =>
@@ -73,7 +73,10 @@ function reads(path: MinerPath, prover: Member): Check {
 		.map(({ holder, check }) => ({ holder, check: path.parts(holder, 'storage')[0] ?? check }));
 	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
 	const all = allOf(links.flatMap(({ check }) => (lost > 0 || check.state === 'passed' ? check : [])));
-	return all.state === 'failed' ? { ...all, sectors: lost } : all;
+	if (all.state !== 'failed') return all;
+	// Any other fault of the storage may have taken the second copy.
+	const others = path.members('storage').flatMap((member) => path.parts(member, 'storage'));
+	return { ...allOf([all, ...others, failedBy(path.faults('path')) ?? all]), sectors: lost } as Check;
 }
 
 /** If the mesh makes WinningPoSt for the miner, one member must be able to. */

@@ -46,6 +46,7 @@ test('a lost disk sends one notification and one resolve up to the recovery, and
 
 const token = alarm('chain-permission', 'http://lotus');
 const refused = alarm('sender-refused', 'f01000');
+const empty = alarm('sender-refused', 'f01000', { code: 'not-enough-funds' });
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
 const lost = (name) => alarm('chain-lost', `id-${name}`);
 /** The alarms that show first, those that show 2 epochs later, and the notification. */
@@ -54,7 +55,7 @@ const FAULTS: Record<string, [object, object, string]> = {
 	'a bad token': [{ a: [lost('a'), refused] }, { a: [token] }, 'chain-permission'],
 	'an empty sender': [
 		{ a: [alarm('low-balance', 'f01000')] },
-		{ a: [refused, ofDeadline('submission-refused')], b: [refused] },
+		{ a: [empty, ofDeadline('submission-refused')], b: [empty] },
 		'sender-refused',
 	],
 	'bad parameters': [
