@@ -6,6 +6,7 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
+import { cli } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
 import { MeshBench } from '../support/mesh-bench.ts';
 
@@ -154,6 +155,13 @@ test('without a chain node, a prover fetches real sectors and tells a bad sector
 		assert.equal(alarm?.facts['node'], 'store-1');
 		const own = alarmsOf(bench, 'store-1');
 		assert.equal((await own.raised('storage-unavailable', /For f0\d+ \(2\)/))?.facts['path'], path);
+		const { checks } = JSON.parse(
+			(await cli('doctor', '--home', cluster.node('store-1').home.paths.root, '--json')).stdout,
+		);
+		assert.match(
+			checks.find(({ check, status }) => check === 'storage' && status !== 'ok').message,
+			/^1 sector that store-1 held/,
+		);
 		await rm(replica);
 		await cleared('rehearsal-failed');
 		await own.cleared('storage-unavailable');

@@ -1,7 +1,9 @@
 /** Seeds one misconfiguration at a time into a working node. `doctor` must name it and print its fix. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { chmod, cp, mkdir, mkdtemp, readdir, rm, symlink, truncate, writeFile } from 'node:fs/promises';
+import { once } from 'node:events';
+import { chmod, cp, mkdir, mkdtemp, readdir, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -115,8 +117,62 @@ const CASES = [
 	['a spool that is a file', { spool: { path: at('bad-token') } }, 'disk', /cannot write/],
 ] as const;
 
-test('a working node has no failure', async () => {
-	assert.deepEqual(await failuresOf((await makeHome({})).root), []);
+test("a working node passes the rehearsal's local checks too, and its home does not change", async () => {
+	const { root: home } = await makeHome({ spool: { path: at('not/created/yet') } });
+	const contents = async () => [await readdir(home, { recursive: true }), (await stat(home)).mtimeMs];
+	const before = await contents();
+	const results = await Array.fromAsync(examine({ home }, memoryLog()));
+	assert.deepEqual(
+		results.filter(({ status }) => status === 'fail'),
+		[],
+	);
+	const passed = results.filter(({ status }) => status === 'ok').map(({ check, message }) => `${check}: ${message}`);
+	assert.match(
+		passed.join('\n'),
+		/parameters: the verifier works.*memory: free memory.*disk: the home.*disk: the spool/s,
+	);
+	assert.deepEqual(await contents(), before);
+});
+
+test('doctor warns of a configured reserve slot that does not fit in memory', async () => {
+	const warnings = async (bytes) => {
+		const { root: home } = await makeHome({
+			prover: { slots: [{ kind: 'gpu' }, { reserve: true }], memory_bytes: bytes },
+			native: { gpu_worker: [native] },
+		});
+		const results = await Array.fromAsync(examine({ home }, memoryLog()));
+		return results.filter(({ check, status }) => check === 'memory' && status !== 'ok');
+	};
+	// A slot for 2 KiB sectors needs 17.5 MB.
+	const [{ status, message }] = await warnings(30e6);
+	assert.match(`${status} ${message}`, /^warn the reserve slot does not fit/);
+	assert.deepEqual(await warnings(60e6), []);
+});
+
+test("a running node runs its own checks, with its alarms' severity, and doctor runs them for an older one", async (t) => {
+	const paths = await makeHome({ spool: { path: at('bad-token') } });
+	const status = { pid: 1, name: 'one', slots: [], slotsOut: [], proofTimes: [], alarms: [], meshAlarms: [] };
+	const answers = { '/status': status, '/nodes': { nodes: [] } };
+	const server = createServer((request, response) => {
+		const answer = answers[request.url.split('?')[0]];
+		response.statusCode = answer ? 200 : 404;
+		response.end(JSON.stringify(answer ?? { error: { code: 'control-not-found', message: '', advice: null } }));
+	}).listen(0, '127.0.0.1');
+	t.after(() => server.close());
+	await once(server, 'listening');
+	const file = { url: `http://127.0.0.1:${server.address().port}`, token: 'test', pid: 1 };
+	await writeFile(paths.control, JSON.stringify(file), { mode: 0o600 });
+	const disk = async () =>
+		(await Array.fromAsync(examine({ home: paths.root }, memoryLog())))
+			.filter(({ check }) => check === 'disk')
+			.map(({ status, message }) => `${status} ${message}`)
+			.join();
+	assert.match(await disk(), /^ok the home.*,fail cannot write to/);
+	const problem = { code: 'spool-unusable', subject: '/spool', facts: { reason: 'it is full', advice: 'Free space.' } };
+	answers['/checks'] = { checks: [{ name: 'disk', shows: '', problems: [problem], isComplete: true }] };
+	assert.equal(await disk(), 'fail it is full');
+	status.meshAlarms.push({ ...problem, nodes: ['one'], severity: 'warning' });
+	assert.equal(await disk(), 'warn it is full');
 });
 
 for (const [name, change, expected, pattern] of CASES) {
@@ -148,9 +204,11 @@ const member = (name, change) => ({ name, state: 'up', roles: ['prover'], versio
 const self = member('self', { self: true });
 const statuses = (findings) => [...findings].map(({ status }) => status);
 
-test('an unreachable member is a failure only if no other has its role', () => {
-	assert.deepEqual(statuses(checkPeers([self, member('a', { state: 'down' })])), ['warn']);
-	assert.deepEqual(statuses(checkPeers([self, member('a', { state: 'down', roles: ['chain'] })])), ['fail']);
+test('an unreachable member is a failure only if its alarm is critical', () => {
+	const nodes = [self, member('a', { state: 'down' })];
+	const alarm = (severity) => [{ code: 'member-down', subject: 'a', severity }];
+	const found = [[], alarm('warning'), alarm('critical')].flatMap((alarms) => statuses(checkPeers(nodes, alarms)));
+	assert.deepEqual(found, ['warn', 'warn', 'fail']);
 });
 
 test('another version or a wrong clock is a warning', () => {

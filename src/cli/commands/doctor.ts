@@ -4,7 +4,8 @@ import { safeText } from '../../domain/safe-text.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
-import { type CheckResult, examine, type Target } from '../doctor/examine.ts';
+import { examine, type Target } from '../doctor/examine.ts';
+import type { CheckResult } from '../doctor/finding.ts';
 import { EXIT } from '../exit.ts';
 import { printRemark, printResult, printText } from '../output.ts';
 

@@ -29,11 +29,11 @@ export class ChainChecks implements AsyncDisposable {
 	/** The WindowPoSt type of each miner that `miners` found. */
 	readonly proofTypes = new Map<ActorId, PoStProofType>();
 	readonly #node: ExaminedNode;
-	readonly #ports: FullNodePorts;
+	readonly #ports: Omit<FullNodePorts, 'verifier'>;
 	readonly #stack = new AsyncDisposableStack();
 	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet }[] = [];
 
-	constructor(node: ExaminedNode, ports: FullNodePorts) {
+	constructor(node: ExaminedNode, ports: Omit<FullNodePorts, 'verifier'>) {
 		this.#node = node;
 		this.#ports = ports;
 	}
@@ -130,7 +130,8 @@ export class ChainChecks implements AsyncDisposable {
 	/** Looks the keys up, so that the wallets know which miners they sign for. */
 	async #wallets(config: SubmitterConfig, chain: LotusChain): Promise<Wallets> {
 		const { roster, home } = this.#node;
-		const wallet = await Wallets.open(config, roster, home.identity.id, { ...this.#ports, chain });
+		const verifier = { verifySignature: () => Promise.reject(new Error('these wallets only look up keys')) };
+		const wallet = await Wallets.open(config, roster, home.identity.id, { ...this.#ports, chain, verifier });
 		for (const miner of wallet.miners()) await wallet.checkKey(miner).catch(expected);
 		return wallet;
 	}

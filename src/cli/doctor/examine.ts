@@ -1,28 +1,25 @@
 /** Runs the checks of `doctor` in order. They change nothing in the home, so the node may be running. */
-import { join } from 'node:path';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { expected } from '../../domain/errors.ts';
 import { actorId } from '../../domain/ids.ts';
 import { checkNetwork, loadConfig } from '../../node/base/config/config.ts';
 import { servedMiners } from '../../node/base/config/served-miners.ts';
-import { openHome } from '../../node/base/home/home.ts';
+import { homePaths, openHome } from '../../node/base/home/home.ts';
 import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import { openProxy } from '../../node/compose/open-proxy.ts';
+import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
 import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
-import { thisMachine } from '../../node/proving/workers/resources.ts';
-import { startWorkers } from '../../node/proving/workers/workers.ts';
 import type { Log } from '../../ports/log.ts';
 import { findControl } from '../control-client.ts';
 import { openScratch } from '../scratch.ts';
 import { ChainChecks } from './chain.ts';
-import { type ExaminedNode, type Finding, type Findings, failure, ok } from './finding.ts';
+import { type CheckResult, type ExaminedNode, type Findings, failure, ok } from './finding.ts';
 import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkProcess, checkRoles } from './mesh.ts';
-import { ProvingChecks } from './proving.ts';
-import { checkCoverage, checkDisk, checkStorage } from './storage.ts';
+import { checkMemory, checkParameters, checkSlots } from './proving.ts';
+import { checkSteps } from './steps.ts';
+import { checkCoverage, checkStorage } from './storage.ts';
 import { checkEdits, checkVerdicts } from './verdict.ts';
 
 export interface Target {
@@ -30,10 +27,13 @@ export interface Target {
 	readonly config?: string;
 }
 
-export interface CheckResult extends Finding {
-	readonly check: string;
-	readonly verdict?: Verdict;
-}
+/** The check that reports an error of the start, by the error's code. The first match counts. */
+const START_CHECKS = [
+	[/open-files/, 'open-files'],
+	[/^prover-memory/, 'memory'],
+	[/params|no-key|^verifier/, 'parameters'],
+	[/^(prover|native)-|locks/, 'slots'],
+] as const;
 
 export async function* examine(target: Target, log: Log): AsyncGenerator<CheckResult> {
 	const node = yield* attempt('config', openNode(target));
@@ -45,7 +45,7 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 }
 
 async function* examineNode(target: Target, node: ExaminedNode, log: Log): AsyncGenerator<CheckResult> {
-	const { config, running } = node;
+	const { running } = node;
 	const file = target.config ?? node.home.paths.config;
 	yield { check: 'config', ...ok(`${file} is valid`) };
 	yield* run('config', checkEdits(file, running));
@@ -54,48 +54,59 @@ async function* examineNode(target: Target, node: ExaminedNode, log: Log): Async
 	yield* run('keys', checkOperatorKeys(node));
 
 	await using stack = new AsyncDisposableStack();
-	const scratch = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
 	const ports = { clock: createClock(), log, metrics: createMetrics() };
-	const { signal } = new AbortController();
-	const command = yield* attempt('worker', nativeCommand(config, log, signal));
-	const gpu = running ? undefined : yield* attempt('gpu', gpuCommand(config, log, signal));
-	// Workers start on first use, and the checks that need a missing program are skipped.
-	const workers = startWorkers(ports, {
-		config,
-		command: command ?? ['poster-native'],
-		gpuCommand: gpu ?? command ?? ['poster-native'],
-		scratch: join(scratch.path, 'workers'),
-		decoded: join(scratch.path, 'decoded'),
-	});
-	stack.defer(() => workers.close());
-
-	const chain = stack.use(new ChainChecks(node, { ...ports, verifier: workers.verifier }));
+	const chain = stack.use(new ChainChecks(node, ports));
 	yield* run('full-node', chain.fullNodes());
 	yield* run('token', chain.tokens());
 	yield* run('miner', chain.miners());
 	yield* run('sender', chain.senders());
 	yield* run('storage', checkStorage(node));
-	const proving = new ProvingChecks(node, workers, await thisMachine());
-	if (command !== undefined) {
-		const source = running ? undefined : yield* attempt('storage', openProxy(node, workers, ports.clock, stack));
-		yield* run('coverage', checkCoverage(node, chain, source));
-		const reported = (running?.status.miners ?? []).map(
-			({ minerId, proofType }) => [actorId(minerId), proofType] as const,
-		);
-		const served = reported.filter(([id]) => node.miners.some(({ miner }) => miner === id));
-		yield* run('parameters', proving.parameters(new Map([...served, ...chain.proofTypes]), log));
-		const hasGpuSlot = config.prover?.slots.some(({ kind, worker }) => kind === 'gpu' && worker === undefined);
-		if (running || gpu || !hasGpuSlot) yield* run('slots', proving.slots());
-		yield* run('memory', proving.memory());
+
+	const opened = yield* startInScratch(node, ports, stack);
+	const reported = (running?.status.miners ?? []).map(
+		({ minerId, proofType }) => [actorId(minerId), proofType] as const,
+	);
+	const served = reported.filter(([id]) => node.miners.some(({ miner }) => miner === id));
+	const needed = new Map([...served, ...chain.proofTypes]);
+	yield* run('coverage', checkCoverage(node, chain, opened?.workers.source));
+	yield* run('slots', checkSlots(node, opened));
+	if (opened !== undefined) {
+		yield* run('parameters', checkParameters(node, opened, needed));
+		yield* run('memory', checkMemory(node, opened));
+		yield { check: 'open-files', ...ok('the limit is high enough') };
 	}
-	yield* run('open-files', proving.openFiles());
-	yield* run('disk', checkDisk(node));
+	const health = { summaries: () => [...needed].map(([minerId, proofType]) => ({ minerId, proofType })) };
+	yield* (yield* attempt('node', checkSteps(node, opened && { ...ports, ...opened, health }))) ?? [];
 	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
 	const control = running?.status.meshAlarms && running.control;
 	const { nodes = [] } = (control && (yield* attempt('peers', control.get<NodesReport>('/nodes?clocks')))) ?? {};
-	yield* run('peers', checkPeers(nodes));
+	yield* run('peers', checkPeers(nodes, running?.status.meshAlarms));
 	yield* run('clock', checkClock(node.roster.network, chain.head, nodes));
 	yield* run('alarms', checkAlarms(node));
+}
+
+/** Opens the workers as a start does, and so ends at the first error that would stop the node. */
+async function* startInScratch(
+	{ home, config, roster, running }: ExaminedNode,
+	ports: Parameters<typeof openWorkers>[2],
+	stack: AsyncDisposableStack,
+): AsyncGenerator<CheckResult, OpenedWorkers | undefined> {
+	const { signal } = new AbortController();
+	if (!(yield* attempt('worker', nativeCommand(config, ports.log, signal)))) return undefined;
+	if (
+		!running &&
+		!(yield* attempt(
+			'gpu',
+			gpuCommand(config, ports.log, signal).then(() => true),
+		))
+	)
+		return undefined;
+	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
+	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: running !== undefined };
+	const opened = await openWorkers(options, roster, ports, stack).catch(expected);
+	if (!(opened instanceof Error)) return opened;
+	yield { check: START_CHECKS.find(([codes]) => codes.test(opened.code))?.[1] ?? 'storage', ...failure(opened) };
+	return undefined;
 }
 
 async function openNode(target: Target): Promise<ExaminedNode> {

@@ -1,9 +1,11 @@
 /** The input and output of the checks behind `doctor`. */
+import type { Severity } from '../../domain/alarms.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Config } from '../../node/base/config/config.ts';
 import type { Home } from '../../node/base/home/home.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { ControlClient } from '../control-client.ts';
 
@@ -12,6 +14,11 @@ export interface Finding {
 	readonly status: 'ok' | 'warn' | 'fail' | 'skip';
 	readonly message: string;
 	readonly fix: string | null;
+}
+
+export interface CheckResult extends Finding {
+	readonly check: string;
+	readonly verdict?: Verdict;
 }
 
 /** A check that does not apply to the node yields nothing. A `PosterError` that it throws is a failure. */
@@ -31,6 +38,7 @@ export const ok = (message: string): Finding => ({ status: 'ok', message, fix: n
 export const skip = (message: string): Finding => ({ status: 'skip', message, fix: null });
 export const warn = (message: string, fix: string): Finding => ({ status: 'warn', message, fix });
 export const fail = (message: string, fix: string): Finding => ({ status: 'fail', message, fix });
+export const bySeverity = (severity: Severity | undefined): typeof fail => (severity === 'critical' ? fail : warn);
 
 /** Rethrows anything but a `PosterError`. `fix` is used if the error has no advice. */
 export function failure(error: unknown, fix = 'Remove that cause, then run `poster-node doctor` again.'): Finding {

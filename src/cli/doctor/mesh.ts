@@ -12,9 +12,9 @@ import { unnamedMiners } from '../../node/base/config/served-miners.ts';
 import { operatorKeys } from '../../node/base/home/operator-keys.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
-import { headline } from '../../node/monitoring/alerts/incident.ts';
+import { headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
 import type { NodeRow } from '../../node/monitoring/inventory/report.ts';
-import { type ExaminedNode, type Findings, fail, ok, skip, warn } from './finding.ts';
+import { bySeverity, type ExaminedNode, type Findings, fail, ok, skip, warn } from './finding.ts';
 
 const CLOCK_FIX = 'Run `timedatectl set-ntp true` on the machine whose clock is wrong.';
 
@@ -85,16 +85,15 @@ export async function* checkProcess({ config, running }: ExaminedNode): Findings
 	}
 }
 
-export function* checkPeers(nodes: readonly NodeRow[]): Findings {
+/** The alarm knows whether the mesh can do without a member. */
+export function* checkPeers(nodes: readonly NodeRow[], alarms: readonly Incident[] = []): Findings {
 	const peers = nodes.filter(({ self }) => !self);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const fix = 'Start that node. If it runs, check its --bootstrap address and the firewalls between the machines.';
 	if (peers.length > 0 && up.length === nodes.length) yield ok(`all ${nodes.length} members are up`);
-	for (const { name, roles } of peers.filter(({ state }) => state === 'down')) {
-		const lost = roles.filter((role) => role !== 'bootstrap' && !up.some((node) => node.roles.includes(role)));
-		yield lost.length === 0
-			? warn(`${name} is unreachable`, fix)
-			: fail(`${name} is unreachable, and no reachable member serves as ${lost.join(', ')}`, fix);
+	for (const { name } of peers.filter(({ state }) => state === 'down')) {
+		const alarm = alarms.find(({ code, subject }) => code === 'member-down' && subject === name);
+		yield bySeverity(alarm?.severity)(`${name} is unreachable`, fix);
 	}
 	const own = nodes.find(({ self }) => self)?.version;
 	for (const { name, version } of up.filter((node) => node.version !== own)) {
@@ -123,6 +122,6 @@ export function* checkAlarms({ running }: ExaminedNode): Findings {
 	const alarms = running?.status.meshAlarms?.filter(({ code, causedBy }) => code !== 'member-down' && !causedBy);
 	if (alarms?.length === 0) yield ok('no other alarm is active in the mesh');
 	for (const alarm of alarms ?? []) {
-		yield (alarm.severity === 'critical' ? fail : warn)(`${alarm.code}: ${headline(alarm)}`, alarm.fix);
+		yield bySeverity(alarm.severity)(`${alarm.code}: ${headline(alarm)}`, alarm.fix);
 	}
 }

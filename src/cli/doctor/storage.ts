@@ -1,20 +1,14 @@
-/** Checks the storage paths, the coverage of the miners' sectors and the free disk space. */
+/** Checks the storage paths and the coverage of the miners' sectors. */
 
-import { access, constants, statfs } from 'node:fs/promises';
-import { dirname } from 'node:path';
 import { probeStorage } from '../../adapters/native/probe-storage.ts';
 import type { Listing } from '../../adapters/native/storage-probes.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
-import { hasCode } from '../../domain/errors.ts';
-import { bytesText } from '../../domain/text.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import type { ChainChecks } from './chain.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok, skip, warn } from './finding.ts';
 
 const MOUNT_FIX = 'Mount the disk, or correct [storage] paths. A path contains sealed/ and cache/.';
-/** Enough for the store to grow and for several spooled partitions. */
-const MIN_FREE_BYTES = 1e9;
 
 export async function* checkStorage({ config }: ExaminedNode): Findings {
 	const paths = config.storage?.paths ?? [];
@@ -64,26 +58,4 @@ function coverage(miner: string, live: number, missing: number): Finding {
 		`${missing} of ${live} live sectors of ${miner} are on no storage node`,
 		'Add the missing paths to [storage], or start their node. On a running node, `poster-node sectors` lists them.',
 	);
-}
-
-export async function* checkDisk({ home, config }: ExaminedNode): Findings {
-	for (const path of new Set([home.paths.root, config.spool.path ?? home.paths.root])) {
-		const free = await freeBytes(path).catch((error: unknown) => error as Error);
-		if (free instanceof Error)
-			yield fail(`cannot write to ${path}: ${free.message}`, "Make it a directory of the node's user.");
-		else if (free < MIN_FREE_BYTES) yield fail(`${path} has only ${bytesText(free)} free`, 'Free some disk space.');
-		else yield ok(`${path} has ${bytesText(free)} free`);
-	}
-}
-
-/** The node creates a missing directory, so its parent counts instead. */
-async function freeBytes(path: string): Promise<number> {
-	try {
-		await access(`${path}/`, constants.W_OK);
-	} catch (error) {
-		if (hasCode(error, 'ENOENT')) return freeBytes(dirname(path));
-		throw error;
-	}
-	const { bavail, bsize } = await statfs(path);
-	return bavail * bsize;
 }

@@ -14,6 +14,9 @@ export const rehearsalLimits = {
 	rehearsalPatienceMs: 5_000,
 	/** After an alarm, the pause before a retry grows up to this many times the duration of the failed attempt. */
 	rehearsalBackoff: 4,
+	/** In `doctor`, a step waits this long for a peer, a disk or a worker, and all steps together may take this long. */
+	checksStepMs: 15_000,
+	checksWaitMs: 60_000,
 	/** Outcomes in the evidence for one miner, so that it fits one statement. */
 	rehearsalOutcomes: 400,
 	/** The sectors that all provers together fetch from one storage node in a round, unless that is under one each. */

@@ -8,8 +8,7 @@ import { Prober } from '../base/membership/prober.ts';
 import { SyncExchange } from '../base/membership/sync-exchange.ts';
 import { LookupTimer } from '../base/runtime/lookup-timer.ts';
 import type { HealthMonitor } from '../monitoring/health/monitor.ts';
-import { provingSteps } from '../monitoring/rehearsal/proving-steps.ts';
-import type { StepSource } from '../monitoring/rehearsal/step.ts';
+import type { MeshParts } from '../monitoring/rehearsal/checks.ts';
 import { ManifestExchange } from '../proving/chain/manifest-exchange.ts';
 import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
@@ -29,7 +28,6 @@ import { ObservedSlot } from '../proving/winning/observed-slot.ts';
 import { openWinning } from '../proving/winning/start.ts';
 import { WindowPause } from '../proving/winning/window-pause.ts';
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
-import { verifies } from '../proving/workers/native-command.ts';
 import type { ChainParts } from './build-chain.ts';
 import { type EffectParts, Effects } from './effects.ts';
 import type { Node } from './open-base.ts';
@@ -41,8 +39,10 @@ export interface ProvingPath {
 	/** Registers the protocol handlers and starts background work. The loop must be running. */
 	readonly start: () => RequestService;
 	readonly engines: () => readonly EngineRow[];
-	/** The steps of the continuous rehearsal that test this path. */
-	readonly rehearsalSteps: (health: HealthMonitor) => readonly StepSource[];
+	/** Starts the trials of engines, and returns what the checks of this path use. */
+	readonly startIdleWork: (
+		health: HealthMonitor,
+	) => Pick<MeshParts, 'gatherer' | 'measuring' | 'winningSlot' | 'slots'>;
 }
 
 /** Rejects `spool-io`. */
@@ -103,18 +103,11 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		startSlots();
 		return service;
 	};
-	const keys = verifies(node.config) ? await workers.verifier.keys() : [];
-	const rehearsalSteps = (health: HealthMonitor): readonly StepSource[] =>
-		provingSteps({
-			...node,
-			health,
-			gatherer,
-			measuring,
-			winningSlot,
-			keys,
-			slots: startEngineTrials({ ...node, health, measuring }),
-		});
-	return { effects, storage, start, engines: () => engineRows(node, engines), rehearsalSteps };
+	const startIdleWork: ProvingPath['startIdleWork'] = (health) => {
+		const slots = startEngineTrials({ ...node, health, measuring });
+		return { gatherer, measuring, winningSlot, slots };
+	};
+	return { effects, storage, start, engines: () => engineRows(node, engines), startIdleWork };
 }
 
 function engineRows({ workers, slotFilters, proofTypes, winningTypes }: Node, engines: Engines): readonly EngineRow[] {

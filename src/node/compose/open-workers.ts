@@ -1,9 +1,10 @@
 /** Starts a node's workers, checks the machine's resources, and finds the proof types that it can prove and verify. */
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
-import type { NodeLog } from '../../adapters/observe/log.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Log } from '../../ports/log.ts';
+import type { VerifyingKey } from '../../ports/verifier.ts';
 import type { StartOptions } from '../base/config/start-options.ts';
 import {
 	NO_KEYS,
@@ -28,21 +29,29 @@ import { openProxy } from './open-proxy.ts';
 
 export interface OpenedWorkers extends ProofKeys {
 	readonly workers: Workers;
+	/** The keys that the verifier accepts. */
+	readonly keys: readonly VerifyingKey[];
 	/** Undefined without [winning]. */
 	readonly winningTypes: WinningTypes | undefined;
 }
 
+/** With `isBesideNode`, `doctor` leaves out what would disturb a running node's GPUs, or depends on the limits of its shell. */
 export async function openWorkers(
-	{ home, config, signal }: StartOptions,
+	{
+		home,
+		config,
+		signal,
+		isBesideNode,
+	}: Pick<StartOptions, 'home' | 'config' | 'signal'> & { readonly isBesideNode?: boolean },
 	{ peers }: Roster,
-	{ clock, log }: { readonly clock: Clock; readonly log: NodeLog },
+	{ clock, log }: { readonly clock: Clock; readonly log: Log },
 	stack: AsyncDisposableStack,
 ): Promise<OpenedWorkers> {
-	const machine = await thisMachine();
+	const machine = { ...(await thisMachine()), ...(isBesideNode && { openFiles: undefined }) };
 	checkCores(config, machine);
 	await checkGpuLocks(config);
 	const command = await nativeCommand(config, log, signal);
-	const commands = { command, gpuCommand: await gpuCommand(config, log, signal) };
+	const commands = { command, gpuCommand: isBesideNode ? command : await gpuCommand(config, log, signal) };
 	const workers = startWorkers(
 		{ clock, log },
 		{
@@ -56,7 +65,7 @@ export async function openWorkers(
 	stack.defer(() => workers.close());
 	const keys = verifies(config) ? await raceSignal(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
-	await raceSignal(workers.requireProvers(), signal);
+	if (!isBesideNode) await raceSignal(workers.requireProvers(), signal);
 	const configured = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
 	const dropped = hasRoomForReserve(configured, machine) ? [] : reserveSlotNames(config);
 	if (dropped.length > 0) log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');
@@ -69,5 +78,10 @@ export async function openWorkers(
 		log.info({}, 'not enough memory for spare GPU slots: synthesis will not overlap with proving');
 	}
 	const source = await openProxy({ home, config }, workers, clock, stack);
-	return { workers: { ...workers, slots, source }, ...keys, winningTypes };
+	return {
+		workers: { ...workers, slots, source },
+		...keys,
+		keys: verifies(config) ? await workers.verifier.keys() : [],
+		winningTypes,
+	};
 }

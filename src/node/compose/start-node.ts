@@ -19,12 +19,8 @@ import { MemberDirectory } from '../monitoring/inventory/members.ts';
 import { watchRoles } from '../monitoring/inventory/missing-roles.ts';
 import { startInventory } from '../monitoring/inventory/start.ts';
 import { startPlanning } from '../monitoring/planning/start.ts';
-import { homeSteps } from '../monitoring/rehearsal/home.ts';
-import { keyFileSteps } from '../monitoring/rehearsal/key-files.ts';
-import { linkSteps } from '../monitoring/rehearsal/link-step.ts';
-import { resourceSteps } from '../monitoring/rehearsal/resources-step.ts';
+import { listChecks } from '../monitoring/rehearsal/checks.ts';
 import { startRehearsal } from '../monitoring/rehearsal/start.ts';
-import { submissionSteps } from '../monitoring/rehearsal/submission.ts';
 import { startVerdicts } from '../monitoring/verdict/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
@@ -125,10 +121,10 @@ export async function runNode(
 
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
-	watchRoles(node, members, modes);
+	const parts = { ...node, ...proving.startIdleWork(health), health, submission: chain, fileSteps: repair.fileSteps };
+	const checkRoles = startRehearsal(node, listChecks(parts, parts));
+	watchRoles({ ...node, checkRoles }, members, modes);
 	watchClocks(node, members);
-	const nodeSteps = [homeSteps(node), keyFileSteps(node), linkSteps(node), resourceSteps(node), repair.fileSteps];
-	startRehearsal(node, [...proving.rehearsalSteps(health), submissionSteps(node, chain), ...nodeSteps]);
 	const history = startHistory(node, members, chain);
 	const explainLate = watchCallers(node, members);
 	const ownStatus = () => ({

@@ -15,7 +15,7 @@ import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { PARTITIONS } from '../../../src/node/monitoring/health/wire.ts';
-import { provingSteps } from '../../../src/node/monitoring/rehearsal/proving-steps.ts';
+import { listChecks } from '../../../src/node/monitoring/rehearsal/checks.ts';
 import { RehearsalRunner } from '../../../src/node/monitoring/rehearsal/runner.ts';
 import { Gatherer } from '../../../src/node/proving/gather/gatherer.ts';
 import { SpoolFolder } from '../../../src/node/proving/gather/spool-folder.ts';
@@ -89,7 +89,8 @@ const ask = async (query, { sectors }) =>
 	query === PARTITIONS
 		? [{ live: all, faulty: Bitfield.empty }]
 		: { proofType: ZERO_SECTOR_TYPE, sectors: [...sectors].map((number) => ({ number, commR: ZERO_COMM_R })) };
-const sources = provingSteps({
+const parts = {
+	home: { paths: { root: folder } },
 	settings: { current: config },
 	...{ config, clock, log, core, workers, gatherer, roster: () => roster },
 	...{
@@ -99,7 +100,8 @@ const sources = provingSteps({
 		keys: [],
 		slots: [],
 	},
-});
+};
+const sources = listChecks(parts, parts).flatMap(({ steps }) => steps ?? []);
 const running = [];
 const tasks = { signal: new AbortController().signal, run: (_name, task) => running.push(task()) };
 let evidence = { outcomes: [] };
@@ -140,7 +142,7 @@ const prover = await percentOf(async () => {
 });
 assert.deepEqual(changes, []);
 assert.equal(evidence.outcomes.filter(({ passed }) => passed).length, MEMBERS + 2);
-assert.equal(steps, (MEMBERS + 2) * (ROUNDS + 1));
+assert.equal(steps, (MEMBERS + 4) * (ROUNDS + 1));
 const sectors = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / MEMBERS));
 const storage = await percentOf(async () => {
 	peers.send({ miner: MINER, sectors });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ProvingChecks } from '../../../src/cli/doctor/proving.ts';
+import { checkSlots } from '../../../src/cli/doctor/proving.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 
 test("doctor shows a WinningPoSt's time, unless it has an alarm, and each slot's engine", async () => {
@@ -16,7 +16,7 @@ test("doctor shows a WinningPoSt's time, unless it has an alarm, and each slot's
 	const nodes = [{ engines: [{ ...row, slot: 'of a peer' }] }, { self: true, engines: [row, onCpu] }];
 	const control = { get: async () => ({ nodes }) };
 	const node = { config: parseConfig('[prover]', 'config.toml'), roster: { peers: [] }, running: { status, control } };
-	const [finding, ...rest] = await Array.fromAsync(new ProvingChecks(node, {}, { cores: 8 }).slots());
+	const [finding, ...rest] = await Array.fromAsync(checkSlots(node, undefined));
 	assert.match(finding.message, /^winning 32GiB takes 4.* own engine$/);
 	assert.deepEqual(rest, [
 		{ status: 'warn', message: 'gpu-0, window 32GiB: built-in prover (bellperson): why', fix: 'how' },

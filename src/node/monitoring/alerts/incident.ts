@@ -104,7 +104,7 @@ function textsOf(alarm: AnyAlarm, node: string, subject: string): { readonly cau
 }
 
 /** The `severity` fact replaces the catalogue's severity. */
-function severityOf({ code, facts: { severity } }: AnyAlarm): Incident['severity'] {
+export function severityOf({ code, facts: { severity } }: AnyAlarm): Incident['severity'] {
 	return severity === 'critical' || severity === 'warning' ? severity : ALARMS[code].severity;
 }
 

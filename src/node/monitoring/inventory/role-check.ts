@@ -34,6 +34,8 @@ export const ROLE_CHECK: Query<z.infer<typeof Request>, RoleCheck> = {
 
 export interface RoleCheckParts extends Needs<'clock' | 'roster' | 'core' | 'queries'> {
 	readonly chain: Pick<Chain, 'head' | 'minerInfo'> | undefined;
+	/** Runs the node's checks once, and returns the roles that their problems stop. */
+	readonly checkRoles: (miner: ActorId, signal: AbortSignal) => Promise<RoleCheck['faults']>;
 	readonly wallet: Wallets | undefined;
 	readonly workers: { readonly verifier: Pick<Verifier, 'keys'> };
 }
@@ -48,17 +50,21 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 		const read = await (chain && readProofType(chain, miner).catch(expected));
 		const known = typeof read === 'number' ? read : request.proofType;
 		const proofType = known !== null && isWindowProofType(known as PoStProofType) ? (known as PoStProofType) : null;
-		const checks: Record<string, () => Promise<RoleFault | undefined>> = {
+		const needs: Record<string, () => Promise<RoleFault | undefined>> = {
 			chain: async () => (read instanceof Error ? unreadable(miner, read) : undefined),
 			storage: async () => ((await soon(() => holdsSectors(parts, miner))) ? undefined : noSectors(miner)),
 			prover: async () => proverFault(parts, miner, proofType),
 			submitter: async () => (await submitterFault(parts, miner, soon)) ?? verifierFault(parts, proofType),
 		};
-		const faults = ROLES.filter((role) => core.hasRole(role, miner)).map(async (role) => {
-			const fault = await checks[role]?.();
-			return fault === undefined ? [] : [{ role, ...fault }];
+		const roles = ROLES.filter((role) => core.hasRole(role, miner));
+		const unmet = await Promise.all(roles.map((role) => needs[role]?.()));
+		// A member that has what a role needs must also pass the role's checks.
+		const failed = await parts.checkRoles(miner, signal);
+		const faults = roles.flatMap((role, index) => {
+			const fault = unmet[index] ?? failed.find((one) => one.role === role);
+			return fault === undefined ? [] : [{ role, reason: fault.reason, advice: fault.advice }];
 		});
-		return { proofType, faults: (await Promise.all(faults)).flat() };
+		return { proofType, faults };
 	});
 }
 

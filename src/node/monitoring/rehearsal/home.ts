@@ -1,19 +1,20 @@
 /** Rehearses a write to the home. An idle node writes nothing, so a full or read-only disk would first fail at a deadline. */
-import { rm, statfs, writeFile } from 'node:fs/promises';
+import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../../domain/limits.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { bytesText } from '../../../domain/text.ts';
-import type { Needs } from '../../base/node-base.ts';
 import { DiskCheck } from './disk-check.ts';
+import type { LocalParts } from './parts.ts';
 import type { Step, StepSource } from './step.ts';
 
 const TEST_FILE = 'write-test';
 const TEST_BYTES = 4096;
 
-export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'>): StepSource {
+/** With `isReadOnly`, it tests only the permission to write. */
+export function homeSteps({ home, core, clock }: LocalParts, isReadOnly = false): StepSource {
 	const path = home.paths.root;
-	const check = new DiskCheck(clock, () => testWrite(path));
+	const check = new DiskCheck(clock, () => testWrite(path, isReadOnly));
 	const step: Step = {
 		step: 'home',
 		target: path,
@@ -31,11 +32,12 @@ export function homeSteps({ home, core, clock }: Needs<'home' | 'core' | 'clock'
 }
 
 /** Returns the problem, or null. */
-async function testWrite(root: string): Promise<string | null> {
+async function testWrite(root: string, isReadOnly: boolean): Promise<string | null> {
 	const file = join(root, TEST_FILE);
 	try {
 		const { bavail, bsize } = await statfs(root);
 		if (bavail * bsize < limits.homeFreeBytes) return `its disk has only ${bytesText(bavail * bsize)} free`;
+		if (isReadOnly) return await access(root, constants.W_OK).then(() => null);
 		await writeFile(file, new Uint8Array(TEST_BYTES), { flush: true, mode: 0o600 });
 		await rm(file);
 		return null;

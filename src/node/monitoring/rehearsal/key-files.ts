@@ -2,11 +2,10 @@
 import { readKeyFiles } from '../../../adapters/chain/key-file-wallet.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
-import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { IN_FULL_NODE, type Wallets } from '../../proving/chain/wallets.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
-import { ownProblem } from './parts.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
 import type { Step, StepSource } from './step.ts';
 
 export function keyFileSteps({
@@ -14,7 +13,7 @@ export function keyFileSteps({
 	core,
 	clock,
 	wallet,
-}: Needs<'settings' | 'core' | 'clock'> & {
+}: Pick<LocalParts, 'settings' | 'core' | 'clock'> & {
 	readonly wallet?: Pick<Wallets, 'sendersInFiles'> | undefined;
 }): StepSource {
 	const paths = (): readonly string[] => walletsOf(settings.current.submitter).filter((path) => path !== IN_FULL_NODE);

@@ -7,24 +7,56 @@ import { sha256Hex } from '../../../codec/work-id.ts';
 import { expected, hasCode, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type Hex32, sectorNumber } from '../../../domain/ids.ts';
 import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';
-import { type PoStProofType, PROOF_BYTES, proofShape } from '../../../domain/proof.ts';
+import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '../../../domain/proof.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../ports/verifier.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
+import { slotName } from '../../proving/workers/builtin-provers.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
-import { minersOfSize, ownProblem, type StepParts } from './parts.ts';
-import type { Attempt, Problem, Step } from './step.ts';
+import { type LocalParts, minersOfSize, ownProblem } from './parts.ts';
+import type { Attempt, Problem, Step, StepSource } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
 const VERIFIER = { component: 'verifier', subject: 'verifier' } as const;
 
+/** `of` returns the one step of a circuit, which the proof steps share. */
+export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
+	const { config, proofTypes, slotFilters, winningTypes } = parts;
+	const known = new Map<PoStProofType, ParamsStep>();
+	const builtIn = (config.prover?.slots ?? []).flatMap((slot, index) =>
+		slot.worker ? [] : (slotFilters.find((filter) => filter.slot === slotName(slot, index))?.proofTypes ?? proofTypes),
+	);
+	const proven = [...builtIn, ...(config.winning?.worker ? [] : (winningTypes?.provable ?? []))];
+	const of = (type: PoStProofType): ParamsStep => {
+		const step = known.get(type) ?? new ParamsStep(parts, type, proven.includes(type));
+		known.set(type, step);
+		return step;
+	};
+	return { of, steps: () => [...verifiedTypes(parts)].flatMap((type) => of(type).steps()) };
+}
+
+/** The circuits whose proofs must pass this node's verifier. Storage and chain nodes can do without it. */
+function verifiedTypes(parts: LocalParts): ReadonlySet<PoStProofType> {
+	const { config, core, health, keys, proofTypes, winningTypes } = parts;
+	const takesRequests = [config.lotusWorker, config.damoclesWorker, config.curio].some(Boolean);
+	const submitted = health.summaries().filter(({ minerId }) => core.hasRole('submitter', actorId(minerId)));
+	return new Set([
+		...proofTypes,
+		...(winningTypes?.provable ?? []),
+		...submitted.map(({ proofType }) => proofType),
+		...keys
+			.map(({ proofType }) => proofType)
+			.filter((type) => takesRequests && (isWindowProofType(type) || config.winning !== undefined)),
+	]);
+}
+
 export class ParamsStep {
 	/** How often the files have changed since the node started. */
 	changes = 0;
-	readonly #parts: StepParts;
+	readonly #parts: LocalParts;
 	readonly #proofType: PoStProofType;
 	readonly #folder: string;
 	readonly #key: ParameterFile;
@@ -38,7 +70,7 @@ export class ParamsStep {
 	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
 	readonly #disk: DiskCheck<readonly Problem[]>;
 
-	constructor(parts: StepParts, proofType: PoStProofType, isProven: boolean) {
+	constructor(parts: LocalParts, proofType: PoStProofType, isProven: boolean) {
 		const { params, testParameters = params } = parts.config.proofs;
 		const [key, parameters] = parameterFiles([proofType], isProven);
 		this.#parts = parts;

@@ -43,10 +43,10 @@ export class ProofStep {
 	}
 
 	steps(): readonly Step[] {
-		const { core, config, measuring, workers } = this.#parts;
+		const { core, settings, measuring, workers } = this.#parts;
 		const { name } = this.#slot;
 		const miners = minersOfSize(this.#parts, this.#proofType).filter((miner) => this.#idle.accepts(miner));
-		if (miners.length === 0 || this.#isTooSlow) return [];
+		if (miners.length === 0 || this.#isTooSlow || settings.current.rehearsal.proofIntervalEpochs === 0) return [];
 		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
 		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
 		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
@@ -54,7 +54,12 @@ export class ProofStep {
 		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
 		const inputs = [this.#files.changes, failures, isInService, crashes];
 		return [
-			{ ...step, inputs, everyEpochs: config.rehearsal.proofIntervalEpochs, run: (attempt) => this.#run(attempt) },
+			{
+				...step,
+				inputs,
+				everyEpochs: settings.current.rehearsal.proofIntervalEpochs,
+				run: (attempt) => this.#run(attempt),
+			},
 		];
 	}
 
@@ -104,7 +109,7 @@ export class ProofStep {
 
 	/** The `spool` step reports a sample that cannot be made. */
 	async #job({ signal }: Attempt): Promise<ProofJob | undefined> {
-		const { workers, slotFilters, storage, config } = this.#parts;
+		const { workers, slotFilters, storage, settings } = this.#parts;
 		if (takesSamples(slotFilters, this.#slot.name, this.#proofType)) {
 			const job = await workers.sample(this.#proofType, signal).catch(expected);
 			return job instanceof PosterError ? undefined : job;
@@ -115,7 +120,7 @@ export class ProofStep {
 		if (sample === undefined || sector === undefined) return undefined;
 		for (const updated of [true, false]) {
 			const sectors = [{ ...sector, updated }];
-			const found = await findReplicas(config.storage?.paths ?? [], sample.miner, sectors).catch(expected);
+			const found = await findReplicas(settings.current.storage?.paths ?? [], sample.miner, sectors).catch(expected);
 			if (!(found instanceof PosterError)) return { statement: { ...sample, sectors }, spool: NO_SPOOL };
 		}
 		return undefined;

@@ -1,6 +1,5 @@
 /** Rehearses what a proof needs from the machine: free memory, and a parameter disk that is fast enough. */
 import { limits } from '../../../domain/limits.ts';
-import type { WinningTypes } from '../../proving/params/proof-keys.ts';
 import {
 	diskShortage,
 	memoryShortage,
@@ -10,14 +9,10 @@ import {
 	usableMemory,
 } from '../../proving/workers/shortages.ts';
 import { DiskCheck } from './disk-check.ts';
-import { ownProblem, type StepParts } from './parts.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
 import type { Step, StepResult, StepSource } from './step.ts';
 
-interface ResourceParts extends Pick<StepParts, 'config' | 'clock' | 'core' | 'proofTypes' | 'slotFilters'> {
-	readonly winningTypes: WinningTypes | undefined;
-}
-
-export function resourceSteps(parts: ResourceParts): StepSource {
+export function resourceSteps(parts: LocalParts): StepSource {
 	const { config, clock, proofTypes, slotFilters, winningTypes } = parts;
 	if (config.prover === undefined) return () => [];
 	const workload = { config, members: 1, proofTypes, slotFilters, winning: winningTypes?.provable ?? [] };

@@ -1,6 +1,7 @@
 /** Tests a prover's spool and check worker with a synthetic sector, so that no storage node is needed. */
 
 import { constants } from 'node:fs';
+import { dirname } from 'node:path';
 import { expected, hasCode, PosterError } from '../../../domain/errors.ts';
 import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
 import { shellCommand } from '../../../domain/shell.ts';
@@ -12,25 +13,26 @@ import type { Gatherer } from '../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../proving/gather/probe.ts';
 import { dropJob } from '../../proving/prover/drop-job.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
-import { minersOfSize, ownProblem, provenMiners, type StepParts } from './parts.ts';
+import { type LocalParts, minersOfSize, ownProblem, provenMiners } from './parts.ts';
 import type { Attempt, Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
 const CHECK_WORKER = { component: 'spool', subject: 'check worker' } as const;
 
 export class SpoolStep {
-	readonly #parts: StepParts;
-	readonly #gatherer: Pick<Gatherer, 'probe'>;
+	readonly #parts: LocalParts;
+	readonly #gatherer: Pick<Gatherer, 'probe'> | undefined;
 	readonly #folder: string;
 	/** Why the check worker last failed, until it works again. */
 	#workerFault: Problem | undefined;
 	readonly #disk: DiskCheck<AlarmFacts | undefined>;
 
-	constructor(parts: StepParts, gatherer: Pick<Gatherer, 'probe'>) {
+	/** Without a gatherer, it checks only the folder. */
+	constructor(parts: LocalParts, gatherer: Pick<Gatherer, 'probe'> | undefined) {
 		this.#parts = parts;
 		this.#gatherer = gatherer;
 		this.#folder = parts.config.spool.path ?? parts.home.paths.spool;
-		this.#disk = new DiskCheck(parts.clock, () => this.#inspect());
+		this.#disk = new DiskCheck(parts.clock, () => this.#inspect(this.#folder));
 	}
 
 	steps(): readonly Step[] {
@@ -69,7 +71,7 @@ export class SpoolStep {
 	async #probe(signal: AbortSignal): Promise<readonly Problem[]> {
 		const { workers, core, log } = this.#parts;
 		const [proofType] = this.#proofTypes();
-		if (proofType === undefined) return [];
+		if (proofType === undefined || this.#gatherer === undefined) return [];
 		// This also shows that a worker can still be started, which every cancelled proof needs.
 		const job = await workers.sample(proofType, signal).catch(expected);
 		if (job instanceof PosterError) return [workerProblem(this.#parts, CHECK_WORKER, 'a new worker cannot run', job)];
@@ -89,8 +91,7 @@ export class SpoolStep {
 		return [this.#checkProblem({ reason, advice: 'Test the memory of this machine.' })];
 	}
 
-	async #inspect(): Promise<AlarmFacts | undefined> {
-		const folder = this.#folder;
+	async #inspect(folder: string): Promise<AlarmFacts | undefined> {
 		const { maxBytes } = this.#parts.config.spool;
 		const needed = Math.max(0, ...this.#proofTypes().map(partitionBytes));
 		if (maxBytes < needed) {
@@ -98,7 +99,7 @@ export class SpoolStep {
 			return { reason, advice: 'Raise [spool] max_bytes to "2 GiB", and restart the node.' };
 		}
 		try {
-			await mounts.access(folder, constants.R_OK | constants.W_OK | constants.X_OK);
+			await mounts.access(`${folder}/`, constants.R_OK | constants.W_OK | constants.X_OK);
 			const free = await mounts.freeBytes(folder);
 			if (free >= needed) return undefined;
 			return {
@@ -106,6 +107,8 @@ export class SpoolStep {
 				advice: `Free space on the disk that \`${shellCommand(['df', folder])}\` shows.`,
 			};
 		} catch (error) {
+			// A start creates a missing folder.
+			if (this.#gatherer === undefined && hasCode(error, 'ENOENT')) return this.#inspect(dirname(folder));
 			return accessFacts(folder, error as Error);
 		}
 	}
@@ -137,6 +140,8 @@ function accessFacts(folder: string, error: Error): AlarmFacts {
 		const advice = `Run \`${shellCommand(['chmod', 'u+rwx', folder])}\`, and check that the node's user owns it.`;
 		return { reason: `${folder} is not writable: permission denied`, advice };
 	}
-	const reason = hasCode(error, 'EROFS') ? `${folder} is on a read-only file system` : error.message;
+	const reason = hasCode(error, 'EROFS')
+		? `${folder} is on a read-only file system`
+		: `cannot write to ${folder}: ${error.message}`;
 	return { reason, advice: `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors.` };
 }

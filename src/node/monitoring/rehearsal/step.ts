@@ -33,9 +33,9 @@ export interface Step {
 	readonly everyEpochs?: number;
 	/** When real work last showed that the step passes, by `Clock.now`. That counts as a run. */
 	readonly passedMs?: number | undefined;
-	/** One long attempt confirms a failure, because a second one would delay the alarm too much. */
+	/** One long attempt confirms a failure, because a second one would delay the alarm too much. `runChecks` omits it. */
 	readonly isCostly?: boolean;
-	/** Never runs twice at once. A rejection is a bug, and raises `task-failed`. */
+	/** The runner starts one attempt at a time, but `runChecks` may start another. A rejection is a bug, and raises `task-failed`. */
 	run(attempt: Attempt): Promise<StepResult>;
 }
 

@@ -81,14 +81,14 @@ export class StorageStep {
 	}
 
 	#update(member: MemberView, proven: readonly ActorId[]): Holder {
-		const { core, clock, config } = this.#parts;
+		const { core, clock, settings } = this.#parts;
 		const holdings = proven.map((miner) => core.holdingsOf(member.id, miner));
 		const miners = proven.filter((_, index) => holdings[index] !== null);
 		const holder = this.#holders.get(member.id) ?? newHolder(member, holdings);
 		if (holdings.some((held, index) => held !== holder.holdings[index])) {
 			// A node that keeps sealing changes its holdings all the time, and the regular rounds cover it.
 			const quietMs = clock.now() - holder.holdingsChangedMs;
-			if (quietMs >= config.rehearsal.intervalEpochs * core.shortEpochMs()) holder.changes++;
+			if (quietMs >= settings.current.rehearsal.intervalEpochs * core.shortEpochMs()) holder.changes++;
 			holder.holdingsChangedMs = clock.now();
 		}
 		return Object.assign(holder, { member, miners, holdings });
@@ -129,7 +129,7 @@ export class StorageStep {
 	}
 
 	async #request(holder: Holder, signal: AbortSignal): Promise<VanillaRequest> {
-		const { core, config, pools, proofTypes } = this.#parts;
+		const { core, settings, pools, proofTypes } = this.#parts;
 		const { member, miners, passes, damaged } = holder;
 		const repeated = damaged && pools.stillHeld(member.id, damaged.miner, damaged);
 		if (repeated !== undefined) return repeated;
@@ -141,7 +141,7 @@ export class StorageStep {
 			return { ...challenge, proofType, sectors: [ABSENT_SECTOR] };
 		}
 		const share = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / core.members('prover').length));
-		const wanted = Math.min(config.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
+		const wanted = Math.min(settings.current.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
 		const chosen = randomSectors(numbersOf(pool.sectors), wanted);
 		return {
 			...challenge,

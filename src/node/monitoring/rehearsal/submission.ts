@@ -6,10 +6,9 @@ import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import type { Needs } from '../../base/node-base.ts';
 import type { SenderCheck } from '../../proving/chain/sender-check.ts';
 import type { Wallets } from '../../proving/chain/wallets.ts';
-import { ownProblem } from './parts.ts';
+import { ownProblem, type StepParts } from './parts.ts';
 import type { Problem, StepResult, StepSource } from './step.ts';
 
 export interface SubmissionParts {
@@ -26,7 +25,7 @@ export function submissionSteps(
 		core,
 		settings,
 		wallet,
-	}: Needs<'roster' | 'core' | 'settings'> & { readonly wallet: Pick<Wallets, 'sendersInFiles'> | undefined },
+	}: Pick<StepParts, 'roster' | 'core' | 'settings'> & { readonly wallet: Pick<Wallets, 'sendersInFiles'> | undefined },
 	chain: SubmissionParts | undefined,
 ): StepSource {
 	if (chain === undefined) return () => [];

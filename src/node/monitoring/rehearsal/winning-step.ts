@@ -24,14 +24,16 @@ export class WinningStep {
 	}
 
 	steps(): readonly Step[] {
-		const { core, config } = this.#parts;
+		const { core, config, settings } = this.#parts;
 		const miners = minersOfSize(this.#parts, this.#proofType).filter(
 			(miner) => core.hasRole('prover', miner) && (config.winning?.miners?.includes(miner) ?? true),
 		);
 		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
 		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];
-		const everyEpochs = config.rehearsal.proofIntervalEpochs;
-		return miners.length === 0 ? [] : [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt) }];
+		const everyEpochs = settings.current.rehearsal.proofIntervalEpochs;
+		return miners.length === 0 || everyEpochs === 0
+			? []
+			: [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt) }];
 	}
 
 	async #run(attempt: Attempt): Promise<StepResult> {

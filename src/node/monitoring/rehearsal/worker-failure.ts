@@ -3,7 +3,7 @@ import { hasCode, isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { ownProblem, type StepParts } from './parts.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
 import type { Problem } from './step.ts';
 
 /** The kernel's OOM killer sends SIGKILL, and Rust aborts when an allocation fails. */
@@ -41,7 +41,7 @@ export function causeText(error: Error): string {
 
 /** `what` is the start of the reason. A program that cannot be started is one problem, whichever workers need it. */
 export function workerProblem(
-	parts: Pick<StepParts, 'core'>,
+	parts: Pick<LocalParts, 'core'>,
 	{ component, subject }: Worker,
 	what: string,
 	error: Error,

@@ -19,7 +19,7 @@ export type SubmitterConfig = NonNullable<Config['submitter']>;
 
 interface WalletPorts {
 	readonly chain: Chain;
-	readonly verifier: Verifier;
+	readonly verifier: Pick<Verifier, 'verifySignature'>;
 	readonly log: Log;
 }
 

@@ -7,6 +7,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { WINDOW_TYPES } from '../../../../../src/domain/parameters.ts';
 import { serveMinerRoles } from '../../../../../src/node/monitoring/inventory/miner-roles.ts';
 import { serveRoleChecks } from '../../../../../src/node/monitoring/inventory/role-check.ts';
+import { roleFaults } from '../../../../../src/node/monitoring/rehearsal/run-checks.ts';
 
 /** Sleeping takes no time. */
 const clock = {
@@ -28,7 +29,16 @@ async function report(entries) {
 	}));
 	const roster = () => ({ version: 2, miners: [{ miner, sender }], peers: members });
 	const handlers = new Map();
-	for (const { name, roles, version, types = [LARGE], slotMiners = null, sectors = [1], fault = null } of entries) {
+	for (const {
+		name,
+		roles,
+		version,
+		types = [LARGE],
+		slotMiners = null,
+		sectors = [1],
+		fault = null,
+		problems = [],
+	} of entries) {
 		const parts = {
 			roster,
 			clock,
@@ -42,6 +52,7 @@ async function report(entries) {
 			chain: roles.includes('chain')
 				? { head: async () => ({}), minerInfo: async () => ({ windowPoStProofType: LARGE }) }
 				: undefined,
+			checkRoles: async () => roleFaults([{ problems }], name),
 			wallet: { offers: () => true, checkKey: async () => undefined },
 			workers: { verifier: { keys: async () => types.map((proofType) => ({ proofType })) } },
 			queries: { handle: (_query, handler) => handlers.set(name, handler) },
@@ -85,4 +96,15 @@ test('a member that is down, unconfigured, empty, unfunded or older does not cou
 	assert.match(storage, /^down: it is down.*\nbare: its config has no \[storage\].*\nempty: it has found no sector/);
 	assert.match(storage, /\nlate: it has not received the roster/);
 	assert.match(submitter, /^poor: no funds. Fund it.\nold: it runs release 0.4.0, .* restart it/);
+});
+
+test('a failed check denies the roles that its alarm would stop, and no others', async () => {
+	const failing = (code, subject) => [{ code, subject, facts: { reason: 'it fails', advice: 'Run `fix`.' } }];
+	const roles = ['chain', 'prover', 'submitter'];
+	const { prover, submitter } = await report([
+		{ name: 'spool', roles, problems: failing('spool-unusable', '/spool') },
+		{ name: 'wallet', roles, problems: failing('submitter-fails', 'f02000') },
+	]);
+	assert.equal(prover, 'wallet\nspool: it fails. Run `fix`.');
+	assert.equal(submitter, 'spool\nwallet: it fails. Run `fix`.');
 });

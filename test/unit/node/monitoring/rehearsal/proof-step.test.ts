@@ -61,7 +61,8 @@ async function world(slot = {}) {
 	};
 	const parts = {
 		...{ clock, log, core, workers, measuring, enqueue, slotFilters: [] },
-		config: { rehearsal: { proofIntervalEpochs: 2880 } },
+		config: {},
+		settings: { current: { rehearsal: { proofIntervalEpochs: 2880 } } },
 		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
 		health: { summaries: () => [{ minerId: MINER, proofType: 10, deadlines }] },
 		proofTimes: { whole: () => ({ p95Ms: 10 * EPOCH_MS }) },
@@ -227,4 +228,11 @@ test('a reserve slot that needs longer than any deadline is timed as such, and n
 	await until('the proof runs', () => jobs.length > 0);
 	clock.advance(40 * 60_000);
 	assert.deepEqual([await result, learned, step.steps()], ['later', [40 * 60_000], []]);
+});
+
+test('no proof is rehearsed once a reload sets its interval to 0', async () => {
+	const { parts, step, files } = await world();
+	const winning = new WinningStep(parts, new ObservedSlot(new FakeProverSlot('winning')), 0, files);
+	parts.settings.current = { rehearsal: { proofIntervalEpochs: 0 } };
+	assert.deepEqual([step.steps(), winning.steps()], [[], []]);
 });

@@ -19,7 +19,7 @@ test('a round fetches the configured sectors, but no more than a partition holds
 		let fetched = 0;
 		const step = new StorageStep({
 			clock: new ManualClock(),
-			config: { rehearsal: { sectors: 3, intervalEpochs: 6 } },
+			settings: { current: { rehearsal: { sectors: 3, intervalEpochs: 6 } } },
 			proofTypes: [proofType],
 			health: { summaries: () => [] },
 			roster: () => ({ miners: [{ miner: 1000 }], peers: [{ id: 'gpu', roles: ['prover'], miners: [] }] }),

@@ -6,7 +6,6 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { checkShortages } from '../../../../../src/cli/doctor/resources.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { resourceSteps } from '../../../../../src/node/monitoring/rehearsal/resources-step.ts';
 import { memoryShortage, parameterDisk, usableMemory } from '../../../../../src/node/proving/workers/shortages.ts';
@@ -84,12 +83,4 @@ test('the rehearsal passes on a sound machine, and leaves a missing file to the 
 	assert.deepEqual(await rehearse(wanted, 10), [[], []]);
 	await rm(path);
 	assert.deepEqual(await rehearse(wanted, 10), [[], 'later']);
-});
-
-test('doctor warns of used memory and reports the speed of the disk', onLinux, async (t) => {
-	const { wanted } = await withParameters(t);
-	setFreeMemory(t, 2 * GB);
-	const [memory, disk] = await Array.fromAsync(checkShortages(wanted));
-	assert.deepEqual([memory.status, /fewer slots/.test(memory.fix)], ['warn', true]);
-	assert.match(disk.message, /read at .*B\/s/);
 });
