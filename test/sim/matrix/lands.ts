@@ -8,11 +8,11 @@ import type { Damage, Fault } from './faults.ts';
 import { MINERS, OBSERVER } from './meshes.ts';
 
 /** A run costs by its length, so epochs are short and a standby mesh steps in early. */
-const EPOCH_MS = 1_000;
+const EPOCH_MS = 500;
 const STANDBY_EPOCHS = 55;
 /** After every machine has started, and before the first challenge. */
 const FAULT_MS = 2_500;
-const SHAPE = { firstChallenge: 4, miners: MINERS.length, minerStep: 0, deadlines: 1, partitions: 1, sectors: 6 };
+const SHAPE = { firstChallenge: 6, miners: MINERS.length, minerStep: 0, deadlines: 1, partitions: 1, sectors: 6 };
 
 const runs = new Map<string, readonly boolean[]>();
 
@@ -95,7 +95,7 @@ function planOf(damage: Damage, effects): Plan {
 		epochMs: EPOCH_MS,
 		endMs,
 		calmMs: 2 * endMs,
-		proveMs: 3_000,
+		proveMs: 1_500,
 		delayMs: 150,
 		machines: members.map((member) => ({ ...member, slots: member.roles.includes('prover') ? 1 : 0 })),
 		holdings: members.map(({ name }) => Bitfield.of(heldBy(name))),

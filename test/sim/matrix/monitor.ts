@@ -16,9 +16,8 @@ import { adaptersOf, type Mesh, MINERS, OBSERVER, senderOf } from './meshes.ts';
 import { reportOf } from './reports.ts';
 
 const TICK_MS = 10_000;
-/** The clock takes long steps once nothing has changed for this long, which is longer than most of alerting's delays. */
-const QUIET_MS = 60_000;
-const LONG_TICK_MS = 5 * EPOCH_MS;
+/** After a change the clock's steps double up to this, and so meet alerting's delays of 10, 20 and 40 s. */
+const LONG_TICK_MS = 10 * EPOCH_MS;
 /** What the runner gives a step at the default `interval_epochs`. */
 const VALID_MS = 21 * EPOCH_MS;
 const DELAYS = delaysFor(EPOCH_MS, limits.memberDownMs);
@@ -148,7 +147,7 @@ export class Monitor {
 	async runTo(epoch: number, watch = () => {}): Promise<void> {
 		const { clock } = this;
 		for (const endMs = epoch * EPOCH_MS; clock.now() < endMs; watch()) {
-			const stepMs = clock.now() - this.#changedMs < QUIET_MS ? TICK_MS : LONG_TICK_MS;
+			const stepMs = Math.min(Math.max(TICK_MS, clock.now() - this.#changedMs), LONG_TICK_MS);
 			clock.advance(
 				Math.min(stepMs, ...[endMs, ...this.#pending.map(({ atMs }) => atMs)].map((ms) => ms - clock.now())),
 			);
