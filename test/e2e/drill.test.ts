@@ -13,7 +13,16 @@ test('one notification names the cause, its fix works, and the alarm clears', { 
 			const cases = CASES.filter((each) => each.name === name);
 			const rows = [];
 			const totals = await runDrill(cases, { jobs: 1, patience }, (row) => rows.push(row));
-			const passed = { ok: true, faults: 1, namedInTime: 1, cleared: 1, notifications: 1, falseAlarms: 0, skipped: [] };
+			const passed = {
+				ok: true,
+				faults: 1,
+				attached: 0,
+				namedInTime: 1,
+				cleared: 1,
+				notifications: 1,
+				falseAlarms: 0,
+				skipped: [],
+			};
 			assert.deepEqual(totals, passed, JSON.stringify(rows, null, 2));
 		});
 	await Promise.all(['firewall', 'disk-unmounted', 'prover-without-slots'].map(drill));

@@ -112,6 +112,7 @@ export class MeshBench {
 			startEpoch = epochsOf(1).challenge - LEAD_EPOCHS,
 			changeMiner = (miner) => miner,
 			prepareKeys = prepareParameters,
+			fullNodes = 1,
 		} = {},
 	): Promise<MeshBench> {
 		const native = await prepareNative(() => undefined);
@@ -124,6 +125,7 @@ export class MeshBench {
 			network: NETWORK,
 			epochMs,
 			startEpoch,
+			fullNodes,
 			testParameters,
 			native,
 		});

@@ -34,7 +34,8 @@ test('a skipped case never counts as passed', () => {
 	const passed = { case: 'firewall', isFault: true, ok: true, namedInTime: true, cleared: true, notifications: [''] };
 	assert.equal(summarize([skipped]).ok, false);
 	assert.deepEqual(summarize([skipped, passed]), {
-		...{ ok: true, faults: 1, namedInTime: 1, cleared: 1, notifications: 1, falseAlarms: 0 },
+		...{ ok: true, faults: 1, attached: 0, namedInTime: 1, cleared: 1, notifications: 1, falseAlarms: 0 },
 		skipped: [{ case: 'spool-full', reason: 'no tmpfs' }],
 	});
+	assert.equal(summarize([skipped, passed].map((row) => ({ ...row, isAttached: true }))).attached, 1);
 });

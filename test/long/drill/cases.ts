@@ -1,4 +1,5 @@
 /** Every case of the drill. The longest come first, so that the meshes finish together. */
+import { ATTACHED_FAULTS } from './faults/attached.ts';
 import { CHAIN_FAULTS } from './faults/chain.ts';
 import { DISK_FAULTS } from './faults/disks.ts';
 import { MACHINE_FAULTS } from './faults/machines.ts';
@@ -19,6 +20,7 @@ export const CASES: readonly Case[] = Object.entries({
 	...PARAMETER_FAULTS,
 	...CHAIN_FAULTS,
 	...ROSTER_FAULTS,
+	...ATTACHED_FAULTS,
 })
 	.map(([name, each]) => ({ name, ...each }))
 	.sort((a, b) => Number(a.layout === LEAN) - Number(b.layout === LEAN));

@@ -1,8 +1,9 @@
 /** The meshes that the drill breaks. */
 import type { Role } from '../../../src/domain/roster.ts';
+import type { CallerName } from './callers.ts';
 
 export const MINER = 1100;
-/** It is on the chain and its sectors are on a disk, but the roster does not list it. */
+/** It is on the chain and its sectors are on a disk, but the roster lists it only with `hasSecondMiner`. */
 export const SECOND_MINER = 1101;
 
 export interface Layout {
@@ -15,6 +16,11 @@ export interface Layout {
 	readonly deadlines: Readonly<Record<number, readonly number[]>>;
 	/** The prover makes real proofs from real parameters, and the submitter signs with a key file. */
 	readonly builtIn?: boolean;
+	readonly hasSecondMiner?: boolean;
+	/** The nodes use only the first one. */
+	readonly fullNodes?: number;
+	/** The miner has no sender, and this system requests its proofs from `storage-1`. A chain node only watches. */
+	readonly caller?: CallerName;
 	readonly policy?: Readonly<Record<string, number>>;
 	/** From the start of a proving period. */
 	readonly startOffset?: number;
@@ -34,6 +40,20 @@ export const BUILT_IN: Layout = { ...LEAN, builtIn: true };
 export const LONG_EPOCHS: Layout = { ...LEAN, epochMs: 10_000 };
 
 export const REDUNDANT: Layout = { ...LEAN, members: { ...LEAN.members, 'chain-2': 'chain', 'prover-2': 'prover' } };
+
+/** Deadline 1 has one partition. A case mines up to it. */
+export const DUE_SOON: Layout = {
+	...LEAN,
+	deadlines: { 1: [0, 1], 9: [2, 3], 10: [4, 5], 11: [6, 7] },
+	startOffset: -300,
+};
+
+export const watching = (caller: CallerName, layout = LEAN): Layout => ({ ...layout, caller });
+
+export function withoutChain(caller: CallerName): Layout {
+	const members = { 'storage-1': 'storage', 'prover-1': 'prover' } as const;
+	return { ...LEAN, members, notifiers: Object.keys(members), caller };
+}
 
 /** A proving period of 120 epochs. Its last deadline is empty, because the mesh starts shortly before that one closes. */
 export const SHORT_PERIOD: Layout = {

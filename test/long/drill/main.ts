@@ -31,10 +31,10 @@ for (const name of ['SIGINT', 'SIGTERM']) process.once(name, () => interrupt.abo
 process.stderr.write(`Running ${cases.length} cases. Each takes about two minutes.\n`);
 try {
 	const totals = await runDrill(cases, { jobs, signal: interrupt.signal }, (row) => print(row, describe(row)));
-	const { faults, namedInTime, cleared, notifications, falseAlarms, skipped } = totals;
+	const { faults, attached, namedInTime, cleared, notifications, falseAlarms, skipped } = totals;
 	print(
 		totals,
-		`\nFaults: ${faults}, named in time: ${namedInTime}, cleared: ${cleared}, skipped: ${skipped.length}\n` +
+		`\nFaults: ${faults}, attached: ${attached}, named in time: ${namedInTime}, cleared: ${cleared}, skipped: ${skipped.length}\n` +
 			`Notifications: ${notifications}, false alarms: ${falseAlarms}`,
 	);
 	process.exitCode = totals.ok ? 0 : 1;

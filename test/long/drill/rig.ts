@@ -1,20 +1,21 @@
 /** A running mesh whose links, disks and machines the drill can break, and the webhook that hears of it. */
 import assert from 'node:assert/strict';
-import { randomInt } from 'node:crypto';
-import { once } from 'node:events';
 import { cp, readFile, writeFile } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
 import { PERMISSIONS } from '../../../src/devnet/rpc/method.ts';
+import { withoutSender } from '../../../src/domain/roster.ts';
 import { alertReceiver } from '../../support/fakes/alert-receiver.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, prepareStandInKey } from '../../support/mesh-bench.ts';
 import { FAST, type SlowMount, slowMount, WITHOUT_FUSE } from '../../support/slow-mount.ts';
 import { LinkProxy } from '../chaos/link-proxy.ts';
+import { quietPort } from '../interop/faults/quiet-port.ts';
+import { type Caller, startCaller } from './callers.ts';
 import { type Layout, MINER, SECOND_MINER } from './layouts.ts';
 import { Machine, mountSmallDisk, WITHOUT_MODES } from './machine.ts';
+import { command } from './operator.ts';
 
 export const FULL_NODE = 'full-node';
 /** LevelDB needs tens of MiB to recover from a full disk. */
@@ -43,6 +44,8 @@ export class Rig {
 	disk = '';
 	nas = '';
 	mount: SlowMount | undefined;
+	/** The system that an attached mesh proves for. */
+	caller: Caller | undefined;
 	readonly #machines = new Map<string, Machine>();
 	readonly #hook: Awaited<ReturnType<typeof alertReceiver>>;
 
@@ -63,6 +66,7 @@ export class Rig {
 		];
 		const bench = await MeshBench.start(owner, miners, layout.epochMs, {
 			policy: layout.policy,
+			fullNodes: layout.fullNodes,
 			startEpoch: epochsOf(0).open + (layout.startOffset ?? 0),
 			...(!layout.builtIn && { prepareKeys: prepareStandInKey }),
 		});
@@ -74,10 +78,13 @@ export class Rig {
 			rig.mount?.resume();
 			await bench.cluster.close();
 		});
+		rig.caller = layout.caller && (await startCaller(layout.caller, rig, stack));
 		await rig.#createMesh();
 		await rig.chain.call('Devnet.Resume');
 		await Promise.all(rig.names.map((name) => rig.start(name)));
 		await bench.cluster.untilConnected(rig.names, PATIENCE_MS);
+		await rig.caller?.attach?.();
+		if (layout.caller && rig.names.includes('chain-1')) await rig.#watchMiner();
 		return rig;
 	}
 
@@ -119,11 +126,11 @@ export class Rig {
 		return join(this.bench.folder, 'homes', name);
 	}
 
-	async start(name: string): Promise<void> {
+	async start(name: string, ...options: readonly string[]): Promise<void> {
 		const machine = this.machine(name);
-		const command = machine.command('start', '--json', '--home', this.home(name));
+		const words = machine.command('start', '--json', '--home', this.home(name), ...options);
 		const env = { ...process.env, POSTER_NATIVE: machine.worker };
-		await this.node(name).runs(await this.bench.cluster.processes.start(name, command, env));
+		await this.node(name).runs(await this.bench.cluster.processes.start(name, words, env));
 	}
 
 	async restart(name: string): Promise<void> {
@@ -153,6 +160,13 @@ export class Rig {
 		};
 	}
 
+	/** The command needs every member's release, which arrives with its profile. */
+	async #watchMiner(): Promise<void> {
+		const hasProfiles = async () => (await this.node('chain-1').get('/nodes')).nodes.every(({ version }) => version);
+		await this.bench.waitFor('every profile', hasProfiles);
+		await command(this, 'chain-1', 'mode', `f0${MINER}`, 'watch');
+	}
+
 	async #mountDisks(stack: AsyncDisposableStack): Promise<void> {
 		const { bench } = this;
 		for (const name of this.names) {
@@ -178,7 +192,7 @@ export class Rig {
 		const members: MemberPlan[] = [];
 		const addresses = new Map<string, string>();
 		for (const name of this.names) {
-			const port = await privatePort();
+			const port = await quietPort();
 			addresses.set(name, `/ip4/127.0.0.1/tcp/${await links.open(name, port)}`);
 			const { config, ...member } = await this.#role(name, fullNode.href);
 			const network = { listen: [`/ip4/127.0.0.1/tcp/${port}`], announce: [addresses.get(name)] };
@@ -187,7 +201,8 @@ export class Rig {
 			members.push({ name, ...member, config: { ...config, network, proofs, alerts: { webhook } } });
 		}
 		const plan = bench.mesh(members);
-		await bench.createMesh({ ...plan, miners: plan.miners.slice(0, 1) });
+		const miners = plan.miners.slice(0, this.layout.hasSecondMiner ? 2 : 1);
+		await bench.createMesh({ ...plan, miners: this.caller ? miners.map(({ miner }) => withoutSender(miner)) : miners });
 		for (const name of this.names) {
 			const others = this.names.filter((other) => other !== name);
 			const lines = others.map((other) => `${addresses.get(other)}/p2p/${this.node(other).home.identity.id}\n`);
@@ -196,37 +211,24 @@ export class Rig {
 	}
 
 	async #role(name: string, fullNodeUrl: string): Promise<Omit<MemberPlan, 'name'>> {
-		const { members, builtIn } = this.layout;
+		const { members, builtIn, hasSecondMiner } = this.layout;
 		const machine = this.machine(name);
 		if (members[name] === 'storage') {
-			return { example: 'storage', roles: ['storage'], config: { storage: { paths: [this.disk, this.nas] } } };
+			const config = { storage: { paths: [this.disk, this.nas] }, ...this.caller?.config };
+			return { example: 'storage', roles: ['storage'], config };
 		}
 		if (members[name] === 'prover') {
 			const config = { ...(!builtIn && this.bench.standInConfig()), spool: { path: machine.spool } };
 			return { example: 'prover', roles: ['prover'], slots: 1, config };
 		}
-		const [{ miner, keyFile }] = this.chain.started.miners;
-		await this.installToken(name, 'sign');
+		const chain = { url: fullNodeUrl.replace(/^http/, 'ws'), token_file: machine.tokenFile };
+		await this.installToken(name, this.caller ? 'read' : 'sign');
+		if (this.caller) return { example: 'chain-submitter', roles: ['chain'], config: { chain, submitter: null } };
+		const [{ miner, keyFile }, second] = this.chain.started.miners;
 		await cp(keyFile, machine.keyFile);
-		const config = {
-			chain: { url: fullNodeUrl.replace(/^http/, 'ws'), token_file: machine.tokenFile },
-			submitter: { miners: [{ miner, wallet: builtIn ? machine.keyFile : 'node' }] },
-		};
+		const miners = [{ miner, wallet: builtIn ? machine.keyFile : 'node' }];
+		if (hasSecondMiner) miners.push({ miner: second.miner, wallet: 'node' });
+		const config = { chain, submitter: { miners } };
 		return { example: 'chain-submitter', roles: ['chain', 'submitter'], config };
 	}
-}
-
-let lastPort = randomInt(10_000, 30_000);
-
-/** A free port below the kernel's ephemeral range, so that no other socket takes it while its node is down. */
-async function privatePort(): Promise<number> {
-	const port = ++lastPort;
-	const server = createServer().listen(port, '127.0.0.1');
-	try {
-		await once(server, 'listening');
-	} catch {
-		return privatePort();
-	}
-	await once(server.close(), 'close');
-	return port;
 }

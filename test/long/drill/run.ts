@@ -8,6 +8,7 @@ import { drillPatience, type Outcome, type Patience, Trial } from './trial.ts';
 export interface Row extends Partial<Outcome> {
 	readonly case: string;
 	readonly isFault: boolean;
+	readonly isAttached: boolean;
 	readonly ok: boolean;
 	/** Why this machine cannot stage the case. */
 	readonly skipped?: string;
@@ -28,8 +29,8 @@ export async function runDrill(cases: readonly Case[], options: DrillOptions, re
 	const aborted = new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
 	const queue = [...cases];
 	const rows: Row[] = [];
-	const record = (each: Case, row: Omit<Row, 'case' | 'isFault'>): void => {
-		rows.push({ case: each.name, isFault: 'inject' in each, ...row });
+	const record = (each: Case, row: Omit<Row, 'case' | 'isFault' | 'isAttached'>): void => {
+		rows.push({ case: each.name, isFault: 'inject' in each, isAttached: 'caller' in each.layout, ...row });
 		report(rows.at(-1));
 	};
 	const take = (layout: Layout): Case | undefined => {
@@ -79,6 +80,7 @@ export function summarize(rows: readonly Row[]) {
 	return {
 		ok: staged.length > 0 && staged.every(({ ok }) => ok),
 		faults: faults.length,
+		attached: staged.filter(({ isAttached }) => isAttached).length,
 		namedInTime: faults.filter(({ namedInTime }) => namedInTime).length,
 		cleared: faults.filter(({ cleared }) => cleared).length,
 		notifications: staged.reduce((sum, { notifications = [] }) => sum + notifications.length, 0),

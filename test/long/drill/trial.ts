@@ -10,17 +10,27 @@ export const NAMING_EPOCHS = 20;
 const POLL_MS = 250;
 const ASK_MS = 1_000;
 
-export interface Fault {
-	readonly layout: Layout;
-	readonly needs?: Need;
+/** What one notification must say. */
+export interface Naming {
 	/** The alarms that describe this cause. */
 	readonly codes: readonly string[];
 	/** What the notification must mention: the node, path or address at fault. */
 	names(rig: Rig): readonly (string | RegExp)[];
+}
+
+export interface Fault extends Naming {
+	readonly layout: Layout;
+	readonly needs?: Need;
 	/** The miner whose power is at risk, if it is not the usual one. */
 	readonly miner?: number;
 	/** The mesh would still prove every deadline, so the verdict may stay safe. */
 	readonly isHarmless?: boolean;
+	/** The fault splits the mesh, so each side with the webhook may notify it. */
+	readonly sides?: number;
+	/** Another fault, which starts and is repaired while this one is open. */
+	readonly meanwhile?: Omit<Fault, 'layout'>;
+	/** A loss that must be notified after the repair. The mesh does not get healthy again, so it needs its own layout. */
+	readonly loss?: Naming & { check(rig: Rig): Promise<void> };
 	/** Causes the fault and returns its repair. */
 	inject(rig: Rig): Promise<(operator: Operator) => Promise<void>>;
 }
@@ -70,7 +80,8 @@ export class Trial {
 		...{ namedEpochs: null, namedInTime: false, cleared: false, clearedEpochs: null },
 		...{ notifications: [], falseAlarms: 0, problems: [] },
 	};
-	#cause: Notification | undefined;
+	/** The notifications that the case calls for. */
+	readonly #expected: Notification[] = [];
 
 	constructor(rig: Rig, patience: Patience) {
 		this.#rig = rig;
@@ -84,19 +95,20 @@ export class Trial {
 			await this.#untilHealthy('before the case');
 			if ('inject' in each) await this.#breakAndRepair(each);
 			else await each.perform(this.#rig);
-			await this.#untilHealthy('after the case');
+			if ('loss' in each) await this.#awaitLoss(each.loss);
+			else await this.#untilHealthy('after the case');
 			outcome.cleared = outcome.clearedEpochs !== null;
 		} catch (error) {
 			outcome.problems.push((error as Error).message);
 		}
 		const firing = this.#rig.takeNotifications().filter(({ status }) => status === 'firing');
 		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
-		outcome.falseAlarms = firing.filter((sent) => sent !== this.#cause).length;
+		outcome.falseAlarms = firing.filter((sent) => !this.#expected.includes(sent)).length;
 		if (outcome.falseAlarms > 0) outcome.problems.push(`notifications that name no new cause: ${outcome.falseAlarms}`);
 		return outcome;
 	}
 
-	async #breakAndRepair(fault: Fault): Promise<void> {
+	async #breakAndRepair(fault: Omit<Fault, 'layout'>): Promise<void> {
 		const rig = this.#rig;
 		const outcome = this.#outcome;
 		const { namingMs, holdMs } = this.#patience;
@@ -104,16 +116,20 @@ export class Trial {
 		const names = fault.names(rig);
 		const repair = await fault.inject(rig);
 		const brokenMs = performance.now();
-		const cause = await this.#notification(`no ${fault.codes.join(' or ')} names ${names.join(' and ')}`, () =>
-			rig.notifications.slice(earlier).find((sent) => namesCause(fault, names, sent)),
+		const naming = () => rig.notifications.slice(earlier).filter((sent) => namesCause(fault, names, sent));
+		const cause = await this.#notification(
+			`no ${fault.codes.join(' or ')} names ${names.join(' and ')}`,
+			() => naming()[0],
 		);
-		this.#cause = cause;
-		outcome.namedEpochs = this.#epochsSince(brokenMs);
-		outcome.namedInTime = performance.now() - brokenMs <= namingMs;
+		this.#expected.push(cause);
+		// The slower of two faults counts.
+		outcome.namedEpochs = Math.max(outcome.namedEpochs ?? 0, this.#epochsSince(brokenMs));
+		outcome.namedInTime = outcome.namedEpochs * rig.layout.epochMs <= namingMs;
 		if (!outcome.namedInTime) outcome.problems.push(`the cause was named only after ${outcome.namedEpochs} epochs`);
 
 		const resolved = () => rig.notifications.find(({ id, status }) => id === cause.id && status === 'resolved');
 		await this.#checkVerdicts(fault, 'at the notification');
+		if (fault.meanwhile) await this.#breakAndRepair(fault.meanwhile);
 		await sleep(Math.max(0, brokenMs + holdMs - performance.now()));
 		await this.#checkVerdicts(fault, 'before the repair');
 		if (resolved()) outcome.problems.push('the alarm was resolved before the repair');
@@ -123,13 +139,27 @@ export class Trial {
 			outcome.problems.push((error as Error).message);
 		}
 
+		this.#expected.push(...naming().slice(1, fault.sides ?? 1));
+		outcome.clearedEpochs = null;
 		await repair(new Operator(rig, cause.fix));
 		const repairedMs = performance.now();
 		await this.#notification('the alarm did not clear after the printed fix', resolved);
 		outcome.clearedEpochs = this.#epochsSince(repairedMs);
 	}
 
-	async #checkVerdicts({ isHarmless, miner = MINER }: Fault, when: string): Promise<void> {
+	/** It then waits, so that the consequences of the loss have time to be sent. */
+	async #awaitLoss(loss: NonNullable<Fault['loss']>): Promise<void> {
+		const rig = this.#rig;
+		const find = () => rig.notifications.find((sent) => namesCause(loss, loss.names(rig), sent));
+		const sent = await this.#notification(`no ${loss.codes.join(' or ')} follows the repair`, find);
+		this.#expected.push(sent);
+		await sleep(this.#patience.holdMs / 2);
+		if (rig.notifications.some(({ id, status }) => id === sent.id && status === 'resolved'))
+			this.#outcome.problems.push('the loss was reported as resolved');
+		await loss.check(rig);
+	}
+
+	async #checkVerdicts({ isHarmless, miner = MINER }: Omit<Fault, 'layout'>, when: string): Promise<void> {
 		if (isHarmless) return;
 		const safe = (await this.#views())
 			.filter(({ verdicts }) => verdicts[`f0${miner}`] === 'safe')

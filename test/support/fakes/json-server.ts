@@ -14,7 +14,8 @@ export async function jsonServer(handle) {
 	const server = createServer((request, response) => void respond(request, response).catch(() => response.destroy()));
 	await once(server.listen(0, '127.0.0.1'), 'listening');
 	const { port } = server.address();
-	return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
+	const reopen = () => once(server.listen(port, '127.0.0.1'), 'listening');
+	return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections(), reopen };
 }
 
 /** Like go-jsonrpc, it requires the exact number of parameters. */

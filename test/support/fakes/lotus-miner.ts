@@ -55,12 +55,14 @@ export async function fakeLotusMiner() {
 				.map(() => ({ BaseURLs: miner.machines })),
 	};
 	const server = await jsonServer((body, { url, headers }) => {
-		if (headers.authorization !== `Bearer ${ADMIN_TOKEN}`) return { status: 401, text: '' };
+		if (headers.authorization !== `Bearer ${miner.token}`) return { status: 401, text: '' };
 		if (url === '/remote/vanilla/single') return miner.vanilla(body);
 		return url === '/rpc/v0' ? dispatch('Filecoin', methods, body) : { status: 404, text: '' };
 	});
 	const miner = {
 		close: server.close,
+		reopen: server.reopen,
+		token: ADMIN_TOKEN,
 		methods,
 		apiInfo: `${ADMIN_TOKEN}:/ip4/127.0.0.1/tcp/${server.port}/http`,
 		target: { href: `${server.url}/rpc/v0`, label: `${server.url}/rpc/v0`, token: ADMIN_TOKEN },

@@ -1,20 +1,49 @@
 /** Full nodes, tokens and wallets that fail. */
 import assert from 'node:assert/strict';
 import { readFile, writeFile } from 'node:fs/promises';
-import { LEAN, MINER } from '../layouts.ts';
+import { epochsOf } from '../../../support/mesh-bench.ts';
+import { DUE_SOON, type Layout, LEAN, MINER, SECOND_MINER } from '../layouts.ts';
+import { command } from '../operator.ts';
 import { FULL_NODE, type Rig } from '../rig.ts';
 import type { Fault } from '../trial.ts';
+import { DISK_FAULTS } from './disks.ts';
+import { NETWORK_FAULTS } from './network.ts';
 
 const tokenOf = (rig: Rig): string => rig.machine('chain-1').tokenFile;
 
-function badToken(spoil: (rig: Rig) => Promise<void>): Fault {
+function badToken(spoil: (rig: Rig) => Promise<void>, layout = LEAN): Fault {
+	const permission = layout.caller ? 'read' : 'sign';
 	return {
-		layout: LEAN,
+		layout,
 		codes: ['chain-permission'],
 		names: (rig) => ['chain-1', tokenOf(rig)],
 		async inject(rig) {
 			await spoil(rig);
-			return (operator) => operator.told(/create-token --perm sign/, () => rig.installToken('chain-1', 'sign'));
+			return (operator) =>
+				operator.told(new RegExp(`create-token --perm ${permission}`), () => rig.installToken('chain-1', permission));
+		},
+	};
+}
+
+export function revokedToken(layout: Layout): Fault {
+	return badToken(async (rig) => {
+		await rig.chain.call('Devnet.RevokeToken', [await readFile(tokenOf(rig), 'utf8')]);
+		rig.links.cut('chain-1', FULL_NODE);
+	}, layout);
+}
+
+function emptySender(miner: number): Fault {
+	const senderOf = ({ chain }: Rig): string => chain.started.miners.find((one) => one.miner === `f0${miner}`).sender;
+	return {
+		...SENDER,
+		miner,
+		names: (rig) => [senderOf(rig)],
+		async inject(rig) {
+			const sender = senderOf(rig);
+			const hold = (fil: number) =>
+				rig.chain.call('Devnet.SetBalance', [sender, String(BigInt(Math.round(fil * 1e18)))]);
+			await hold(0);
+			return (operator) => operator.told(new RegExp(`lotus send ${sender} ([\\d.]+)`), ([, fil]) => hold(Number(fil)));
 		},
 	};
 }
@@ -31,10 +60,50 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 			return (operator) => operator.told(/sync|restart/i, () => chain.call('Devnet.Resume'));
 		},
 	},
-	'token-revoked': badToken(async (rig) => {
-		await rig.chain.call('Devnet.RevokeToken', [await readFile(tokenOf(rig), 'utf8')]);
-		rig.links.cut('chain-1', FULL_NODE);
-	}),
+	'fallback-is-gateway': {
+		layout: { ...LEAN, fullNodes: 2 },
+		codes: ['full-node-unusable'],
+		names: ({ chain }) => ['chain-1', new URL(chain.started.urls[1]).host, /gateway/],
+		isHarmless: true,
+		async inject(rig) {
+			await rig.chain.call('Devnet.SetGateway', [1, true]);
+			const fallback = [{ url: rig.chain.started.urls[1], token_file: tokenOf(rig) }];
+			await rig.editConfig('chain-1', ({ chain }) => Object.assign(chain, { fallback }));
+			await command(rig, 'chain-1', 'reload');
+			return async (operator) => {
+				await operator.told(/\[chain\]/, () => rig.editConfig('chain-1', ({ chain }) => delete chain.fallback));
+				await operator.runs('reload', 'chain-1');
+			};
+		},
+	},
+	'miss-during-outage': {
+		...NETWORK_FAULTS['full-node-unreachable'],
+		layout: { ...DUE_SOON },
+		async inject(rig) {
+			const repair = await NETWORK_FAULTS['full-node-unreachable'].inject(rig);
+			return async (operator) => {
+				await rig.bench.mineTo(epochsOf(1).close + 10);
+				await repair(operator);
+			};
+		},
+		loss: {
+			codes: ['deadline-missed'],
+			names: () => [`f0${MINER} deadline 1`],
+			async check(rig) {
+				const { rows } = JSON.parse(await command(rig, 'prover-1', 'history', '--json'));
+				assert.deepEqual(
+					rows.map(({ deadline, outcome }) => [deadline, outcome]),
+					[[1, 'missed']],
+				);
+			},
+		},
+	},
+	'second-miner-fault': {
+		...DISK_FAULTS['sector-deleted'],
+		layout: { ...LEAN, hasSecondMiner: true },
+		meanwhile: emptySender(SECOND_MINER),
+	},
+	'token-revoked': revokedToken(LEAN),
 	// The node keeps its old token until it restarts.
 	'token-read-only': { ...badToken((rig) => rig.installToken('chain-1', 'read')), isHarmless: true },
 	'token-emptied': { ...badToken((rig) => writeFile(tokenOf(rig), '')), isHarmless: true },
@@ -53,14 +122,7 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 				});
 		},
 	},
-	'sender-empty': {
-		...SENDER,
-		async inject({ chain, sender }) {
-			const hold = (fil: number) => chain.call('Devnet.SetBalance', [sender, String(BigInt(Math.round(fil * 1e18)))]);
-			await hold(0);
-			return (operator) => operator.told(new RegExp(`lotus send ${sender} ([\\d.]+)`), ([, fil]) => hold(Number(fil)));
-		},
-	},
+	'sender-empty': emptySender(MINER),
 	'wallet-key-deleted': {
 		...SENDER,
 		async inject({ chain, sender }) {

@@ -6,7 +6,7 @@ import type { Fault } from '../trial.ts';
 
 const MINUTE_MS = 60_000;
 
-function killed(node: string, layout: Layout): Fault {
+export function killed(node: string, layout: Layout): Fault {
 	return {
 		layout,
 		codes: ['member-down'],

@@ -1,4 +1,6 @@
 /** Roster changes that an operator makes by mistake, or leaves half done. */
+import { rename } from 'node:fs/promises';
+import { join } from 'node:path';
 import { parse } from 'smol-toml';
 import { LEAN, LONG_EPOCHS, MINER, SECOND_MINER } from '../layouts.ts';
 import { command } from '../operator.ts';
@@ -42,6 +44,28 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 		async inject(rig) {
 			await command(rig, 'chain-1', 'roster', 'miner', 'add', 'f09999');
 			return (operator) => operator.runs('roster miner remove', 'chain-1');
+		},
+	},
+	'restored-before-rotation': {
+		// The mesh gets another key for good, so no other case can use it.
+		layout: { ...LEAN },
+		codes: ['mesh-key-missing'],
+		names: () => ['prover-1', /backup/],
+		sides: 2,
+		async inject(rig) {
+			const [backup, invitation] = ['prover-1.backup', 'invite.json'].map((name) => join(rig.bench.folder, name));
+			await command(rig, 'prover-1', 'backup', backup);
+			await command(rig, 'chain-1', 'roster', 'rotate-key', '--grace', '0');
+			await rig.node('prover-1').kill();
+			await rename(rig.home('prover-1'), `${rig.home('prover-1')}.lost`);
+			await command(rig, 'prover-1', 'restore', backup);
+			await rig.start('prover-1');
+			return (operator) =>
+				operator.told(/roster invite --out invite\.json.*start --invite invite\.json/, async () => {
+					await command(rig, 'chain-1', 'roster', 'invite', '--out', invitation);
+					await rig.node('prover-1').stop();
+					await rig.start('prover-1', '--invite', invitation);
+				});
 		},
 	},
 	'storage-role-removed': memberChanged('storage-1', /storage/, '--roles', 'bootstrap'),
