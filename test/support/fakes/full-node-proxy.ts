@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 
-/** The method name as it appears in a request. */
-const PUSH = '"Filecoin.MpoolPush"';
+/** The start of a push. The check of a full node calls the method without a message. */
+const PUSH = '"Filecoin.MpoolPush","params":[{';
 
 export class FullNodeProxy {
 	readonly #server: Server;
