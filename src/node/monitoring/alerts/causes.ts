@@ -99,6 +99,13 @@ function hasOtherReporter(effect: Incident, cause: Incident): boolean {
 	return membersAtFault(effect).length === 0 && effect.nodes.some((name) => !hostsOf(cause).includes(name));
 }
 
+/** How much later a cause may show. An event has an exact time, and a better description of a member's fault has none. */
+function slackMs(effect: Incident, cause: Incident, { togetherMs }: Delays): number {
+	if (endingOf(effect) === 'event') return 0;
+	const isOneMember = [effect, cause].every((one) => componentOf(one) === 'member') && effect.subject === cause.subject;
+	return isOneMember ? Infinity : togetherMs;
+}
+
 /** The components in which the incident's cause can lie. */
 function upstreamOf(incident: Incident): readonly (Component | null)[] {
 	const component = componentOf(incident);
@@ -134,13 +141,11 @@ export function explain(
 	const causes = [...ordered, ...earlier.filter((one) => componentOf(one) === 'deadline' && !byId.has(one.id))];
 	const byComponent = Map.groupBy(causes, componentOf);
 	for (const effect of ordered.filter(isOpen)) {
-		// An event has an exact time.
-		const slackMs = endingOf(effect) === 'event' ? 0 : delays.togetherMs;
 		const candidates = upstreamOf(effect).flatMap((component) => byComponent.get(component) ?? []);
 		const pairs = candidates.flatMap((cause): Pair | never[] => {
 			if (cause.code === effect.code && cause.causedBy !== undefined) return [];
 			const [root, gapMs] = [rootOf(cause), effect.sinceWallMs - cause.sinceWallMs];
-			if (root === effect || !byId.has(root.id) || gapMs < -slackMs) return [];
+			if (root === effect || !byId.has(root.id) || gapMs < -slackMs(effect, cause, delays)) return [];
 			return { effect, cause, gapMs, isTogether: gapMs <= delays.togetherMs, delays };
 		});
 		const found = RELATIONS.values()

@@ -31,6 +31,7 @@ export class Changes {
 	readonly #minSeverity: Severity;
 	readonly #open: ReadonlyMap<string, ReceiptBody>;
 	readonly #present: ReadonlySet<string>;
+	readonly #delivered: ReadonlySet<string>;
 	readonly #held: ReadonlySet<string>;
 
 	constructor(mesh: MeshStatus, receipts: Iterable<ReceiptBody>, minSeverity: Severity) {
@@ -45,6 +46,7 @@ export class Changes {
 		const delivered = new Set(
 			open.flatMap((one) => (isDelivered(one) && !isLoss(one.incident) ? one.incident.id : [])),
 		);
+		this.#delivered = delivered;
 		const impending = mesh.impending.filter(({ id }) => !this.#open.has(id));
 		const feared = impending.length === 0 ? [] : explain([...all, ...impending], [], mesh.delays, delivered);
 		const isImpending = (id: string | undefined): boolean => impending.some((one) => one.id === id);
@@ -70,7 +72,9 @@ export class Changes {
 		}
 		const receipt = this.#open.get(cause.id);
 		const isPresent = this.#present.has(cause.id);
-		const heard = covered.filter(({ silenced }) => !silenced || cause.silenced);
+		// Those that were notified before their cause showed still give it their severity.
+		const told = this.#mesh.incidents.filter((one) => one.causedBy === cause.id && this.#delivered.has(one.id));
+		const heard = [...covered, ...told].filter(({ silenced }) => !silenced || cause.silenced);
 		const losses = receipt === undefined || isPresent ? [] : this.#lossesOf(receipt, consequences);
 		// A warning that was sent before `min_severity` was raised must not be reported as resolved while it lasts.
 		const wasSent = receipt !== undefined && isDelivered(receipt) && receipt.incident.severity === 'warning';
@@ -119,7 +123,10 @@ export class Changes {
 				consequences,
 				cause: root,
 				delayMs: isLeftOver ? this.#mesh.delays.recoveryMs : this.#delayMs(next.incident, known),
-				isHeld: this.#held.has(cause.id) && !isLoss(cause),
+				// An absent member may be about to explain why a warning has turned critical.
+				isHeld:
+					!isLoss(cause) &&
+					(this.#held.has(cause.id) || (known?.incident.severity === 'warning' && this.#mesh.impending.length > 0)),
 			});
 		} else if (sectors > 0 && (before === 0 || hasGrown(sectors, before)) && this.#mesh.starting.size === 0) {
 			// After a partial repair, growth counts from what is left.

@@ -80,3 +80,27 @@ test('a member that was restored with an old mesh key is named as such', async (
 	mesh.alarms.all = [alarm('mesh-key-missing', 'c', { advice: 'Run `poster-node roster invite`.' })];
 	assert.deepEqual(new Set(await mesh.told()), new Set(['critical mesh-key-missing']));
 });
+
+test('an old mesh key explains a member that has long been down, at its severity', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.kill('c');
+	assert.deepEqual(await mesh.told(), ['critical member-down']);
+	mesh.alarms.all = [alarm('mesh-key-missing', 'c')];
+	assert.deepEqual(await mesh.told(), ['critical mesh-key-missing']);
+	assert.equal(mesh.shown('a').find(({ causedBy }) => !causedBy).code, 'mesh-key-missing');
+});
+
+test('a restarted node does not notify a miss again', async () => {
+	const mesh = await AlertMesh.settled();
+	const closedMs = mesh.clock.wallMs();
+	const raise = () =>
+		(mesh.alarms.a = [{ ...missed, facts: { ...missed.facts, ageMs: mesh.clock.wallMs() - closedMs } }, faulty(4)]);
+	raise();
+	assert.deepEqual(await mesh.told(), ['critical deadline-missed']);
+	mesh.alarms.a = [faulty(4)];
+	await mesh.run(100);
+	mesh.kill('a');
+	mesh.start('a');
+	raise();
+	assert.deepEqual(await mesh.told(), []);
+});
