@@ -54,7 +54,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const survey = await surveyMachine({ ...options, discover }, process.env, file);
 	await surveyMiner(survey);
 	await surveyChain(survey);
-	const attachment = attach && (await attachmentFor(attach, survey.findings, root));
+	const attachment = attach && (await attachmentFor(attach, survey, root));
 	const miners = minersOf(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
 	const draft = await draftConfig(survey, { file, roles: options.roles, miners, defaults: attachment?.sections ?? {} });

@@ -1,12 +1,17 @@
 /** What `init --attach` adds to the config, and what the operator then changes in the other system. */
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
 import { isLoopback } from '../../../compat/listen.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { parameterFiles, WINNING_TYPES } from '../../../domain/parameters.ts';
+import { shellCommand } from '../../../domain/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Findings } from './findings.ts';
+import type { Survey } from './survey.ts';
 
 export interface Attachment {
 	readonly sections: Table;
@@ -17,9 +22,18 @@ export interface Attachment {
 const CURIO_ADDRESS = '127.0.0.1:9820';
 
 /** `home` is the node's home. Rejects `usage` without the API of lotus-miner, or like `readToken`. */
-export async function attachmentFor(caller: Caller, findings: Findings, home: string): Promise<Attachment> {
+export async function attachmentFor(caller: Caller, { findings, flags }: Survey, home: string): Promise<Attachment> {
 	const { sections, steps } = await { lotus, curio, damocles }[caller](findings, home);
-	return { sections: { ...sections, winning: {} }, steps };
+	const folder = flags.testParameters;
+	const keys = parameterFiles(Object.values(WINNING_TYPES), false);
+	if (folder === undefined || keys.some(({ name }) => existsSync(join(folder, name))))
+		return { sections: { ...sections, winning: {} }, steps };
+	// A node with [winning] does not start without its key, and test parameters cannot be downloaded.
+	const generate = shellCommand(['poster-node', 'params', 'generate-test', '--dir', folder, '--kind', 'winning']);
+	findings.notes.push(
+		`WinningPoSt is off, because the test parameters lack it. Run \`${generate}\` and add [winning] to config.toml.`,
+	);
+	return { sections, steps };
 }
 
 async function lotus(findings: Findings): Promise<Attachment> {

@@ -320,3 +320,10 @@ test('init --attach goes on without a full node that it found and cannot use, bu
 	assert.match(named.error.message, /token/);
 	assert.match((await attach({}, 'lotus', '--miner', 'f01000')).error.advice, /lotus-miner auth api-info/);
 });
+
+test('init --attach leaves WinningPoSt off if the test parameters lack it, so that the node can start', async () => {
+	const flags = ['--miner', 'f01000', '--network', 'private', '--test-parameters', at('empty')];
+	const { config, notes } = await attach({}, 'curio', ...flags);
+	assert.equal(config.winning, undefined);
+	assert.match(notes.join(), /generate-test .* --kind winning/);
+});
