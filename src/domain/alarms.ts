@@ -83,7 +83,7 @@ const ROWS = {
 	'storage-slow': { component: 'path', ends: 'repair', severity: 'warning', scope: 'node', title: 'A storage path is slow', fix: 'Watch the load with `iostat -x 5` on {node}.' },
 	'storage-unreachable': { component: 'link', breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'A prover cannot fetch from a storage node', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
 	'member-unreachable': { component: 'connection', ends: 'repair', severity: 'warning', scope: 'node', title: 'A chain node cannot connect to a running member', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
-	'adapter-disconnected': { component: ({ error }) => (error === 'request-no-prover' ? 'capacity' : 'adapter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'lotus-miner or Damocles cannot use the mesh', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
+	'adapter-disconnected': { component: ({ error }) => (error === 'request-no-prover' ? 'capacity' : 'adapter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'An adapter is disconnected', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
 
 	// The stages of a miner
 	'role-missing': { component: ({ subject }) => (subject.endsWith('/submitter') ? 'signers' : 'roles'), breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A miner lacks a required role', fix: '`poster-node nodes` shows the roles of each member.' },

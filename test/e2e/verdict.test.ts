@@ -113,13 +113,15 @@ test('one verdict follows a mesh', async (t) => {
 
 test('a mesh that only serves another system has a verdict and a plan', async (t) => {
 	const bench = await MeshBench.startWithStandIn(t, [{ id: MINER, deadlines: { 1: [0, 1] } }]);
-	const members = [{ name: 'prover-1', example: 'prover', roles: ['prover'], slots: 1, config: bench.standInConfig() }];
+	const config = { ...bench.standInConfig(), curio: { listen: '127.0.0.1:0' } };
+	const members = [{ name: 'prover-1', example: 'prover', roles: ['prover'], slots: 1, config }];
 	await bench.createMesh({ ...bench.mesh(members), miners: [withoutSender(MINER)] });
 	await bench.cluster.startNodes(['prover-1'], []);
 	const { control, home } = bench.cluster.node('prover-1');
 	await bench.waitFor('a safe verdict', async () => (await control.get('/verdicts')).verdicts[0].state === 'safe');
 	const run = async (...args) => (await cli(...args, '--home', home.paths.root)).stdout;
-	assert.match(await run('plan'), /proven on request.*can serve it\.\nVerdict now for f01100: safe/);
+	assert.match(await run('status'), /^Adapter +curio\/\S+ on prover-1: ready, no request since the start$/m);
+	assert.match(await run('plan'), /proven on request.*can serve it\.\nVerdict now for f01100: ready/);
 	assert.match(await run('maintenance', 'prover-1', '--minutes', '5'), /cannot be down.*Without it: no prover/s);
 	bench.finish();
 });

@@ -12,6 +12,7 @@ export const GUIDES = [...[...table.matchAll(/\(docs\/([\w-]+)\.md\)/g)].map(([,
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
 const NEEDS = {
 	Lotus: /^(lotus|lotus-miner|export \$\(lotus-miner) |^poster-node init --name chain-1 --sender /,
+	'the system to attach to': /^(curio|poster-node init --attach) /,
 	'systemd or root': /^(sudo|journalctl|pn|pn\(\)) /,
 	'a GPU': /^poster-node .*--gpus all/,
 	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,

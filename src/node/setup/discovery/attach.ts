@@ -91,7 +91,7 @@ function damocles(findings: Findings, home: string): Attachment {
 		sections: {},
 		steps: [
 			`Keep a copy of ${file}, and replace its entries with:\n${entry('WdPost', 'window_post', 8)}\n${entry('WinPost', 'winning_post', 2)}`,
-			'Restart the manager with --ext-prover. It must run as the same user as this node.',
+			'Restart the manager with --ext-prover. It must run as the same user as this node. Until then, the mesh reports that it has no adapter.',
 		],
 	};
 }

@@ -16,14 +16,19 @@ const LEGEND = {
 	critical: 'faulty or at risk',
 };
 
-export function Deadlines({ miners, epoch, epochMs }: Snapshot): VNode {
+export function Deadlines({ miners, verdicts, epoch, epochMs }: Snapshot): VNode {
 	const hasTrouble = ({ atRisk, faulty }: MinerSummary): number => Math.sign(atRisk + faulty);
 	const [shown, more] = useFirst(
 		miners.toSorted((a, b) => hasTrouble(b) - hasTrouble(a)),
 		4,
 	);
-	if (miners.length === 0)
-		return card('Deadlines', null, empty('Deadlines appear when a chain node has read a miner.'));
+	if (miners.length === 0) {
+		const text = 'Deadlines and storage coverage appear when a chain node has read a miner.';
+		const advice = verdicts.some(({ requestsOnly }) => requestsOnly)
+			? ' To add one, see docs/migrating.md#watch-mode.'
+			: '';
+		return card('Deadlines', null, empty(text + advice));
+	}
 	const legend = Object.entries(LEGEND).map(([tone, text]) => html`<span class="key ${tone}">${text}</span>`);
 	const rows = shown.map((miner) => html`<${Timeline} key=${miner.miner} ...${{ miner, epoch, epochMs }} />`);
 	return card('Deadlines', ['Click a deadline for its partitions', legend], [rows, more]);

@@ -37,14 +37,13 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 	return card('Nodes', alerts, [rows, more]);
 }
 
-export function Storage({ miners }: Snapshot): VNode {
+export function Storage({ miners }: Snapshot): VNode | null {
 	const paths = miners.flatMap(({ miner, paths, lostWith }) => paths.map((path) => ({ ...path, miner, lostWith })));
 	const [shown, more] = useFirst(
 		paths.sort((a, b) => Number(a.problem === null) - Number(b.problem === null)),
 		8,
 	);
-	if (miners.length === 0)
-		return card('Storage coverage', null, empty('Coverage appears when a chain node has read a miner.'));
+	if (miners.length === 0) return null;
 	const rows = table('Storage paths', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', 'unavailable')),

@@ -18,7 +18,7 @@ export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Sna
 	</section>`;
 }
 
-function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
+function figures({ miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
 	const [next] = miners
 		.flatMap(({ miner, deadlines, provingPeriod }) =>
 			deadlines.map(({ index, close, duePartitions, provenPartitions }) => ({
@@ -39,9 +39,21 @@ function figures({ miners, nodes, epoch, epochMs }: Snapshot): VNode {
 	const slots = `${sum(up, (node) => node.slotsInUse)} of ${sum(up, (node) => node.slots)} slots busy`;
 	const figure = (label: string, value = '–', note = ''): VNode =>
 		html`<div><dt>${label}</dt><dd><b>${value}</b>${note}</dd></div>`;
+	const lastMs = Math.max(...adapters.map(({ lastRequestWallMs }) => lastRequestWallMs ?? 0), 0);
+	const ofRequests = [
+		figure('Adapters ready', `${adapters.filter(({ state }) => state === 'ready').length} of ${adapters.length}`),
+		figure('Last request', lastMs === 0 ? 'none' : `${duration(wallMs - lastMs)} ago`),
+	];
+	const ofChain = [
+		miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors),
+		figure(
+			'Next proof due in',
+			next && duration((next.close - epoch) * epochMs),
+			next && `${next.miner} deadline ${next.index}`,
+		),
+	];
 	return html`<dl>
-		${miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors)}
-		${figure('Next proof due in', next && duration((next.close - epoch) * epochMs), next && `${next.miner} deadline ${next.index}`)}
+		${miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly) ? ofRequests : ofChain}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;
 }

@@ -85,6 +85,6 @@ function row(bar: PartitionBar): VNode {
 			${bar.skipped > 0 && tag('critical', `${number(bar.skipped)} skipped`)}
 			${bar.kind === 'dry' && tag('unknown', 'dry run')}
 		</span>
-		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : 'closed'}</span>
+		<span class="left muted">${bar.leftMs > 0 ? duration(bar.leftMs) : bar.kind === 'request' ? '–' : 'closed'}</span>
 	</li>`;
 }
