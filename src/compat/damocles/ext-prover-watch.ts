@@ -8,6 +8,7 @@ type Kind = 'window' | 'winning';
 export class ExtProverWatch {
 	readonly #ports: Pick<CompatPorts, 'clock' | 'adapters'>;
 	readonly #announcedMs = new Map<Adapter, number>();
+	readonly #requestedMs = new Map<Adapter, number>();
 
 	constructor(ports: Pick<CompatPorts, 'clock' | 'adapters'>) {
 		this.#ports = ports;
@@ -19,11 +20,18 @@ export class ExtProverWatch {
 
 	/** An ext-prover before release 0.6 is known only by its requests. */
 	requested(kind: Kind): void {
-		this.#ports.adapters.requested(this.#adapter(kind));
+		const adapter = this.#adapter(kind);
+		this.#requestedMs.set(adapter, this.#ports.clock.now());
+		this.#ports.adapters.requested(adapter);
 	}
 
 	check(): void {
 		const { adapters, clock } = this.#ports;
+		for (const [adapter, requestedMs] of this.#requestedMs) {
+			if (this.#announcedMs.has(adapter) || clock.now() - requestedMs < limits.extProverForgetMs) continue;
+			this.#requestedMs.delete(adapter);
+			adapters.remove(adapter);
+		}
 		for (const [adapter, announcedMs] of this.#announcedMs) {
 			const problem = {
 				reason: `The ${adapter.window ? 'WindowPoSt' : 'WinningPoSt'} ext-prover of Damocles has stopped.`,

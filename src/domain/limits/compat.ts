@@ -53,6 +53,8 @@ export const compatLimits = {
 	/** Interval at which an ext-prover announces itself to its node, and the silence after which it counts as stopped. */
 	extProverAnnounceMs: 5_000,
 	extProverSilenceMs: 30_000,
+	/** An ext-prover that never announces itself stays listed for this long after a request, which exceeds a proving period. */
+	extProverForgetMs: 90_000_000,
 	/** A miner without a sender has no adapter for this long before that raises an alarm. */
 	adapterMissingMs: 15_000,
 	/** Precision of the time of an adapter's last request. */

@@ -19,6 +19,11 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 	assert.equal(ports.adapters.list().length, 2);
 	watch.announced('window');
 	assert.deepEqual(after(0), []);
+	after(limits.extProverForgetMs);
+	assert.deepEqual(
+		ports.adapters.list().map(({ name }) => name),
+		['damocles-window/ext-prover'],
+	);
 });
 
 test('a burst of requests changes the list once', () => {
