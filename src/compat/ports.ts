@@ -36,7 +36,11 @@ export function poll(
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
 		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
-			adapters.report(adapter, { reason: message, advice, ...(isPosterError(error) && { code: error.code }) });
+			adapters.report(adapter, {
+				reason: `The adapter takes no requests: ${message.replace(/\.$/, '')}.`,
+				advice,
+				...(isPosterError(error) && { code: error.code }),
+			});
 	};
 	const attempt = (): Promise<void> => {
 		pauseMs = limits.compatPollMs;
