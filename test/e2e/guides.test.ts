@@ -151,6 +151,11 @@ test("the guides' commands work as written", async (t) => {
 		await run(next('claims remove'));
 	});
 
+	await t.test('watch mode is set while every member runs', async () => {
+		await run(next('mode f01000 watch'));
+		await run('poster-node mode f01000 active');
+	});
+
 	await t.test('new machines get a home', async () => {
 		await run(next('init --miner'), '--home ~/attached');
 		await run(next('roster invite --out'));
