@@ -67,9 +67,13 @@ export function faultsOf(mesh: Mesh, side = 0): Fault[] {
 export function pairsOf(mesh: Mesh): (readonly [Fault, Fault])[] {
 	const [first, second] = [faultsOf(mesh), mesh.hasSpares ? faultsOf(mesh, 1) : []];
 	const isOneComponent = (a, b) => a.node === b.node && FULL_NODE.includes(a.kind) && FULL_NODE.includes(b.kind);
-	return first.flatMap((a, index) =>
-		[...first.slice(index + 1), ...second.slice(index)].filter((b) => !isOneComponent(a, b)).map((b) => [a, b]),
-	);
+	// Between faults of different roles, it makes no difference which member of a role has one.
+	const rolesOf = ({ node = 'sender', peer }) => [node, peer].flatMap((name) => name?.split('-')[0] ?? []);
+	const shareRole = (a, b) => rolesOf(a).some((role) => rolesOf(b).includes(role));
+	return first.flatMap((a, index) => {
+		const others = [...first.slice(index + 1), ...second.slice(index).filter((b) => shareRole(a, b))];
+		return others.filter((b) => !isOneComponent(a, b)).map((b) => [a, b]);
+	});
 }
 
 /** The codes that describe the fault, and what its notification must mention. */

@@ -69,7 +69,8 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 			await rig.chain.call('Devnet.SetGateway', [1, true]);
 			const fallback = [{ url: rig.chain.started.urls[1], token_file: tokenOf(rig) }];
 			await rig.editConfig('chain-1', ({ chain }) => Object.assign(chain, { fallback }));
-			await command(rig, 'chain-1', 'reload');
+			// A reload would refuse it.
+			await rig.restart('chain-1');
 			return async (operator) => {
 				await operator.told(/\[chain\]/, () => rig.editConfig('chain-1', ({ chain }) => delete chain.fallback));
 				await operator.runs('reload', 'chain-1');
