@@ -70,6 +70,8 @@ test('watch mode proves only requests, and reports what the other system fails t
 			const outcomes = rows.map(({ kind, partition, outcome }) => `${kind} ${partition} ${outcome}`);
 			return outcomes.sort().join() === 'post 0 posted,post 1 missed,request 0 proven';
 		});
+		assert.match((await run('history')).stdout, /3 partitions and requests: 1 posted, 1 proven, 1 missed/);
+		assert.match((await run('recover')).stderr, /in watch mode, so the mesh declares no recoveries/);
 		assert.equal(bench.events.filter(({ type }) => type === 'prove').length, 1);
 	});
 	await bench.rule(t, 'fee debt is reported without a submitter', async () => {

@@ -103,6 +103,8 @@ describe('operator keys', { skip: release.skip }, () => {
 		assert.deepEqual([code, existsSync(spare)], ['roster-members-older', false]);
 		assert.match(message, /: a \(0\.4\.0\), gone \(release unknown, down\) cannot/);
 		assert.match(advice, /Upgrade.*roster remove/);
+		for (const command of ['mode watch', 'roster miner add f02000 --mode watch'])
+			assert.match((await refused(5, ...command.split(' '), '--home', op)).message, /needs release 0\.6.*: a \(0/);
 
 		await kill(a);
 		await start(a);

@@ -85,6 +85,8 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 	if (rows.length === 0) return 'No partition was proven or missed in this period.';
 	const { landed, posted, proven, missed } = totals;
 	const total = landed + posted + proven + missed;
+	// A requested proof and the partition that it proves each have a row.
+	const isMixed = new Set(rows.map(({ kind }) => kind)).size > 1;
 	const leads = rows.some(({ leadMs }) => leadMs !== null) ? [lead] : [];
 	const counts = Object.entries({ landed, posted, proven }).flatMap(([name, count]) =>
 		count > 0 ? `${count} ${name}` : [],
@@ -92,7 +94,7 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 	const lines = [
 		renderTable([...columns, ...leads, message], rows),
 		'',
-		`${countOf(total, 'partition')}: ${[...counts, `${missed} missed`].join(', ')}.`,
+		`${countOf(total, 'partition')}${isMixed ? ' and requests' : ''}: ${[...counts, `${missed} missed`].join(', ')}.`,
 	];
 	if (rows.length < total) lines.push(`The table shows the newest ${rows.length}. For more, use --limit or --csv.`);
 	return lines.join('\n');

@@ -67,7 +67,10 @@ export function renderRepair({
 			`Or add ${out} to storage.paths and run \`poster-node reload\`.`,
 		);
 	} else if (repaired > 0) {
-		lines.push('The mesh declares faulty sectors recovered before their cutoff. `poster-node recover` does it now.');
+		lines.push(
+			'In active mode, the mesh declares faulty sectors recovered before their cutoff, and `poster-node recover` does it now.',
+			'In the other modes, your other system declares them.',
+		);
 	}
 	return lines.join('\n');
 }

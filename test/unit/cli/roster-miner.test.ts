@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { requireWaitingSubmitters } from '../../../src/cli/commands/roster-miner.ts';
+import { requireUpgradedMembers } from '../../../src/cli/roster-edit.ts';
 
 /** The member `old` runs release 0.4. */
 function check(roles, pendingProofs) {
@@ -19,4 +20,13 @@ test('a sender change is refused only while an older submitter would pay for a p
 	await assert.rejects(check(['submitter'], 1), { code: 'roster-members-older', message: /, and old would pay/ });
 	await check(['submitter'], 0);
 	await check(['prover'], 1);
+});
+
+test('a change can need a later release than 0.5', async () => {
+	const meshOf = (version) => {
+		const nodes = [{ id: 'other', name: 'other', version, state: 'up' }];
+		return { home: { identity: {} }, newest: { roster: { peers: nodes } }, node: { get: async () => ({ nodes }) } };
+	};
+	await assert.rejects(requireUpgradedMembers(meshOf('0.5.0'), 6), { message: /release 0\.6 .*other \(0\.5\.0\)/ });
+	for (const version of ['0.6.0', '0.10.1', '1.0.0']) await requireUpgradedMembers(meshOf(version), 6);
 });

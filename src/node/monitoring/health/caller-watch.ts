@@ -26,7 +26,7 @@ const CALLERS = {
 		// Without a worker, it uses its own prover.
 		severity: 'warning',
 		asking: () =>
-			'Check that lotus-miner runs, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled.',
+			'Check that lotus-miner runs, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
 		sending:
 			'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`, and its messages with `lotus mpool pending --local`.',
 	},
@@ -130,21 +130,23 @@ export class CallerWatch {
 		const open = view?.challenges.find(({ due, posted }) => posted !== null && due.length > 0);
 		if (view === undefined || (open === undefined && !this.#missing.has(miner))) return;
 		const caller = this.#windowAdapters(miner)[0]?.caller;
-		if (caller === undefined || (open !== undefined && hasLanded(open))) this.#missing.delete(miner);
-		else if (open !== undefined && view.epoch >= open.challenge.open + caller.askEpochs) {
-			const { deadline, close } = open.challenge;
-			if (this.#missing.get(miner)?.['close'] === close || this.#wasRequested(open.challenge)) return;
-			const address = minerAddress(miner);
-			const left = coarseDuration((close - view.epoch) * core.longEpochMs());
-			this.#missing.set(miner, {
-				miner: address,
-				deadline,
-				close,
-				severity: caller.severity,
-				reason: `${caller.name} had requested no proof for deadline ${deadline} of ${address} ${left} before its close.`,
-				advice: caller.asking(address),
-			});
+		if (caller === undefined || (open !== undefined && (hasLanded(open) || this.#wasRequested(open.challenge)))) {
+			this.#missing.delete(miner);
+			return;
 		}
+		if (open === undefined || view.epoch < open.challenge.open + caller.askEpochs) return;
+		const { deadline, close } = open.challenge;
+		if (this.#missing.get(miner)?.['close'] === close) return;
+		const address = minerAddress(miner);
+		const left = coarseDuration((close - view.epoch) * core.longEpochMs());
+		this.#missing.set(miner, {
+			miner: address,
+			deadline,
+			close,
+			severity: caller.severity,
+			reason: `With ${left} left, ${caller.name} had requested no proof for deadline ${deadline} of ${address}.`,
+			advice: caller.asking(address),
+		});
 	}
 
 	/** This node has not seen the requests from before its start. For those, the adapters' last requests decide. */

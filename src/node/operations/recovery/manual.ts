@@ -35,6 +35,12 @@ interface Run {
 	error?: unknown;
 }
 
+export function declaresNothing(miner: string, mode: string): PosterError {
+	return new PosterError('recover-mode', `${miner} is in ${mode} mode, so the mesh declares no recoveries`, {
+		advice: `Declare them with your other proving software, or run \`poster-node mode ${miner} active\`.`,
+	});
+}
+
 export class ManualRecovery {
 	readonly #ports: RecoveryPorts;
 	readonly #signal: AbortSignal;
@@ -49,11 +55,7 @@ export class ManualRecovery {
 	async poll(request: RecoverRequest): Promise<RecoverReport> {
 		const miner = minerAddress(actorId(request.miner));
 		const mode = modeOf(this.#ports, actorId(request.miner));
-		if (mode !== 'active') {
-			throw new PosterError('recover-mode', `${miner} is in ${mode} mode, so the mesh declares no recoveries`, {
-				advice: `Declare them with your other proving software, or run \`poster-node mode ${miner} active\`.`,
-			});
-		}
+		if (mode !== 'active') throw declaresNothing(miner, mode);
 		const run = this.#runs.get(request.id) ?? this.#start(request);
 		run.polledAt = this.#ports.clock.now();
 		if (run.error !== undefined) throw run.error;

@@ -15,7 +15,7 @@ import { AutomaticRecovery } from './automatic.ts';
 import { FeeDebtWatch } from './fee-debt.ts';
 import { forwardRecover, RECOVER } from './forward.ts';
 import { FundsWatch } from './funds-watch.ts';
-import { ManualRecovery } from './manual.ts';
+import { declaresNothing, ManualRecovery } from './manual.ts';
 import { type RecoverReport, RecoverRequest } from './report.ts';
 
 const RecoverBody = RecoverRequest.partial({ miner: true }).strict();
@@ -52,6 +52,7 @@ export function startRecovery(
 	node.control.routes.post('/recover', async (context) => {
 		const request = await readJson(context, RecoverBody);
 		const miner = chooseMiner(minerIds(roster()), request.miner === undefined ? undefined : actorId(request.miner));
+		if (core.watchedMiners().includes(miner)) throw declaresNothing(minerAddress(miner), 'watch');
 		const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
 		return context.json(await forwardRecover(queries, submitters, { ...request, miner }));
 	});

@@ -84,6 +84,14 @@ test('the alarm outlasts the miss, and ends at a request, a landed proof or anot
 	}
 });
 
+test('a request that comes before the silent deadline closes ends the alarm when its own deadline opens', () => {
+	const { at, request } = setup([adapterOf('lotus')]);
+	at(70);
+	request(3);
+	assert.equal(at(119).deadline, 1);
+	assert.equal(at(180), undefined);
+});
+
 test('a request counts only for its own deadline, also after the core has forgotten it', () => {
 	const { at, request, world } = setup([adapterOf('curio')]);
 	request(1);
