@@ -126,7 +126,7 @@ export async function runNode(
 	watchRoles({ ...node, checkRoles }, members, modes);
 	watchClocks(node, members);
 	const history = startHistory(node, members, chain);
-	const explainLate = watchCallers(node, members);
+	const explainLate = watchCallers(node, { members, history });
 	const ownStatus = () => ({
 		explainLate,
 		isChainLost: follower?.isUnreachable === true,

@@ -12,6 +12,7 @@ import { isAssigned } from '../../../domain/roster.ts';
 import { coarseDuration } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../inventory/members.ts';
 
 /**
@@ -53,25 +54,30 @@ const CALLERS = {
 type Caller = (typeof CALLERS)[keyof typeof CALLERS];
 type Ports = Needs<'core' | 'clock' | 'alarms'>;
 
+interface Sources {
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly history: Pick<History, 'report'>;
+}
+
 /** Returns `CallerWatch.explain`. It polls often, because the core forgets a failed request at once. */
-export function watchCallers(node: Ports & Needs<'tasks'>, members: MemberDirectory): CallerWatch['explain'] {
-	const watch = new CallerWatch(node, members);
+export function watchCallers(node: Ports & Needs<'tasks'>, sources: Sources): CallerWatch['explain'] {
+	const watch = new CallerWatch(node, sources);
 	node.tasks.every('callers', limits.requestCheckMs, () => watch.update());
 	return (work) => watch.explain(work);
 }
 
 export class CallerWatch {
 	readonly #ports: Ports;
-	readonly #members: Pick<MemberDirectory, 'list'>;
+	readonly #sources: Sources;
 	readonly #startedWallMs: number;
 	/** The challenges that had a request, by miner and randomness. The value is true once a request got its proof. */
 	readonly #requested = new Map<string, boolean>();
 	/** An alarm outlasts its deadline, because a miss repairs nothing. It ends at the next request or landed proof. */
 	readonly #missing = new Map<ActorId, AlarmFacts>();
 
-	constructor(ports: Ports, members: Pick<MemberDirectory, 'list'>) {
+	constructor(ports: Ports, sources: Sources) {
 		this.#ports = ports;
-		this.#members = members;
+		this.#sources = sources;
 		this.#startedWallMs = ports.clock.wallMs();
 	}
 
@@ -95,7 +101,7 @@ export class CallerWatch {
 		const challenge = core.partition(work)?.item;
 		if (challenge === undefined || !core.watchedMiners().includes(challenge.miner)) return undefined;
 		const miner = minerAddress(challenge.miner);
-		const caller = this.#windowAdapters(challenge.miner)[0]?.caller;
+		const caller = this.#callerOf(challenge.miner);
 		if (caller === undefined) {
 			return {
 				reason: `No proof has landed. ${miner} is in watch mode, and no adapter takes its WindowPoSt.`,
@@ -115,7 +121,7 @@ export class CallerWatch {
 		if (this.#requested.get(keyOf(challenge)) === true) {
 			return { reason: `The mesh has answered ${caller.name}, but the proof has not landed.`, advice: caller.sending };
 		}
-		if (!this.#wasRequested(challenge)) {
+		if (!this.#requested.has(keyOf(challenge))) {
 			return { reason: `${caller.name} has not requested the proof.`, advice: caller.asking(miner) };
 		}
 		return {
@@ -129,12 +135,17 @@ export class CallerWatch {
 		const view = core.chainView(miner);
 		const open = view?.challenges.find(({ due, posted }) => posted !== null && due.length > 0);
 		if (view === undefined || (open === undefined && !this.#missing.has(miner))) return;
-		const caller = this.#windowAdapters(miner)[0]?.caller;
-		if (caller === undefined || (open !== undefined && (hasLanded(open) || this.#wasRequested(open.challenge)))) {
+		const caller = this.#callerOf(miner);
+		const isOverdue = open !== undefined && view.epoch >= open.challenge.open + (caller?.askEpochs ?? Infinity);
+		if (isOverdue && !hasLanded(open)) this.#recall(open.challenge);
+		if (
+			caller === undefined ||
+			(open !== undefined && (hasLanded(open) || this.#requested.has(keyOf(open.challenge))))
+		) {
 			this.#missing.delete(miner);
 			return;
 		}
-		if (open === undefined || view.epoch < open.challenge.open + caller.askEpochs) return;
+		if (!isOverdue) return;
 		const { deadline, close } = open.challenge;
 		if (this.#missing.get(miner)?.['close'] === close) return;
 		const address = minerAddress(miner);
@@ -149,24 +160,24 @@ export class CallerWatch {
 		});
 	}
 
-	/** This node has not seen the requests from before its start. For those, the adapters' last requests decide. */
-	#wasRequested(challenge: Challenged): boolean {
-		if (this.#requested.has(keyOf(challenge))) return true;
+	/** This node has not seen the requests from before its start, but the history has those that were answered. */
+	#recall(challenge: Challenged): void {
 		const { core, clock } = this.#ports;
-		const challengedWallMs = clock.wallMs() - (core.epoch() - challenge.challenge) * core.longEpochMs();
-		return this.#windowAdapters(challenge.miner).some(
-			({ lastRequestWallMs: at }) => at !== null && challengedWallMs <= at && at <= this.#startedWallMs,
-		);
+		const sinceWallMs = clock.wallMs() - (core.epoch() - challenge.challenge) * core.longEpochMs();
+		if (sinceWallMs > this.#startedWallMs || this.#requested.has(keyOf(challenge))) return;
+		const { rows } = this.#sources.history.report({ miner: minerAddress(challenge.miner), sinceWallMs });
+		if (rows.some(({ kind, wallMs }) => kind === 'request' && wallMs <= this.#startedWallMs))
+			setBounded(this.#requested, keyOf(challenge), true, limits.works);
 	}
 
-	/** Those that name the miner come first. */
-	#windowAdapters(miner: ActorId): readonly { readonly caller: Caller; readonly lastRequestWallMs: number | null }[] {
-		return this.#members
+	/** The caller whose adapter takes the miner's WindowPoSt. An adapter that names the miner comes first. */
+	#callerOf(miner: ActorId): Caller | undefined {
+		const [adapter] = this.#sources.members
 			.list()
 			.flatMap((member) => (isAssigned(member, miner) ? (member.profile?.adapters ?? []) : []))
 			.filter(({ window, miners }) => window && (miners?.includes(miner) ?? true))
-			.sort((a, b) => Number(a.miners === null) - Number(b.miners === null))
-			.map(({ caller, lastRequestWallMs }) => ({ caller: CALLERS[caller], lastRequestWallMs }));
+			.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
+		return adapter && CALLERS[adapter.caller];
 	}
 
 	#requests(): readonly PartitionView[] {

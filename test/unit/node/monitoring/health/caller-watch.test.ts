@@ -6,7 +6,7 @@ import { CallerWatch } from '../../../../../src/node/monitoring/health/caller-wa
 
 const MINER = 1000;
 const EPOCH_MS = 30_000;
-const adapterOf = (caller, more = {}) => ({ caller, miners: null, window: true, lastRequestWallMs: null, ...more });
+const adapterOf = (caller, more = {}) => ({ caller, miners: null, window: true, ...more });
 /** Deadline d opens at epoch 60 d. */
 const challengeOf = (deadline) => ({
 	miner: MINER,
@@ -18,7 +18,7 @@ const challengeOf = (deadline) => ({
 });
 
 /** Only deadlines 1 and 3 have a partition. */
-function setup(adapters, startEpoch = 0) {
+function setup(adapters, startEpoch = 0, rows = []) {
 	const world = { epoch: startEpoch, watched: [MINER], posted: [], requests: [] };
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
 	const core = {
@@ -37,7 +37,11 @@ function setup(adapters, startEpoch = 0) {
 		},
 	};
 	const members = { list: () => [{ miners: [], profile: { adapters } }] };
-	const watch = new CallerWatch({ core, alarms, clock: { wallMs: () => world.epoch * EPOCH_MS } }, members);
+	const history = { report: ({ sinceWallMs }) => ({ rows: rows.filter(({ wallMs }) => wallMs >= sinceWallMs) }) };
+	const watch = new CallerWatch(
+		{ core, alarms, clock: { wallMs: () => world.epoch * EPOCH_MS } },
+		{ members, history },
+	);
 	const at = (epoch) => {
 		world.epoch = epoch;
 		watch.update();
@@ -100,8 +104,8 @@ test('a request counts only for its own deadline, also after the core has forgot
 	assert.equal(at(200).deadline, 3);
 });
 
-test("after a restart, the adapter's last request stands for those that this node has not seen", () => {
-	const alarmAfter = (epoch) => setup([adapterOf('lotus', { lastRequestWallMs: epoch * EPOCH_MS })], 75).at(76);
+test('after a restart, the history stands for the requests that this node has not seen', () => {
+	const alarmAfter = (epoch) => setup([adapterOf('lotus')], 75, [{ kind: 'request', wallMs: epoch * EPOCH_MS }]).at(76);
 	assert.equal(alarmAfter(41), undefined);
 	assert.equal(alarmAfter(39).deadline, 1);
 });
