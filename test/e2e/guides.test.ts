@@ -153,7 +153,7 @@ test("the guides' commands work as written", async (t) => {
 
 	await t.test('watch mode is set while every member runs', async () => {
 		await run(next('mode f01000 watch'));
-		await run('poster-node mode f01000 active');
+		await json('mode f01000 active');
 	});
 
 	await t.test('new machines get a home', async () => {
