@@ -34,7 +34,7 @@ const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 
 const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
-const sparesPower = (incident: Incident): boolean => ['debt', 'block'].includes(componentOf(incident) ?? '');
+const sparesPower = (incident: Incident): boolean => componentOf(incident) === 'debt';
 
 export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
 	const path = new MinerPath(situation, miner);
@@ -44,6 +44,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const broken = whole.state === 'failed' ? whole.incidents : [];
 	const critical = incidents
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
+		// A block that was lost says nothing about the next deadline.
+		.filter((incident) => componentOf(incident) !== 'block')
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];

@@ -300,6 +300,12 @@ test('a few faulty sectors hide neither the cause nor the stakes of a fault that
 	}
 });
 
+test('a lost block puts no power at risk', () => {
+	const mesh = meshOf();
+	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', warnings: [id] });
+});
+
 test('fee debt puts no deadline at stake', () => {
 	const mesh = meshOf();
 	mesh.raise('chain', 'fee-debt', 'f01000');
