@@ -51,7 +51,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** Its process, store, keys and network. */
 	member: { stops: ['chain', 'submitter', 'prover'] },
 	clock: {},
-	token: { stops: ['submitter'], isShared: true },
+	token: { stops: ['chain', 'submitter'], isShared: true },
 	'full-node': { uses: ['token'], stops: ['chain', 'submitter'], isShared: true },
 	/** The chain state that the full node delivers. */
 	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'], isShared: true },

@@ -2,7 +2,7 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { hasSender, isAssigned, type Roster } from '../../../domain/roster.ts';
+import { hasSender, isAssigned, isGranted, type Roster } from '../../../domain/roster.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { Member } from './members.ts';
@@ -19,6 +19,11 @@ export class MissingAdapters {
 	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, AlarmFacts> {
 		const lacking = miners
 			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && this.#modes.of(entry).mode !== 'watch')
+			// A chain node and a storage node make shadow proofs.
+			.filter(
+				({ miner }) =>
+					!(['chain', 'storage'] as const).every((role) => members.some((one) => isGranted(one, role, miner))),
+			)
 			.filter(({ miner }) => !members.some((member) => mayHaveAdapter(member, miner)));
 		this.#sinceMs = new Map(lacking.map(({ miner }) => [miner, this.#sinceMs.get(miner) ?? nowMs]));
 		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= limits.adapterMissingMs);
@@ -36,6 +41,6 @@ function factsOf(miner: string): AlarmFacts {
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,
-		advice: `Attach lotus-miner, Curio or Damocles (docs/migrating.md), or add a sender with \`poster-node roster miner sender\`. If Damocles uses the ext-prover, restart the manager. If another system proves by itself, run \`poster-node mode ${miner} watch\`.`,
+		advice: `Attach lotus-miner, Curio or Damocles (docs/migrating.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. If another system proves by itself, run \`poster-node mode ${miner} watch\`.`,
 	};
 }

@@ -2,6 +2,7 @@
 import { limits } from '../../../domain/limits.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { countOf } from '../../../domain/text.ts';
+import { componentOf } from '../alerts/faults.ts';
 import type { Member } from '../inventory/members.ts';
 import { allOf, anyOf, type Check, failedBy, passed, unknown } from '../path/checks.ts';
 import { type MinerPath, WINNING } from '../path/miner-path.ts';
@@ -95,6 +96,8 @@ function callers(path: MinerPath): readonly Check[] {
 		const reason = `lotus-miner at ${name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`;
 		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
 	});
+	const silent = path.incidents.find((incident) => componentOf(incident) === 'caller');
+	if (silent !== undefined) checks.push(unknown('no-adapter', silent.detail, silent.fix));
 	// Members before release 0.6 do not list their adapters.
 	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
 	const faults = unlisted.flatMap((member) => path.faults('adapter', member));

@@ -300,6 +300,14 @@ test('a few faulty sectors hide neither the cause nor the stakes of a fault that
 	}
 });
 
+test('a lotus-miner that requests nothing leaves the verdict unknown', () => {
+	const mesh = meshOf();
+	mesh.state.modeOf = () => 'watch';
+	attach(mesh, 'a', 'lotus');
+	mesh.raise('chain', 'requests-missing', 'f01000', { severity: 'warning' });
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
+});
+
 test('a lost block puts no power at risk', () => {
 	const mesh = meshOf();
 	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
