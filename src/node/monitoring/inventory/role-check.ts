@@ -57,7 +57,7 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 			submitter: async () => (await submitterFault(parts, miner, soon)) ?? verifierFault(parts, proofType),
 		};
 		const roles = ROLES.filter((role) => core.hasRole(role, miner));
-		const unmet = await Promise.all(roles.map((role) => needs[role]?.()));
+		const unmet = await Promise.all(roles.map(async (role) => needs[role]?.()));
 		// A member that has what a role needs must also pass the role's checks.
 		const failed = await parts.checkRoles(miner, signal);
 		const faults = roles.flatMap((role, index) => {
