@@ -34,13 +34,13 @@ groups:
           summary: "A deadline closes in {{ $value | humanizeDuration }} and a partition's proof is not on chain"
           action: "Run `poster-node claims` on a submitter, and on each prover if there is no proof yet"
       - alert: PosterAlarmCritical
-        expr: poster_alarms{code=~"adapter-disconnected|block-lost|chain-permission|chain-stalled|deadline-missed|fee-debt|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|params-unusable|plan-does-not-fit|proof-held|rehearsal-failed|role-missing|sectors-at-risk|sectors-faulty|sender-blocked|sender-refused|spool-unusable|storage-unavailable|storage-unreachable|store-stalled|submission-fails|submission-refused|submission-stuck|submitter-fails|unbacked-skip|verifier-unavailable"} > 0
+        expr: poster_alarms{code=~"adapter-disconnected|block-lost|chain-permission|chain-stalled|deadline-missed|fee-debt|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|params-unusable|plan-does-not-fit|proof-held|rehearsal-failed|requests-missing|role-missing|sectors-at-risk|sectors-faulty|sender-blocked|sender-refused|spool-unusable|storage-unavailable|storage-unreachable|store-stalled|submission-fails|submission-refused|submission-stuck|submitter-fails|unbacked-skip|verifier-unavailable"} > 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has the alarm {{ $labels.code }}"
           action: "See docs/alarms.md#{{ $labels.code }}"
       - alert: PosterAlarm
-        expr: poster_alarms{code!~"adapter-disconnected|block-lost|chain-permission|chain-stalled|deadline-missed|fee-debt|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|params-unusable|plan-does-not-fit|proof-held|rehearsal-failed|role-missing|sectors-at-risk|sectors-faulty|sender-blocked|sender-refused|spool-unusable|storage-unavailable|storage-unreachable|store-stalled|submission-fails|submission-refused|submission-stuck|submitter-fails|unbacked-skip|verifier-unavailable"} > 0
+        expr: poster_alarms{code!~"adapter-disconnected|block-lost|chain-permission|chain-stalled|deadline-missed|fee-debt|infeasible|key-cloned|many-skips|miner-unread|nothing-left-to-prove|params-unusable|plan-does-not-fit|proof-held|rehearsal-failed|requests-missing|role-missing|sectors-at-risk|sectors-faulty|sender-blocked|sender-refused|spool-unusable|storage-unavailable|storage-unreachable|store-stalled|submission-fails|submission-refused|submission-stuck|submitter-fails|unbacked-skip|verifier-unavailable"} > 0
         for: 5m
         labels: { severity: warning }
         annotations:

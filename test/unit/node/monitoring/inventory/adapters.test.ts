@@ -5,7 +5,14 @@ import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { MissingAdapters } from '../../../../../src/node/monitoring/inventory/missing-adapters.ts';
 import { connectionsOf } from '../../../../../src/node/operations/control/connections.ts';
 
-const member = (profile, changes = {}) => ({ name: 'a', state: 'up', miners: [], profile, ...changes });
+const member = (profile, changes = {}) => ({
+	name: 'a',
+	state: 'up',
+	roles: ['storage'],
+	miners: [],
+	profile,
+	...changes,
+});
 const withAdapter = (miners) => ({ adapters: [{ name: 'curio/x', miners }] });
 const NONE = { adapters: [] };
 
@@ -30,6 +37,10 @@ test('no adapter is missing while the mesh cannot know, or for a watched miner',
 	for (const options of [{ mode: 'watch' }, { isKnown: false }, { waitMs: limits.adapterMissingMs - 1 }]) {
 		assert.deepEqual(missing([member(NONE)], options), []);
 	}
+});
+
+test('a mesh that makes shadow proofs needs no adapter', () => {
+	assert.deepEqual(missing([member(NONE), member(NONE, { roles: ['chain'] })]), []);
 });
 
 test("a connection takes its state from its own member and that member's alarms", () => {
