@@ -11,7 +11,7 @@ import { loadRoster } from '../../../../src/node/base/membership/roster-file.ts'
 import { openServices } from '../../../../src/node/compose/services.ts';
 import { runNode } from '../../../../src/node/compose/start-node.ts';
 import { HealthMonitor } from '../../../../src/node/monitoring/health/monitor.ts';
-import { History } from '../../../../src/node/monitoring/history/history.ts';
+import { EventSources } from '../../../../src/node/monitoring/history/event-sources.ts';
 import { OutcomeObserver } from '../../../../src/node/monitoring/history/observer.ts';
 import { AttemptLog } from '../../../../src/node/operations/claims/attempts.ts';
 import { AutomaticRecovery } from '../../../../src/node/operations/recovery/automatic.ts';
@@ -44,7 +44,10 @@ async function startSubmitter(t) {
 	const endpoints = [{ url: devnet.url, token: devnet.tokens.admin }];
 	const chain = new LotusChain({ clock, log, metrics }, { endpoints });
 	stack.defer(() => chain.close());
-	const roles = { chain: { fallback: [] }, submitter: { miners: [{ miner: 1000, wallet: 'node' }], maxFeeFil: 0n } };
+	const roles = {
+		chain: { url: devnet.url, fallback: [] },
+		submitter: { miners: [{ miner: 1000, wallet: 'node' }], maxFeeFil: 0n },
+	};
 	const { roster } = await loadRoster(home);
 	const wallet = await Wallets.open(roles.submitter, roster, home.identity.id, { chain, verifier, log });
 	// Recovery runs only for a miner whose key the node has.
@@ -76,7 +79,7 @@ test('a bug in health, history, recovery or an event listener raises task-failed
 	};
 	const broken = {
 		'health/f01000': t.mock.method(HealthMonitor.prototype, 'poll', async () => bug()),
-		'history/save': t.mock.method(History.prototype, 'save', async () => bug()),
+		'history/save': t.mock.method(EventSources.prototype, 'save', async () => bug()),
 		'history/chain': t.mock.method(OutcomeObserver.prototype, 'watchChain', bug),
 		'history/events': t.mock.method(OutcomeObserver.prototype, 'onEvent', bug),
 		'claims/events': t.mock.method(AttemptLog.prototype, 'onEvent', bug),
