@@ -8,7 +8,7 @@ import { hasSender, isGranted, type Roster, type RosterMiner, withoutSender } fr
 import { safeText } from '../../domain/safe-text.ts';
 import { grantedPeers, notGranted, requiredRoles } from '../../node/base/config/roles.ts';
 import { withMiner, withoutMiner, withSender } from '../../node/base/membership/roster-changes.ts';
-import type { MinerRolesReport, RoleRow } from '../../node/monitoring/inventory/miner-roles.ts';
+import type { MinerRolesReport, RoleRow } from '../../node/operations/roles/miner-roles.ts';
 import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import type { SigningOptions } from '../operator.ts';

@@ -82,11 +82,7 @@ function submitterChecks(node: string): Check[] {
 function paramsStep(node: string, extension: string): Check {
 	const path = `/params/${node}/v28-window.${extension}`;
 	const missing = alarm('params-unusable', path, facts(`${path} is missing`, { node, path }));
-	const verifier = alarm(
-		'rehearsal-failed',
-		'verifier',
-		facts('the verify worker fails', { node, component: 'verifier' }),
-	);
+	const verifier = alarm('rehearsal-failed', 'verifier', facts('the verify worker fails', { node }));
 	const find = (damage) => (damage.has(node, 'params') ? [missing] : when(damage.has(node, 'verifier'), verifier));
 	return { node, step: { step: 'params', target: 'window 32GiB', miners: MINERS }, delayMs: ROUND_MS, find };
 }
@@ -142,7 +138,7 @@ function proverChecks({ stores }: Mesh, node: string): Check[] {
 	const path = `/spool/${node}`;
 	const spool = alarm('spool-unusable', path, facts(`the disk of ${path} is full`, { node, path }));
 	const outOfService = alarm('slot-out-of-service', SLOT, { code: 'native-died', reason: 'the worker cannot start' });
-	const slot = alarm('rehearsal-failed', SLOT, facts(`the slot ${SLOT} cannot prove`, { node, component: 'slot' }));
+	const slot = alarm('rehearsal-failed', SLOT, facts(`the slot ${SLOT} cannot prove`, { node }));
 	// A proof is rehearsed rarely, but at once if the files or the slot change. It checks the files first.
 	const prove = (damage) => {
 		const ofFiles = params.find(damage);
@@ -150,7 +146,7 @@ function proverChecks({ stores }: Mesh, node: string): Check[] {
 	};
 	const fetchFrom = (store: string): Check => {
 		const cut = alarm('storage-unreachable', store, facts(`${node} cannot connect to ${store}`, { node: store }));
-		const more = { node: store, component: 'path', severity: 'warning' };
+		const more = { node: store, severity: 'warning' };
 		const silent = alarm('rehearsal-failed', `sectors of ${store}`, facts(`${store} cannot read these sectors`, more));
 		const find = (damage) => {
 			if (damage.has(store, 'member')) return 'dropped';

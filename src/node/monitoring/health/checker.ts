@@ -7,13 +7,15 @@ import { limits } from '../../../domain/limits.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Streams } from '../../../ports/streams.ts';
+import type { ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import { pullVanilla } from '../../proving/gather/vanilla-stream.ts';
 import { interleave } from '../../proving/storage/read-scheduling.ts';
+import { CHECK } from '../../proving/storage/sector-queries.ts';
 import type { CheckOptions, CheckResult, SectorProblem } from './api.ts';
 import { FILES_GONE, type Place } from './copies.ts';
 import type { MinerMembers, StorageMember } from './members.ts';
-import { CHECK, type COMMITMENTS, type ResponseOf } from './wire.ts';
+import type { COMMITMENTS } from './wire.ts';
 
 export interface CheckerPorts {
 	readonly queries: Queries;

@@ -2,10 +2,10 @@
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
+import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
 import type { PathSummary } from './api.ts';
 import { Inventory } from './inventory.ts';
 import type { StorageMember } from './members.ts';
-import { forEachRun, pageOf, pageRange } from './pages.ts';
 
 export interface Place {
 	readonly node: string;

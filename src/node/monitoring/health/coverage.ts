@@ -3,10 +3,11 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
+import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
 import type { Coverage, MinerState, PathSummary } from './api.ts';
 import { type Copies, copiesOf, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
-import { forEachRun, pageOf, pageRange } from './pages.ts';
-import type { LOCATE, RequestOf, ResponseOf, SELECT } from './wire.ts';
+import type { LOCATE, SELECT } from './wire.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
 export interface Risk {

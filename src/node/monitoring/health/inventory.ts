@@ -6,10 +6,11 @@ import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PathSpeed } from '../../../ports/vanilla.ts';
+import type { ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
+import { pageRange, runsOf } from '../../proving/storage/pages.ts';
+import { INVENTORY } from '../../proving/storage/sector-queries.ts';
 import type { StorageMember } from './members.ts';
-import { pageRange, runsOf } from './pages.ts';
-import { INVENTORY, type ResponseOf } from './wire.ts';
 
 type Report = ResponseOf<typeof INVENTORY>;
 

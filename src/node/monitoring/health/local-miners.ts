@@ -2,11 +2,12 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import { locateSector, selectSectors } from './coverage.ts';
 import type { FullNodeWatch } from './full-node-watch.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
 import { explainUnseen, type HealthAlarm } from './sector-alarms.ts';
-import { COMMITMENTS, LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, SELECT } from './wire.ts';
+import { COMMITMENTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export class LocalMiners {
 	readonly fullNode: FullNodeWatch;

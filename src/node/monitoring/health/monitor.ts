@@ -5,13 +5,14 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { ResponseOf } from '../../base/messaging/fields.ts';
 import type { AskOptions, Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
 import { HEALTH_ALARMS } from './sector-alarms.ts';
-import { COMMITMENTS, MINER, type ResponseOf } from './wire.ts';
+import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics'> {}
 

@@ -6,9 +6,10 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
-import { LOCATE, MINER, PARTITIONS, type RequestOf, type ResponseOf, SELECT } from './wire.ts';
+import { LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export interface MinersReport {
 	/** As the chain node measures it. */

@@ -1,19 +1,17 @@
-/** Raises `role-missing` for a miner that no running member serves in a required role, and answers `roster miner`. */
+/** Raises `role-missing` for a miner that no running member serves in a required role. */
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { type Enabled, missingRoles } from '../../base/config/roles.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from './members.ts';
-import { serveMinerRoles } from './miner-roles.ts';
 import { MissingAdapters } from './missing-adapters.ts';
-import { type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 
 export function watchRoles(
-	node: RoleCheckParts &
-		Needs<'settings' | 'alarms' | 'tasks' | 'control'> & {
-			readonly keeper: { onChange(listener: () => void): void };
-		},
+	node: Needs<'settings' | 'roster' | 'core' | 'clock' | 'alarms' | 'tasks'> & {
+		readonly wallet: { miners(): readonly number[] } | undefined;
+		readonly keeper: { onChange(listener: () => void): void };
+	},
 	members: Pick<MemberDirectory, 'list'>,
 	modes: MinerModes,
 ): void {
@@ -42,6 +40,4 @@ export function watchRoles(
 		update();
 	});
 	tasks.every('roles/timer', limits.operationsPollMs, () => update());
-	serveRoleChecks(node);
-	serveMinerRoles(node, members);
 }

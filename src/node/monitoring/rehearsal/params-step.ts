@@ -20,8 +20,6 @@ import type { Attempt, Problem, Step, StepSource } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
-const VERIFIER = { component: 'verifier', subject: 'verifier' } as const;
-
 /** `of` returns the one step of a circuit, which the proof steps share. */
 export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
 	const { config, proofTypes, slotFilters, winningTypes } = parts;
@@ -153,7 +151,7 @@ export class ParamsStep {
 			if (isKey) return [this.#damaged(this.#key, causeText(error))];
 			// A worker that cannot start is retried so rarely that the wait for it times out.
 			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
-			return [workerProblem(this.#parts, VERIFIER, 'the verify worker fails', this.#verifierError ?? error)];
+			return [workerProblem(this.#parts, 'verifier', 'the verify worker fails', this.#verifierError ?? error)];
 		}
 	}
 

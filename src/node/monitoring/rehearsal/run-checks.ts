@@ -2,12 +2,8 @@
 import { raceSignal } from 'race-signal';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Role } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { RoleFault } from '../../base/config/roles.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
-import { stoppedRoles } from '../alerts/faults.ts';
-import { incidentsOf } from '../alerts/incident.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
 export interface Check {
@@ -45,19 +41,4 @@ export function runChecks(
 		});
 		return (await Promise.all(reports)).flat();
 	});
-}
-
-/** The roles that the model of the path would deny this member once the problems became alarms. */
-export function roleFaults(
-	reports: readonly CheckReport[],
-	node: string,
-): readonly (RoleFault & { readonly role: Role })[] {
-	return incidentsOf(
-		reports.flatMap(({ problems }) => problems),
-		node,
-		String,
-		0,
-	).flatMap((incident) =>
-		(stoppedRoles(incident) ?? []).map((role) => ({ role, reason: incident.detail, advice: incident.fix })),
-	);
 }

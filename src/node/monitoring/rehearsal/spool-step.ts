@@ -17,7 +17,7 @@ import { type LocalParts, minersOfSize, ownProblem, provenMiners } from './parts
 import type { Attempt, Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
-const CHECK_WORKER = { component: 'spool', subject: 'check worker' } as const;
+const CHECK_WORKER = 'check worker';
 
 export class SpoolStep {
 	readonly #parts: LocalParts;
@@ -122,7 +122,7 @@ export class SpoolStep {
 	}
 
 	#checkProblem(facts: AlarmFacts): Problem {
-		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER.subject, { ...facts, component: 'spool' });
+		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER, facts);
 	}
 }
 

@@ -1,17 +1,15 @@
 /** Starts the continuous rehearsal, and serves `POST /checks`. */
 
-import { limits } from '../../../domain/limits.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { RoleCheckParts } from '../inventory/role-check.ts';
-import { type Check, roleFaults, runChecks } from './run-checks.ts';
+import { type Check, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
 
-/** The network must be running. Returns the role check's use of the checks. */
+/** The network must be running. */
 export function startRehearsal(
 	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
 	checks: readonly Check[],
-): RoleCheckParts['checkRoles'] {
+): void {
 	const miners = () => servedMinerIds(node.roster(), node.core.self);
 	const sources = checks.flatMap(({ steps }) => steps ?? []);
 	node.settings.follow(['rehearsal']);
@@ -19,9 +17,4 @@ export function startRehearsal(
 	node.control.routes.post('/checks', async (context) =>
 		context.json({ checks: await runChecks(node.clock, checks, node.tasks) }),
 	);
-	return async (miner, signal) =>
-		roleFaults(
-			await runChecks(node.clock, checks, { signal, waitMs: limits.roleCheckWaitMs, miner }),
-			node.core.nameOf(node.core.self),
-		);
 }

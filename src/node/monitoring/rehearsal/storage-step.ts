@@ -231,6 +231,6 @@ export function badSectors(node: string, miner: ActorId, failed: readonly Sector
 	return {
 		code: 'rehearsal-failed',
 		subject: `sectors of ${node}`,
-		facts: { ...facts, node, component: 'path', severity: 'warning' },
+		facts: { ...facts, node, severity: 'warning' },
 	};
 }

@@ -10,12 +10,6 @@ import type { Problem } from './step.ts';
 const MEMORY_SIGNALS: ReadonlySet<unknown> = new Set(['SIGKILL', 'SIGABRT']);
 const MEMORY_TEXT = /allocate memory|memory allocation|ENOMEM|threads cannot be started/i;
 
-/** `component` places the alarm on the proving path. */
-interface Worker {
-	readonly component: 'slot' | 'spool' | 'verifier';
-	readonly subject: string;
-}
-
 /** The error and its causes, outermost first. */
 function chainOf(error: unknown): readonly Error[] {
 	return error instanceof Error ? [error, ...chainOf(error.cause)] : [];
@@ -40,22 +34,16 @@ export function causeText(error: Error): string {
 }
 
 /** `what` is the start of the reason. A program that cannot be started is one problem, whichever workers need it. */
-export function workerProblem(
-	parts: Pick<LocalParts, 'core'>,
-	{ component, subject }: Worker,
-	what: string,
-	error: Error,
-): Problem {
+export function workerProblem(parts: Pick<LocalParts, 'core'>, subject: string, what: string, error: Error): Problem {
 	const node = parts.core.nameOf(parts.core.self);
 	const problem = (reason: string, advice: string): Problem =>
-		ownProblem(parts, 'rehearsal-failed', subject, { reason: `${reason}: ${causeText(error)}`, advice, component });
+		ownProblem(parts, 'rehearsal-failed', subject, { reason: `${reason}: ${causeText(error)}`, advice });
 	if (lacksMemory(error)) {
 		const advice = `Free memory on ${node}, or raise the memory and task limits of its service. \`dmesg\` lists out-of-memory kills.`;
 		return problem(`${what}, probably for lack of memory`, advice);
 	}
 	const unstarted = chainOf(error).find(isSpawnError);
-	if (unstarted !== undefined)
-		return ownProblem(parts, 'rehearsal-failed', unstarted.path, { ...spawnFacts(unstarted), component: 'program' });
+	if (unstarted !== undefined) return ownProblem(parts, 'rehearsal-failed', unstarted.path, spawnFacts(unstarted));
 	const own = chainOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
 	const advice = isPosterError(own) ? `${sentence(own.advice ?? '')} ` : '';
 	return problem(

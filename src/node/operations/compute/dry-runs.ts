@@ -7,9 +7,9 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
-import { CANCEL_DRY_RUN, DRY_RUN } from '../../monitoring/health/wire.ts';
 import type { DryRun, DryRunRequest } from '../../proving/chain/dry-run.ts';
 import { cancelDryRun, requestDryRun } from '../../proving/chain/dry-run-exchange.ts';
+import { CANCEL_DRY_RUN, DRY_RUN } from './wire.ts';
 
 /** Only the announcer can cancel a dry run. Provers then abandon unfinished jobs, and finished proofs stay. */
 export interface Announced {

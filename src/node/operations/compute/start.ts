@@ -8,16 +8,17 @@ import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { readJson } from '../../base/control/body.ts';
 import { type ControlServer, errorBody } from '../../base/control/server.ts';
+import type { RequestOf } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { notFollowed } from '../../monitoring/health/local-miners.ts';
 import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import { checkDeadline } from '../../monitoring/health/reports.ts';
-import { CANCEL_DRY_RUN, DRY_RUN, type RequestOf } from '../../monitoring/health/wire.ts';
 import { type DryRun, type DryRunRequest, makeDryRun } from '../../proving/chain/dry-run.ts';
 import { serveDryRuns } from '../../proving/chain/dry-run-exchange.ts';
 import type { DuePartitions } from '../../proving/chain/due-partitions.ts';
 import { dryRunClient } from './dry-runs.ts';
 import { ComputeRuns } from './runs.ts';
+import { CANCEL_DRY_RUN, DRY_RUN } from './wire.ts';
 
 /** A sanity bound. The chain's real limits are checked later. */
 const index = z.int().min(0).max(0xffff);

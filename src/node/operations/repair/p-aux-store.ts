@@ -9,7 +9,7 @@ import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { fileError, makeFolder, unlessMissing } from '../../base/home/files.ts';
-import { pageOf } from '../../monitoring/health/pages.ts';
+import { pageOf } from '../../proving/storage/pages.ts';
 
 /** comm_c, then comm_r_last. */
 export const P_AUX_BYTES = 64;

@@ -4,10 +4,12 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
+import type { ResponseOf } from '../../base/messaging/fields.ts';
 import { checkBatch, randomChallenge } from '../../monitoring/health/checker.ts';
 import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import type { SectorLocation } from '../../monitoring/health/reports.ts';
-import { COMMITMENTS, INVENTORY, LOCATE, PARTITIONS, type ResponseOf } from '../../monitoring/health/wire.ts';
+import { COMMITMENTS, LOCATE, PARTITIONS } from '../../monitoring/health/wire.ts';
+import { INVENTORY } from '../../proving/storage/sector-queries.ts';
 import type { PAuxStore } from './p-aux-store.ts';
 import { forEachPath, outageOf } from './storage-paths.ts';
 

@@ -8,7 +8,7 @@ import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
-import { forEachRun } from '../../monitoring/health/pages.ts';
+import { forEachRun } from '../../proving/storage/pages.ts';
 
 const KEY = 'vanished';
 const Stored = z.array(z.tuple([z.int(), z.string().nullable(), z.array(z.int()), z.number()]));

@@ -6,8 +6,8 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Inventory } from '../../../../../src/node/monitoring/health/inventory.ts';
-import { CHECK } from '../../../../../src/node/monitoring/health/wire.ts';
 import { fetchChanges, HISTORY_CHANGES } from '../../../../../src/node/monitoring/history/replication.ts';
+import { CHECK } from '../../../../../src/node/proving/storage/sector-queries.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 import { historyRow } from '../../../../support/operations.ts';
 

@@ -5,7 +5,7 @@ import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
-import { FailedCheck } from './wire.ts';
+import { FailedCheck } from './sector-queries.ts';
 
 const Stored = z.array(FailedCheck);
 const NONE = encodeCbor([]);

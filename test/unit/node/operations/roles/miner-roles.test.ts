@@ -5,9 +5,9 @@ import { Hono } from 'hono';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { WINDOW_TYPES } from '../../../../../src/domain/parameters.ts';
-import { serveMinerRoles } from '../../../../../src/node/monitoring/inventory/miner-roles.ts';
-import { serveRoleChecks } from '../../../../../src/node/monitoring/inventory/role-check.ts';
-import { roleFaults } from '../../../../../src/node/monitoring/rehearsal/run-checks.ts';
+import { serveMinerRoles } from '../../../../../src/node/operations/roles/miner-roles.ts';
+import { serveRoleChecks } from '../../../../../src/node/operations/roles/role-check.ts';
+import { roleFaults } from '../../../../../src/node/operations/roles/start.ts';
 
 /** Sleeping takes no time. */
 const clock = {

@@ -11,13 +11,13 @@ import { safeText } from '../../../domain/safe-text.ts';
 import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
-import { challengeGroup, sectorKey } from '../../proving/storage/prefetch-plan.ts';
-import type { VanillaServer } from '../../proving/storage/vanilla-server.ts';
-import type { SectorProblem } from './api.ts';
 import type { DamageStore } from './damage-store.ts';
 import { forEachRun, pageOf, runsOf } from './pages.ts';
-import { CHECK, type FailedCheck, INVENTORY, type RequestOf, type ResponseOf } from './wire.ts';
+import { challengeGroup, sectorKey } from './prefetch-plan.ts';
+import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
+import type { VanillaServer } from './vanilla-server.ts';
 
 export interface LocalPorts {
 	readonly reader: Pick<VanillaServer, 'check'>;
@@ -29,7 +29,7 @@ export interface LocalPorts {
 /** How rust-fil-proofs reports a Merkle path that does not lead to the root. */
 const INVALID_PATH = /generate_single_vanilla_proof: vanilla_proof failed: .* is invalid$/;
 
-type Failure = Omit<SectorProblem, 'node' | 'sector'>;
+type Failure = FailedCheck['failure'];
 
 interface Stored {
 	holdings: Holdings;

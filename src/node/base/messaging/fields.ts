@@ -1,0 +1,44 @@
+/** The chain's values as fields of queries. */
+import { z } from 'zod';
+import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/rle-plus.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import { actorId, deadlineIndex, epoch, hex32, partitionIndex, sectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { isWindowProofType } from '../../../domain/proof.ts';
+import { bytes, count, sectorId, text, u53 } from './bounds.ts';
+import type { Query } from './queries.ts';
+
+export type RequestOf<Q> = Q extends { request: z.ZodType<infer T> } ? T : never;
+export type ResponseOf<Q> = Q extends { response: z.ZodType<infer T> } ? T : never;
+
+export function query<A, B>(
+	name: string,
+	callers: NoInfer<Query<A, B>['callers']>,
+	request: z.ZodType<A>,
+	response: z.ZodType<B>,
+): Query<A, B> {
+	return { name, callers, request, response };
+}
+
+function branded<Plain, T extends Plain>(schema: z.ZodType<Plain, Plain>, brand: (value: Plain) => T): z.ZodType<T> {
+	return z.codec(schema, z.custom<T>(), { decode: brand, encode: (value) => value });
+}
+
+export const optional = text.nullable();
+export const bitfield = (maxSize: number): z.ZodType<Bitfield> =>
+	z.codec(
+		bytes,
+		z.custom<Bitfield>((value) => value instanceof Bitfield),
+		{
+			decode: (value) => decodeMeshBitfield(value, { maxBytes: value.length, maxRuns: maxSize, maxSize }),
+			encode: (value) => encodeMeshBitfield(value),
+		},
+	);
+export const partitionSet = bitfield(limits.manifestSectors);
+export const miner = branded(u53, actorId);
+export const deadline = branded(count, deadlineIndex);
+export const partition = branded(count, partitionIndex);
+export const height = branded(z.int32(), epoch);
+export const hash = branded(z.string().regex(/^[0-9a-f]{64}$/), hex32);
+export const proofType = count.refine(isWindowProofType);
+export const sector = z.object({ number: branded(sectorId, sectorNumber), commR: hash });

@@ -1,0 +1,32 @@
+/** Answers `roster miner`: which members can do each role for a miner. */
+import { limits } from '../../../domain/limits.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { stoppedRoles } from '../../monitoring/alerts/faults.ts';
+import { incidentsOf } from '../../monitoring/alerts/incident.ts';
+import type { MemberDirectory } from '../../monitoring/inventory/members.ts';
+import { type Check, type CheckReport, runChecks } from '../../monitoring/rehearsal/run-checks.ts';
+import { serveMinerRoles } from './miner-roles.ts';
+import { type RoleCheck, type RoleCheckParts, serveRoleChecks } from './role-check.ts';
+
+export function startRoleChecks(
+	node: Omit<RoleCheckParts, 'checkRoles'> & Needs<'control'>,
+	members: Pick<MemberDirectory, 'list'>,
+	checks: readonly Check[],
+): void {
+	const { clock, core } = node;
+	const checkRoles: RoleCheckParts['checkRoles'] = async (miner, signal) =>
+		roleFaults(
+			await runChecks(clock, checks, { signal, waitMs: limits.roleCheckWaitMs, miner }),
+			core.nameOf(core.self),
+		);
+	serveRoleChecks({ ...node, checkRoles });
+	serveMinerRoles(node, members);
+}
+
+/** The roles that the model of the path would deny this member once the problems became alarms. */
+export function roleFaults(reports: readonly CheckReport[], node: string): RoleCheck['faults'] {
+	const problems = reports.flatMap((report) => report.problems);
+	return incidentsOf(problems, node, String, 0).flatMap((incident) =>
+		(stoppedRoles(incident) ?? []).map((role) => ({ role, reason: incident.detail, advice: incident.fix })),
+	);
+}

@@ -1,0 +1,42 @@
+/** The queries that a storage node answers about its sectors (docs/protocol.md). */
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import { SECTOR_FAILURES } from '../../../domain/vanilla.ts';
+import { bytes, count, list, sectorId, text, u53 } from '../../base/messaging/bounds.ts';
+import { bitfield, hash, miner, optional, proofType, query, sector } from '../../base/messaging/fields.ts';
+import { MINER_NODES } from '../../base/messaging/queries.ts';
+
+const failure = z.object({ path: optional, cause: z.enum(SECTOR_FAILURES), detail: text });
+export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.number().min(0) }).exactOptional();
+
+/** A storage node's index, as the changes after revision `since` of the process `run`. */
+export const INVENTORY = query(
+	'inventory',
+	MINER_NODES,
+	z.object({ miner, run: text, since: count }),
+	z.object({
+		run: text,
+		revision: count,
+		more: z.boolean(),
+		paths: list(z.object({ path: optional, id: optional, problem: optional, speed }), limits.queryItems),
+		/** A page number and its runs: little-endian u16 first offset, last offset and position in `paths`. */
+		pages: list(z.tuple([u53, bytes.refine(({ length }) => length % 6 === 0)]), Math.ceil(limits.inventoryBytes / 6)),
+		/** By path. The cause and detail are those of one of the sectors. */
+		failed: list(failure.extend({ sectors: bitfield(limits.failedSectors) }), limits.queryItems),
+	}),
+);
+
+/** A challenge that a storage node could not answer. */
+export const FailedCheck = z.object({ challenge: z.object({ miner, proofType, randomness: hash }), sector, failure });
+export type FailedCheck = z.infer<typeof FailedCheck>;
+
+/** Sectors that the response omits are still being read. */
+export const CHECK = query(
+	'check',
+	MINER_NODES,
+	z.object({ miner, proofType, randomness: hash, sectors: list(sector, limits.checkSectors) }),
+	z.object({
+		good: list(sectorId, limits.checkSectors),
+		failed: list(failure.extend({ sector: sectorId }), limits.checkSectors),
+	}),
+);
