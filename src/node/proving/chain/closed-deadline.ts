@@ -46,7 +46,10 @@ export async function readClosedDeadline(
 
 /** A tipset at the height, or soon after it if that is a null round. */
 async function tipSetFrom(chain: PastChain, height: number, head: TipSet): Promise<TipSet> {
-	if (head.height < height) throw new PosterError('chain-timeout', `the chain has not reached epoch ${height}`);
+	if (head.height < height)
+		throw new PosterError('chain-timeout', `the chain has not reached epoch ${height}`, {
+			advice: 'Wait for the full node to sync.',
+		});
 	for (let step = 0; height + step < head.height; step = 2 * step + 1) {
 		const found = await chain.tipSetByHeight(epoch(height + step), head.key);
 		if (found.height >= height) return found;
