@@ -65,7 +65,7 @@ test('a new miner is scanned at once, even if it was added during a scan', async
 	assert.equal(events.length, 3);
 });
 
-test('a storage problem raises an alarm until it ends, and the holdings stay', async (t) => {
+test('a storage problem raises an alarm until a scan shows its end, and the holdings stay', async (t) => {
 	const troubled = (kind: string) => held([1], [{ path: '/nfs', kind, reason: 'test' }]);
 	const scans = [troubled('slow'), troubled('unavailable'), undefined, held([1])];
 	const dead = new PosterError('vanilla-unavailable', 'test');
@@ -75,8 +75,8 @@ test('a storage problem raises an alarm until it ends, and the holdings stay', a
 		'+storage-slow /nfs',
 		'+storage-unavailable /nfs',
 		'-storage-slow /nfs',
-		'-storage-unavailable /nfs',
 		'+storage-unavailable worker',
+		'-storage-unavailable /nfs',
 		'-storage-unavailable worker',
 	]);
 	assert.equal(events.length, 1);
