@@ -36,7 +36,7 @@ export function checksOf(mesh: Mesh): Check[] {
 	];
 }
 
-/** `chain-stalled` comes with the health reports. */
+/** `chain-stalled` comes with the health reports. It also follows a refused token, which does not count as an outage. */
 function fullNodeChecks(node: string): Check[] {
 	const lost = withDerivedAlarms({ self: idOf(node), isChainLost: true, items: [], alarms: [] });
 	const url = `ws://lotus-of-${node}/rpc/v1`;
@@ -46,7 +46,7 @@ function fullNodeChecks(node: string): Check[] {
 		facts(`${url} refuses the token`, { permission: 'sign', path: '/token' }),
 	);
 	return [
-		{ node, delayMs: SOON_MS, find: (damage) => when(damage.has(node, 'outage', 'token'), ...lost) },
+		{ node, delayMs: SOON_MS, find: (damage) => when(damage.has(node, 'outage'), ...lost) },
 		{ node, delayMs: limits.tokenCheckMs, find: (damage) => when(damage.has(node, 'token'), token) },
 	];
 }

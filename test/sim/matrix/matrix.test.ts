@@ -77,9 +77,10 @@ async function judgeStory(mesh: Mesh, story: Story): Promise<string[]> {
 	const healthy = monitor.verdicts;
 	const togetherWith = (fault) => story.find((faults) => faults.includes(fault));
 	const naming = (fault) => notificationsOf(fault, togetherWith(fault), sent);
-	const checkSafe = (damage: Damage) => {
+	/** `known` may leave out the faults that have not shown yet. */
+	const checkSafe = (known = monitor.damage) => {
 		for (const [index, miner] of MINERS.entries()) {
-			if (monitor.verdicts[index].state === 'safe' && !lands(damage, miner))
+			if (monitor.verdicts[index].state === 'safe' && !lands(monitor.damage, miner) && !lands(known, miner))
 				problems.add(`${address(miner)} is safe, but its deadline does not land`);
 		}
 	};
@@ -101,10 +102,10 @@ async function judgeStory(mesh: Mesh, story: Story): Promise<string[]> {
 		await monitor.runTo(monitor.epoch + NAMING_EPOCHS, watch);
 		for (const fault of faults.filter((one) => !monitor.damage.hides(one) && naming(one).length === 0))
 			problems.add(`no notification names ${label(fault)} in time`);
-		checkSafe(monitor.damage);
+		checkSafe();
 	}
 	await monitor.runTo(END_EPOCH, watch);
-	checkSafe(monitor.damage);
+	checkSafe();
 	const faults = story.flat();
 	for (const fault of faults.filter((one) => naming(one).length > 1))
 		problems.add(`${label(fault)} is notified again: ${naming(fault).map(briefly).join('; ')}`);

@@ -94,7 +94,7 @@ export class Monitor {
 			this.#alerts.set(name, new Alerts({ ...ports, self, values, config, receivers, observe, inTurn }));
 		}
 		for (const name of mesh.chains) {
-			const head = () => (this.damage.has(name, 'outage', 'token') ? undefined : { height: this.#headOf(name) });
+			const head = () => (this.damage.has(name, 'outage') ? undefined : { height: this.#headOf(name) });
 			const options = { name: () => name, head, meshEpoch: () => this.epoch, epochMs: () => EPOCH_MS, isPublic: false };
 			this.#fullNodes.set(name, new FullNodeWatch(clock, options));
 		}
@@ -124,7 +124,7 @@ export class Monitor {
 			this.#seen = faults.filter(isSeen);
 			return this.#readMiners();
 		});
-		for (const node of this.#mesh.chains.filter((name) => damage.has(name, 'stall')))
+		for (const node of this.#mesh.chains.filter((name) => damage.has(name, 'stall', 'token')))
 			this.#after(limits.chainStallEpochs * EPOCH_MS, () => this.#share(node));
 	}
 
@@ -223,7 +223,7 @@ export class Monitor {
 
 	#alarmsOf(node: string) {
 		const stalled = (name) =>
-			this.damage.has(name, 'stall') ? this.#fullNodes.get(name).alarms(this.#summaries()) : [];
+			this.damage.has(name, 'stall', 'token') ? this.#fullNodes.get(name).alarms(this.#summaries()) : [];
 		if (node === OBSERVER) {
 			// It asks the best chain node, whose answer includes the alarms of its full node.
 			const { chains } = this.#mesh;
