@@ -136,7 +136,10 @@ export function explain(
 		return cause === undefined ? incident : rootOf(cause);
 	};
 	const isOpen = ({ id, causedBy }: Incident): boolean => causedBy === undefined && !standalone.has(id);
-	const ordered = all.toSorted((a, b) => rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs);
+	// The first of equal incidents must get its own cause before it can stand for the others.
+	const ordered = all.toSorted(
+		(a, b) => rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id),
+	);
 	// `deadline-missed` replaces `deadline-at-risk`, whose cause it takes over.
 	const causes = [...ordered, ...earlier.filter((one) => componentOf(one) === 'deadline' && !byId.has(one.id))];
 	const byComponent = Map.groupBy(causes, componentOf);

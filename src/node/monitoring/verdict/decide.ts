@@ -49,7 +49,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];
-	const isTested = checks.every(({ state }) => state !== 'unknown');
+	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
+	const isTested = causes.some(stopsAll) || checks.every(({ state }) => state !== 'unknown');
 	const severities = new Map(
 		incidents
 			.filter(isMemberFault)
