@@ -36,6 +36,8 @@ const nameOf = (story: Story) => story.map((faults) => faults.map(label).join(' 
 function storiesOf(mesh: Mesh): Story[] {
 	const pairs = (ONLY || hasPairs(mesh) ? pairsOf(mesh) : []).flatMap(([a, b], index) => {
 		const orders = [[[a, b]], [[a], [b]], [[b], [a]]];
+		// A member that loses all others at once cannot tell that from its own isolation, and rightly reports one fault.
+		if (mesh.members.length === 3 && a.kind === 'member' && b.kind === 'member') orders.shift();
 		// Meshes of different modes have the same pairs, and take them in different orders.
 		return ONLY ? orders : [orders[(index + mesh.name.length) % orders.length]];
 	});
