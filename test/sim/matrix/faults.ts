@@ -63,13 +63,16 @@ export function faultsOf(mesh: Mesh, side = 0): Fault[] {
 	];
 }
 
+export function shareRole(a: Fault, b: Fault): boolean {
+	const rolesOf = ({ node = 'sender', peer }) => [node, peer].flatMap((name) => name?.split('-')[0] ?? []);
+	return rolesOf(a).some((role) => rolesOf(b).includes(role));
+}
+
 /** Every pair of components, up to the symmetry between a member and its spare. */
 export function pairsOf(mesh: Mesh): (readonly [Fault, Fault])[] {
 	const [first, second] = [faultsOf(mesh), mesh.hasSpares ? faultsOf(mesh, 1) : []];
 	const isOneComponent = (a, b) => a.node === b.node && FULL_NODE.includes(a.kind) && FULL_NODE.includes(b.kind);
 	// Between faults of different roles, it makes no difference which member of a role has one.
-	const rolesOf = ({ node = 'sender', peer }) => [node, peer].flatMap((name) => name?.split('-')[0] ?? []);
-	const shareRole = (a, b) => rolesOf(a).some((role) => rolesOf(b).includes(role));
 	return first.flatMap((a, index) => {
 		const others = [...first.slice(index + 1), ...second.slice(index).filter((b) => shareRole(a, b))];
 		return others.filter((b) => !isOneComponent(a, b)).map((b) => [a, b]);

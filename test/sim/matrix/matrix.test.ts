@@ -8,7 +8,7 @@ import { limits } from '../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../src/node/monitoring/alerts/derived.ts';
 import { type Notification, notificationText } from '../../../src/node/monitoring/alerts/notification.ts';
 import { alarm } from '../../support/alert-mesh.ts';
-import { Damage, type Fault, faultsOf, label, namingOf, pairsOf } from './faults.ts';
+import { Damage, type Fault, faultsOf, label, namingOf, pairsOf, shareRole } from './faults.ts';
 import { lands } from './lands.ts';
 import { address, type Mesh, MINERS, meshOf } from './meshes.ts';
 import { Monitor } from './monitor.ts';
@@ -21,7 +21,8 @@ const NAMING_EPOCHS = 20;
 const END_EPOCH = 2 * NAMING_EPOCHS + limits.unknownAlarmEpochs + 10;
 
 const withAndWithoutSpares = (kind, caller?) => [false, true].map((hasSpares) => meshOf(kind, hasSpares, caller));
-const OWN = ['active', 'standby', 'shadow'].flatMap((mode) => withAndWithoutSpares(mode));
+const MODES = ['active', 'standby', 'shadow'];
+const OWN = MODES.flatMap((mode) => withAndWithoutSpares(mode));
 const ATTACHED = ['watch', 'no chain'].flatMap((kind) =>
 	['lotus', 'curio', 'damocles'].flatMap((caller) => withAndWithoutSpares(kind, caller)),
 );
@@ -35,6 +36,9 @@ const nameOf = (story: Story) => story.map((faults) => faults.map(label).join(' 
 
 function storiesOf(mesh: Mesh): Story[] {
 	const pairs = (ONLY || hasPairs(mesh) ? pairsOf(mesh) : []).flatMap(([a, b], index) => {
+		// Spares cover both faults of such a pair, so each needs a simulator run. The three modes divide them.
+		const isDivided = !ONLY && mesh.hasSpares && mesh.caller === undefined && !shareRole(a, b);
+		if (isDivided && MODES[Math.floor(index / 3) % MODES.length] !== mesh.mode) return [];
 		const orders = [[[a, b]], [[a], [b]], [[b], [a]]];
 		// A member that loses all others at once cannot tell that from its own isolation, and rightly reports one fault.
 		if (mesh.members.length === 3 && a.kind === 'member' && b.kind === 'member') orders.shift();
