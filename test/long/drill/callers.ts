@@ -26,7 +26,7 @@ const CALLERS = {
 	async lotus(_rig: Rig, stack: AsyncDisposableStack): Promise<Caller> {
 		const miner = await fakeLotusMiner();
 		stack.defer(miner.close);
-		stack.use(setInterval(miner.heartbeat, LOTUS_HEARTBEAT_MS));
+		stack.use(setInterval(() => void miner.heartbeat(), LOTUS_HEARTBEAT_MS));
 		miner.methods.ActorAddress = () => `f0${MINER}`;
 		return {
 			config: { lotus_worker: { api_info: [miner.apiInfo], listen: `127.0.0.1:${await quietPort()}` } },
