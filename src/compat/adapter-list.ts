@@ -16,6 +16,8 @@ export interface Adapter {
 	readonly window: boolean;
 	readonly winning: boolean;
 	lastRequestWallMs: number | null;
+	/** True while an adapter that calls the other system is not connected to it. */
+	connecting?: boolean;
 }
 
 type Problem = { readonly reason: string; readonly advice: string };

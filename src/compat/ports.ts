@@ -30,8 +30,14 @@ export function poll(
 ): void {
 	const startedMs = clock.now();
 	let pauseMs: number = limits.compatPollMs;
+	adapter.connecting = true;
+	const succeeded = (): void => {
+		adapter.connecting = false;
+		adapters.report(adapter);
+	};
 	const failed = (error: unknown): void => {
 		if (signal.aborted) return;
+		adapter.connecting = true;
 		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
@@ -44,7 +50,7 @@ export function poll(
 	};
 	const attempt = (): Promise<void> => {
 		pauseMs = limits.compatPollMs;
-		return step().then(() => adapters.report(adapter), failed);
+		return step().then(succeeded, failed);
 	};
 	tasks.every(adapter.name, () => pauseMs, attempt, signal);
 }

@@ -108,6 +108,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			miners: () => [MINER],
 			storage: () => [...stores].map(([one, store]) => ({ id: nodeId(one), name: one, ...store })),
 			chain: () => (name === 'chain' ? [] : [nodeId('chain')]),
+			hasChain: () => true,
 			lotusPaths: () => script.lotusPaths,
 			mode: () => script.mode ?? 'active',
 			epochMs: () => EPOCH_MS,

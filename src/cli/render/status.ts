@@ -84,7 +84,7 @@ function adapterText(adapter: AdapterRow, wallMs: number): string {
 }
 
 function stateText({ state, alarm }: Connection): string {
-	return { ready: 'ready', failing: `FAILING (${alarm})`, 'node-down': 'NODE DOWN' }[state];
+	return { ready: 'ready', connecting: 'connecting', failing: `FAILING (${alarm})`, 'node-down': 'NODE DOWN' }[state];
 }
 
 /** A release 0.1 node does not report `inactiveRoles`. */

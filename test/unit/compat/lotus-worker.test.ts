@@ -329,3 +329,14 @@ test('each worker is listed with its miner and last request, and its alarm is a 
 	const { severity, miner } = ports.alarms.get(winning.name);
 	assert.deepEqual([severity, miner], ['warning', `f0${MINER}`]);
 });
+
+test('a worker is listed as connecting while it is not registered, also before its alarm', async (t) => {
+	const { ports, tick } = await setUp(t);
+	const connecting = () => ports.adapters.list().map((adapter) => adapter.connecting);
+	ports.slots.winning = 0;
+	await tick();
+	assert.deepEqual([connecting(), ports.alarms.size], [[false, true], 0]);
+	ports.slots.winning = 1;
+	await tick();
+	assert.deepEqual(connecting(), [false, false]);
+});

@@ -17,6 +17,8 @@ export interface MinerMembers {
 	storage(miner: ActorId): readonly StorageMember[];
 	/** The other reachable chain nodes, highest epoch first. */
 	chain(miner: ActorId): readonly NodeId[];
+	/** Whether the roster has a chain node for the miner, reachable or not. */
+	hasChain(miner: ActorId): boolean;
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
 	lotusPaths(miner: ActorId): readonly string[];
 	/** As of the last view of this node's full node. */

@@ -92,7 +92,9 @@ export class HealthMonitor implements Health {
 			errors.find(({ code }) => code.startsWith('chain-')) ??
 			new PosterError('chain-no-node', `no chain node answered for ${minerAddress(miner)}`, {
 				cause: errors[0],
-				advice: 'Check with `poster-node nodes` that a chain node is up and runs a release after 0.1.',
+				advice: members.hasChain(miner)
+					? 'Check with `poster-node nodes` that a chain node is up and runs a release after 0.1.'
+					: 'The roster has no chain node for this miner. To add a full node in watch mode, see docs/migrating.md#watch-mode.',
 			})
 		);
 	}

@@ -105,6 +105,7 @@ function minerMembers({ core, roster }: Needs<'core' | 'roster'>): Omit<MinerMem
 				.filter(({ self, isReachable }) => !self && isReachable)
 				.sort((a, b) => b.epoch - a.epoch)
 				.map(({ id }) => id),
+		hasChain: (miner) => core.members('chain', miner).length > 0,
 		mode: (miner) => core.chainView(miner)?.mode?.mode ?? 'unknown',
 		epochMs: () => core.longEpochMs(),
 	};

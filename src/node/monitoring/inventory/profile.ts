@@ -47,6 +47,8 @@ const Adapter = z.object({
 	winning: z.boolean(),
 	/** Since the node started. Later requests within `limits.adapterRequestMs` do not change it. */
 	lastRequestWallMs: z.int().nullable(),
+	/** True while an adapter that calls the other system is not connected to it. */
+	connecting: z.boolean().optional(),
 });
 
 const Profile = z.object({

@@ -34,7 +34,9 @@ export function causeText(row: BlockRow): string {
 export function adviceFor(row: BlockRow): string {
 	if (!isOurFault(row)) return "Check the block producer's log and clock, and the sync and peers of its full node.";
 	if (isReadSlowest(row)) return `Check the disk that holds ${sectorText(row)}.`;
-	return `Run \`poster-node doctor\` on ${row.prover ?? `${row.node} and on the provers with [winning]`}.`;
+	const doctor = `\`poster-node doctor\` on ${row.prover ?? `${row.node} and on the provers with [winning]`}`;
+	if (row.cause !== 'slow') return `Run ${doctor}.`;
+	return `If \`poster-node blocks\` shows several wins at that time, add another prover with [winning]. Otherwise, run ${doctor}.`;
 }
 
 function isReadSlowest({ sector, readMs, totalMs, error }: BlockRow): boolean {
@@ -46,7 +48,8 @@ function slowStep(row: BlockRow): string {
 	const { readMs, totalMs, prover } = row;
 	if (isReadSlowest(row))
 		return `Reading ${sectorText(row)} ${readMs === null ? 'did not finish' : `took ${duration(readMs)}`}.`;
-	return prover === null ? 'No prover finished.' : `The proof on ${prover} took ${duration(totalMs - (readMs ?? 0))}.`;
+	if (prover === null) return 'No prover finished.';
+	return `The proof on ${prover} took ${duration(totalMs - (readMs ?? 0))}, including any wait in its queue.`;
 }
 
 function sectorText({ sector, storage, path }: BlockRow): string {

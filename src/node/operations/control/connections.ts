@@ -8,12 +8,14 @@ import type { Profile } from '../../monitoring/inventory/profile.ts';
 export interface Connection {
 	/** The member that has the connection. */
 	readonly node: string;
-	readonly state: 'ready' | 'failing' | 'node-down';
+	readonly state: 'ready' | 'connecting' | 'failing' | 'node-down';
 	/** The code of the alarm that makes it `failing`. */
 	readonly alarm: string | null;
 }
 
-export interface AdapterRow extends Connection, Omit<NonNullable<Profile['adapters']>[number], 'miners'> {
+export interface AdapterRow
+	extends Connection,
+		Omit<NonNullable<Profile['adapters']>[number], 'miners' | 'connecting'> {
 	/** Null means any miner that the roster assigns to the node. */
 	readonly miners: readonly string[] | null;
 }
@@ -35,11 +37,15 @@ export function connectionsOf(members: readonly Member[], incidents: readonly In
 	const byName = members.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
 	return {
 		adapters: byName.flatMap((member) =>
-			(member.profile?.adapters ?? []).map((adapter) => ({
-				...stateOf(member, adapter.name),
-				...adapter,
-				miners: adapter.miners?.map((id) => minerAddress(actorId(id))) ?? null,
-			})),
+			(member.profile?.adapters ?? []).map(({ connecting, ...adapter }): AdapterRow => {
+				const connection = stateOf(member, adapter.name);
+				return {
+					...connection,
+					...(connecting && connection.state === 'ready' && { state: 'connecting' }),
+					...adapter,
+					miners: adapter.miners?.map((id) => minerAddress(actorId(id))) ?? null,
+				};
+			}),
 		),
 		fullNodes: byName.flatMap((member) =>
 			(member.profile?.fullNodes ?? []).map((url) => ({

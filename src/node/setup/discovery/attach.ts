@@ -11,6 +11,7 @@ import { shellCommand } from '../../../domain/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Findings } from './findings.ts';
+import { refusesAdminToken } from './probes.ts';
 import type { Survey } from './survey.ts';
 
 export interface Attachment {
@@ -21,7 +22,7 @@ export interface Attachment {
 
 const CURIO_ADDRESS = '127.0.0.1:9820';
 
-/** `home` is the node's home. Rejects `usage` without the API of lotus-miner, or like `readToken`. */
+/** `home` is the node's home. Rejects `usage` without the API and an admin token of lotus-miner, or like `readToken`. */
 export async function attachmentFor(caller: Caller, { findings, flags }: Survey, home: string): Promise<Attachment> {
 	const { sections, steps } = await { lotus, curio, damocles }[caller](findings, home);
 	const folder = flags.testParameters;
@@ -40,11 +41,15 @@ async function lotus(findings: Findings): Promise<Attachment> {
 	const api = findings.get('minerApi');
 	const info = api && parseApiInfo(api.url, 'v0');
 	const token = api?.tokenFile === undefined ? info?.token : await readToken(api.tokenFile);
-	if (info === undefined || token === undefined) {
+	const advice =
+		'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.';
+	if (api === undefined || info === undefined || token === undefined)
 		throw new PosterError('usage', '--attach lotus needs the API address and an admin token of lotus-miner', {
-			advice:
-				'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.',
+			advice,
 		});
+	if (await refusesAdminToken(api, findings)) {
+		const message = `lotus-miner does not accept the token from ${findings.origin('minerApi')} as an admin token`;
+		throw new PosterError('usage', message, { advice });
 	}
 	const isLocal = isLoopback(new URL(info.href).hostname.replace(/^\[|\]$/g, ''));
 	const remote =

@@ -55,9 +55,30 @@ async function sectorSize(call: Call, miner: string, network: string): Promise<S
 	}
 }
 
+/** The client's errors call every server a full node. */
+async function connectMiner(endpoint: Endpoint): Promise<Call> {
+	const call = await connect(endpoint, 'v0');
+	return (method, params, read) =>
+		call(method, params, read).catch((error: unknown) => {
+			if (!isPosterError(error)) throw error;
+			throw new PosterError(error.code, error.message.replace('the full node', 'lotus-miner'), { cause: error });
+		});
+}
+
+/** Makes a call that needs an admin token. A miner that does not answer becomes a note. */
+export function refusesAdminToken(endpoint: Endpoint, findings: Findings): Promise<boolean | undefined> {
+	return findings.optional('the check of the admin token', async () => {
+		const call = await connectMiner(endpoint);
+		return call('StorageLocal', [], () => false).catch((error: unknown) => {
+			if (isPosterError(error, 'chain-permission')) return true;
+			throw error;
+		});
+	});
+}
+
 /** The methods are those of lotus `api/api_storage.go`. Only StorageLocal needs an admin token. */
 export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<Source> {
-	const call = await connect(endpoint, 'v0');
+	const call = await connectMiner(endpoint);
 	const address = await call('ActorAddress', [], (result) => readString(result, 'miner address'));
 	const size = await call('ActorSectorSize', [address], String);
 	const source = { origin: 'lotus-miner', miners: [parseMiner(address)], sectorSizes: [parseSectorSize(size)] };

@@ -40,5 +40,6 @@ function failingFirst<Row extends Connection>(rows: readonly Row[]): Row[] {
 }
 
 function stateTag({ state, alarm }: Connection): VNode {
+	if (state === 'connecting') return tag('warning', state);
 	return tag(state === 'ready' ? 'ok' : 'critical', alarm ?? state.replace('-', ' '));
 }

@@ -67,3 +67,14 @@ test('a verdict for the largest integer makes only that node unavailable', async
 		['odd unavailable', 'store short'],
 	);
 });
+
+test('without an answer from a chain node, the advice depends on whether the roster has one', async () => {
+	const { onProver } = healthWorld({});
+	for (const [hasChain, advice] of [
+		[true, /a chain node is up/],
+		[false, /no chain node .*#watch-mode/],
+	]) {
+		Object.assign(onProver.ports.members, { chain: () => [], hasChain: () => hasChain });
+		await assert.rejects(onProver.refresh(MINER), { code: 'chain-no-node', advice });
+	}
+});

@@ -63,3 +63,10 @@ test("a connection takes its state from its own member and that member's alarms"
 		'node-down',
 	]);
 });
+
+test('an adapter that has not registered is connecting, until it has an alarm', () => {
+	const members = [member({ adapters: [{ name: 'lotus-winning/x', miners: null, connecting: true }] })];
+	const stateWith = (...incidents) => connectionsOf(members, incidents).adapters[0].state;
+	assert.equal(stateWith(), 'connecting');
+	assert.equal(stateWith({ code: 'adapter-disconnected', subject: 'lotus-winning/x', nodes: ['a'] }), 'failing');
+});

@@ -22,6 +22,7 @@ import { SENDER } from '../../../../support/founder.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 
 const TOKEN = 'eyJhbGciOiJIUzI1NiIsInR5cCI6IkpXVCJ9.eyJBbGxvdyI6WyJyZWFkIl19.s3cret';
+const READ_TOKEN = `${TOKEN}-read`;
 const root = await mkdtemp(join(tmpdir(), 'poster-discovery-'));
 const at = (path) => join(root, path);
 const answers = {
@@ -33,8 +34,13 @@ const answers = {
 };
 async function respond(request, response) {
 	if (request.url === '/down') return void request.socket.destroy();
-	if (request.headers.authorization !== `Bearer ${TOKEN}`) return void response.writeHead(401).end();
+	const token = request.headers.authorization?.replace('Bearer ', '');
+	if (token !== TOKEN && token !== READ_TOKEN) return void response.writeHead(401).end();
 	const { id, method, params } = await json(request);
+	if (token === READ_TOKEN && method === 'Filecoin.StorageLocal') {
+		const message = "missing permission to invoke 'StorageLocal' (need 'admin')";
+		return void response.end(JSON.stringify({ id, error: { code: 1, message } }));
+	}
 	// A Sophon gateway forwards a call to the full node only if it has this header.
 	if (request.url === '/rpc/v1' && request.headers['x-venus-api-namespace'] !== 'v1.FullNode') {
 		return void response.end(JSON.stringify({ id, error: { code: -32601, message: `method '${method}' not found` } }));
@@ -326,4 +332,16 @@ test('init --attach leaves WinningPoSt off if the test parameters lack it, so th
 	const { config, notes } = await attach({}, 'curio', ...flags);
 	assert.equal(config.winning, undefined);
 	assert.match(notes.join(), /generate-test .* --kind winning/);
+});
+
+test('init --attach lotus stops at a token that lotus-miner refuses, but not at a lotus-miner that is down', async () => {
+	for (const info of [`wrong:${API}`, `${READ_TOKEN}:${API}`]) {
+		const { error } = await attach({ MINER_API_INFO: info }, 'lotus', '--miner', 'f01000', '--storage', at('disk'));
+		assert.match(error.message, /^lotus-miner does not accept the token from MINER_API_INFO/);
+		assert.match(error.advice, /lotus-miner auth api-info --perm admin/);
+	}
+	const { config, notes } = await attach({ MINER_API_INFO: `${TOKEN}:${DOWN}` }, 'lotus', '--miner', 'f01000');
+	assert.notEqual(config.lotusWorker, undefined);
+	assert.match(notes.join(), /check of the admin token: lotus-miner at \S+ cannot be reached/);
+	assert.doesNotMatch(notes.join(), /the full node at/);
 });
