@@ -2,7 +2,7 @@
 import { ALARMS } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
-import { brokenBy, componentOf, endingOf, hostsOf, membersAtFault, minersOf } from './faults.ts';
+import { brokenBy, componentOf, endingOf, hostsOf, membersAtFault, minersOf, overlap } from './faults.ts';
 import type { Incident } from './incident.ts';
 
 interface Pair {
@@ -16,11 +16,6 @@ interface Pair {
 
 const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
 const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
-
-/** An unknown side matches everything. */
-function overlap(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
-	return a === undefined || b === undefined || a.some((one) => b.includes(one));
-}
 
 function sameMiner({ effect, cause }: Pair): boolean {
 	return overlap(minersOf(effect), minersOf(cause));
@@ -67,6 +62,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		// Some subjects are only the name of a member.
 		const isSame = effect.subject === cause.subject || [effect, cause].every((one) => hostsOf(one)[0] === one.subject);
 		if (component !== null && COMPONENTS[component].isShared && isSame && isTogether) return true;
+		// Every later message waits behind the first that is stuck.
+		if (brokenBy(cause) === 'message' && overlap(minersOf(effect), minersOf(cause))) return true;
 		const isAtOnce = gapMs < delays.fireMs || endingOf(cause) === 'quiet';
 		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
 	},

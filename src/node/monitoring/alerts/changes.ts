@@ -1,7 +1,7 @@
 /** Compares the mesh's incidents with a receiver's receipts, and says what would bring the receiver up to date. */
 import type { Severity } from '../../../domain/alarms.ts';
 import { explain, mayBeEffect } from './causes.ts';
-import { componentOf, endingOf, isAftermath, isLoss, minersOf } from './faults.ts';
+import { componentOf, endingOf, isAftermath, isLoss, minersOf, overlap } from './faults.ts';
 import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from './group.ts';
 import type { Incident } from './incident.ts';
 import { hasEnded, type MeshStatus } from './mesh-alarms.ts';
@@ -165,8 +165,17 @@ export class Changes {
 		// The miner may have had faulty sectors before, so they need not be a consequence of the miss.
 		if (isLoss(incident) && componentOf(incident) === 'deadline')
 			return this.#mesh.incidents.filter((one) => isFaulty(one) && minersOf(incident)?.includes(one.subject));
+		if (endingOf(incident) === 'event') return [];
 		const losses = consequences.filter((one) => isFaulty(one) || isLoss(one));
-		return hasGrown(sectors, sectorsOf(losses)) ? [] : losses;
+		// The deadline may have been notified by itself, and is no consequence then.
+		const deadlines = this.#mesh.incidents.filter(
+			(one) =>
+				componentOf(one) === 'deadline' &&
+				!losses.includes(one) &&
+				(incident.deadline ?? one.deadline) === one.deadline &&
+				overlap(minersOf(incident), minersOf(one)),
+		);
+		return hasGrown(sectors, sectorsOf(losses)) ? [] : [...losses, ...deadlines];
 	}
 
 	#awaitRecovery(receipt: ReceiptBody, consequences: readonly Incident[]): void {

@@ -9,7 +9,9 @@ function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
 	return Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
 }
 
-export function componentOf(incident: Incident): Component | null {
+export function componentOf(
+	incident: Pick<Incident, 'code' | 'subject' | 'error' | 'severity' | 'raisedSeverity'>,
+): Component | null {
 	const { subject, error, severity, raisedSeverity = severity } = incident;
 	const component = rowOf(incident)?.component ?? null;
 	return typeof component === 'function' ? component({ subject, error, severity: raisedSeverity }) : component;
@@ -60,4 +62,9 @@ export function minersOf(incident: Incident): readonly string[] | undefined {
 	// A fault of a whole member may name the miners that it hits first.
 	if (rowOf(incident)?.blames !== undefined) return undefined;
 	return miners ?? /^f0\d+(?=$|[ /])/.exec(subject)?.slice(0, 1);
+}
+
+/** An unknown side matches everything. */
+export function overlap(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
+	return a === undefined || b === undefined || a.some((one) => b.includes(one));
 }

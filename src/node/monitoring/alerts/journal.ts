@@ -31,7 +31,8 @@ export class Journal {
 				incident,
 				isCritical: incident.severity === 'critical' || known?.isCritical === true,
 				sectors: Math.max(sectorsOf([incident]), known?.sectors ?? 0),
-				cause: incidents.find(({ id }) => id === incident.causedBy)?.code ?? known?.cause,
+				cause:
+					incidents.find(({ id, code }) => id === incident.causedBy && code !== incident.code)?.code ?? known?.cause,
 			};
 		};
 		this.#open = new Map(incidents.map((incident) => [incident.id, entryOf(incident)]));

@@ -10,7 +10,7 @@ import type { SharedValues, ValueType } from '../../base/messaging/shared-values
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import { explain } from './causes.ts';
 import type { Delays } from './delays.ts';
-import { brokenBy, endingOf } from './faults.ts';
+import { brokenBy, componentOf, endingOf } from './faults.ts';
 import { fitStatement, type Incident, incidentSchema, incidentsOf, mergeIncidents } from './incident.ts';
 import { judged, type VerdictSource } from './verdicts.ts';
 
@@ -83,15 +83,20 @@ export interface Observation {
 }
 
 /**
- * False while the incident's absence may only mean that a node has not found it again since its start, or no longer sees
- * the chain.
+ * False while the incident's absence may only mean that its members have not found it again since their start, or no
+ * longer see the chain.
  */
-export function hasEnded(incident: Pick<Incident, 'code' | 'subject' | 'nodes'>, mesh: MeshStatus): boolean {
+export function hasEnded(
+	incident: Pick<Incident, 'code' | 'subject' | 'severity' | 'nodes'>,
+	mesh: MeshStatus,
+): boolean {
 	const { code, subject, nodes } = incident;
 	if (code === 'member-down') return !mesh.unseen.has(subject);
+	const component = componentOf(incident);
+	const needsChain = component === 'head' || endingOf(incident) === 'loss';
 	const isBlind = (name: string): boolean =>
 		mesh.incidents.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
-	return !nodes.some((name) => mesh.starting.has(name)) && !(endingOf(incident) === 'loss' && nodes.every(isBlind));
+	return !nodes.some((name) => mesh.starting.has(name)) && !(needsChain && nodes.every(isBlind));
 }
 
 export class MeshAlarms {

@@ -1,6 +1,7 @@
 /** What a receiver is told about one fault, and its text. */
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
+import { membersAtFault, stoppedRoles } from './faults.ts';
 import { sectorsOf } from './group.ts';
 import { headline, type Incident } from './incident.ts';
 import type { MinerVerdict } from './verdicts.ts';
@@ -13,6 +14,8 @@ export interface Notification {
 	readonly consequences?: readonly Incident[];
 	/** The number of affected sectors, if the fault is notified again because it has grown. */
 	readonly grownTo?: number | undefined;
+	/** The receiver already holds it as firing, at this severity. */
+	readonly isRepeat?: boolean;
 	/** The incident that explains a loss. */
 	readonly cause?: Incident | undefined;
 	readonly verdicts?: readonly MinerVerdict[];
@@ -52,6 +55,8 @@ export function bodyLines({ incident, cause, consequences = [], grownTo, verdict
 		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
 		grownTo === undefined ? '' : `This has grown to ${countOf(grownTo, 'sector')}.`,
 		detail,
+		// Such a fault names no member, and others may not have it.
+		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...verdicts.slice(0, limits.alertConsequences).map(verdictLine),
 		...consequenceLines('Also', consequences),

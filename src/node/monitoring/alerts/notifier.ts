@@ -118,15 +118,16 @@ export class Notifier {
 	#request({ kind, receipt, cause, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
 		if (kind === 'note') return [];
 		const { incident, grownTo } = receipt;
+		const old = newest.get(incident.id);
 		const notification: Notification = {
 			status: kind === 'fire' ? 'firing' : 'resolved',
 			incident,
 			cause,
 			consequences,
 			grownTo,
+			isRepeat: old?.status === 'firing' && old.quiet === undefined && old.incident.severity === incident.severity,
 		};
 		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
-		const old = newest.get(incident.id);
 		const isFiring = old?.status === 'firing' && old.quiet === undefined;
 		if (kind !== 'fire') return isFiring ? [notification] : [];
 		// Alertmanager would keep the alert with the old labels firing beside the new one.

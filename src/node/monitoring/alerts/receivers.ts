@@ -11,7 +11,11 @@ import { formatOf, timestamp, type WebhookRequest } from './webhook-formats.ts';
 const REFUSAL_BYTES = 16_384;
 const ACCEPTED = { errcode: 0, code: 0, ok: true };
 const Refusal = z
-	.object({ errcode: z.int().catch(0), code: z.int().catch(0), ok: z.boolean().catch(true) })
+	.object({
+		errcode: z.coerce.number().int().catch(0),
+		code: z.coerce.number().int().catch(0),
+		ok: z.boolean().catch(true),
+	})
 	.catch(ACCEPTED);
 
 export type ReceiverKind = 'webhook' | 'alertmanager' | 'heartbeat';

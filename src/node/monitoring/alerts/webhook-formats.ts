@@ -32,13 +32,13 @@ const FORMATS: readonly Format[] = [
 	{ path: /\/bot\d+:[\w-]+\/sendMessage$/i, requires: ['chat_id', '?chat_id=ID'], requests: telegram },
 	{ path: /\/services\/T\w+\/B\w+\/\w+$/, requests: slack },
 	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, requests: discord },
-	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+\/?$/, requests: feishu },
+	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, requests: feishu },
 	{ path: /\/robot\/send$/, requests: dingTalk },
 	{ path: /\/cgi-bin\/webhook\/send$/, requests: weCom },
 ];
 
 export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
-	return FORMATS.find(({ path }) => path.test(pathname)) ?? { requests: plain };
+	return FORMATS.find(({ path }) => path.test(pathname.replace(/\/+$/, ''))) ?? { requests: plain };
 }
 
 export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
@@ -59,7 +59,10 @@ function plain(notification: Notification, { network, wallMs }: FormatContext): 
 	return [{ body }];
 }
 
-/** Events API v2. A repeated trigger pages nobody, so a warning that turns critical gets an alert of its own. */
+/**
+ * Events API v2. A repeated trigger pages nobody. So a warning that turns critical gets an alert of its own, and any other
+ * repeat first ends the open alert.
+ */
 function pagerDuty(notification: Notification, { network, settings }: FormatContext): readonly WebhookRequest[] {
 	const { id, code, severity, node, nodes, fix, sinceWallMs } = notification.incident;
 	const event = (action: string, of: string): object => ({
@@ -76,7 +79,8 @@ function pagerDuty(notification: Notification, { network, settings }: FormatCont
 		class: code,
 		custom_details: { description: bodyLines(notification).join('\n'), fix },
 	};
-	return [{ body: { ...event('trigger', severity), payload } }];
+	const ended = notification.isRepeat ? [{ body: event('resolve', severity) }] : [];
+	return [...ended, { body: { ...event('trigger', severity), payload } }];
 }
 
 /** Without `parse_mode`, Telegram interprets no markup. */

@@ -16,6 +16,8 @@ export interface Standing {
 	readonly synced: boolean;
 	/** Why the miner's plan gives no assurance. Undefined if it fits. */
 	readonly planDoubt: Unknown | undefined;
+	/** The epochs that have passed since this node last saw a new one. */
+	readonly stillEpochs: number;
 	/** The plan fits, but only with a reserve slot. */
 	readonly fitsWithReserve: boolean;
 }
@@ -46,7 +48,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
 		// A block that was lost says nothing about the next deadline.
 		.filter((incident) => componentOf(incident) !== 'block')
-		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
+		.sort((a, b) => urgencyOf(b, incidents) - urgencyOf(a, incidents));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
@@ -72,9 +74,15 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	};
 	const [root] = causes;
 	if (root !== undefined) {
-		const lost = causes.some(stopsAll) ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
+		const lost = causes.some((cause) => stopsAll(cause, incidents))
+			? Infinity
+			: whole.state === 'failed'
+				? whole.sectors
+				: 0;
 		const costly = causes.filter((cause) => !sparesPower(cause));
-		const stakes = costly.length === 0 ? {} : stakesOf(situation, summary, costly, lost);
+		const lacksChain = causes.some((cause) => ['full-node', 'head'].includes(brokenBy(cause) ?? ''));
+		const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stillEpochs : 0);
+		const stakes = costly.length === 0 ? {} : stakesOf({ ...situation, epoch }, summary, costly, lost);
 		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
 		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
 	}
@@ -96,14 +104,14 @@ function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 }
 
 /** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
-function urgencyOf(incident: Incident): number {
-	if (stopsAll(incident)) return 1;
+function urgencyOf(incident: Incident, all: readonly Incident[]): number {
+	if (stopsAll(incident, all)) return 1;
 	return sparesPower(incident) || isAftermath(incident) ? -1 : 0;
 }
 
-/** A consequence has the stakes of its cause. */
-function stopsAll(incident: Incident): boolean {
-	return brokenBy(incident) !== null && !isMemberFault(incident) && incident.causedBy === undefined;
+/** A consequence has the stakes of its cause, if that is among the miner's incidents. */
+function stopsAll(incident: Incident, all: readonly Incident[]): boolean {
+	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.some(({ id }) => id === incident.causedBy);
 }
 
 /** Puts the incidents that explain the others first. */

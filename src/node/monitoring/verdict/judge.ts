@@ -10,7 +10,7 @@ import { type Decision, decide, type Standing } from './decide.ts';
 import { PlanWatch } from './plan-watch.ts';
 
 export interface JudgeOptions extends Needs<'clock' | 'alarms' | 'metrics'> {
-	readonly observe: () => Situation & Omit<Standing, 'planDoubt' | 'fitsWithReserve'>;
+	readonly observe: () => Situation & Pick<Standing, 'inRoster' | 'synced'>;
 	/** How long a member counts as starting. */
 	readonly startMs: () => number;
 }
@@ -19,6 +19,7 @@ export class Judge implements Verdicts {
 	readonly #options: JudgeOptions;
 	readonly #plan: PlanWatch;
 	#verdicts: readonly Verdict[] = [];
+	#head = { epoch: Number.NaN, atMs: 0 };
 	#severities = new Map<string, Severity>();
 	/** By miner: since when its verdict is unknown, and since when for another cause than a pending proof. */
 	#blind = new Map<string, { readonly sinceMs: number; readonly stuckMs: number | undefined }>();
@@ -30,12 +31,15 @@ export class Judge implements Verdicts {
 
 	decide(): readonly Verdict[] {
 		const situation = this.#options.observe();
-		const { inRoster, synced } = situation;
+		const { inRoster, synced, epoch, epochMs } = situation;
+		const now = this.#options.clock.now();
+		if (epoch !== this.#head.epoch) this.#head = { epoch, atMs: now };
 		this.#plan.update(situation, inRoster && synced);
 		const decisions = situation.miners.map((miner) =>
 			decide(situation, miner, {
 				inRoster,
 				synced,
+				stillEpochs: Math.floor((now - this.#head.atMs) / epochMs),
 				planDoubt: this.#plan.doubtOf(miner),
 				fitsWithReserve: this.#plan.fitsWithReserve(miner),
 			}),

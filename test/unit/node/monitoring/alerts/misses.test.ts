@@ -104,3 +104,32 @@ test('a restarted node does not notify a miss again', async () => {
 	raise();
 	assert.deepEqual(await mesh.told(), []);
 });
+
+test('a fault that was notified after the deadline at risk is not resolved by the miss', async () => {
+	for (const late of [alarm('infeasible', 'capacity'), alarm('submission-stuck', 'f3sender/3', { miner: 'f01000' })]) {
+		const mesh = await AlertMesh.settled();
+		const told = [];
+		for (const alarms of [[atRisk], [atRisk, late], [atRisk], [missed]]) {
+			mesh.alarms.a = alarms;
+			told.push(...(await mesh.told()));
+		}
+		assert.deepEqual(told, ['critical deadline-at-risk', `critical ${late.code}`, 'critical deadline-missed']);
+	}
+});
+
+test('a stalled full node is not resolved by becoming unreachable', async () => {
+	const mesh = await AlertMesh.settled();
+	mesh.alarms.a = [alarm('chain-stalled', 'a')];
+	await mesh.told();
+	mesh.alarms.a = [alarm('chain-lost', 'id-a')];
+	assert.deepEqual(await mesh.told(), ['warning chain-lost']);
+});
+
+test('the messages behind a stuck one send nothing more', async () => {
+	const mesh = await AlertMesh.settled();
+	const stuck = (nonce) => alarm('submission-stuck', `f3sender/${nonce}`, { miner: 'f01000' });
+	mesh.alarms.a = [stuck(3)];
+	await mesh.told();
+	mesh.alarms.a = [stuck(3), stuck(4)];
+	assert.deepEqual(await mesh.told(), []);
+});

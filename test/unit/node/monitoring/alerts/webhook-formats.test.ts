@@ -57,6 +57,14 @@ test('PagerDuty pages again when a warning turns critical, and a resolve ends bo
 	assert.partialDeepStrictEqual(requests[1], { url: '/v2/enqueue', body: { routing_key: 'R0UTINGKEY', payload } });
 });
 
+test('PagerDuty pages again for a repeated miss, also through a URL with a trailing slash', async (t) => {
+	const requests = await sent(t, PATHS.pagerDuty.replace('#', '/#'), { ...firing(), isRepeat: true });
+	assert.deepEqual(
+		requests.map(({ body }) => body.event_action),
+		['resolve', 'trigger'],
+	);
+});
+
 test('a secret signs the request, and is neither sent nor shown', async (t) => {
 	// The signatures were computed with Python's hmac module.
 	const [feishu] = await sent(t, `${PATHS.feishu}#secret=SEC+secret`, firing());
@@ -104,6 +112,7 @@ test('a refusal in the body of an HTTP 200 is a failure, and its text is not sho
 	for (const [body, failure] of [
 		['{"code":19002,"msg":"bad token hunter2"}', `${refused} with code 19002`],
 		['{"errcode":40008}', `${refused} with code 40008`],
+		['{"errcode":"40008"}', `${refused} with code 40008`],
 		['{"errcode":-1}', `${refused} with code -1`],
 		['{"ok":false}', refused],
 		...['{"errcode":0}', '{"code":0}', '{"code":200}', '{"code":"sent"}', '{"ok":true}', 'ok', '', 'null', '[1]'].map(

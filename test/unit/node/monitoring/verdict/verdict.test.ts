@@ -308,6 +308,21 @@ test('a lotus-miner that requests nothing leaves the verdict unknown', () => {
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
 });
 
+test('the time left runs down while no full node delivers heads', () => {
+	const mesh = meshOf();
+	mesh.raise('chain', 'chain-lost', 'chain');
+	mesh.after(10 * EPOCH_MS);
+	assert.equal(mesh.verdict().epochsLeft, 150);
+});
+
+test("a stuck message has the whole miner's stakes, also if it is notified with another miner's", () => {
+	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 1 })]);
+	mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
+	const { id } = mesh.raise('chain', 'submission-stuck', 'f3b/1', { miner: 'f02000' });
+	mesh.raise('chain', 'submission-stuck', 'f3a/1', { miner: 'f01000' }).causedBy = id;
+	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 160 });
+});
+
 test('a lost block puts no power at risk', () => {
 	const mesh = meshOf();
 	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
