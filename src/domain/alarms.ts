@@ -54,7 +54,7 @@ const ROWS = {
 
 	// Full nodes and submitters
 	'chain-permission': { component: ({ severity }) => (severity === 'critical' ? 'token' : null), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'A full node rejects its API token', fix: 'Write the output of `lotus auth create-token --perm {permission}` to the token file of {node}.' },
-	'chain-lost': { component: 'full-node', breaks: true, ends: 'repair', severity: 'warning', scope: 'node', title: 'A full node is unreachable', fix: 'Start or repair the full node of {node}, or add another to [chain] fallback. `poster-node doctor` on {node} tests the connection.' },
+	'chain-lost': { component: 'full-node', breaks: true, ends: 'repair', severity: 'warning', scope: 'node', title: 'A member has no working full node', fix: 'Start or repair the full node of {node}, or add another to [chain] fallback. `poster-node doctor` on {node} tests the connection.' },
 	'full-node-unusable': { component: 'full-node', ends: 'repair', severity: 'warning', scope: 'node', title: 'A full node could not take over', fix: 'Repair the full node, or remove it from [chain]. `poster-node doctor` on {node} tests it.' },
 	'full-nodes-disagree': { component: 'full-node', ends: 'repair', severity: 'warning', scope: 'node', title: 'Full nodes follow different chains', fix: 'Run `lotus sync status` for {subject}.' },
 	'chain-stalled': { component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A full node has stalled', blames: 'subject', fix: 'Run `lotus sync status` for the full node of {subject}.' },
@@ -83,7 +83,7 @@ const ROWS = {
 	'storage-slow': { component: 'path', ends: 'repair', severity: 'warning', scope: 'node', title: 'A storage path is slow', fix: 'Watch the load with `iostat -x 5` on {node}.' },
 	'storage-unreachable': { component: 'link', breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'A prover cannot fetch from a storage node', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
 	'member-unreachable': { component: 'connection', ends: 'repair', severity: 'warning', scope: 'node', title: 'A chain node cannot connect to a running member', fix: '`poster-node doctor` on {node} tests the connection to {subject}.' },
-	'adapter-disconnected': { component: ({ error }) => (error === 'request-no-prover' ? 'capacity' : 'adapter'), breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'An adapter is disconnected', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
+	'adapter-disconnected': { component: adapterComponent, breaks: true, ends: 'repair', severity: 'critical', scope: 'node', title: 'An adapter is disconnected', fix: 'Run `poster-node doctor` on {node}, and correct the setting that it names.' },
 
 	// The stages of a miner
 	'role-missing': { component: ({ subject }) => (subject.endsWith('/submitter') ? 'signers' : 'roles'), breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A miner lacks a required role', fix: '`poster-node nodes` shows the roles of each member.' },
@@ -93,7 +93,7 @@ const ROWS = {
 	'foreign-message': { component: 'sender', ends: 'quiet', severity: 'warning', scope: 'mesh', title: "Another program uses the mesh's sender", cause: 'A message that the mesh did not sign calls method {method} with the nonce {nonce} of its sender.', fix: 'Find the program with `lotus chain getmessage {subject}`, and give it or the mesh another control address.' },
 	'fee-debt': { component: 'debt', ends: 'repair', severity: 'critical', scope: 'mesh', title: 'Fee debt stops blocks and the recovery of sectors', fix: 'Send funds to the miner, for example with `lotus send {miner} {debtFil}`.' },
 	'sectors-at-risk': { component: 'sectors', ends: 'loss', severity: 'critical', scope: 'mesh', title: 'Sectors cannot be proven', fix: 'Run `poster-node sectors --miner {miner} --no-holder`.' },
-	'requests-missing': { component: 'caller', ends: 'repair', severity: 'critical', scope: 'mesh', title: 'The other system does not request its proofs', fix: 'Check that the other system runs. `poster-node status` shows the last request of each adapter.' },
+	'requests-missing': { component: 'caller', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', title: 'The other system does not request its proofs', fix: 'Check that the other system runs. `poster-node status` shows the last request of each adapter.' },
 	'plan-does-not-fit': { component: 'plan', ends: 'repair', severity: 'critical', scope: 'mesh', title: 'A coming deadline does not fit the running members', fix: '`poster-node plan` shows what is missing.' },
 	infeasible: { component: 'capacity', breaks: true, ends: 'loss', severity: 'critical', scope: 'mesh', title: 'The provers cannot finish before the close', fix: 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
 	'nothing-left-to-prove': { component: 'proof', ends: 'close', severity: 'critical', scope: 'mesh', title: 'No sector of a partition is readable', cause: 'No storage node returned a vanilla proof for any of the sectors.', fix: 'Restore the storage nodes and their mounts now. `poster-node check --miner {miner} --deadline {deadline} --only-bad` names the causes.' },
@@ -133,4 +133,11 @@ function rehearsedComponent({ subject }: Raised): Component {
 	if (subject.startsWith('sectors of ')) return 'read';
 	if (subject === 'check worker') return 'spool';
 	return subject === 'verifier' ? 'verifier' : 'slot';
+}
+
+/** An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt. */
+function adapterComponent({ subject, error }: Raised): Component {
+	const isWinning = subject.includes('-winning/');
+	if (error === 'request-no-prover') return isWinning ? 'block' : 'capacity';
+	return isWinning ? 'winning-adapter' : 'adapter';
 }

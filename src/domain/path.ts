@@ -14,6 +14,7 @@ export type Component =
 	| 'read'
 	| 'connection'
 	| 'adapter'
+	| 'winning-adapter'
 	| 'roles'
 	| 'signers'
 	| 'sender'
@@ -70,6 +71,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** A chain node's connection to another member. */
 	connection: { uses: ['member', 'link'], isShared: true },
 	adapter: { stops: [], isShared: true },
+	'winning-adapter': { uses: ['adapter'], stops: [], isShared: true },
 
 	// The stages of a miner
 	roles: {},
@@ -88,7 +90,8 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	message: { uses: CHAIN, follows: ['submitter', 'sender'] },
 	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'] },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'] },
-	block: { follows: [...PROVING, 'adapter', 'path', 'sectors', 'debt'] },
+	/** WinningPoSt. */
+	block: { follows: ['member', 'params', 'slot'] },
 	/** What the mesh knows about the miner. */
 	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'signers', 'sender'] },
 };

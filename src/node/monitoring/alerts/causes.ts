@@ -140,7 +140,8 @@ export function explain(
 	// `deadline-missed` replaces `deadline-at-risk`, whose cause it takes over.
 	const causes = [...ordered, ...earlier.filter((one) => componentOf(one) === 'deadline' && !byId.has(one.id))];
 	const byComponent = Map.groupBy(causes, componentOf);
-	for (const effect of ordered.filter(isOpen)) {
+	// A lost block names its own cause, which the request's record shows.
+	for (const effect of ordered.filter((one) => isOpen(one) && one.code !== 'block-lost')) {
 		const candidates = upstreamOf(effect).flatMap((component) => byComponent.get(component) ?? []);
 		const pairs = candidates.flatMap((cause): Pair | never[] => {
 			if (cause.code === effect.code && cause.causedBy !== undefined) return [];

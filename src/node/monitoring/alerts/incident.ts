@@ -1,7 +1,7 @@
 /** An incident is one problem, however many nodes and partitions raise an alarm for it. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { ALARMS } from '../../../domain/alarms.ts';
+import { ALARMS, type Code } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import { shellCommand } from '../../../domain/shell.ts';
@@ -152,9 +152,12 @@ function detailOf(cause: string, { facts }: AnyAlarm, count: number): string {
 	return `${work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`}: ${cause}`;
 }
 
-/** Merges the reports of several nodes. Critical incidents come first, then the oldest. */
+/** Merges the reports of several nodes. Critical incidents come first, then those that can be repaired, then the oldest. */
 export function mergeIncidents(reports: readonly Incident[]): Incident[] {
-	const sorted = reports.toSorted((a, b) => a.severity.localeCompare(b.severity) || a.sinceWallMs - b.sinceWallMs);
+	const isEvent = (incident: Incident): number => Number(ALARMS[incident.code as Code]?.ends === 'event');
+	const sorted = reports.toSorted(
+		(a, b) => a.severity.localeCompare(b.severity) || isEvent(a) - isEvent(b) || a.sinceWallMs - b.sinceWallMs,
+	);
 	return [...Map.groupBy(sorted, ({ id }) => id).values()].slice(0, limits.incidents).map((group) => ({
 		...(group[0] as Incident),
 		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),

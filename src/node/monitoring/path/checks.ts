@@ -28,6 +28,8 @@ export interface Unknown {
 	readonly doubt: Doubt;
 	readonly reason: string;
 	readonly advice: string | null;
+	/** The faults that leave the mesh blind, if no spare covers them. */
+	readonly incidents?: readonly Incident[];
 }
 
 /** Only an incident makes a part fail, so that the operator is notified of every miner that is at risk. */

@@ -21,6 +21,8 @@ export interface Caller {
 	readonly name: string;
 	/** Without the mesh, lotus-miner uses its own prover. Curio and Damocles cannot. */
 	readonly provesItself: boolean;
+	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
+	readonly isUnseen: boolean;
 	/** The miner's deadlines depend on it, and not only its blocks. */
 	readonly needsWindow: boolean;
 	readonly adapters: readonly { readonly member: Member; readonly check: Check }[];
@@ -133,13 +135,22 @@ export class MinerPath {
 					// Curio calls one address, so another member's adapter counts only once it has had a request.
 					const used = all.filter(({ caller, lastRequestWallMs }) => caller !== 'curio' || lastRequestWallMs !== null);
 					const adapters = (used.length > 0 ? used : all).map(({ member, name: subject }) => {
-						const faults = this.faults('adapter', member).filter((fault) => fault.subject === subject);
+						const faults = [...this.faults('adapter', member), ...this.faults('winning-adapter', member)].filter(
+							(fault) => fault.subject === subject,
+						);
 						return { member, check: this.absence(member) ?? failedBy(faults) ?? passed() };
 					});
 					const traps = adapters.flatMap(({ member, check }) =>
 						check.state === 'passed' ? this.faults('verifier', member) : [],
 					);
-					return { name, provesItself: all[0]?.caller === 'lotus', needsWindow: kind === 'window', adapters, traps };
+					return {
+						name,
+						provesItself: all[0]?.caller === 'lotus',
+						isUnseen: used.length === 0,
+						needsWindow: kind === 'window',
+						adapters,
+						traps,
+					};
 				},
 			);
 		});

@@ -1,7 +1,7 @@
 /** The members and slots that a plan can count on. */
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Role } from '../../../domain/roster.ts';
-import { stoppedRoles } from '../alerts/faults.ts';
+import { endingOf, stoppedRoles } from '../alerts/faults.ts';
 import { headline, type Incident } from '../alerts/incident.ts';
 import type { Member } from '../inventory/members.ts';
 import type { Profile } from '../inventory/profile.ts';
@@ -78,6 +78,6 @@ function isBroken(check: Check): boolean {
 export function seriousAlarms(incidents: readonly Incident[]): readonly string[] {
 	return incidents
 		.filter((one) => one.severity === 'critical' || (one.code !== 'member-down' && stoppedRoles(one) !== undefined))
-		.filter(({ code, causedBy }) => code !== 'plan-does-not-fit' && causedBy === undefined)
+		.filter((one) => one.code !== 'plan-does-not-fit' && one.causedBy === undefined && endingOf(one) !== 'event')
 		.map(headline);
 }

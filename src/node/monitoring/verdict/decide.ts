@@ -51,18 +51,20 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		.sort((a, b) => urgencyOf(b, incidents) - urgencyOf(a, incidents));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];
+	const isStopped = causes.some((cause) => stopsAll(cause, incidents));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
-	const isTested = causes.some(stopsAll) || checks.every(({ state }) => state !== 'unknown');
+	const isTested = isStopped || checks.every(({ state }) => state !== 'unknown');
+	const uncovered = [...causes, ...checks.flatMap((check) => (check.state === 'unknown' && check.incidents) || [])];
 	const severities = new Map(
 		incidents
 			.filter(isMemberFault)
-			.map((fault) => [fault.id, causes.includes(fault) ? 'critical' : isTested ? 'warning' : null] as const),
+			.map((fault) => [fault.id, uncovered.includes(fault) ? 'critical' : isTested ? 'warning' : null] as const),
 	);
 	const safe: Verdict = {
 		miner: path.address,
 		state: 'safe',
 		cause: null,
-		reason: safeReason(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
+		reason: safeReason(path) + unseenCallers(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
 		advice: null,
 		powerBytes: null,
 		epochsLeft: null,
@@ -74,11 +76,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	};
 	const [root] = causes;
 	if (root !== undefined) {
-		const lost = causes.some((cause) => stopsAll(cause, incidents))
-			? Infinity
-			: whole.state === 'failed'
-				? whole.sectors
-				: 0;
+		const lost = isStopped ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
 		const costly = causes.filter((cause) => !sparesPower(cause));
 		const lacksChain = causes.some((cause) => ['full-node', 'head'].includes(brokenBy(cause) ?? ''));
 		const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stillEpochs : 0);
@@ -118,6 +116,11 @@ function stopsAll(incident: Incident, all: readonly Incident[]): boolean {
 function withRoots(incidents: readonly Incident[], all: readonly Incident[]): readonly Incident[] {
 	const roots = incidents.map((incident) => all.find(({ id }) => id === incident.causedBy) ?? incident);
 	return [...new Set([...roots, ...incidents])];
+}
+
+function unseenCallers(path: MinerPath): string {
+	const isUnseen = path.callers().some((caller) => caller.isUnseen && caller.needsWindow);
+	return isUnseen ? " Curio has sent no request since its adapter started, so Curio's own setup is untested." : '';
 }
 
 function safeReason(path: MinerPath): string {

@@ -20,7 +20,12 @@ export function wholePath(path: MinerPath, countsReserves: boolean): readonly Ch
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
 		return [failedBy(path.faults('path')) ?? passed(), ...nodes, ...proving];
 	}
-	const own = [sectors(path), role('chain'), ...proving];
+	const chain = role('chain');
+	if (situation.modeOf(miner) === 'watch' && chain.state === 'failed') {
+		const reason = `The mesh cannot see the chain for ${path.address}. It still answers requests.`;
+		return [{ ...unknown('state-unread', reason, chain.incidents[0]?.fix), incidents: chain.incidents }, ...proving];
+	}
+	const own = [sectors(path), chain, ...proving];
 	// Without a storage node no sector counts as at risk, because another system may read them.
 	const stored = storage.length > 0 ? passed() : missing(path, 'storage');
 	return isSubmitting(situation, miner) ? [...own, role('submitter'), stored] : own;

@@ -133,3 +133,15 @@ test('the messages behind a stuck one send nothing more', async () => {
 	mesh.alarms.a = [stuck(3), stuck(4)];
 	assert.deepEqual(await mesh.told(), []);
 });
+
+test('a lost block has no other incident as its cause, and an adapter for blocks explains no deadline', async () => {
+	const mesh = await AlertMesh.settled();
+	const blocks = ['f01000 epoch 5', 'f02000 epoch 5'].map((subject) => alarm('block-lost', subject));
+	mesh.alarms = { c: [alarm('adapter-disconnected', 'damocles-winning/ext-prover')], a: [...blocks, atRisk] };
+	assert.equal((await mesh.told()).length, 4);
+	assert.deepEqual(
+		mesh.shown('a').filter(({ causedBy }) => causedBy),
+		[],
+	);
+	assert.equal(mesh.shown('a').at(-1).code, 'block-lost');
+});

@@ -323,6 +323,24 @@ test("a stuck message has the whole miner's stakes, also if it is notified with 
 	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 160 });
 });
 
+test('a silent Curio puts the next deadline at stake, and one that has never called is named', () => {
+	const mesh = meshOf();
+	mesh.state.modeOf = () => 'watch';
+	attach(mesh, 'a', 'curio');
+	assert.match(mesh.verdict().reason, /Curio has sent no request/);
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
+	mesh.raise('chain', 'requests-missing', 'f01000');
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'requests-missing', powerBytes: POWER, epochsLeft: 160 });
+});
+
+test('a watched miner is unknown, not at risk, while the mesh has no full node', () => {
+	const mesh = meshOf();
+	mesh.state.modeOf = () => 'watch';
+	attach(mesh, 'a', 'damocles');
+	mesh.raise('chain', 'chain-permission', 'ws://full');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'state-unread' });
+});
+
 test('a lost block puts no power at risk', () => {
 	const mesh = meshOf();
 	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
