@@ -159,7 +159,11 @@ export class Damage {
 		// Without the chain's list of sectors, no storage node is a tested copy of another.
 		const reads = (node) =>
 			stores[chains.length > 0 ? 'some' : 'every']((store) => isReadable(store) && !this.hits('link', node, store));
-		const proves = (node) => !this.has(node, 'member', 'slot', 'params', 'spool', 'verifier') && reads(node);
+		// Curio's vanilla proofs are only on the node at which its request arrives.
+		const missesCurio = (node) =>
+			caller === 'curio' && this.entrances(miner).some((store) => this.hits('link', node, store));
+		const proves = (node) =>
+			!this.has(node, 'member', 'slot', 'params', 'spool', 'verifier') && reads(node) && !missesCurio(node);
 		const submits = (node) =>
 			this.seesChain(node) && !this.has(node, 'wallet', 'params', 'verifier') && !this.hits('sender', undefined, miner);
 		// The caller picks the adapter, and may pick one that takes requests but cannot verify their proofs.

@@ -71,7 +71,8 @@ export class MinerPath {
 		const stopping = this.incidents.filter(
 			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
 		);
-		const broken = this.absence(member) ?? failedBy(stopping);
+		const broken =
+			this.absence(member) ?? failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCurio(member) : [])]);
 		if (broken !== undefined) return [broken];
 		if (role !== 'prover' && role !== 'submitter') return [];
 		const untested = unrehearsed(member, role);
@@ -108,8 +109,7 @@ export class MinerPath {
 		);
 		return holders.map((holder) => {
 			const outcome = { ...outcomes.find(({ target }) => target === holder.id), step: 'storage', target: holder.name };
-			const cut = this.faults('link', holder).filter(({ nodes }) => nodes.includes(prover.name));
-			return { holder, check: failedBy(cut) ?? this.#judge(prover, outcome) };
+			return { holder, check: failedBy(this.#cut(prover, holder)) ?? this.#judge(prover, outcome) };
 		});
 	}
 
@@ -154,6 +154,17 @@ export class MinerPath {
 				},
 			);
 		});
+	}
+
+	#cut(prover: Member, holder: Member): readonly Incident[] {
+		return this.faults('link', holder).filter(({ nodes }) => nodes.includes(prover.name));
+	}
+
+	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
+	#cutFromCurio(prover: Member): readonly Incident[] {
+		if (this.faults('link').length === 0) return [];
+		const { adapters = [] } = this.callers().find(({ name, needsWindow }) => name === 'curio' && needsWindow) ?? {};
+		return adapters.flatMap(({ member }) => (member.state === 'up' ? this.#cut(prover, member) : []));
 	}
 
 	/** A prover's steps include those of later releases. */

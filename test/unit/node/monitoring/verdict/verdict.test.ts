@@ -341,6 +341,14 @@ test('a watched miner is unknown, not at risk, while the mesh has no full node',
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'state-unread' });
 });
 
+test("a mirror does not replace the link to the member that has Curio's vanilla proofs", () => {
+	const mesh = mirrored([prover('a', 10)]);
+	mesh.state.modeOf = () => 'watch';
+	attach(mesh, 'store', 'curio', 0);
+	cutOff(mesh, 'a', 'store');
+	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: 'storage-unreachable' });
+});
+
 test('a lost block puts no power at risk', () => {
 	const mesh = meshOf();
 	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
