@@ -15,7 +15,7 @@ import { loadRoster } from '../../src/node/base/membership/roster-file.ts';
 import { openServices } from '../../src/node/compose/services.ts';
 import { runNode } from '../../src/node/compose/start-node.ts';
 import { openFullNode } from '../../src/node/proving/chain/open-full-node.ts';
-import { BENCH_MINER, MINER } from '../support/devnet-bench.ts';
+import { BENCH_MINER, Bench, MINER } from '../support/devnet-bench.ts';
 import { FakeProverSlot, FakeVerifier } from '../support/fakes/fake-prover.ts';
 import { FakeChecker, FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
@@ -31,15 +31,23 @@ const [START, OPEN, CLOSE] = [2850, 2880, 2940];
 const verifier = Object.assign(new FakeVerifier(), { verifySignature });
 
 /** Every chain starts from the same tipset. */
-async function startChain(t: TestContext): Promise<Devnet> {
+async function startChain(t: TestContext, fullNodes = 1): Promise<Devnet> {
 	const options = { miners: [{ ...BENCH_MINER, periodOffset: 0 }], startEpoch: START, networkName: NETWORK };
-	const devnet = await startDevnet({ ...options, running: false }, { clock: systemClock, log: silentLog, verifier });
+	const devnet = await startDevnet(
+		{ ...options, fullNodes, running: false },
+		{ clock: systemClock, log: silentLog, verifier },
+	);
 	t.after(() => devnet.close());
 	return devnet;
 }
 
 /** Starts a node with every role, and returns a reader of its alarms. */
-async function startNode(t: TestContext, first: string, fallback: Devnet): Promise<() => Promise<string>> {
+async function startNode(
+	t: TestContext,
+	first: string,
+	fallback: Devnet,
+	url = fallback.url,
+): Promise<() => Promise<string>> {
 	const root = await mkdtemp(join(tmpdir(), 'poster-full-nodes-'));
 	const { address: sender, exportedKey } = fallback.workers.get(MINER);
 	await writeFile(join(root, 'key'), exportedKey, { mode: 0o600 });
@@ -55,7 +63,7 @@ async function startNode(t: TestContext, first: string, fallback: Devnet): Promi
 	const plain = 'log_level = "error"\nepoch_ms = "30s"\n[network]\nlisten = ["/ip4/127.0.0.1/tcp/0"]';
 	const config = parseConfig(
 		`${plain}\n[prover]\n[storage]\npaths = ["."]\n[submitter]\nminers = [{ miner = "f0${MINER}", wallet = "key" }]
-		[chain]\nurl = "${first}"\nfallback = ["${fallback.tokens.write}:${fallback.url}"]`,
+		[chain]\nurl = "${first}"\nfallback = ["${fallback.tokens.write}:${url}"]`,
 		join(root, 'config.toml'),
 	);
 	const [stack, end] = [new AsyncDisposableStack(), new AbortController()];
@@ -138,6 +146,23 @@ test('a deadline lands although the first full node keeps messages to itself', a
 	await startNode(t, `${chain.tokens.write}:${isolated.url}`, chain);
 	await assertDeadlineLands(chain);
 	assert.ok(kept.length > 0, 'the first full node was used');
+});
+
+test('a message from before the start that is stuck on the first full node reaches the fallback', async (t) => {
+	const chain = await startChain(t, 2);
+	const { node, tokens, url, urls, workers } = chain;
+	node.setRelaying(0, false);
+	await mineTo(chain, OPEN + 5);
+	const bench = Object.assign(new Bench(), { node, worker: workers.get(MINER).address });
+	const cid = await node.push(node.sign(bench.worker, bench.submission(1, [0])), node.poolOf(0));
+	const alarms = await startNode(t, `${tokens.write}:${url}`, chain, urls[1]);
+	await until('the node has read the mpool', async () => (await alarms()).includes('foreign-message'));
+	await node.mine();
+	const isRelayed = () => node.pool.pending().some((entry) => entry.cid === cid);
+	await until(
+		'the fallback has it, or it has landed',
+		() => isRelayed() || node.chain.head.executed.some((entry) => entry.cid === cid),
+	);
 });
 
 test('a deadline lands although the first full node moves to a fork of equal height and half the weight', async (t) => {

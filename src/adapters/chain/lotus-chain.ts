@@ -94,6 +94,8 @@ export class LotusChain implements Chain {
 	readonly #open: (options: EndpointOptions) => RpcEndpoint;
 	/** As of the last head subscription, or 0 before the first. */
 	blockDelaySeconds = 0;
+	/** Selects the pending messages that go to every full node, besides those that this process pushed. */
+	mayRelay: (message: Message) => boolean = () => false;
 
 	constructor(
 		components: LotusChainComponents,
@@ -348,7 +350,7 @@ export class LotusChain implements Chain {
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
 		const read = { reader: 'pool', senders } as const;
 		const messages = await this.#request<readonly SignedMessage[]>({ method: 'MpoolPending', params: [null], read });
-		this.#broadcast.repeat(messages);
+		this.#broadcast.repeat(messages, this.mayRelay);
 		return messages;
 	}
 

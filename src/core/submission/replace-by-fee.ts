@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView, EffectOf } from '../api.ts';
 import { emit, type Facts, logDecision, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { gasOf, replacementPrice, tipOf } from './fee-policy.ts';
-import { currentMessages, firstSeen, isInMpool, pendingMessages, stuckSubject } from './messages.ts';
+import { currentMessages, firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from './messages.ts';
 import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
 import { isRecovery, targetOf } from './targets.ts';
 import { isSigner, landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
@@ -21,7 +21,7 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	if (first === undefined) return;
 	const waited = view.epoch - firstSeen(state, first);
 	if (waited >= limits.stuckAlarmEpochs) {
-		const facts = { nonce: first.nonce, next: view.sender.nonce, epochs: waited, ...whyStuck(view, first) };
+		const facts = { nonce: first.nonce, next: view.sender.nonce, epochs: waited, ...whyStuck(state, view, first) };
 		raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
 		updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
 	}
@@ -50,11 +50,22 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	}
 }
 
+const RELAY_ADVICE =
+	"Check the full node's connections with `lotus net peers`, or add another full node to [chain] fallback.";
+
 /** The cause and the fix. `lotus mpool replace` is no fix, because the full node may not have the key. */
-function whyStuck(view: ChainView, message: Message): Facts {
+function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): Facts {
 	const { address, nonce: next } = view.sender;
 	const what = `message ${message.nonce} of ${address}`;
 	if (message.nonce !== next) {
+		const isOwn = (other: Message): boolean =>
+			other.nonce === next && other.status.name === 'closed' && isInMpool(view, other);
+		if (messagesFrom(state, address).some(isOwn)) {
+			return {
+				reason: `The mesh's ${what} waits behind its own message ${next}, which did not land in time`,
+				advice: RELAY_ADVICE,
+			};
+		}
 		return {
 			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
 			advice: `Look for another program's message with \`lotus mpool pending --from ${address}\`, and let that program raise its fee. The mesh takes that nonce ${limits.hurryEpochs} epochs before the close.`,
@@ -67,8 +78,7 @@ function whyStuck(view: ChainView, message: Message): Facts {
 	return tipOf(view, gas) > (view.marketPremium ?? 0n)
 		? {
 				reason: `${paid}. The full node probably does not relay the message`,
-				advice:
-					"Check the full node's connections with `lotus net peers`, or add another full node to [chain] fallback.",
+				advice: RELAY_ADVICE,
 			}
 		: { reason: paid, advice: 'The mesh keeps raising the premium. Follow it with `poster-node claims --detail`.' };
 }

@@ -9,7 +9,7 @@ export const fullNodeLimits = {
 	/** Concurrent and queued calls per full node. A chain node follows at most a few hundred miners. */
 	chainCalls: 16,
 	chainCallQueue: 4096,
-	/** Pushed messages for which the node remembers the full nodes that did not accept them. */
+	/** Pushed messages for which the node remembers which full nodes have accepted them. */
 	pushedMessages: 4096,
 	/** Interval between checks of each full node's API token. Two epochs if that is less. */
 	tokenCheckMs: 30_000,

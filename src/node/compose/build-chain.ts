@@ -1,5 +1,6 @@
 /** Builds the parts that need a full node: the token watch, the follower and the submitter. */
 
+import { minerAddress } from '../../codec/address.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Chain } from '../../ports/chain.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
@@ -37,6 +38,13 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 		() => wallet?.sendersInFullNode() ?? [],
 	);
 	const miners = () => servedMiners(roster(), core.self);
+	const signs = (miner: ActorId): boolean => wallet?.signs(miner) === true;
+	// Another submitter may have pushed the message, or this one before a restart.
+	chain.mayRelay = ({ from, to }) =>
+		miners().some(
+			({ miner, sender }) =>
+				sender === from && minerAddress(miner) === to && signs(miner) && core.chainView(miner)?.mode?.mode === 'active',
+		);
 	const partitions = new DuePartitions(chain, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),
 	);
@@ -71,5 +79,5 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			enqueue,
 		},
 	);
-	return { client: chain, follower, submitter, partitions, senders, signs: (miner) => wallet?.signs(miner) === true };
+	return { client: chain, follower, submitter, partitions, senders, signs };
 }

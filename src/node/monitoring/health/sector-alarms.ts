@@ -150,6 +150,8 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	if (inventory === undefined) return `Add the disks of ${node} to storage.paths of a storage node.`;
 	if (inventory.outage !== null)
 		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
+	if (path !== null && !inventory.paths.some((one) => one.path === path))
+		return `On ${node}, add ${path} to storage.paths again, or the directory that has its sectors now, and run \`poster-node reload\`.`;
 	const where = `${path ?? 'the storage'} on ${node}`;
 	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
 	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);

@@ -11,7 +11,7 @@ import { expected } from '../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
-import { minerIds } from '../../../domain/roster.ts';
+import { isGranted, minerIds, type Roster } from '../../../domain/roster.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -74,7 +74,7 @@ export class MissAudit {
 		}
 		const raised = this.#state.raised.filter(({ untilWallMs }) => untilWallMs > clock.wallMs()).slice(-limits.alarms);
 		this.#state = { next, raised };
-		alarms.replace('deadline-missed', new Map(raised.map(({ row }) => [row.work, factsOf(row)])));
+		alarms.replace('deadline-missed', new Map(raised.map(({ row }) => [row.work, factsOf(row, roster())])));
 		const state = JSON.stringify(this.#state);
 		if (state === this.#saved) return;
 		// The stored position must not be ahead of the stored rows.
@@ -159,8 +159,13 @@ const UNKNOWN = {
 	leadMs: null,
 } as const;
 
-function factsOf({ miner, deadline, partition, close }: HistoryRow): AlarmFacts {
+function factsOf({ miner, deadline, partition, close }: HistoryRow, { miners, peers }: Roster): AlarmFacts {
+	const id = minerIds({ miners }).find((each) => minerAddress(each) === miner);
+	const fix =
+		id !== undefined && peers.filter((peer) => isGranted(peer, 'chain', id)).length > 1
+			? `Find out in \`poster-node history --miner ${miner}\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
+			: 'Add a full node to [chain] fallback, or a second chain node.';
 	const reason = `No proof was on chain when the deadline closed at epoch ${close}. This node was stopped or had no working full node during that deadline.`;
-	const advice = `Add a full node to [chain] fallback, or a second chain node. \`poster-node faults --miner ${miner}\` follows the recovery.`;
+	const advice = `${fix} \`poster-node faults --miner ${miner}\` follows the recovery.`;
 	return { miner, deadline, partition, close, reason, advice };
 }

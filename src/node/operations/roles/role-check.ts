@@ -95,7 +95,7 @@ function holdsSectors({ core }: RoleCheckParts, miner: ActorId): boolean {
 function noSectors(miner: ActorId): RoleFault {
 	return {
 		reason: `it has found no sector of ${minerAddress(miner)} so far`,
-		advice: "Add the miner's directories to storage.paths in its config.toml, and run `poster-node reload` on it.",
+		advice: `If its storage.paths lacks the miner's directories, add them and run \`poster-node reload\` on it. If they are listed and mounted, \`poster-node sectors repair --miner ${minerAddress(miner)}\` on it rebuilds lost or damaged cache files.`,
 	};
 }
 

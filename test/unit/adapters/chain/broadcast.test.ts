@@ -41,7 +41,13 @@ async function open(t: TestContext, ...answers) {
 	const pushes = () => nodes.map(({ requests }) => requests.filter(({ method }) => method === 'MpoolPush').length);
 	const failed = (count: number) =>
 		until(`${count} calls have failed`, () => metrics.total('poster_chain_call_failures_total') === count);
-	return { chain, clock, answers, state, pushes, failed, idle: () => until('no call runs', () => clock.timers === 0) };
+	const idle = () => until('no call runs', () => clock.timers === 0);
+	const afterRead = async () => {
+		await chain.pending([signed.message.from]);
+		await idle();
+		return pushes();
+	};
+	return { chain, clock, endpoints, answers, state, pushes, failed, idle, afterRead };
 }
 
 test('a message goes to every full node, and a hung one does not delay the result', async (t) => {
@@ -91,12 +97,7 @@ test('a message that is outbid on the followed node is reported, even if a faste
 });
 
 test('a fallback that missed a message gets it later, while the message is pending', async (t) => {
-	const { chain, answers, state, pushes, idle } = await open(t, accepts, isDown);
-	const afterRead = async () => {
-		await chain.pending([signed.message.from]);
-		await idle();
-		return pushes();
-	};
+	const { chain, answers, state, idle, afterRead } = await open(t, accepts, isDown);
 	assert.deepEqual(await afterRead(), [0, 0], 'a message that this node never pushed is left alone');
 	await chain.push(signed);
 	await idle();
@@ -106,4 +107,14 @@ test('a fallback that missed a message gets it later, while the message is pendi
 	[state.pool, answers[1]] = [[json], accepts];
 	assert.deepEqual(await afterRead(), [1, 3]);
 	assert.deepEqual(await afterRead(), [1, 3]);
+});
+
+test('a full node that a reload adds gets each pending message once', async (t) => {
+	const { chain, endpoints, afterRead } = await open(t, accepts, accepts);
+	chain.replaceEndpoints(endpoints.slice(0, 1));
+	await chain.push(signed);
+	assert.deepEqual(await afterRead(), [1, 0]);
+	chain.replaceEndpoints(endpoints);
+	assert.deepEqual(await afterRead(), [1, 1]);
+	assert.deepEqual(await afterRead(), [1, 1]);
 });

@@ -285,3 +285,13 @@ test('a hold ends once the base fee has risen by an eighth, if the budget does n
 		assert.equal(run(market, NOW + 1, NOW + 3, { baseFee: 900n, ...budget }).signed.length, signed);
 	}
 });
+
+test("the alarm blames another program only if the earlier nonce is not the mesh's own", () => {
+	const market = run(new Market(), NOW, NOW + limits.stuckAlarmEpochs - 1, { relays: false });
+	const { messages } = market.bench.state;
+	for (const message of messages.values()) if (message.nonce === 0) message.status = { name: 'closed' };
+	run(market, NOW + limits.stuckAlarmEpochs, NOW + limits.stuckAlarmEpochs + 1, { relays: false });
+	const { reason, advice } = market.alarm('submission-stuck');
+	assert.match(reason, /^The mesh's message 1 .* waits behind its own message 0,/);
+	assert.match(advice, /`lotus net peers`/);
+});

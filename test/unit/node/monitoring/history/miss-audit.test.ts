@@ -19,7 +19,7 @@ async function world(t: TestContext) {
 	const other = Object.assign(new Bench(), { node: devnet.node, worker: sender });
 	const [store, clock, log] = [new MemoryStore(), new ManualClock(), memoryLog()];
 	clock.advance(3_600_000);
-	const roster = { network: 'poster-devnet', miners: [{ miner: MINER }] };
+	const roster = { network: 'poster-devnet', miners: [{ miner: MINER }], peers: [{ roles: ['chain'], miners: [] }] };
 	const watched = [];
 	const core = {
 		epoch: () => -1,
@@ -65,6 +65,20 @@ test('each deadline of an outage gets a row and an alarm, which outlasts a resta
 	assert.partialDeepStrictEqual(rows[2], { deadline: 1, sectors: 2, wallMs: clock.wallMs() - 160_000 });
 	clock.advance(limits.pastEventEpochs * 1000);
 	assert.deepEqual(await look(), []);
+});
+
+test('the advice asks for a second chain node only if the miner has none', async (t) => {
+	const { other, roster, start } = await world(t);
+	const { look, alarms } = await start();
+	await look();
+	await other.mineTo(40);
+	const adviceWith = async (miners) => {
+		roster.peers.push({ roles: ['chain'], miners });
+		await look();
+		return alarms.list()[0].facts.advice;
+	};
+	assert.match(await adviceWith([MINER + 1]), /second chain node/);
+	assert.doesNotMatch(await adviceWith([]), /second chain node/);
 });
 
 test('a proof of another system is no miss, even in the last tipset before the close', async (t) => {
