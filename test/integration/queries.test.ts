@@ -128,6 +128,7 @@ const TABLE = {
 	attempts: [MEMBERS, () => 1000],
 	clock: [MEMBERS, () => null],
 	history: [MEMBERS, () => 0],
+	'history-blocks': [MEMBERS, () => 0],
 	'history-events': [MEMBERS, () => 0],
 	'mesh-keys': [MEMBERS, () => null],
 	miner: [MEMBERS, () => ({ miner, fresh: false })],

@@ -36,12 +36,7 @@ async function partsOf(t: TestContext) {
 
 async function found(source): Promise<string> {
 	const problems = await source.steps()[0].run(attempt);
-	return problems
-		.map(
-			({ code, subject, facts }) =>
-				`${code} ${[facts.component ?? [], subject].flat().join(' ')}: ${facts.reason}. ${facts.advice}`,
-		)
-		.join();
+	return problems.map(({ code, subject, facts }) => `${code} ${subject}: ${facts.reason}. ${facts.advice}`).join();
 }
 
 test('the spool step tells the folder, its size, the check worker and the worker binary apart', async (t) => {
@@ -77,12 +72,12 @@ test('the spool step tells the folder, its size, the check worker and the worker
 	const hung = found(step);
 	await until('the probe waits for the worker', () => begun === 4);
 	parts.clock.advance(attempt.timeoutMs);
-	assert.match(await hung, /^rehearsal-failed spool check worker: the check worker does not answer/);
+	assert.match(await hung, /^rehearsal-failed check worker: the check worker does not answer/);
 	process.kill(child.pid, 'SIGCONT');
 	assert.equal(await found(step), '');
 
 	command[0] = join(parts.root, 'absent');
-	assert.match(await found(step), /^rehearsal-failed program \S+absent: the program \S+ does not exist/);
+	assert.match(await found(step), /^rehearsal-failed \S+absent: the program \S+ does not exist/);
 	await writeFile(command[0], '');
 	assert.match(await found(step), /is not executable. Run `chmod \+x \S+absent`/);
 });

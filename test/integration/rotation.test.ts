@@ -207,8 +207,7 @@ test('rotations', { concurrency: true }, async (t) => {
 			await rm(mesh.home('b'), { recursive: true });
 			await cp(mesh.home('backup'), mesh.home('b'), { recursive: true });
 			await mesh.start('b');
-			await mesh.alarm('b', 'b', /restored from an older backup/);
-			await mesh.alarm('op', 'op or b', /no mesh key in common/);
+			for (const name of ['b', 'op']) await mesh.alarm(name, 'b', /restored from an older backup/);
 			await mesh.stop('b');
 			await restartWith('b', await manual('back.json'));
 			// A service repeats the invitation of its first start.
