@@ -43,10 +43,8 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		await reasonsAre('shadow', 'shadow', 'shadow');
 		assert.deepEqual((await chain.call('Filecoin.MpoolPending', [null])) ?? [], []);
 	});
-	await bench.rule(t, 'a miner without a sender lacks only an adapter and cannot become active', async () => {
-		const alarms = async () => (await node.status()).alarms.map(({ code, subject }) => `${code} ${subject}`);
-		await bench.waitFor('an alarm', async () => (await alarms()).length > 0);
-		assert.deepEqual(await alarms(), ['role-missing f01101/adapter']);
+	await bench.rule(t, 'a miner without a sender raises no alarm and cannot become active', async () => {
+		assert.deepEqual((await node.status()).alarms, []);
 		assert.match((await run('mode', 'f01101', 'active')).stderr, /needs a sender/);
 	});
 	await bench.rule(t, 'standby mode sends only the partition that the other system has not sent', async () => {

@@ -34,6 +34,12 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 	};
 	const proverRow = async () => (await main.get<NodesReport>('/nodes')).nodes[1];
 	await bench.waitFor('the prover is timed', async () => (await proverRow())?.proofTimes.length === 1);
+	await bench.waitFor('the prover has passed its rehearsal', () =>
+		prover.get('/plan?lose=main').then(
+			({ tightest }) => tightest?.slots === 1,
+			() => false,
+		),
+	);
 	await bench.waitFor('the plan fits', () =>
 		prover.get<{ fits: boolean }>('/plan').then(
 			({ fits }) => fits,

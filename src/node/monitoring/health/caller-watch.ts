@@ -84,12 +84,7 @@ export class CallerWatch {
 	update(): void {
 		const { core, alarms } = this.#ports;
 		const watched = core.watchedMiners().filter((miner) => core.hasRole('chain', miner));
-		for (const request of watched.length > 0 ? this.#requests() : []) {
-			const key = keyOf(request.item);
-			if (!this.#requested.has(key)) this.#missing.delete(request.item.miner);
-			const isAnswered = this.#requested.get(key) === true || core.outcomeOf(request).result !== null;
-			setBounded(this.#requested, key, isAnswered, limits.works);
-		}
+		if (watched.length > 0) this.#noteRequests();
 		for (const miner of this.#missing.keys()) if (!watched.includes(miner)) this.#missing.delete(miner);
 		for (const miner of watched) this.#check(miner);
 		alarms.replace('requests-missing', new Map([...this.#missing].map(([id, facts]) => [minerAddress(id), facts])));
@@ -108,6 +103,7 @@ export class CallerWatch {
 				advice: `Check that the system that proves ${miner} runs, that its full node is in sync, and that its message is not stuck in \`lotus mpool pending --local\`.`,
 			};
 		}
+		this.#noteRequests();
 		const isOpen = (request: PartitionView): boolean => {
 			const { result, rejected } = core.outcomeOf(request);
 			return keyOf(request.item) === keyOf(challenge) && result === null && !rejected;
@@ -128,6 +124,16 @@ export class CallerWatch {
 			reason: `${caller.name} requested the proof, and has not landed it.`,
 			advice: `Look for \`requested proof failed\` in the log of the adapter's node. ${caller.sending}`,
 		};
+	}
+
+	#noteRequests(): void {
+		const { core } = this.#ports;
+		for (const request of this.#requests()) {
+			const key = keyOf(request.item);
+			if (!this.#requested.has(key)) this.#missing.delete(request.item.miner);
+			const isAnswered = this.#requested.get(key) === true || core.outcomeOf(request).result !== null;
+			setBounded(this.#requested, key, isAnswered, limits.works);
+		}
 	}
 
 	#check(miner: ActorId): void {
