@@ -123,7 +123,7 @@ export const ATTACHED_FAULTS: Record<string, Fault> = {
 	'curio-prover-killed': killed('prover-1', WATCH.curio),
 	'curio-read-token-revoked': revokedToken(WATCH.curio),
 	'damocles-manager-gone': callerGone(WATCH.damocles, /damocles/i, /running/),
-	'damocles-ext-prover-gone': callerGone(withoutChain('ext-prover'), /ext-prover/, /Restart damocles-manager/),
+	'damocles-ext-prover-gone': callerGone(withoutChain('ext-prover'), /ext-prover/, /Restart `damocles-manager`/),
 	'damocles-prover-killed': killed('prover-1', BLIND.damocles),
 	'damocles-disk-unmounted': { ...DISK_FAULTS['disk-unmounted'], layout: WATCH.damocles },
 	'damocles-sectors-vanish': filesGone(
