@@ -1,4 +1,7 @@
-/** The catalogue of alarms. A new alarm needs a row here and a section in docs/alarms.md. */
+/**
+ * The catalogue of alarms. A new alarm needs a row here and a section in docs/alarms.md. A critical one also goes into
+ * the rules of bootstrap/alerts.yaml. Tests check both.
+ */
 import type { Component } from './path.ts';
 
 /** `critical`: power is lost, or will be unless the operator acts. */

@@ -39,7 +39,7 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
 	},
 
-	/** A member that fails takes its other components, and all that it alone observes, with it. */
+	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>
 		componentOf(cause) === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
 
@@ -51,10 +51,10 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return cause.severity === 'critical' && overlap(minersOf(effect), cause.endangers);
 	},
 
-	/** A spare covers it, but may be too slow. */
+	/** A spare covers the cause, but may be too slow. Such a cause explains only an effect that began with it. */
 	(pair) => precedes(pair) && pair.isTogether && pair.cause.severity === 'warning' && endingOf(pair.cause) !== 'close',
 
-	/** The first of equal incidents stands for all: those of a shared component, and those that one member raises at once. */
+	/** Of incidents with one code, the oldest explains the others if they share a component or one member raised them at once. */
 	({ effect, cause, gapMs, isTogether, delays }) => {
 		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
 		const component = componentOf(cause);
@@ -96,7 +96,7 @@ function hasOtherReporter(effect: Incident, cause: Incident): boolean {
 	return membersAtFault(effect).length === 0 && effect.nodes.some((name) => !hostsOf(cause).includes(name));
 }
 
-/** How much later a cause may show. An event has an exact time, and a better description of a member's fault has none. */
+/** How long after its effect a cause may show. An event allows no delay. Two alarms about one member allow any delay. */
 function slackMs(effect: Incident, cause: Incident, { togetherMs }: Delays): number {
 	if (endingOf(effect) === 'event') return 0;
 	const isOneMember = [effect, cause].every((one) => componentOf(one) === 'member') && effect.subject === cause.subject;
@@ -133,7 +133,7 @@ export function explain(
 		return cause === undefined ? incident : rootOf(cause);
 	};
 	const isOpen = ({ id, causedBy }: Incident): boolean => causedBy === undefined && !standalone.has(id);
-	// The first of equal incidents must get its own cause before it can stand for the others.
+	// The oldest incident of a code must get its own cause before it explains the others.
 	const ordered = all.toSorted(
 		(a, b) => rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id),
 	);

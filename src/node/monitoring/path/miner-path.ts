@@ -22,12 +22,12 @@ export interface Caller {
 	/** Without the mesh, lotus-miner uses its own prover. Curio and Damocles cannot. */
 	readonly provesItself: boolean;
 	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
-	readonly isUnseen: boolean;
+	readonly isUntested: boolean;
 	/** The miner's deadlines depend on it, and not only its blocks. */
 	readonly needsWindow: boolean;
 	readonly adapters: readonly { readonly member: Member; readonly check: Check }[];
 	/** The faults of members that take its requests and cannot verify the proofs. No spare helps, because the caller chooses. */
-	readonly traps: readonly Incident[];
+	readonly verifierFaults: readonly Incident[];
 }
 
 export class MinerPath {
@@ -140,16 +140,16 @@ export class MinerPath {
 						);
 						return { member, check: this.absence(member) ?? failedBy(faults) ?? passed() };
 					});
-					const traps = adapters.flatMap(({ member, check }) =>
+					const verifierFaults = adapters.flatMap(({ member, check }) =>
 						check.state === 'passed' ? this.faults('verifier', member) : [],
 					);
 					return {
 						name,
 						provesItself: all[0]?.caller === 'lotus',
-						isUnseen: used.length === 0,
+						isUntested: used.length === 0,
 						needsWindow: kind === 'window',
 						adapters,
-						traps,
+						verifierFaults,
 					};
 				},
 			);

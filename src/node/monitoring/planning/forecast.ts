@@ -7,7 +7,7 @@ import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import type { Member } from '../inventory/members.ts';
 import { holdersOf, sectorsLostWith, sharedSectors } from '../path/holders.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
-import { Able } from './able.ts';
+import { PlannedPath } from './planned-path.ts';
 import type { Misfit, Problem } from './problems.ts';
 import { type Reading, ReadSchedule } from './reading.ts';
 import { type Demand, type Finish, schedule, slotsOf } from './schedule.ts';
@@ -83,7 +83,7 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 /** Ordered by close. Members that are down or draining count as lost too. */
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
 	const { epoch, epochMs, summaries } = situation;
-	const paths = summaries.map(({ minerId }) => new Able(situation, actorId(minerId), lost));
+	const paths = summaries.map(({ minerId }) => new PlannedPath(situation, actorId(minerId), lost));
 	const miners = new Map(paths.map((path) => [path.miner, minerWith(path)]));
 	const present = situation.members.filter((member) => member.state === 'up' && member !== lost);
 	const reads = new ReadSchedule(present.map(({ name }) => name));
@@ -122,7 +122,11 @@ function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] 
 }
 
 /** What a miner lacks: holders of its sectors, roles and an adapter. */
-function minerWith(path: Able): { whole: MinerSummary; absent: readonly string[]; unserved: readonly Problem[] } {
+function minerWith(path: PlannedPath): {
+	whole: MinerSummary;
+	absent: readonly string[];
+	unserved: readonly Problem[];
+} {
 	const { situation, miner } = path;
 	const whole = path.summary as MinerSummary;
 	const isServing = (holder: string): boolean =>
@@ -136,7 +140,7 @@ function minerWith(path: Able): { whole: MinerSummary; absent: readonly string[]
 }
 
 /** What goes wrong for a miner that no chain node follows. Any of its storage nodes may hold a sector's only copy. */
-export function attachedProblems(path: Able): readonly Problem[] {
+export function attachedProblems(path: PlannedPath): readonly Problem[] {
 	const problems: Problem[] = [];
 	if (path.bestSlot() === 'none') problems.push('no-prover');
 	if (path.members('storage').some((member) => !path.can(member, 'storage'))) problems.push('sectors-lost');

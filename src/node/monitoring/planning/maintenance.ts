@@ -6,7 +6,6 @@ import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import { type Member, serves } from '../inventory/members.ts';
 import { soleSectors } from '../path/holders.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
-import { Able, seriousAlarms } from './able.ts';
 import {
 	attachedProblems,
 	type Forecast,
@@ -16,6 +15,7 @@ import {
 	type Window,
 	windowsOf,
 } from './forecast.ts';
+import { PlannedPath, seriousAlarms } from './planned-path.ts';
 import { PROBLEMS, type Problem } from './problems.ts';
 
 export interface Interval {
@@ -58,7 +58,7 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 	const attached = onRequest
 		.map((miner) => ({
 			miner: minerAddress(miner),
-			problems: attachedProblems(new Able(situation, miner, member)).filter((one) => solves(member, one, miner)),
+			problems: attachedProblems(new PlannedPath(situation, miner, member)).filter((one) => solves(member, one, miner)),
 		}))
 		.filter(({ problems }) => problems.length > 0);
 	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));

@@ -3,9 +3,9 @@ import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { MinerSummary } from '../health/api.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
-import { Able, seriousAlarms } from './able.ts';
 import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
 import { lossOf } from './loss.ts';
+import { PlannedPath, seriousAlarms } from './planned-path.ts';
 import type { Misfit, Problem } from './problems.ts';
 
 export interface PlanRequest {
@@ -93,7 +93,7 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
 	const attached = onRequest
-		.map((id) => new Able(situation, id, lost))
+		.map((id) => new PlannedPath(situation, id, lost))
 		.map((path) => ({
 			miner: path.address,
 			problems: attachedProblems(path),

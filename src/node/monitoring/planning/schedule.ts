@@ -2,7 +2,7 @@
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Member } from '../inventory/members.ts';
-import type { Able } from './able.ts';
+import type { PlannedPath } from './planned-path.ts';
 
 /** Times are in milliseconds from now. */
 export interface Demand {
@@ -49,7 +49,7 @@ interface Queue {
 const BISECTIONS = 64;
 
 /** Slots that are limited to some miners come first, so that ties leave the general ones free. */
-export function slotsOf(present: readonly Member[], paths: readonly Able[]): readonly Slot[] {
+export function slotsOf(present: readonly Member[], paths: readonly PlannedPath[]): readonly Slot[] {
 	const provers = new Map(paths.map((path) => [path, path.inRole('prover')]));
 	const slots = present.flatMap((member) =>
 		listedSlots(member).map(({ name, miners, proofTypes, isReserve, timeOf }) => {

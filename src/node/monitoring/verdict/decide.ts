@@ -17,7 +17,7 @@ export interface Standing {
 	/** Why the miner's plan gives no assurance. Undefined if it fits. */
 	readonly planDoubt: Unknown | undefined;
 	/** The epochs that have passed since this node last saw a new one. */
-	readonly stillEpochs: number;
+	readonly stalledEpochs: number;
 	/** The plan fits, but only with a reserve slot. */
 	readonly fitsWithReserve: boolean;
 }
@@ -64,7 +64,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		miner: path.address,
 		state: 'safe',
 		cause: null,
-		reason: safeReason(path) + unseenCallers(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
+		reason: safeReason(path) + untestedCallers(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
 		advice: null,
 		powerBytes: null,
 		epochsLeft: null,
@@ -79,7 +79,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		const lost = isStopped ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
 		const costly = causes.filter((cause) => !sparesPower(cause));
 		const lacksChain = causes.some((cause) => ['full-node', 'head'].includes(brokenBy(cause) ?? ''));
-		const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stillEpochs : 0);
+		const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
 		const stakes = costly.length === 0 ? {} : stakesOf({ ...situation, epoch }, summary, costly, lost);
 		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
 		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
@@ -118,9 +118,9 @@ function withRoots(incidents: readonly Incident[], all: readonly Incident[]): re
 	return [...new Set([...roots, ...incidents])];
 }
 
-function unseenCallers(path: MinerPath): string {
-	const isUnseen = path.callers().some((caller) => caller.isUnseen && caller.needsWindow);
-	return isUnseen ? " Curio has sent no request since its adapter started, so Curio's own setup is untested." : '';
+function untestedCallers(path: MinerPath): string {
+	const isUntested = path.callers().some((caller) => caller.isUntested && caller.needsWindow);
+	return isUntested ? " Curio has sent no request since its adapter started, so Curio's own setup is untested." : '';
 }
 
 function safeReason(path: MinerPath): string {

@@ -39,7 +39,7 @@ export class Judge implements Verdicts {
 			decide(situation, miner, {
 				inRoster,
 				synced,
-				stillEpochs: Math.floor((now - this.#head.atMs) / epochMs),
+				stalledEpochs: Math.floor((now - this.#head.atMs) / epochMs),
 				planDoubt: this.#plan.doubtOf(miner),
 				fitsWithReserve: this.#plan.fitsWithReserve(miner),
 			}),

@@ -94,8 +94,8 @@ function winning(path: MinerPath): Check {
 function callers(path: MinerPath): readonly Check[] {
 	const { situation, address } = path;
 	const all = path.callers();
-	const checks = all.flatMap(({ name, provesItself, needsWindow, adapters, traps }): Check | never[] => {
-		if (traps.length > 0) return failedBy(traps) as Check;
+	const checks = all.flatMap(({ name, provesItself, needsWindow, adapters, verifierFaults }): Check | never[] => {
+		if (verifierFaults.length > 0) return failedBy(verifierFaults) as Check;
 		const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
 		if (check.state === 'passed' || !provesItself) return check;
 		const reason = `lotus-miner at ${name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`;

@@ -9,7 +9,7 @@ import type { Check } from '../path/checks.ts';
 import { MinerPath } from '../path/miner-path.ts';
 import type { Situation } from '../path/situation.ts';
 
-export class Able extends MinerPath {
+export class PlannedPath extends MinerPath {
 	readonly #lost: Member | undefined;
 
 	/** Members that are down or draining count as lost too. */
