@@ -4,6 +4,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
+import { parseMinerList } from '../domain/miner-list.ts';
 import { networkName } from '../domain/network.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
 import {
@@ -131,13 +132,16 @@ export const durationMs = flag(parseDuration);
 export const filAmount = flag(parseFil);
 export const pathText = flag(parsePath);
 export const minerId = flag(parseMiner);
-export const minerIds = listFlag(parseMiner, splitMiners);
 export const senders = listFlag(senderAddress);
 export const sectorSizes = listFlag(parseSectorSize, (text) => parseList(text, ','));
 export const pathList = listFlag(parsePath, splitPaths);
 export const sources = listFlag(parseParameterSource, splitPaths);
 export const peerAddresses = listFlag(parsePeerAddress);
 export const listenAddresses = listFlag(parseListenAddress);
+
+export function minerIds(text: string, before: readonly ActorId[] = []): readonly ActorId[] {
+	return [...before, ...flag(parseMinerList)(text)];
+}
 
 /** `all` becomes the empty list, which means all miners in a roster. */
 export function minerList(text: string, before?: readonly ActorId[]): readonly ActorId[] {
@@ -150,11 +154,6 @@ export function roleList(text: string, before?: readonly Role[]): readonly Role[
 
 export function texts(text: string, before: readonly string[] = []): readonly string[] {
 	return [...before, text];
-}
-
-function splitMiners(text: string): string[] {
-	if (!/^\d{1,3}([, ]\d{3})+$/.test(text)) return parseList(text);
-	throw new InvalidArgumentError('This could be one miner or several. Write f01000 or f01000,f01001.');
 }
 
 /** The name of an existing directory can contain a comma. */
