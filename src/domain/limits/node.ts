@@ -33,7 +33,7 @@ export const nodeLimits = {
 	// Home, configuration, control API.
 	/** Maximum size of a key or token file. A Lotus KeyInfo or a JWT takes a few hundred bytes. */
 	keyFileBytes: 4 * KIB,
-	/** Maximum size of config.toml. The commented template takes 10 KiB. */
+	/** Maximum size of config.toml. */
 	configFileBytes: 1024 * KIB,
 	/** Config errors to print. The rest are only counted. */
 	configIssues: 10,

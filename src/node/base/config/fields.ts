@@ -13,7 +13,7 @@ export interface OptionDoc {
 	readonly unit: string;
 	/** What to consider when changing the option. */
 	readonly trade: string;
-	/** A TOML value to show when there is no default. */
+	/** A TOML value for the reference. */
 	readonly example?: string;
 }
 

@@ -16,7 +16,8 @@ function explain(issue: Issue): string[] {
 		const homes = knownKeys([]).filter((section) => knownKeys([section]).includes(key));
 		let hint = `expected one of ${known.join(', ')}`;
 		if (near !== undefined) hint = `did you mean "${near}"?`;
-		else if (homes.length === 1) hint = `it belongs under [${homes[0]}]; add or uncomment that line above it`;
+		else if (homes.length === 1) hint = `it belongs under [${homes[0]}]; add that line above it`;
+		else if (knownKeys([]).includes(key)) hint = 'it belongs above the first section';
 		const what =
 			issue.path.length === 0 ? 'unknown option or section' : `${z.core.toDotPath(issue.path)}: unknown option`;
 		return `${what} "${redact(key)}"; ${hint}`;

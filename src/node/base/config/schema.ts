@@ -1,7 +1,4 @@
-/**
- * Every option of config.toml. The parser, the commented file that `init` writes and the table in docs/config.md are
- * all generated from this schema.
- */
+/** Every option of config.toml. The parser and the reference in docs/config.md are generated from this schema. */
 
 import { z } from 'zod';
 import { compatSections, foreignStorage } from './compat-schema.ts';

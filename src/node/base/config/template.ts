@@ -1,12 +1,10 @@
-/** Generates the commented config file and the option reference from the schema. */
+/** Generates the config file of a new home and the option reference from the schema. */
 import { z } from 'zod';
 import { type OptionDoc, optionDocs, sectionDocs } from './fields.ts';
 import { unwrap } from './issues.ts';
+import { isTable, type Table } from './normalize.ts';
 import { reloadCondition } from './reloadable.ts';
 import { configSchema } from './schema.ts';
-
-/** Values to write instead of comments, by section ('' for the top) and key. */
-export type ConfigValues = Readonly<Record<string, Readonly<Record<string, unknown>>>>;
 
 interface Option {
 	readonly key: string;
@@ -23,19 +21,25 @@ interface Section {
 	readonly options: readonly Option[];
 }
 
-const HEADER = `# poster-node configuration. A section enables its role. See docs/config.md.
-# To set an option, remove the # from its line and from its [section] line.`;
+const HEADER = `# poster-node configuration. docs/config.md describes all options.
+# \`poster-node config show\` prints the settings in effect. \`poster-node reload\` applies an edit.`;
+
+/** A longer list gets one line per entry. */
+const LINE_CHARS = 110;
 
 /**
- * Renders config.toml. Options missing from `values` are commented out and show an example or their default. So is a
- * section that changes nothing, because TOML would refuse a second one that the operator appends.
+ * Renders config.toml with only the values of `layer`. An empty section is written only if it enables something, because
+ * TOML would refuse a second one that the operator appends.
  */
-export function commentedConfig(values: ConfigValues): string {
-	const parts = sections().map((section) => {
-		const set = values[section.name] ?? {};
-		const isActive = section.isOptional ? values[section.name] !== undefined : Object.keys(set).length > 0;
-		const head = section.name === '' ? [] : [`# ${section.what}`, `${isActive ? '' : '# '}[${section.name}]`];
-		return [...head, ...section.options.flatMap((option) => optionLines(option, set[option.key]))].join('\n');
+export function configText(layer: Table): string {
+	const parts = sections().flatMap(({ name, what, isOptional }) => {
+		const table = name === '' ? layer : layer[name];
+		if (!isTable(table)) return [];
+		const lines = Object.entries(table)
+			.filter(([, value]) => value !== undefined && !(name === '' && isTable(value)))
+			.map(([key, value]) => optionLine(key, value));
+		if (lines.length === 0 && !isOptional) return [];
+		return [...(name === '' ? [] : [`# ${what}`, `[${name}]`]), ...lines].join('\n');
 	});
 	return `${[HEADER, ...parts].join('\n\n')}\n`;
 }
@@ -52,8 +56,9 @@ export function configReference(): string {
 
 function optionReference({ name }: Section, { key, doc, fallback }: Option): string {
 	const byDefault = { none: '', required: '- Required\n' }[fallback] ?? `- Default: \`${fallback}\`\n`;
+	const example = doc.example === undefined ? '' : `- Example: \`${doc.example}\`\n`;
 	const change = `- A change needs: ${changeText(name === '' ? key : `${name}.${key}`)}\n`;
-	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}${change}`;
+	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}${example}${change}`;
 }
 
 function changeText(key: string): string {
@@ -62,10 +67,10 @@ function changeText(key: string): string {
 	return `[a reload](setup.md#reload)${condition === null ? '' : `, ${condition.text}`}`;
 }
 
-function optionLines(option: Option, value: unknown): string[] {
-	const { doc, key, fallback } = option;
-	const line = `${key} = ${value === undefined ? (doc.example ?? fallback) : toml(value)}`;
-	return [`# ${doc.what} Unit: ${doc.unit}.`, `#   ${doc.trade}`, value === undefined ? `# ${line}` : line];
+function optionLine(key: string, value: unknown): string {
+	const line = `${key} = ${toml(value)}`;
+	if (line.length <= LINE_CHARS || !Array.isArray(value) || value.length < 2) return line;
+	return [`${key} = [`, ...value.map((item) => `  ${toml(item)},`), ']'].join('\n');
 }
 
 function sections(): Section[] {
@@ -103,9 +108,11 @@ function defaultOf(schema: z.ZodType): string {
 }
 
 /** Formats an inline TOML value. JSON strings and numbers are valid TOML. */
-function toml(value: unknown): string {
+export function toml(value: unknown): string {
 	if (Array.isArray(value)) return `[${value.map(toml).join(', ')}]`;
 	if (typeof value !== 'object' || value === null) return JSON.stringify(value);
-	const pairs = Object.entries(value).map(([key, item]) => `${key} = ${toml(item)}`);
+	const pairs = Object.entries(value)
+		.filter(([, item]) => item !== undefined)
+		.map(([key, item]) => `${/^[\w-]+$/.test(key) ? key : JSON.stringify(key)} = ${toml(item)}`);
 	return `{ ${pairs.join(', ')} }`;
 }

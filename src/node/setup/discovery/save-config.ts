@@ -1,9 +1,8 @@
 /** Writes the config of a new home. */
 import { dirname, join } from 'node:path';
-import { stringify } from 'smol-toml';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
-import { type ConfigValues, commentedConfig } from '../../base/config/template.ts';
+import { configText } from '../../base/config/template.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 
 /** A hosted endpoint's URL or an external prover's environment can hold a secret. */
@@ -21,11 +20,7 @@ export async function saveConfig(file: string, { chain, ...others }: Table): Pro
 				storage: { ...storage, lotus_miner: await extractTokens(miner, dirname(file), 'miner-token', 'v0') },
 			}),
 	};
-	const text =
-		layer['extends'] === undefined
-			? commentedConfig({ ...layer, '': layer } as ConfigValues)
-			: `# This node's differences from the shared config. See docs/config.md.\n${stringify(layer)}`;
-	await writeFileAtomic(file, text, MODE);
+	await writeFileAtomic(file, configText(layer), MODE);
 }
 
 async function extractTokens(section: Table, folder: string, name: string, version?: 'v0'): Promise<Table> {

@@ -14,7 +14,7 @@ import {
 	loadConfig,
 	parseConfig,
 } from '../../../../../src/node/base/config/config.ts';
-import { commentedConfig, configReference } from '../../../../../src/node/base/config/template.ts';
+import { configReference, configText } from '../../../../../src/node/base/config/template.ts';
 
 const repository = resolve(import.meta.dirname, '../../../../..');
 const root = await mkdtemp(join(tmpdir(), 'poster-config-'));
@@ -28,6 +28,7 @@ const bad: readonly (readonly [text: string, code: string, names: RegExp])[] = [
 	['[network]\nlisten = ["/ip4/nowhere"]', 'config-invalid', /network\.listen\[0\]: expected a multiaddr/],
 	['[network]\nbootstrap = ["/ip4/1.2.3.4/tcp/1/p2p/12D3KooW"]', 'config-invalid', /peer id is incomplete/],
 	['[network]\nlistn = []', 'config-invalid', /network: unknown option "listn"; did you mean "listen"\?/],
+	['[prover]\nlog_level = "debug"', 'config-invalid', /"log_level"; it belongs above the first section/],
 	['[chian]\n', 'config-invalid', /unknown option or section "chian"; did you mean "chain"\?/],
 	['[networks]\n', 'config-invalid', /unknown option or section "networks"; did you mean "network"\?/],
 	['[wallet]\n', 'config-invalid', /"wallet"; expected one of extends, log_level, epoch_ms, network, chain/],
@@ -171,16 +172,44 @@ test('the epoch duration comes from the config, the network name or measurement'
 	assert.equal(configuredEpochMs(parse(''), 'testing'), undefined);
 });
 
-test('the commented template parses to the defaults plus the given values', () => {
-	assert.deepEqual(parse(commentedConfig({})), parse(''));
-	const text = commentedConfig({ chain: { url: 'ws://h/rpc/v1' }, prover: { slots: [{ kind: 'gpu', device: 1 }] } });
-	const config = parse(text);
-	assert.equal(config.chain?.url, 'ws://h/rpc/v1');
-	assert.deepEqual(config.prover?.slots, [{ kind: 'gpu', device: 1 }]);
+test('a new config holds only the given values, and points to the reference', () => {
+	const text = configText({
+		chain: { url: 'ws://h/rpc/v1', token_file: undefined },
+		prover: { slots: [{ kind: 'gpu', device: 1, threads: undefined }] },
+		winning: {},
+		alerts: {},
+		storage: false,
+		epoch_ms: 500,
+	});
+	assert.match(text, /docs\/config\.md/);
+	assert.deepEqual(text.match(/^[^#\n].*/gm), [
+		'storage = false',
+		'epoch_ms = 500',
+		'[chain]',
+		'url = "ws://h/rpc/v1"',
+		'[prover]',
+		'slots = [{ kind = "gpu", device = 1 }]',
+		'[winning]',
+	]);
+	assert.deepEqual(configuredRoles(parse(text)), ['chain', 'prover']);
 });
 
-test('every commented option is valid when its comment sign is removed', () => {
-	const text = commentedConfig({}).replace(/^# (\[\w+\]|\w+ = .*)$/gm, '$1');
+test('a new config has a long list on one line per entry', () => {
+	const paths = Array.from({ length: 20 }, (_, i) => `/mnt/disk "${i}"`);
+	const text = configText({ storage: { paths } });
+	assert.equal(text.match(/^ {2}"/gm).length, 20);
+	assert.deepEqual(parse(text).storage.paths, paths);
+});
+
+test('every example and default of the reference is valid', () => {
+	const text = configReference()
+		.split(/^(?=##)/m)
+		.map((part) => {
+			const name = /^#+ `(.+)`/.exec(part)?.[1] ?? '';
+			const value = (/^- Example: `(.+)`/m.exec(part) ?? /^- Default: `(.+)`/m.exec(part))?.[1];
+			return part.startsWith('###') ? `${name} = ${value}` : name;
+		})
+		.join('\n');
 	const config = parse(text.replaceAll('12D3KooW…', '12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'));
 	assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover', 'submitter']);
 });
