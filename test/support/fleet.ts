@@ -19,7 +19,6 @@ import { onEnd } from '../../src/cli/end-signals.ts';
 import { sendOperatorCommand } from '../../src/cli/operator.ts';
 import { REAL_POLICY } from '../../src/devnet/policy.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import { limits } from '../../src/domain/limits.ts';
 import { sendsNothing } from '../../src/domain/mode.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
 import { MODE } from '../../src/node/proving/modes/miner-modes.ts';
@@ -54,6 +53,8 @@ export interface Tools {
 }
 
 export const CHAIN_NODE = 'chain-1';
+/** A standby miner's proof is confirmed before the challenge of the next deadline. */
+export const STANDBY_EPOCHS = 40;
 const NETWORK = 'poster-fleet';
 const MODE_CYCLE = ['active', 'standby', 'active', 'shadow', 'active', 'watch', 'active', 'standby'] as const;
 const LATER_DEADLINES = 45;
@@ -114,7 +115,7 @@ export async function createFleet(folder: string, tools: Tools, layout: FleetLay
 export async function setModes(cluster: Cluster, layout: FleetLayout) {
 	const home = cluster.node(CHAIN_NODE).home.paths.root;
 	for (const { id, mode } of fleetMiners(layout)) {
-		const setting = mode === 'standby' ? { mode, beforeCloseEpochs: limits.standbyEpochs } : { mode };
+		const setting = mode === 'standby' ? { mode, beforeCloseEpochs: STANDBY_EPOCHS } : { mode };
 		if (mode !== 'active') await sendOperatorCommand({ home }, MODE, `f0${id}`, setting);
 	}
 }

@@ -4,18 +4,20 @@ import { join } from 'node:path';
 import { median } from '../../../src/cli/demo/summary.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { COMPUTE_STEPS, type StepMs } from '../../../src/node/operations/control/api.ts';
+import { holdFile, STANDBY_EPOCHS } from '../../support/fleet.ts';
 import type { Mesh } from './mesh.ts';
 import {
 	CHAIN_NODE,
 	DEADLINE,
+	dueMiners,
 	dueSectorsOn,
 	EPOCH_MS,
 	type Epochs,
 	FIRST_PERIOD,
-	MINER,
 	proverNames,
 	STORAGE_NODES,
 	VICTIM,
+	VICTIM_PROVER,
 } from './plan.ts';
 import { note } from './report.ts';
 import { sum, usageOf } from './usage.ts';
@@ -33,7 +35,8 @@ export async function proveDeadline(mesh: Mesh) {
 	// A single partition may be a real SNARK, which should have the machine to itself.
 	const exclusive = options.partitions === 1 && !options.loseDisk;
 	const counts = watchEvents(mesh);
-	if (!exclusive) await mesh.start(provers);
+	if (options.fleet) await writeFile(holdFile(cluster.folder, VICTIM_PROVER), '');
+	else if (!exclusive) await mesh.start(provers);
 	await mesh.untilConnected();
 	await mesh.sample();
 	note(`Epoch ${challenge}: the challenge is known.`);
@@ -45,7 +48,8 @@ export async function proveDeadline(mesh: Mesh) {
 		await untilPrefetched(mesh);
 		await mesh.start(provers);
 	}
-	const killedAtSectors = options.loseDisk ? null : await killMidway(mesh);
+	const killedAtSectors = options.loseDisk || options.fleet ? null : await killMidway(mesh);
+	const killedProver = options.fleet ? await killProver(mesh, counts.proving) : null;
 	const isReduced = options.partitionSectors < options.shape.partitionSectors;
 	if (options.loseDisk && isReduced) await skipToLatestStart(mesh, counts.incomplete);
 	let noteAtMs = 0;
@@ -53,7 +57,8 @@ export async function proveDeadline(mesh: Mesh) {
 		'the proofs',
 		async () => {
 			const rows = await proverClaims(mesh);
-			if (rows.filter(({ result }) => result !== null).length === options.partitions * provers.length) return null;
+			const proven = rows.filter(({ result }) => result !== null).length;
+			if (proven === options.partitions * proversOf(mesh).length) return null;
 			if (counts.failed >= options.partitions) return 'Proving failed. See the logs of the provers.';
 			if (exclusive && rows.some(({ phase }) => phase === 'prove')) await mesh.end(STORAGE_NODES, 'stop');
 			if (performance.now() >= noteAtMs) {
@@ -78,6 +83,7 @@ export async function proveDeadline(mesh: Mesh) {
 	const steps = await mesh.until('the step times', () => medianSteps(mesh));
 	return {
 		killedAtSectors,
+		killedProver,
 		proofsStarted: counts.started,
 		proverCpuSeconds: cpuSeconds,
 		stageMs: { ...steps, challengeToProofs },
@@ -103,6 +109,9 @@ export async function submitProofs(mesh: Mesh, { open, close }: Epochs) {
 		for (const { submission } of claims) if (submission?.cid && !(await isKnown(submission.cid))) return false;
 		// A proof with many skips is held back until shortly before the close.
 		if (states.includes('doubtful-skips')) await mesh.skipTo(close - limits.doubtfulEpochs);
+		// Standby miners send only after the others are done.
+		const waiting = claims.filter(({ submission }) => submission?.reason === 'standby');
+		if (waiting.length > 0 && done.length + waiting.length === claims.length) await mesh.skipTo(close - STANDBY_EPOCHS);
 		// The chain stays at most one epoch ahead of the submitter.
 		await mesh.skipTo(epoch + 1);
 		return false;
@@ -120,8 +129,11 @@ export async function disputeProofs(mesh: Mesh) {
 	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
 	if (!mesh.options.loseDisk) await mesh.end(mesh.running, 'stop');
 	await closeDeadline(mesh, FIRST_PERIOD);
-	const faults = await mesh.until('the faults', () => chain.faults(MINER));
-	const { length: made } = await mesh.until('the mpool', () => chain.pushDisputes(MINER, DEADLINE));
+	let [faults, made] = [0, 0];
+	for (const miner of dueMiners(mesh.options)) {
+		faults += (await mesh.until('the faults', () => chain.faults(miner))).size;
+		made += (await mesh.until('the mpool', () => chain.pushDisputes(miner, DEADLINE))).length;
+	}
 	const stats = await mesh.until('the disputes', async () => {
 		await chain.call('Devnet.Mine', [1, 0]);
 		const report = await chain.stats();
@@ -131,7 +143,7 @@ export async function disputeProofs(mesh: Mesh) {
 	const disputes = { made, ...stats.disputes };
 	await mesh.peaks.readMemory(chainProcess);
 	const { partitionSectors } = mesh.options;
-	const skipped = faults.size - missed * partitionSectors;
+	const skipped = faults - missed * partitionSectors;
 	return { provenSectors: acceptedPartitions * partitionSectors - skipped, skipped, missed, paidTwice, disputes };
 }
 
@@ -160,12 +172,15 @@ async function skipToLatestStart(mesh: Mesh, incomplete: ReadonlySet<string>) {
 }
 
 function watchEvents({ cluster }: Mesh) {
-	const counts = { started: 0, failed: 0, progress: '', incomplete: new Set<string>() };
+	const counts = { started: 0, failed: 0, progress: '', incomplete: new Set<string>(), proving: new Set<string>() };
 	const alarms = new Set<string>();
 	for (const node of cluster.nodes.values()) {
 		node.onEvent(({ type, facts: { work, ...facts } }) => {
 			if (type === 'progress') counts.progress = `Phase ${facts['phase']}, ${Number(facts['permille']) / 10} %.`;
-			if (type === 'prove') counts.started++;
+			if (type === 'prove') {
+				counts.started++;
+				counts.proving.add(node.name);
+			}
 			if (type === 'release' && facts['reason'] === 'incomplete') counts.incomplete.add(String(work));
 			// A failed fetch before the first proof is cheap to retry.
 			const failed = type === 'release' && ['failed', 'unverified'].includes(String(facts['reason']));
@@ -210,8 +225,16 @@ async function killMidway(mesh: Mesh) {
 	return count;
 }
 
-function proversOf({ cluster, options }: Mesh) {
-	return proverNames(options).map((name) => cluster.node(name));
+/** The victim withholds its proofs, so it dies with an unfinished partition. */
+async function killProver(mesh: Mesh, proving: ReadonlySet<string>) {
+	await mesh.until(`${VICTIM_PROVER} to start a proof`, async () => proving.has(VICTIM_PROVER));
+	await mesh.end([VICTIM_PROVER], 'kill');
+	note(`Killed ${VICTIM_PROVER} during its first proof.`);
+	return VICTIM_PROVER;
+}
+
+function proversOf({ cluster, options, running }: Mesh) {
+	return proverNames(options).flatMap((name) => (running.includes(name) ? [cluster.node(name)] : []));
 }
 
 async function proverClaims(mesh: Mesh) {

@@ -1,4 +1,4 @@
-/** `npm run rehearsal`: proves one deadline of a mainnet-size miner. See `--help`. */
+/** `npm run rehearsal`: proves one deadline of a mainnet-size miner or of a fleet. See `--help`. */
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -9,6 +9,7 @@ import { isPosterError } from '../../../src/domain/errors.ts';
 import { checkMessages } from './chain-messages.ts';
 import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
 import { loseDisk, powerOf, proveAgain, restoreDisk } from './disk.ts';
+import { measureIdleCalls, settleFleet, timeReports } from './fleet.ts';
 import { Mesh } from './mesh.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
 import { FIRST_PERIOD } from './plan.ts';
@@ -27,9 +28,15 @@ async function rehearse(folder: string, options: Options, results: Results, sign
 	{
 		await using mesh = await timed('fixture', () => Mesh.create(folder, tools, options));
 		results.peaks = mesh.peaks;
+		if (options.fleet) await mesh.cluster.chain.call('Devnet.Resume');
 		results.index = await mesh.index();
 		stageMs['index'] = results.index.ms;
-		stageMs['warmRestart'] = options.loseDisk ? null : await mesh.warmRestart('storage-1');
+		stageMs['warmRestart'] = options.loseDisk || options.fleet ? null : await mesh.warmRestart('storage-1');
+		if (options.fleet) {
+			await timed('settle', () => settleFleet(mesh));
+			results.idle = await timed('idle', () => measureIdleCalls(mesh));
+			results.reports = await timed('reports', () => timeReports(mesh));
+		}
 		const atStart = await powerOf(mesh);
 		if (options.loseDisk) await timed('loseDisk', () => loseDisk(mesh));
 		const { stageMs: steps, ...proving } = await proveDeadline(mesh);

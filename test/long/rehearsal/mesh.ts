@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { duration } from '../../../src/domain/text.ts';
+import { createFleet, type Tools } from '../../support/fleet.ts';
 import { sectorFarm } from '../../support/sector-farm.ts';
 import { writeZeroSectors } from '../../support/zero-sectors.ts';
 import type { Options } from './options.ts';
@@ -15,6 +16,7 @@ import {
 	dueSectorsOn,
 	EPOCH_MS,
 	FIRST_PERIOD,
+	fleetLayout,
 	genesis,
 	lostSectors,
 	MINER,
@@ -28,11 +30,6 @@ import { Peaks, sum, usageOf } from './usage.ts';
 
 /** Only a fault takes this long, even on an overloaded machine. */
 const TIMEOUT_MS = 30 * 60_000;
-
-export interface Tools {
-	readonly native: string;
-	readonly testParameters: string;
-}
 
 /** The storage path that `--lose-disk` removes. */
 export const diskPath = (folder: string) => join(folder, 'due', 'disk');
@@ -49,9 +46,13 @@ export class Mesh {
 		this.options = options;
 	}
 
-	/** Writes the sectors and homes, and starts the chain, paused one epoch before the challenge. */
+	/** Writes the sectors and homes, and starts the chain, paused before the challenge. */
 	static async create(folder: string, tools: Tools, options: Options) {
 		const { sectors, sectorCache = folder } = options;
+		if (options.fleet) {
+			note(`Preparing ${sectors} sectors of ${options.miners} miners on ${options.paths} paths.`);
+			return new Mesh((await createFleet(folder, tools, fleetLayout(options), sectorCache)).cluster, options);
+		}
 		note(`Preparing ${sectors} indexed and ${dueSectors(options).length} due sectors.`);
 		await mkdir(folder, { recursive: true });
 		const farm = sectorFarm(join(sectorCache, String(sectors)), { miner: MINER, sectors, nodes: STORAGE_NODES.length });
@@ -79,6 +80,10 @@ export class Mesh {
 
 	get running() {
 		return [...this.#started];
+	}
+
+	get storageNodes() {
+		return STORAGE_NODES.filter((name) => this.cluster.nodes.has(name));
 	}
 
 	async start(names: readonly string[]) {
@@ -146,14 +151,14 @@ export class Mesh {
 	async index(): Promise<IndexCost> {
 		await this.start([CHAIN_NODE]);
 		const startMs = performance.now();
-		await this.start(STORAGE_NODES);
+		await this.start(this.storageNodes);
 		const sectors = await this.#untilIndexed();
 		const ms = Math.round(performance.now() - startMs);
-		note(`${STORAGE_NODES.length} storage nodes indexed ${sectors} sectors in ${duration(ms)}.`);
+		note(`${this.storageNodes.length} storage nodes indexed ${sectors} sectors in ${duration(ms)}.`);
 		await this.untilConnected();
 		const idleRescanCpuMs = this.options.benchmarks ? await this.#idleRescan() : null;
 		await this.sample();
-		const peakRssMb = Math.max(...STORAGE_NODES.map((name) => this.peaks.rssMb[name] ?? 0));
+		const peakRssMb = Math.max(...this.storageNodes.map((name) => this.peaks.rssMb[name] ?? 0));
 		return { sectors, ms, peakRssMb, idleRescanCpuMs };
 	}
 
@@ -173,10 +178,11 @@ export class Mesh {
 
 	/** Returns the number of distinct sectors that the storage nodes report. */
 	#untilIndexed() {
-		const expected = this.options.sectors + dueSectors(this.options).length;
-		const copies = dueSectorsOn(STORAGE_NODES.indexOf(VICTIM), this.options).length;
+		const { fleet, sectors } = this.options;
+		const expected = fleet ? sectors : sectors + dueSectors(this.options).length;
+		const copies = fleet ? 0 : dueSectorsOn(STORAGE_NODES.indexOf(VICTIM), this.options).length;
 		return this.until('the sector index', async () => {
-			const indexed = sum((await this.#statuses(STORAGE_NODES)).map(({ sectors }) => sectors ?? 0)) - copies;
+			const indexed = sum((await this.#statuses(this.storageNodes)).map(({ sectors }) => sectors ?? 0)) - copies;
 			return indexed >= expected && indexed;
 		});
 	}

@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { limits } from '../../../src/domain/limits.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
+import { fleetMiners } from '../../support/fleet.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
 import { ZERO_SECTORS } from '../../support/zero-sectors.ts';
 
@@ -15,14 +16,20 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
   --size 32GiB|64GiB     sector size (default 32GiB)
   --lose-disk            lose a disk with the only copy of scattered sectors, skip exactly those, restore the disk
                          and win the power back in the next proving period; needs cargo
+  --fleet                40 miners in mixed modes on 400 shared paths: measure the idle full node calls and the
+                         reports, then prove one partition each of several miners and kill a prover
+  --miners N             with --fleet: miners (default 40)
+  --paths N              with --fleet: storage paths, on up to four nodes (default 400)
+  --idle-seconds N       with --fleet: duration of the four idle epochs (default 120)
   --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
-  --sectors N            sectors that are indexed but not due (default 1300000)
-  --partitions N         partitions in the deadline (default 4, or 1 with --snark real)
+  --sectors N            sectors that are indexed but not due (default 1300000); with --fleet, all (default 6500000)
+  --partitions N         partitions in the deadline (default 4, 1 with --snark real, 8 with --fleet)
   --partition-sectors N  sectors per partition (default: a full partition)
-  --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 2, as rust-fil-proofs seals)
+  --rows-to-discard 1|2  tree rows that vanilla generation rebuilds (default 2, as rust-fil-proofs seals;
+                         1 with --fleet)
   --delay-ms N           minimum time of a stand-in proof (default 0)
-  --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real
-                         and --lose-disk)
+  --skip-benchmarks      skip the growth, idle rescan and stream targets (implied by --snark real,
+                         --lose-disk and --fleet)
   --dir DIR              parent of the run's temporary folder (default /var/tmp)
   --sector-cache DIR     keep the indexed sectors here and reuse them in later runs
   --keep                 keep logs, homes and proofs; a failed run always keeps them
@@ -39,6 +46,10 @@ export function parseOptions(args: string[]) {
 			snark: { type: 'string', default: 'stand-in' },
 			size: { type: 'string', default: '32GiB' },
 			'lose-disk': { type: 'boolean', default: false },
+			fleet: { type: 'boolean', default: false },
+			miners: { type: 'string' },
+			paths: { type: 'string' },
+			'idle-seconds': { type: 'string' },
 			params: { type: 'string' },
 			sectors: { type: 'string' },
 			partitions: { type: 'string' },
@@ -58,14 +69,23 @@ export function parseOptions(args: string[]) {
 		if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
 		throw new Error(`--${name}: expected an integer from ${min} to ${max}, got "${text}"`);
 	};
-	const { snark, size, keep, json, help } = values;
+	const { snark, size, fleet, keep, json, help } = values;
 	if (size !== '32GiB' && size !== '64GiB') throw new Error(`--size: expected 32GiB or 64GiB, got "${size}"`);
 	const shape = { ...ZERO_SECTORS[size], ...proofShape(ZERO_SECTORS[size].proofType) };
 	if (snark !== 'stand-in' && snark !== 'real') throw new Error(`--snark: expected stand-in or real, got "${snark}"`);
 	const real = snark === 'real';
-	const partitions = integer('partitions', real ? 1 : 4, 1, Math.floor(FIRST_FARM_SECTOR / shape.partitionSectors));
-	if (real && partitions > 1) throw new Error('--snark real proves one partition. Remove --partitions.');
 	const loseDisk = values['lose-disk'];
+	if (fleet && (real || loseDisk || size !== '32GiB'))
+		throw new Error('--fleet cannot be combined with --snark real, --lose-disk or --size 64GiB.');
+	const stray = (['miners', 'paths', 'idle-seconds'] as const).find((name) => !fleet && values[name] !== undefined);
+	if (stray !== undefined) throw new Error(`--${stray} needs --fleet.`);
+	const miners = fleet ? integer('miners', 40, 12, 400) : 1;
+	const senders = fleetMiners({ miners, partitions: miners }).filter(({ isDue }) => isDue).length;
+	const partitions = fleet
+		? integer('partitions', 8, 2, senders)
+		: integer('partitions', real ? 1 : 4, 1, Math.floor(FIRST_FARM_SECTOR / shape.partitionSectors));
+	const partitionSectors = integer('partition-sectors', shape.partitionSectors, 8, shape.partitionSectors);
+	if (real && partitions > 1) throw new Error('--snark real proves one partition. Remove --partitions.');
 	if (real && loseDisk) throw new Error('--lose-disk needs the stand-in SNARK. Remove --snark.');
 	const path = (given?: string) => (given === undefined ? undefined : resolve(given));
 	return {
@@ -73,13 +93,19 @@ export function parseOptions(args: string[]) {
 		size,
 		shape,
 		loseDisk,
+		fleet,
+		miners,
+		paths: integer('paths', 400, 1, 4_000),
+		idleMs: 1000 * integer('idle-seconds', 120, 1, 3_600),
 		params: path(values.params),
-		sectors: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
+		sectors: fleet
+			? integer('sectors', 6_500_000, miners * partitionSectors, 4 * limits.devnetSectors)
+			: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
 		partitions,
-		partitionSectors: integer('partition-sectors', shape.partitionSectors, 8, shape.partitionSectors),
-		rowsToDiscard: integer('rows-to-discard', 2, 1, 2),
+		partitionSectors,
+		rowsToDiscard: integer('rows-to-discard', fleet ? 1 : 2, 1, 2),
 		delayMs: integer('delay-ms', 0, 0, 3_600_000),
-		benchmarks: !real && !loseDisk && !values['skip-benchmarks'],
+		benchmarks: !real && !loseDisk && !fleet && !values['skip-benchmarks'],
 		dir: resolve(values.dir),
 		sectorCache: path(values['sector-cache']),
 		keep,

@@ -5,6 +5,7 @@ import type { GenesisFile } from '../../../src/cli/demo/genesis-file.ts';
 import type { MemberPlan, MeshPlan } from '../../../src/cli/demo/mesh-homes.ts';
 import { provingPeriod, REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { actorId, deadlineIndex } from '../../../src/domain/ids.ts';
+import { CHAIN_NODE, type FleetLayout, fleetMiners } from '../../support/fleet.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
 import { scatteredRuns } from './lost-sectors.ts';
 import type { Options } from './options.ts';
@@ -35,11 +36,14 @@ export type Epochs = ReturnType<typeof epochsIn>;
 export const FIRST_PERIOD = epochsIn(0);
 export const NEXT_PERIOD = epochsIn(1);
 
-export const CHAIN_NODE = 'chain-1';
+export { CHAIN_NODE };
 export const VICTIM = 'storage-4';
 export const STORAGE_NODES = ['storage-1', 'storage-2', 'storage-3', VICTIM];
 /** The storage node whose disk `--lose-disk` removes. */
 export const DISK_NODE = 'storage-2';
+
+/** The prover that `--fleet` kills. */
+export const VICTIM_PROVER = 'prover-2';
 
 const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
 
@@ -98,6 +102,22 @@ export function genesis(options: Options): GenesisFile {
 		miners: [{ id: MINER, proofType, periodOffset: 0, partitionSectors, sectors: [...due, ...later] }],
 		policy: { challengeWindow: WINDOW },
 	};
+}
+
+/** The chain of a fleet runs from the start, and reaches the challenge only when the rehearsal skips to it. */
+export function fleetLayout(options: Options): FleetLayout {
+	return {
+		...options,
+		storageNodes: Math.min(STORAGE_NODES.length, Math.ceil(options.paths / 100)),
+		provers: proverNames(options).length,
+		epochMs: EPOCH_MS,
+		challengeWindow: WINDOW,
+		startEpoch: FIRST_PERIOD.challenge - 360,
+	};
+}
+
+export function dueMiners(options: Options) {
+	return options.fleet ? fleetMiners(options).flatMap(({ id, isDue }) => (isDue ? [id] : [])) : [MINER];
 }
 
 /** `paths` holds the storage paths of each storage node. */

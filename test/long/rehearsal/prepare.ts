@@ -9,7 +9,7 @@ import { progressText } from '../../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
 import { bytesText } from '../../../src/domain/text.ts';
 import { buildUpstream } from '../../conformance/upstream.ts';
-import type { Tools } from './mesh.ts';
+import type { Tools } from '../../support/fleet.ts';
 import type { Options } from './options.ts';
 import { note } from './report.ts';
 

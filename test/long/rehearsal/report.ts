@@ -3,6 +3,7 @@ import type { Disputes } from '../../../src/cli/demo/devnet-client.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
 import { duration } from '../../../src/domain/text.ts';
 import type { MessageCheck } from './chain-messages.ts';
+import type { IdleCalls, TimedReport } from './fleet.ts';
 import type { Options } from './options.ts';
 import { CHAIN_NODE, EPOCH_MS, lostSectors, STORAGE_NODES } from './plan.ts';
 
@@ -23,9 +24,16 @@ export interface Results {
 	baseline?: IndexCost;
 	streamPercent?: number;
 	peaks?: { rssMb: Record<string, number>; loopP99Ms: Record<string, number> };
-	proving?: { killedAtSectors: number | null; proofsStarted: number; proverCpuSeconds: number };
+	proving?: {
+		killedAtSectors: number | null;
+		killedProver: string | null;
+		proofsStarted: number;
+		proverCpuSeconds: number;
+	};
 	chain?: { provenSectors: number; skipped: number; missed: number; paidTwice: number; disputes: Disputes };
 	recovery?: Recovery;
+	idle?: IdleCalls;
+	reports?: readonly TimedReport[];
 }
 
 /** The outcome of `--lose-disk`. The counts cover both proving periods. */
@@ -48,13 +56,14 @@ export function note(text: string) {
 }
 
 export function makeReport(options: Options, results: Results) {
-	const { chain, index, baseline, peaks, proving, recovery, stageMs } = results;
+	const { chain, index, baseline, peaks, proving, recovery, stageMs, idle, reports = [] } = results;
 	const failures = failuresOf(options, results);
 	return {
 		ok: failures.length === 0,
 		snark: options.snark,
 		sectorSize: options.shape.sectorSize,
 		rowsToDiscard: options.rowsToDiscard,
+		miners: options.miners,
 		indexedSectors: index?.sectors ?? null,
 		partitions: options.partitions,
 		provenSectors: null,
@@ -68,13 +77,16 @@ export function makeReport(options: Options, results: Results) {
 		eventLoopP99Ms: highest(peaks?.loopP99Ms),
 		eventLoopP99MsByNode: peaks?.loopP99Ms ?? {},
 		...proving,
+		idleCallsPerEpoch: idle?.perEpoch ?? null,
+		idleCallsByMethod: idle?.byMethod ?? {},
+		reports,
 		indexCost: [baseline, index].filter((cost) => cost !== undefined),
 		targets: targetsOf(options, results),
 		failures,
 	};
 }
 
-function failuresOf(options: Options, { chain, recovery, error }: Results) {
+function failuresOf(options: Options, { chain, recovery, error, reports = [] }: Results) {
 	const { partitions, partitionSectors, loseDisk } = options;
 	if (chain === undefined) return [error ?? 'The deadline did not finish.'];
 	const { provenSectors, skipped, missed, paidTwice, disputes } = chain;
@@ -87,6 +99,7 @@ function failuresOf(options: Options, { chain, recovery, error }: Results) {
 		missed > 0 && `${missed} partitions were missed.`,
 		paidTwice > 0 && `${paidTwice} duplicate messages landed.`,
 		disputes.survived !== partitions && `${disputes.survived} of ${partitions} proofs survived a dispute.`,
+		...reports.map(({ command, node, error: text }) => text !== null && `\`${command}\` failed on ${node}: ${text}`),
 		...(loseDisk ? recoveryFailures(lost, options.shape.sectorSize, recovery) : []),
 	].filter((failure) => failure !== false);
 }
@@ -107,7 +120,8 @@ function recoveryFailures(lost: number, sectorSize: number, recovery: Recovery |
 	];
 }
 
-function targetsOf(options: Options, { chain, index, baseline, peaks, stageMs, streamPercent }: Results) {
+function targetsOf(options: Options, results: Results) {
+	const { chain, index, baseline, peaks, stageMs, streamPercent, idle, reports } = results;
 	type Value = number | null | undefined;
 	const atMost = (name: string, max: number, value: Value = null) => ({
 		name,
@@ -125,12 +139,25 @@ function targetsOf(options: Options, { chain, index, baseline, peaks, stageMs, s
 	const mainnetMs = (REAL_POLICY.challengeLookback + REAL_POLICY.challengeWindow) * EPOCH_MS;
 	// "Near constant" allows twice the baseline, plus 100 ms because the CPU clock ticks in steps of 10 ms per process.
 	const idleMs = 2 * (baseline?.idleRescanCpuMs ?? 0) + 100;
-	return [
+	const nonProverMb = highest(peaks?.rssMb, [CHAIN_NODE, ...STORAGE_NODES]);
+	const common = [
 		atMost('skipped sectors', lostSectors(options).flat().length, chain?.skipped),
 		atMost('missed partitions', 0, chain?.missed),
 		atMost('challenge to last proof, ms', mainnetMs, stageMs['challengeToProofs']),
-		atMost('non-prover node with workers, peak RSS, MB', 600, highest(peaks?.rssMb, [CHAIN_NODE, ...STORAGE_NODES])),
+		atMost('non-prover node with workers, peak RSS, MB', options.fleet ? 1_000 : 600, nonProverMb),
 		atMost('event loop p99, worst node and stage, ms', 50, highest(peaks?.loopP99Ms)),
+	];
+	if (options.fleet) {
+		return [
+			...common,
+			atMost('idle full node calls per epoch', 60, idle?.perEpoch),
+			atMost('idle message executions per epoch', 1, idle?.executionsPerEpoch),
+			atMost('slowest report, ms', 2_000, reports && Math.max(...reports.map(({ ms }) => ms))),
+			atMost('lines of status', 30, reports?.find(({ command }) => command === 'status')?.lines),
+		];
+	}
+	return [
+		...common,
 		atMost('warm restart to serving, ms', 10_000, stageMs['warmRestart']),
 		atMost('index time at 10x the sectors, factor', 10, growth('ms')),
 		atMost('memory at 10x the sectors, factor', 10, growth('peakRssMb')),
@@ -165,6 +192,9 @@ export function reportText(report: ReturnType<typeof makeReport>) {
 		SNARK_NOTICE[report.snark],
 		`Stages: ${stages.join(', ')}`,
 		`Peak RSS in MB: ${memory.join(', ')}`,
+		...report.reports.map(
+			({ command, node, ms, lines }) => `Report \`${command}\` on ${node}: ${ms} ms, ${lines} lines`,
+		),
 		'Targets:',
 		...targets,
 	].join('\n');

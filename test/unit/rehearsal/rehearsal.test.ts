@@ -14,12 +14,14 @@ import {
 	dueSectors,
 	dueSectorsOn,
 	FIRST_PERIOD,
+	fleetLayout,
 	genesis,
 	lostSectors,
 	MINER,
 	proverNames,
 } from '../../long/rehearsal/plan.ts';
 import { makeReport } from '../../long/rehearsal/report.ts';
+import { fleetGenesis, fleetMiners } from '../../support/fleet.ts';
 
 const defaults = parseOptions([]);
 const chain = { provenSectors: 9396, skipped: 0, missed: 0, paidTwice: 0, disputes: { made: 4, survived: 4, lost: 0 } };
@@ -43,6 +45,51 @@ test('the surviving storage nodes hold every due sector exactly once', () => {
 	const surviving = [0, 1, 2].flatMap((node) => dueSectorsOn(node, defaults)).sort((a, b) => a - b);
 	assert.deepEqual(surviving, dueSectors(defaults));
 	assert.equal(dueSectorsOn(3, defaults).length, 2349);
+});
+
+test('the fleet has 40 miners in four modes, 6.5 million sectors, and eight full partitions due together', () => {
+	const layout = fleetLayout(parseOptions(['--fleet']));
+	const { miners } = fleetGenesis(layout);
+	const partitions = miners.flatMap(({ id, periodOffset, sectors }) =>
+		sectors.map((one) => ({ id, periodOffset, ...one })),
+	);
+	const due = partitions.filter(({ deadline }) => deadline <= DEADLINE);
+	assert.deepEqual(
+		[miners.length, layout.paths, new Set(fleetMiners(layout).map(({ mode }) => mode)).size],
+		[40, 400, 4],
+	);
+	assert.equal(
+		partitions.reduce((sum, { count }) => sum + count, 0),
+		6_500_000,
+	);
+	assert.equal(new Set(due.map(({ id }) => id)).size, 8);
+	assert.deepEqual(
+		due.map(({ count, periodOffset }) => [count, periodOffset]),
+		Array(8).fill([2349, 0]),
+	);
+});
+
+test('options that do not fit a fleet are refused', () => {
+	assert.throws(() => parseOptions(['--fleet', '--lose-disk']), /cannot be combined/);
+	assert.throws(() => parseOptions(['--paths', '8']), /--paths needs --fleet/);
+	assert.throws(() => parseOptions(['--fleet', '--partitions', '31']), /from 2 to 30/);
+	assert.throws(() => parseOptions(['--fleet', '--sectors', '1000']), /from 93960 to/);
+});
+
+test("a fleet's slow report or large node misses its target, and a report without output fails the rehearsal", () => {
+	const options = parseOptions(['--fleet', '--partitions', '4']);
+	const status = { command: 'status', node: 'chain-1', ms: 2_000, lines: 30, error: null };
+	const peaks = { rssMb: { 'storage-2': 999, 'prover-1': 3_000 }, loopP99Ms: {} };
+	const reportOf = (changes) => makeReport(options, { stageMs: {}, chain, peaks, reports: [status], ...changes });
+	const missed = (changes) =>
+		reportOf(changes)
+			.targets.flatMap(({ name, met }) => (met === false ? name : []))
+			.join();
+	assert.deepEqual([reportOf({}).ok, missed({})], [true, '']);
+	assert.match(missed({ reports: [status, { ...status, command: 'plan', ms: 2_001 }] }), /^slowest report/);
+	assert.match(missed({ peaks: { ...peaks, rssMb: { 'storage-2': 1_001 } } }), /^non-prover/);
+	assert.match(missed({ idle: { perEpoch: 61, executionsPerEpoch: 1, byMethod: {} } }), /^idle full node calls/);
+	assert.equal(reportOf({ reports: [{ ...status, error: 'error: timeout' }] }).ok, false);
 });
 
 test('a real SNARK gets one full partition and one prover', () => {

@@ -1,0 +1,98 @@
+/** The stages of `--fleet` before the deadline: what an idle fleet costs the full node, and how fast its reports are. */
+import { mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cli } from '../../support/cli.ts';
+import { setModes } from '../../support/fleet.ts';
+import type { Mesh } from './mesh.ts';
+import { CHAIN_NODE, fleetLayout, proverNames } from './plan.ts';
+import { note } from './report.ts';
+import { sum } from './usage.ts';
+
+const IDLE_EPOCHS = 4;
+/** Calls for which Lotus executes a message. */
+const EXECUTION = /^(GasEstimateMessageGas|GasEstimateGasLimit|StateCall)$/;
+const CALL_COUNT = /^poster_chain_call_(?:seconds_count|failures_total)\{.*?method="(?:Filecoin\.)?(\w+)".*\} (\d+)$/gm;
+const REPORTS = {
+	[CHAIN_NODE]: [
+		...['status', 'doctor', 'plan', 'deadlines', 'sectors', 'sectors --lose storage-1'],
+		...['faults', 'alerts', 'nodes', 'maintenance storage-1 --minutes 10'],
+	],
+	'storage-1': ['status', 'doctor'],
+};
+
+export interface IdleCalls {
+	readonly perEpoch: number;
+	readonly executionsPerEpoch: number;
+	readonly byMethod: Readonly<Record<string, number>>;
+}
+
+export interface TimedReport {
+	readonly command: string;
+	readonly node: string;
+	/** Includes the start of the process. */
+	readonly ms: number;
+	readonly lines: number;
+	readonly error: string | null;
+}
+
+/** Sets the modes, starts the provers, and waits until the chain node knows a holder for every sector. */
+export async function settleFleet(mesh: Mesh) {
+	const { cluster, options } = mesh;
+	await mesh.until('the modes', () => setModes(cluster, fleetLayout(options)));
+	await mesh.start(proverNames(options));
+	await mesh.untilConnected();
+	await mesh.until('a holder for every sector', async () => {
+		const { miners } = await cluster.node(CHAIN_NODE).status();
+		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
+	});
+	note(`${CHAIN_NODE} knows a holder for every sector of ${options.miners} miners.`);
+}
+
+/** Counts the chain node's calls while nothing is due. The pre-check and the continuous rehearsal keep running. */
+export async function measureIdleCalls(mesh: Mesh): Promise<IdleCalls> {
+	const { chain } = mesh.cluster;
+	await chain.call('Devnet.Pause');
+	const before = await callCounts(mesh);
+	for (let i = 0; i < IDLE_EPOCHS; i++) {
+		await chain.call('Devnet.Mine', [1, 0]);
+		await sleep(mesh.options.idleMs / IDLE_EPOCHS);
+	}
+	const rates = [...(await callCounts(mesh))]
+		.map(([method, count]) => [method, (count - (before.get(method) ?? 0)) / IDLE_EPOCHS] as const)
+		.filter(([, rate]) => rate > 0)
+		.sort(([, a], [, b]) => b - a);
+	await chain.call('Devnet.Resume');
+	const perEpoch = sum(rates.map(([, rate]) => rate));
+	note(`Idle: ${perEpoch} full node calls per epoch. ${rates.map((rate) => rate.join(' ')).join(', ')}`);
+	const executionsPerEpoch = sum(rates.flatMap(([method, rate]) => (EXECUTION.test(method) ? rate : [])));
+	return { perEpoch, executionsPerEpoch, byMethod: Object.fromEntries(rates) };
+}
+
+/** Runs each report once as an operator would, and saves its output in the folder `reports`. */
+export async function timeReports({ cluster }: Mesh): Promise<TimedReport[]> {
+	const folder = join(cluster.folder, 'reports');
+	await mkdir(folder);
+	const reports: TimedReport[] = [];
+	for (const [node, commands] of Object.entries(REPORTS)) {
+		for (const command of commands) {
+			const startMs = performance.now();
+			const { stdout, stderr } = await cli(...command.split(' '), '--home', cluster.node(node).home.paths.root);
+			const ms = Math.round(performance.now() - startMs);
+			await writeFile(join(folder, `${node} ${command}.txt`.replaceAll(/[ -]+/g, '-')), stdout + stderr);
+			// A report that finds a problem exits with 1 too.
+			const error = stdout === '' ? stderr.trim() : null;
+			reports.push({ command, node, ms, lines: stdout.split('\n').length - 1, error });
+		}
+	}
+	return reports;
+}
+
+async function callCounts({ cluster }: Mesh) {
+	const text = await (await fetch(cluster.node(CHAIN_NODE).control.access('/metrics').url)).text();
+	const counts = new Map<string, number>();
+	for (const [, method = '', count] of text.matchAll(CALL_COUNT))
+		counts.set(method, (counts.get(method) ?? 0) + Number(count));
+	if (counts.size === 0) throw new Error(`The metrics of ${CHAIN_NODE} count no full node call.`);
+	return counts;
+}
