@@ -43,6 +43,18 @@ export function jsonOption(): Option {
 	return new Option('--json', 'print the result as JSON');
 }
 
+/** For a command that runs with `forMiners`. */
+export function minersOption(): Option {
+	return new Option('--miner <list>', 'miners, or "all" (required if the roster has several)').argParser(minerList);
+}
+
+/** For a command that takes one miner, although `--miner` is parsed as a list. */
+export function oneMiner(command: Command): ActorId | undefined {
+	const miners: readonly ActorId[] | undefined = command.optsWithGlobals()['miner'];
+	if (miners !== undefined && miners.length !== 1) command.error('error: --miner takes one miner here');
+	return miners?.[0];
+}
+
 export function kindOption(what = 'kind of PoSt'): Option {
 	return new Option('--kind <kind>', what).choices(['window', 'winning', 'both']);
 }

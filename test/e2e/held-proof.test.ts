@@ -68,6 +68,21 @@ test('a proof without a lost disk is made early, held, and then released, replac
 	await held(...MINERS);
 	await bench.mineTo(open + limits.submitDelayEpochs);
 
+	await bench.rule(t, 'one command covers several miners, and one unknown miner changes nothing', async () => {
+		const all = ['sectors', 'give-up', '--miner', 'all', '--dry-run', '--node', 'store-1'];
+		assert.match((await run('store-1', ...all)).stdout, /^Would give up 3 sectors of f01000, f01001 and f01002, 6 KiB/);
+		const one = await run('store-1', ...all, '--path', disks[1]);
+		assert.equal(one.code, 0);
+		assert.match(one.stdout, /^Would give up 1 sector of f01001 .*\nSkipped f01000 and f01002: /s);
+		assert.equal((await run('store-1', ...all, '--path', healthy)).code, 1);
+		assert.equal((await giveUp('store-1', '--miner', '1000,9999', '--deadline', '1')).error.code, 'unknown-miner');
+		assert.deepEqual((await giveUp('store-1')).givenUp, []);
+		const checked = await run('chain-1', 'check', '--miner', '1000,1002', '--deadline', '1', '--strict', '--json');
+		const bad = JSON.parse(checked.stdout).miners.map((report) => `${report.miner}: ${report.bad}`);
+		assert.deepEqual([checked.code, bad], [1, ['f01000: 1', 'f01002: 1']]);
+		const { stdout } = await run('prover-1', 'recover', '--miner', 'all');
+		assert.equal(stdout, 'f01000, f01001 and f01002 have no faulty sectors.\n');
+	});
 	await bench.rule(
 		t,
 		'the alarm names the sectors, the path and the epoch, and its command sends the proof',

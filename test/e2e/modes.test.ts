@@ -45,7 +45,18 @@ test('a miner goes from shadow to standby mode', async (t) => {
 	});
 	await bench.rule(t, 'a miner without a sender raises no alarm and cannot become active', async () => {
 		assert.deepEqual((await node.status()).alarms, []);
-		assert.match((await run('mode', 'f01101', 'active')).stderr, /needs a sender/);
+		assert.match((await run('mode', 'all', 'active')).stderr, /needs a sender, and f01101 has none/);
+		assert.match((await run('mode', 'f01100')).stdout, /^f01100: shadow/);
+	});
+	await bench.rule(t, 'one command sets the mode of several miners', async () => {
+		const { miners: rows } = JSON.parse((await run('mode', 'f01100,', '1101', 'watch', '--json')).stdout);
+		assert.deepEqual(
+			rows.map(({ mode }) => mode),
+			['watch', 'watch'],
+		);
+		assert.match((await run('mode')).stdout, /^f01100, f01101: watch/);
+		await run('mode', '--miner', 'all', 'shadow');
+		await reasonsAre('shadow', 'shadow', 'shadow');
 	});
 	await bench.rule(t, 'standby mode sends only the partition that the other system has not sent', async () => {
 		await pushPost(chain, faucet);
@@ -55,9 +66,9 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		await reasonsAre('posted', 'confirmed', 'shadow');
 		assert.equal(bench.events.filter(({ type }) => type === 'sign').length, 1);
 	});
-	await bench.rule(t, 'adding a sender reports that it makes the miner active', async () => {
+	await bench.rule(t, 'adding a sender reports the mode that results', async () => {
 		const { stdout } = await run('roster', 'miner', 'sender', 'f01101', miners[1].sender);
-		assert.match(stdout, /f01101: active/);
+		assert.match(stdout, /f01101: shadow/);
 	});
 	await bench.rule(t, "the history has the lead over the other system's proof", () =>
 		bench.waitFor('a lead', async () => {

@@ -2,17 +2,20 @@
 
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
+import { minerAddress } from '../../codec/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { minersText } from '../../domain/miner-list.ts';
+import { countOf } from '../../domain/text.ts';
 import type { CheckProgress, CheckReport } from '../../node/monitoring/health/reports.ts';
 import type { CheckLine } from '../../node/monitoring/health/routes.ts';
-import { connectControl } from '../control-client.ts';
+import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printResult } from '../output.ts';
+import { forMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { openLine } from '../progress-line.ts';
 import { renderCheck } from '../render/sectors.ts';
-import type { MinerOptions } from './deadlines.ts';
 
-export interface CheckOptions extends MinerOptions {
+export interface CheckOptions extends MinersOptions {
 	readonly deadline: number;
 	readonly onlyBad?: boolean;
 	readonly faulty?: boolean;
@@ -20,24 +23,47 @@ export interface CheckOptions extends MinerOptions {
 }
 
 export async function check(options: CheckOptions): Promise<void> {
+	const { deadline, faulty, json, onlyBad } = options;
+	const node = await connectControl(options.home);
 	const line = openLine(process.stderr);
-	const whole = await run(options, ({ checked, total }) => {
-		if (checked === total || (options.json && !process.stderr.isTTY)) return;
-		line.show('check', `Checking: ${checked} of ${total} sectors`, checked / total);
-	}).finally(() => line.done());
-	const report = { ...whole, sectors: whole.sectors.filter(({ problems }) => !options.onlyBad || problems.length > 0) };
-	printResult(options.json, report, () => renderCheck(report, options.faulty ? 'faulty' : 'live'));
-	if (options.strict && report.bad > 0) process.exitCode = EXIT.failed;
+	const run = async (miner: ActorId | undefined): Promise<CheckReport> => {
+		const name = miner === undefined ? '' : ` ${minerAddress(miner)}`;
+		const report = await request(node, { miner, deadline, faulty }, ({ checked, total }) => {
+			if (checked === total || (json && !process.stderr.isTTY)) return;
+			line.show('check', `Checking${name}: ${checked} of ${total} sectors`, checked / total);
+		});
+		return { ...report, sectors: report.sectors.filter(({ problems }) => !onlyBad || problems.length > 0) };
+	};
+	const kind = faulty ? 'faulty' : 'live';
+	const render = (reports: readonly CheckReport[]): string =>
+		isSeveral(options) ? renderChecks(reports, kind) : renderCheck(reports[0] as CheckReport, kind);
+	// Miners share disks, so one runs at a time.
+	const reports = await forMiners(node, options, { run, render, atOnce: 1, line });
+	if (options.strict && reports.some(({ bad }) => bad > 0)) process.exitCode = EXIT.failed;
 }
 
-async function run(
-	{ home, miner, deadline, faulty }: CheckOptions,
+/** Lists only the sectors with a problem, and sums up the miners that have none. */
+function renderChecks(reports: readonly CheckReport[], kind: 'live' | 'faulty'): string {
+	const all = reports.map((report) => ({
+		...report,
+		sectors: report.sectors.filter((one) => one.problems.length > 0),
+	}));
+	const good = all.filter(({ sectors, bad }) => sectors.length + bad === 0);
+	const checked = good.reduce((sum, report) => sum + report.checked, 0);
+	const summary = `Deadline ${all[0]?.deadline} of ${minersText(good.map(({ miner }) => miner))}: ${countOf(checked, 'sector')} checked, none bad.`;
+	const others = all.filter((report) => !good.includes(report)).map((report) => renderCheck(report, kind));
+	return [...others, ...(good.length > 0 ? [summary] : [])].join('\n\n');
+}
+
+async function request(
+	node: ControlClient,
+	body: object,
 	show: (progress: CheckProgress) => void,
 ): Promise<CheckReport> {
-	const { url, headers } = (await connectControl(home)).access('/check');
+	const { url, headers } = node.access('/check');
 	let cause: unknown;
 	try {
-		const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify({ miner, deadline, faulty }) });
+		const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
 		for await (const text of createInterface({ input: Readable.from(response.body ?? [], { objectMode: false }) })) {
 			const line = JSON.parse(text) as CheckLine;
 			if ('report' in line) return line.report;

@@ -4,11 +4,11 @@ import { minerAddress } from '../../codec/address.ts';
 import { limits } from '../../domain/limits.ts';
 import type { GiveUpList, GiveUpResult } from '../../node/operations/give-up/api.ts';
 import { connectControl } from '../control-client.ts';
+import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';
 import { printResult } from '../output.ts';
 import { renderGiveUp, renderGiveUpList } from '../render/give-up.ts';
-import type { MinerOptions } from './deadlines.ts';
 
-interface GiveUpOptions extends MinerOptions {
+interface GiveUpOptions extends MinersOptions {
 	readonly deadline?: number;
 	readonly node?: string;
 	readonly path?: string;
@@ -17,17 +17,22 @@ interface GiveUpOptions extends MinerOptions {
 }
 
 export async function giveUp(options: GiveUpOptions, ranges: readonly (readonly [number, number])[]): Promise<void> {
-	const { home, json, miner, deadline, node, path, undo, dryRun } = options;
+	const { home, json, miner: miners = [], deadline, node, path, undo, dryRun } = options;
 	const client = await connectControl(home);
 	const sectors = ranges.length > 0 ? ranges : undefined;
 	if ((sectors ?? deadline ?? node ?? path ?? undo) === undefined) {
 		const all = await client.get<GiveUpList>('/sectors/give-up');
 		const isShown = (row: { readonly miner: string }): boolean =>
-			miner === undefined || row.miner === minerAddress(miner);
+			miners.length === 0 || miners.map(minerAddress).includes(row.miner);
 		const list = { ...all, givenUp: all.givenUp.filter(isShown), held: all.held.filter(isShown) };
 		return printResult(json, list, () => renderGiveUpList(list));
 	}
-	const body = { miner, sectors, deadline, node, path, undo, dryRun };
-	const result = await client.post<GiveUpResult>('/sectors/give-up', body, limits.computeStartMs);
-	printResult(json, result, () => renderGiveUp(result));
+	if (sectors !== undefined) requireOneMiner(options);
+	const body = { sectors, deadline, node, path, undo, dryRun };
+	await forMiners<GiveUpResult>(client, options, {
+		run: (miner) => client.post('/sectors/give-up', { miner, ...body }, limits.computeStartMs),
+		render: renderGiveUp,
+		atOnce: limits.minersPerCommand,
+		skips: ['give-up-nothing'],
+	});
 }

@@ -1,54 +1,72 @@
 /** `mode` shows or changes what the mesh sends for a miner. */
 
-import { minerAddress } from '../../codec/address.ts';
-import { PosterError } from '../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { minersText, parseMinerList } from '../../domain/miner-list.ts';
 import { type MinerMode, MODES, sendsNothing } from '../../domain/mode.ts';
-import { parseMiner } from '../../domain/values.ts';
 import type { Delivery } from '../../node/base/messaging/operator-commands.ts';
 import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { connectControl } from '../control-client.ts';
+import { chosenMiners, isSeveral, type MinersOptions, mapAtOnce } from '../for-miners.ts';
 import { deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
-import { printJson, printText } from '../output.ts';
+import { printJson, printResult, printText } from '../output.ts';
 import { known, requireUpgradedMembers } from '../roster-edit.ts';
 
-interface ModeOptions extends SigningOptions {
+interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly beforeClose?: number;
 }
 
 /** Release 0.6 is the first that knows watch mode. */
 const WATCH_MINOR = 6;
 
-/** `words` holds the miner and the mode, in either order. */
-export async function mode(options: ModeOptions, words: readonly (string | undefined)[]): Promise<void> {
-	const given = words.flatMap((word) => word?.trim().toLowerCase() ?? []);
+/** `words` holds the miners and the mode, in any order. */
+export async function mode(options: ModeOptions, words: readonly string[]): Promise<void> {
+	const given = words.map((word) => word.trim().toLowerCase());
 	const name = MODES.find((each) => given.includes(each));
-	const [miner, ...extra] = given.filter((word) => word !== name);
-	if (extra.length > 0 || /^\D*$/.test(miner ?? '0')) throw usage('the mode must be watch, shadow, standby or active');
+	const rest = given.filter((word) => word !== name);
+	if (rest.some((word) => /^\D*$/.test(word) && word !== 'all')) {
+		throw usage('the mode must be watch, shadow, standby or active');
+	}
 	if (options.beforeClose !== undefined && name !== 'standby') throw usage('--before-close applies only to standby');
-	const address = miner === undefined ? undefined : minerAddress(parseMiner(miner));
-	const node = await connectControl(options.home);
-	const { miners: all } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
-	const miners = all.filter((row) => address === undefined || row.miner === address);
-	const [row] = miners;
-	if (row === undefined)
-		throw usage(`the roster has no miner ${address ?? 'yet'}`, 'Add it with `poster-node roster miner add`.');
-	if (name === undefined) return options.json ? printJson({ miners }) : printText(miners.map(describeMode).join('\n'));
-	if (miners.length > 1) throw usage(`name one of the miners: ${miners.map((each) => each.miner).join(', ')}`);
-	const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
-	await change(options, row, name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name });
+	const wanted = wantedMiners(rest, options.miner);
+	const rows = await chosenMiners(await connectControl(options.home), wanted).catch(toUsageError);
+	if (name === undefined) return printResult(options.json, { miners: rows }, () => describeModes(rows));
+	if (wanted === undefined && rows.length > 1) {
+		throw usage(`name the miners, or all ${rows.length}`, `For example: \`poster-node mode all ${name}\`.`);
+	}
+	await change({ ...options, ...(wanted && { miner: wanted }) }, rows, name);
 }
 
-async function change(options: ModeOptions, row: ModeRow, setting: MinerMode): Promise<void> {
-	if (row.sender === null && !sendsNothing(setting.mode)) {
-		const advice = `Run \`poster-node mode ${row.miner} ${row.mode}\`, add one with \`poster-node roster miner sender\`, then repeat this command.`;
-		throw usage(`${setting.mode} mode needs a sender, and ${row.miner} has none`, advice);
+function wantedMiners(words: readonly string[], flag?: readonly ActorId[]): readonly ActorId[] | undefined {
+	if (words.includes('all')) return [];
+	return words.length === 0 ? flag : [...(flag ?? []), ...parseMinerList(words.join(';'))];
+}
+
+/** Scripts know this error of `mode` by the code `usage`. */
+function toUsageError(error: unknown): never {
+	throw isPosterError(error, 'unknown-miner') ? usage(error.message, error.advice) : error;
+}
+
+/** Checks every miner before it changes one. */
+async function change(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
+	const senderless = rows.flatMap(({ miner, sender }) => (sender === null ? miner : []));
+	if (senderless.length > 0 && !sendsNothing(name)) {
+		const advice = 'Nothing was changed. Add senders with `poster-node roster miner sender`, then repeat this command.';
+		const verb = senderless.length === 1 ? 'has' : 'have';
+		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
-	const delivery = await setMode(options, row.miner, setting);
-	const changed = { ...row, beforeCloseEpochs: null, ...setting };
-	if (options.json) return printJson({ ...changed, ...delivery });
-	printText(`${describeMode({ ...changed, known: true })}\n${deliveryText(delivery)}`);
-	if (delivery.unreached.length > 0) {
+	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
+		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
+		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
+		return { ...row, beforeCloseEpochs: null, ...setting, ...(await setMode(options, row.miner, setting)) };
+	});
+	if (options.json) return printJson(isSeveral(options) ? { miners: changed } : changed[0]);
+	const unreached = [...new Set(changed.flatMap((row) => row.unreached))];
+	const applied = changed[0]?.applied.filter((member) => !unreached.includes(member)) ?? [];
+	printText(describeModes(changed.map((row) => ({ ...row, known: true }))));
+	printText(deliveryText({ applied, unreached }));
+	if (unreached.length > 0) {
 		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
 	}
 }
@@ -57,6 +75,12 @@ async function change(options: ModeOptions, row: ModeRow, setting: MinerMode): P
 export async function setMode(options: SigningOptions, miner: string, setting: MinerMode): Promise<Delivery> {
 	if (setting.mode === 'watch') await requireUpgradedMembers(await known(options.home), WATCH_MINOR);
 	return sendOperatorCommand(options, MODE, miner, setting);
+}
+
+/** One line for each group of miners with the same setting. The line names all of them. */
+function describeModes(rows: readonly ModeRow[]): string {
+	const groups = [...Map.groupBy(rows, (row) => describeMode({ ...row, miner: '' }))];
+	return groups.map(([text, group]) => `${group.map(({ miner }) => miner).join(', ')}${text}`).join('\n');
 }
 
 export function describeMode({ miner, mode: name, beforeCloseEpochs, sender, known: isKnown }: ModeRow): string {

@@ -1,34 +1,42 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoverReport } from '../../node/operations/recovery/report.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
-import { printResult } from '../output.ts';
+import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';
 import { openLine } from '../progress-line.ts';
-import { recoverProgress, renderRecover } from '../render/recover.ts';
-import type { MinerOptions } from './deadlines.ts';
+import { recoverProgress, renderRecoveries } from '../render/recover.ts';
 
-export async function recover(sectors: readonly number[], { home, miner, json }: MinerOptions): Promise<void> {
+export async function recover(sectors: readonly number[], options: MinersOptions): Promise<void> {
 	if (sectors.length > limits.recoverSectors) {
 		throw usageError(
 			`at most ${limits.recoverSectors} sectors can be named`,
 			'Name none to recover all faulty sectors.',
 		);
 	}
-	const node = await connectControl(home);
-	const request = { id: randomUUID(), miner, sectors };
-	const poll = (): Promise<RecoverReport> => node.post('/recover', request, 3 * limits.callHandlerMs);
+	if (sectors.length > 0) requireOneMiner(options);
+	const node = await connectControl(options.home);
 	const line = openLine(process.stderr);
-	let report = await poll();
-	try {
-		for (; report.state === 'running'; report = await poll()) {
-			if (!json && report.deadlines.length > 0) line.show(...recoverProgress(report));
+	const latest = new Map<string, RecoverReport>();
+	const run = async (miner: ActorId | undefined): Promise<RecoverReport> => {
+		const request = { id: randomUUID(), miner, sectors };
+		for (;;) {
+			const report = await node.post<RecoverReport>('/recover', request, 3 * limits.callHandlerMs);
+			latest.set(report.miner, report);
+			if (report.state !== 'running') return report;
+			const deadlines = [...latest.values()].flatMap((each) => each.deadlines);
+			if (!options.json && deadlines.length > 0) line.show(...recoverProgress({ deadlines }));
 			await sleep(limits.watchMs);
 		}
-	} finally {
-		line.done();
-	}
-	printResult(json, report, () => renderRecover(report));
-	if (report.state !== 'done') process.exitCode = EXIT.failed;
+	};
+	const reports = await forMiners(node, options, {
+		run,
+		render: renderRecoveries,
+		atOnce: limits.minersPerCommand,
+		skips: ['recover-mode'],
+		line,
+	});
+	if (reports.some(({ state }) => state !== 'done')) process.exitCode = EXIT.failed;
 }

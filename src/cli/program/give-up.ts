@@ -1,7 +1,7 @@
 /** `sectors give-up`. It is declared after `sectors`. */
 import { type Command, InvalidArgumentError } from 'commander';
 import { assert } from '../../domain/errors.ts';
-import { count, homeOption, jsonOption, MAX_INDEX, minerId } from '../options.ts';
+import { count, homeOption, jsonOption, MAX_INDEX, minersOption } from '../options.ts';
 
 const HELP = `
 A proof that skips unreadable sectors is held until shortly before the close, in case they return. This command ends
@@ -11,7 +11,7 @@ proven, and recovery restores one that returns. Without a selection, it lists wh
 Examples:
   poster-node sectors give-up
   poster-node sectors give-up --deadline 17
-  poster-node sectors give-up --node storage-2 --path /mnt/disk7 --dry-run
+  poster-node sectors give-up --miner all --node storage-2 --path /mnt/disk7 --dry-run
   poster-node sectors give-up 4711 4800-4899
   poster-node sectors give-up --undo`;
 
@@ -33,7 +33,7 @@ export function addGiveUpCommand(root: Command): void {
 		.option('--undo', 'wait for the selected sectors again (default: all)')
 		.option('--dry-run', 'show the sectors and their power, and change nothing')
 		.addOption(homeOption())
-		.option('--miner <id>', 'miner address (required for a change if the roster has several)', minerId)
+		.addOption(minersOption())
 		.addOption(jsonOption())
 		.addHelpText('after', HELP)
 		// `sectors` takes the options that both commands have.

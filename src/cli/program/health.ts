@@ -1,6 +1,6 @@
 /** Commands that show and test a miner's deadlines and sectors. */
 import { type Command, Option } from 'commander';
-import { count, homeOption, jsonOption, MAX_INDEX, minerId, pathText } from '../options.ts';
+import { count, homeOption, jsonOption, MAX_INDEX, minerId, minersOption, oneMiner, pathText } from '../options.ts';
 
 export function addHealthCommands(root: Command): void {
 	const command = (name: string, description: string, ...examples: readonly string[]): Command =>
@@ -8,10 +8,10 @@ export function addHealthCommands(root: Command): void {
 			.command(name)
 			.description(description)
 			.addOption(homeOption())
-			.option(
-				'--miner <id>',
-				`miner address (${name === 'check' ? 'required if the roster has several' : 'default: all'})`,
-				minerId,
+			.addOption(
+				name === 'check' || name === 'sectors'
+					? minersOption()
+					: new Option('--miner <id>', 'miner address (default: all)').argParser(minerId),
 			)
 			.addOption(jsonOption())
 			.addHelpText('after', `\nExamples:\n${examples.map((example) => `  poster-node ${example}`).join('\n')}`);
@@ -57,7 +57,7 @@ export function addHealthCommands(root: Command): void {
 			if (numbers.length > 0 && (!options.holder || options.oneHolder || options.lose !== undefined)) {
 				self.error('error: sector numbers cannot be combined with --no-holder, --one-holder or --lose');
 			}
-			await (await import('../commands/sectors.ts')).sectors(options, numbers);
+			await (await import('../commands/sectors.ts')).sectors({ ...options, miner: oneMiner(self) }, numbers);
 		});
 	root
 		.command('compute')

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, homeOption, jsonOption, operatorKeyOption } from '../options.ts';
+import { count, homeOption, jsonOption, minersOption, operatorKeyOption } from '../options.ts';
 
 /** A deadline is open for this many epochs. */
 const WINDOW_EPOCHS = 60;
@@ -14,14 +14,16 @@ Modes:
 
 Examples:
   poster-node mode
-  poster-node mode f01000 standby --before-close 15`;
+  poster-node mode f01000 standby --before-close 15
+  poster-node mode all active`;
 
 export function addModeCommand(root: Command): void {
 	root
 		.command('mode')
-		.description("show or change a miner's mode on the whole mesh, without a restart")
-		.argument('[miner]', 'such as f01000; optional if the mesh has one miner')
-		.argument('[mode]', 'watch, shadow, standby or active')
+		.description("show or change the miners' modes on the whole mesh, without a restart")
+		.usage('[options] [miners|all] [mode]')
+		.argument('[word...]', 'the miners (optional if the mesh has one) and the mode')
+		.addOption(minersOption().hideHelp())
 		.option(
 			'--before-close <epochs>',
 			`when standby starts to send (default: ${limits.standbyEpochs})`,
@@ -31,5 +33,5 @@ export function addModeCommand(root: Command): void {
 		.addOption(operatorKeyOption())
 		.addOption(jsonOption())
 		.addHelpText('after', HELP)
-		.action(async (first, second, options) => (await import('../commands/mode.ts')).mode(options, [first, second]));
+		.action(async (words, options) => (await import('../commands/mode.ts')).mode(options, words));
 }

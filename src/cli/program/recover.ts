@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
-import { count, homeOption, jsonOption, minerId } from '../options.ts';
+import { count, homeOption, jsonOption, minersOption } from '../options.ts';
 
 const EXAMPLES = `
 Waits until the declarations are on chain, and exits with 1 if a faulty sector stays undeclared.
 
 Examples:
-  poster-node recover
+  poster-node recover --miner all
   poster-node recover 17 18 --miner f01000`;
 
 function sectorNumbers(text: string, before: readonly number[] = []): readonly number[] {
@@ -25,7 +25,7 @@ export function addRecoverCommand(root: Command): void {
 		.description('check faulty sectors now and declare the good ones recovered')
 		.argument('[sector...]', 'sector numbers (default: all faulty sectors)', sectorNumbers)
 		.addOption(homeOption())
-		.option('--miner <id>', 'miner address (required if the roster has several)', minerId)
+		.addOption(minersOption())
 		.addOption(jsonOption())
 		.addHelpText('after', EXAMPLES)
 		.action(async (sectors, options) => (await import('../commands/recover.ts')).recover(sectors, options));

@@ -1,7 +1,7 @@
 /** `sectors repair` and `sectors forget`. They are declared after `sectors`. */
 import type { Command } from 'commander';
 import { assert } from '../../domain/errors.ts';
-import { count, homeOption, jsonOption, minerId, pathText } from '../options.ts';
+import { count, homeOption, jsonOption, minerId, oneMiner, pathText } from '../options.ts';
 
 const EXAMPLES = `
 Examples:
@@ -35,7 +35,11 @@ export function addRepairCommand(root: Command): void {
 			if (!holder || oneHolder || lose !== undefined) {
 				self.error('error: repair cannot be combined with --no-holder, --one-holder or --lose');
 			}
-			await (await import('../commands/repair.ts')).repair(numbers, { home: options['home'], ...options });
+			await (await import('../commands/repair.ts')).repair(numbers, {
+				home: options['home'],
+				...options,
+				miner: oneMiner(self),
+			});
 		});
 	sectors
 		.command('forget')

@@ -1,6 +1,7 @@
 /** The texts of `sectors give-up`. */
 
 import { limits } from '../../domain/limits.ts';
+import { minersText } from '../../domain/miner-list.ts';
 import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
 import type { GiveUpList, GiveUpResult, HeldRow, SectorSet } from '../../node/operations/give-up/api.ts';
 
@@ -8,7 +9,7 @@ type Time = Pick<GiveUpList, 'epoch' | 'epochMs'>;
 
 export function renderGiveUpList(list: GiveUpList): string {
 	const givenUp = list.givenUp.map(
-		(row) => `Given up: ${setText(row)}, on ${row.by}, for deadlines that close by ${timeText(row.lastClose, list)}.`,
+		(row) => `Given up: ${setText([row])}, on ${row.by}, for deadlines that close by ${timeText(row.lastClose, list)}.`,
 	);
 	return [
 		...(list.held.length > 0 ? list.held.map((row) => heldText(row, list)) : ['No proof is held.']),
@@ -16,34 +17,39 @@ export function renderGiveUpList(list: GiveUpList): string {
 	].join('\n');
 }
 
-export function renderGiveUp(result: GiveUpResult): string {
-	const { dryRun, held, unreached } = result;
+/** `results` has one entry per miner. */
+export function renderGiveUp(results: readonly GiveUpResult[]): string {
+	const first = results[0] as GiveUpResult;
+	const { dryRun } = first;
+	const unreached = [...new Set(results.flatMap((result) => result.unreached))];
 	return [
-		...(result.undo ? undoLines(result) : giveUpLines(result)),
-		...(dryRun ? ['Nothing was changed.'] : held.map((row) => heldText(row, result))),
+		...(first.undo ? undoLines(first, results) : giveUpLines(first, results)),
+		...(dryRun ? ['Nothing was changed.'] : results.flatMap(({ held }) => held.map((row) => heldText(row, first)))),
 		...(dryRun || unreached.length === 0 ? [] : [`Submitters that are down learn it later: ${unreached.join(', ')}.`]),
 	].join('\n');
 }
 
-function giveUpLines(result: GiveUpResult): readonly string[] {
-	const { dryRun, readable, miner, sectors } = result;
+function giveUpLines(first: GiveUpResult, results: readonly GiveUpResult[]): readonly string[] {
+	const { dryRun, sectors } = first;
+	const readable = results.reduce((sum, result) => sum + result.readable, 0);
 	// The list of a whole disk would not fit on a line.
-	const selection = sectors.split(',').length <= limits.sectorsNamed ? ` ${sectors}` : '';
+	const selection = results.length === 1 && sectors.split(',').length <= limits.sectorsNamed ? ` ${sectors}` : '';
+	const miners = results.map(({ miner }) => miner).join();
 	return [
-		`${dryRun ? 'Would give up' : 'Gave up'} ${setText(result)}.`,
-		`Proofs that skip them are sent without a wait, for deadlines that close by ${timeText(result.lastClose, result)}.`,
+		`${dryRun ? 'Would give up' : 'Gave up'} ${setText(results)}.`,
+		`Proofs that skip them are sent without a wait, for deadlines that close by ${timeText(first.lastClose, first)}.`,
 		'A skipped sector loses its power and pays a fault fee each proving period, until it recovers or is terminated.',
 		'If the storage returns, its sectors are proven again, and recovery restores those that became faulty.',
 		...(readable > 0
 			? [`${readable} of them had a usable copy at the last scan. A readable sector is not skipped.`]
 			: []),
-		...(dryRun ? [] : [`To undo: poster-node sectors give-up --miner ${miner} --undo${selection}`]),
+		...(dryRun ? [] : [`To undo: poster-node sectors give-up --miner ${miners} --undo${selection}`]),
 	];
 }
 
-function undoLines(result: GiveUpResult): readonly string[] {
+function undoLines({ dryRun }: GiveUpResult, results: readonly GiveUpResult[]): readonly string[] {
 	return [
-		`The mesh ${result.dryRun ? 'would wait' : 'waits'} again for ${setText(result)}.`,
+		`The mesh ${dryRun ? 'would wait' : 'waits'} again for ${setText(results)}.`,
 		'A proof that is already sent cannot be recalled. Recovery restores its skipped sectors once they are readable.',
 	];
 }
@@ -52,14 +58,17 @@ function heldText(row: HeldRow, time: Time): string {
 	const next = row.returning
 		? 'Some of them are readable again, so it waits for a better proof.'
 		: `To send it now: poster-node sectors give-up --miner ${row.miner} --deadline ${row.deadline}`;
-	return `Held until ${timeText(row.sendEpoch, time)}: deadline ${row.deadline} without ${setText(row)}.\n  ${next}`;
+	return `Held until ${timeText(row.sendEpoch, time)}: deadline ${row.deadline} without ${setText([row])}.\n  ${next}`;
 }
 
-function setText({ miner, sectors, count, powerBytes }: SectorSet): string {
-	const ranges = sectors.split(',');
+/** Lists the sector numbers only for a single miner. */
+function setText(sets: readonly SectorSet[]): string {
+	const sum = (key: 'count' | 'powerBytes'): number => sets.reduce((total, set) => total + (set[key] ?? 0), 0);
+	const ranges = sets[0]?.sectors.split(',') ?? [];
 	const shown = `${ranges.slice(0, limits.sectorsNamed).join(',')}${ranges.length > limits.sectorsNamed ? ',…' : ''}`;
-	const power = powerBytes === null ? '' : `, ${powerText(powerBytes)} of raw power`;
-	return `${countOf(count, 'sector')} of ${miner} (${shown})${power}`;
+	const owners = `${minersText(sets.map(({ miner }) => miner))}${sets.length === 1 ? ` (${shown})` : ''}`;
+	const isKnown = sets.every(({ powerBytes }) => powerBytes !== null);
+	return `${countOf(sum('count'), 'sector')} of ${owners}${isKnown ? `, ${powerText(sum('powerBytes'))} of raw power` : ''}`;
 }
 
 function timeText(target: number, { epoch, epochMs }: Time): string {

@@ -1,3 +1,4 @@
+import { minersText } from '../../domain/miner-list.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import type { DeadlineRecovery, RecoverReport } from '../../node/operations/recovery/report.ts';
 import { type Column, renderTable } from './table.ts';
@@ -17,11 +18,11 @@ function resultOf({ state, reason, close, faultCutoff, good }: DeadlineRecovery)
 	return `${state}: ${safeText(reason ?? '')}`;
 }
 
-function total({ deadlines }: RecoverReport, key: 'faulty' | 'good' | 'bad' | 'recovering'): number {
+function total({ deadlines }: Pick<RecoverReport, 'deadlines'>, key: 'faulty' | 'good' | 'bad' | 'recovering'): number {
 	return deadlines.reduce((sum, deadline) => sum + deadline[key], 0);
 }
 
-export function recoverProgress(report: RecoverReport): [what: string, text: string, share: number] {
+export function recoverProgress(report: Pick<RecoverReport, 'deadlines'>): [what: string, text: string, share: number] {
 	const faulty = total(report, 'faulty');
 	if (report.deadlines.some(({ state }) => state === 'checking')) {
 		const checked = total(report, 'good') + total(report, 'bad');
@@ -31,10 +32,18 @@ export function recoverProgress(report: RecoverReport): [what: string, text: str
 	return ['declare', `Waiting for the chain: ${recovering} of ${faulty} declared.`, recovering / faulty];
 }
 
-export function renderRecover(report: RecoverReport): string {
+export function renderRecoveries(reports: readonly RecoverReport[]): string {
+	const healthy = reports.filter(({ deadlines, notFaulty }) => deadlines.length + notFaulty.length === 0);
+	const verb = healthy.length === 1 ? 'has' : 'have';
+	const summary = `${minersText(healthy.map(({ miner }) => miner))} ${verb} no faulty sectors.`;
+	const others = reports.filter((report) => !healthy.includes(report)).map(renderRecover);
+	return [...others, ...(healthy.length > 0 ? [summary] : [])].join('\n\n');
+}
+
+function renderRecover(report: RecoverReport): string {
 	const { miner, deadlines, notFaulty, problems } = report;
 	const healthy = notFaulty.length === 0 ? [] : [`Not faulty, so nothing to declare: ${notFaulty.join(', ')}.`];
-	if (deadlines.length === 0) return healthy[0] ?? `${miner} has no faulty sectors.`;
+	if (deadlines.length === 0) return healthy.join();
 	const unlisted = total(report, 'bad') - new Set(problems.map(({ sector }) => sector)).size;
 	return [
 		`${miner}: ${total(report, 'recovering')} of ${total(report, 'faulty')} faulty sectors are declared recovered.`,
@@ -45,7 +54,9 @@ export function renderRecover(report: RecoverReport): string {
 				`Sector ${sector}${node ? ` on ${node}` : ''}${path && !detail.includes(path) ? ` in ${path}` : ''}: ${cause} (${detail})`,
 			),
 		),
-		...(unlisted > 0 ? [`${unlisted} more are bad. See \`poster-node check --deadline N --faulty --only-bad\`.`] : []),
+		...(unlisted > 0
+			? [`${unlisted} more are bad. See \`poster-node check --miner ${miner} --deadline N --faulty --only-bad\`.`]
+			: []),
 		...healthy,
 	].join('\n');
 }

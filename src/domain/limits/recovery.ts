@@ -15,7 +15,7 @@ export const recoveryLimits = {
 	/** Interval at which a submitter looks for a new head to plan recoveries and check funds. */
 	recoveryPollMs: 250,
 	/** `recover` commands that a submitter remembers, and how long it works on one that is no longer polled. */
-	recoverCommands: 16,
+	recoverCommands: 64,
 	recoverIdleMs: 60_000,
 	/** Sectors that one `recover` may name, so that the request fits `controlBodyBytes`. */
 	recoverSectors: 1_500,

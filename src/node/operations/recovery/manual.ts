@@ -57,6 +57,7 @@ export class ManualRecovery {
 		const mode = modeOf(this.#ports, actorId(request.miner));
 		if (mode !== 'active') throw declaresNothing(miner, mode);
 		const run = this.#runs.get(request.id) ?? this.#start(request);
+		setBounded(this.#runs, request.id, run, limits.recoverCommands);
 		run.polledAt = this.#ports.clock.now();
 		if (run.error !== undefined) throw run.error;
 		const { deadlines: found, problems } = run;
@@ -73,7 +74,6 @@ export class ManualRecovery {
 
 	#start(request: RecoverRequest): Run {
 		const run: Run = { deadlines: null, problems: [], polledAt: this.#ports.clock.now() };
-		setBounded(this.#runs, request.id, run, limits.recoverCommands);
 		this.#check(request, run).catch((error: unknown) => {
 			if (!this.#signal.aborted) run.error = error;
 		});

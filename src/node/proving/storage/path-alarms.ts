@@ -18,14 +18,13 @@ export function pathAlarms(
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
-		const advice = adviceFor(node, { path, kind, reason }, stored[0]?.miner);
+		const advice = adviceFor(node, { path, kind, reason }, count > 0);
 		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, advice, node, path, ...size });
 	}
 	return alarms;
 }
 
-/** `miner` is one that has sectors on the path. */
-function adviceFor(node: string, { path, kind, reason }: StorageProblem, miner: ActorId | undefined): string {
+function adviceFor(node: string, { path, kind, reason }: StorageProblem, hasSectors: boolean): string {
 	if (kind === 'slow') {
 		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
 	}
@@ -33,19 +32,9 @@ function adviceFor(node: string, { path, kind, reason }: StorageProblem, miner: 
 	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}, then run \`poster-node doctor\` there.`;
 	if (isDenied(reason)) return permissionAdvice(node, path);
 	const restore = `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good,`;
-	if (miner === undefined)
+	if (!hasSectors)
 		return `${restore} remove it from storage.paths and run \`poster-node reload\`. If the path is new, create ${path}/sealed.`;
-	const giveUp = shellCommand([
-		'poster-node',
-		'sectors',
-		'give-up',
-		'--miner',
-		minerAddress(miner),
-		'--node',
-		node,
-		'--path',
-		path,
-	]);
+	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
 	return `${restore} \`${giveUp}\` sends the other sectors' proofs without a wait. Then remove it from storage.paths and run \`poster-node reload\`.`;
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { renderRecover } from '../../../../../src/cli/render/recover.ts';
+import { renderRecoveries } from '../../../../../src/cli/render/recover.ts';
 import { encodeDeclarations } from '../../../../../src/codec/miner-params.ts';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
@@ -117,7 +117,7 @@ test('recover waits for the chain and explains each sector that it did not decla
 		report.deadlines.map(({ state }) => state),
 		['past-cutoff', 'bad', 'declared'],
 	);
-	assert.match(renderRecover(report), /from epoch 120.*Sector 20 on store in \/mnt\/a: missing/s);
+	assert.match(renderRecoveries([report]), /from epoch 120.*Sector 20 on store in \/mnt\/a: missing/s);
 	assert.equal((await recover(90)).state, 'done');
 });
 

@@ -102,5 +102,5 @@ test('a path alarm names the node, the path, and the miners and sectors that are
 	const [{ facts }] = alarms.list();
 	assert.partialDeepStrictEqual(facts, { node: 'store-1', path: '/nfs', miner: 'f01001,f01003', count: 4 });
 	assert.match(facts.advice, /store-1.*\/nfs/);
-	assert.match(facts.advice, /`poster-node sectors give-up --miner f01001 --node store-1 --path \/nfs`/);
+	assert.match(facts.advice, /`poster-node sectors give-up --miner all --node store-1 --path \/nfs`/);
 });
