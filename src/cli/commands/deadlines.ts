@@ -11,7 +11,7 @@ import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { type FaultRow, renderDeadline, renderDeadlines, renderFaults } from '../render/deadlines.ts';
 
 export interface MinerOptions extends CommonOptions {
-	readonly miner?: ActorId;
+	readonly miner?: ActorId | undefined;
 }
 
 /** Reads the miners at the head. A miner that cannot be read sets the exit code. */
