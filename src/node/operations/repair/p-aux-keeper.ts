@@ -81,9 +81,23 @@ export class PAuxKeeper {
 			const kept = await this.#ports.store.kept(miner, page);
 			const missing = held.subtract(kept).subtract(this.#failed.get(`${miner}/${page}`) ?? Bitfield.empty);
 			await nextTurn();
-			if (missing.size > 0) return [page, [...missing].slice(-limits.pAuxBatchSectors).reverse()];
+			if (missing.size > 0) return [page, this.#newestOnFewPaths(miner, missing)];
 			this.#settled.add(held);
 		}
 		return undefined;
+	}
+
+	/** Each path of a batch costs a process. */
+	#newestOnFewPaths(miner: ActorId, sectors: Bitfield): number[] {
+		const folders = new Set<number | undefined>();
+		const chosen = [...sectors]
+			.reverse()
+			.values()
+			.filter((sector) => {
+				const folder = this.#ports.source.folderOf(miner, sectorNumber(sector));
+				if (folders.size < limits.repairPathsAtOnce) folders.add(folder);
+				return folders.has(folder);
+			});
+		return chosen.take(limits.pAuxBatchSectors).toArray();
 	}
 }

@@ -110,8 +110,11 @@ function keepCopies({ settings, clock, log, core, tasks }: Node, { source, vanil
 	tasks.every('p-aux/new', limits.pAuxPollMs, async (signal) => {
 		for (let hasMore = true; hasMore && !signal.aborted; ) {
 			hasMore = false;
-			for (const [miner, holdings] of scans) if (await keeper.copyNext(miner, holdings)) hasMore = true;
-			if (hasMore) await clock.sleep(limits.pAuxPauseMs, signal);
+			for (const [miner, holdings] of scans) {
+				if (!(await keeper.copyNext(miner, holdings))) continue;
+				hasMore = true;
+				await clock.sleep(limits.pAuxPauseMs, signal);
+			}
 		}
 		if (clock.now() - retriedAt < limits.pAuxRetryEpochs * core.longEpochMs()) return;
 		retriedAt = clock.now();

@@ -20,7 +20,7 @@ function holdingsOf(sectors, problems = []) {
 }
 
 /** Even sectors are on /even, and odd ones on /odd. `disk` gives the content of a sector's file. */
-async function world(t) {
+async function world(t, paths = ['/even', '/odd']) {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-p-aux-'));
 	t.after(() => rm(folder, { recursive: true }));
 	const self = {
@@ -30,8 +30,8 @@ async function world(t) {
 			self.store = new PAuxStore(folder);
 			self.keeper = new PAuxKeeper({
 				store: self.store,
-				source: { folderOf: (_, sector) => sector % 2 },
-				configuredPaths: () => ['/even', '/odd'],
+				source: { folderOf: (_, sector) => sector % paths.length },
+				configuredPaths: () => paths,
 				read: async (_, storage, sectors) => {
 					self.reads.push({ storage, sectors });
 					const files = await Array.fromAsync(sectors, async (sector) => [
@@ -97,6 +97,16 @@ test('a new sector goes before the backlog', async (t) => {
 	await w.keeper.copyNext(MINER, holdingsOf([...old, old.length]));
 	assert.deepEqual(await w.store.get(MINER, old.length), filled(1));
 	assert.equal(await w.store.get(MINER, 0), undefined);
+});
+
+test('sectors that are spread over many paths are read with one process per path', async (t) => {
+	const w = await world(
+		t,
+		Array.from({ length: 100 }, (_, i) => `/disk-${i}`),
+	);
+	const sectors = Array.from({ length: 10_000 }, (_, sector) => sector);
+	assert.deepEqual(await w.copyAll(holdingsOf(sectors)), sectors);
+	assert.equal(w.reads.length, 100);
 });
 
 test('unreadable files and unavailable paths wait for a retry', async (t) => {
