@@ -1,5 +1,5 @@
 /** Builds a timeline of claims, results and messages from the nodes' events. */
-import type { ControlEvent } from '../../node/operations/control/api.ts';
+import type { ClaimsReport, ControlEvent } from '../../node/operations/control/api.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];
@@ -50,6 +50,15 @@ export class Observer {
 	/** Returns the ID of the peer whose proof was stored first. */
 	prover(work: string): string | undefined {
 		return this.#provers.get(work);
+	}
+
+	/** A prover's lease ends before its proof reaches the reporting node. In between, the partition keeps its last row. */
+	withoutGaps(report: ClaimsReport, previous: ClaimsReport | undefined): ClaimsReport {
+		const claims = report.claims.map((row) => {
+			const isInTransit = row.phase === 'open' && this.#provers.has(row.work);
+			return (isInTransit && previous?.claims.find(({ work }) => work === row.work)) || row;
+		});
+		return { ...report, claims };
 	}
 
 	/**

@@ -231,7 +231,8 @@ class DemoRun {
 	/** Returns undefined if no chain node responds. Unexpected exits are reported at the end. */
 	async #readClaims(): Promise<ClaimsReport | undefined> {
 		try {
-			const report = await this.#victims.witness()?.claims();
+			const read = await this.#victims.witness()?.claims();
+			const report = read && this.#observer.withoutGaps(read, this.#lastReport);
 			if (report !== undefined && report.claims.length > 0) this.#lastReport = report;
 			return report;
 		} catch (error) {

@@ -166,3 +166,13 @@ test('a takeover is the first claim by another node after the kill', () => {
 	take('chain-1', 'included', 450);
 	assert.equal(observer.submitMs('w'), 150);
 });
+
+test('a partition whose proof is on its way is not shown as open', () => {
+	const observer = new Observer();
+	observer.take({ type: 'result-stored', wallMs: 1, facts: { work: 'done', peer: 'id' } }, { name: 'prover-1' });
+	const report = (phase: string) => ({ claims: ['done', 'abandoned'].map((work) => ({ work, phase })) });
+	const shown = (phase: string) =>
+		observer.withoutGaps(report(phase), report('proving')).claims.map((row) => row.phase);
+	assert.deepEqual(shown('open'), ['proving', 'open']);
+	assert.deepEqual(shown('proven'), ['proven', 'proven']);
+});
