@@ -4,6 +4,7 @@
 #   docker compose -f bootstrap/compose.yaml run --rm prover init --home /home/poster --join /home/poster/invite.json --name prover-1
 #   docker compose -f bootstrap/compose.yaml up -d
 # Any other command: docker compose -f bootstrap/compose.yaml exec prover node /app/src/cli/main.ts status --home /home/poster
+# The parameters are mounted read-only, so fetch them on the host first, or remove `:ro` and let uid 1000 write there.
 # Put each role's example from this folder into its home as config.toml.
 #
 # Nodes advertise their listen addresses, so the containers use the host network. Each node needs its own port:
