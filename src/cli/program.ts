@@ -19,11 +19,12 @@ import { addParamsCommands } from './program/params.ts';
 import { addRecoverCommand } from './program/recover.ts';
 import { addRepairCommand } from './program/repair.ts';
 import { addRosterCommands } from './program/roster.ts';
+import { addServiceCommand } from './program/service.ts';
 import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 
 /** The headings of `--help` in order, each with the functions that declare its commands. */
 const HELP_GROUPS = [
-	['Set up:', addHomeCommands, addRosterCommands, addParamsCommands, addBenchCommands],
+	['Set up:', addHomeCommands, addServiceCommand, addRosterCommands, addParamsCommands, addBenchCommands],
 	['Watch the mesh:', addMonitoringCommands, addReportCommands],
 	['Check and recover sectors:', addHealthCommands, addRepairCommand, addGiveUpCommand, addRecoverCommand],
 	['Plan and make changes:', addMaintenanceCommands, addModeCommand, addBackupCommands],

@@ -227,7 +227,7 @@ test('start is refused if the lock directory of a GPU slot is not writable', asy
 	await writeFile(homePaths(home).config, `[prover]\nslots = [{ kind = "gpu", lock_dir = "${locks}" }]`);
 	const { code, stderr } = await cli('start', '--home', home);
 	assert.equal(code, 3, stderr);
-	assert.match(stderr, /lock_dir: .*bellman\.gpu\.lock cannot be opened\n.*ReadWritePaths=/);
+	assert.match(stderr, /lock_dir: .*bellman\.gpu\.lock cannot be opened\n.*poster-node service --install/);
 });
 
 test('a roster of another operator in the home is refused', async () => {

@@ -28,15 +28,12 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	]) {
 		assert.ok(paths.has(needed), needed);
 	}
-	assert.deepEqual(
-		[...paths].filter((path) => /\.ts$/.test(path) && !/\.d\.ts$|^node_modules\//.test(path)),
-		[],
-		'node does not strip types inside node_modules',
-	);
 	const { mode } = await stat(join(repository, 'dist/cli/main.js'));
 	assert.equal(mode & 0o111, 0o111, 'a command that is a link into the clone runs after a build, too');
-	await run('tar', ['xzf', packed.filename], { cwd: folder });
-	const root = join(folder, 'package');
+	// Node does not strip types inside node_modules, so only the compiled program can run there.
+	await mkdir(join(folder, 'node_modules'));
+	await run('tar', ['xzf', packed.filename, '-C', 'node_modules'], { cwd: folder });
+	const root = join(folder, 'node_modules/package');
 	// Provide the dependencies without contacting a registry.
 	await rm(join(root, 'node_modules'), { recursive: true, force: true });
 	await symlink(join(repository, 'node_modules'), join(root, 'node_modules'));

@@ -24,6 +24,7 @@ import { hostName } from '../new-home.ts';
 import { ignoreClosedStdout, printRemark } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
+import { notify, reportFailure } from '../service/supervisor.ts';
 import { watchTransfer } from '../transfer-watch.ts';
 
 export interface StartCommandOptions extends MachineFlags, CommonOptions {
@@ -33,7 +34,9 @@ export interface StartCommandOptions extends MachineFlags, CommonOptions {
 }
 
 export async function start(options: StartCommandOptions): Promise<void> {
-	await untilShutdown((signal) => run(options, signal));
+	await untilShutdown((signal) => run(options, signal)).catch((error: unknown) =>
+		reportFailure(error, resolve(options.home)),
+	);
 }
 
 async function run(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
@@ -48,7 +51,7 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
 		[`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'),
 	);
-	await node.ended;
+	await Promise.all([node.ended, notify('Running', '--ready')]);
 }
 
 async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
@@ -140,6 +143,7 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 	const { fetchOnStart } = await import('../../node/compose/fetch-on-start.ts');
 	const line = openLine(process.stderr);
 	line.note(`Looking for ${missing.map(fileTitle).join(', ')}.`);
+	await notify('Fetching parameters. The log shows the progress.');
 	try {
 		for (const { file, source } of await fetchOnStart(options, missing, watchTransfer(line))) {
 			if (source !== null) line.note(`Fetched ${fileTitle(file)} from ${source}.`);

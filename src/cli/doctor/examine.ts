@@ -18,6 +18,7 @@ import { ChainChecks } from './chain.ts';
 import { type CheckResult, type ExaminedNode, type Findings, failure, ok } from './finding.ts';
 import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkProcess, checkRoles } from './mesh.ts';
 import { checkMemory, checkParameters, checkSlots } from './proving.ts';
+import { checkService } from './service.ts';
 import { checkSteps } from './steps.ts';
 import { checkCoverage, checkStorage } from './storage.ts';
 import { checkEdits, checkVerdicts } from './verdict.ts';
@@ -50,6 +51,7 @@ async function* examineNode(target: Target, node: ExaminedNode, log: Log): Async
 	yield { check: 'config', ...ok(`${file} is valid`) };
 	yield* run('config', checkEdits(file, running));
 	yield* run('node', checkProcess(node));
+	yield* run('service', checkService(node, file));
 	yield* run('roles', checkRoles(node));
 	yield* run('keys', checkOperatorKeys(node));
 

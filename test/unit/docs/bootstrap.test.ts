@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { STATIC_UNIT } from '../../../scripts/static-unit.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 
@@ -16,6 +17,18 @@ test('bootstrap/README.md links to every file in its directory', () => {
 test('the bootstrap config enables no role', () => {
 	const file = join(folder, 'bootstrap.toml');
 	assert.deepEqual(configuredRoles(parseConfig(readFileSync(file, 'utf8'), file)), []);
+});
+
+test('the static unit is up to date (npm run docs)', () => {
+	assert.equal(readFileSync(join(folder, 'poster-node.service'), 'utf8'), STATIC_UNIT);
+});
+
+test('.dockerignore admits what the images copy, and no home', () => {
+	const rules = readFileSync(join(folder, '../.dockerignore'), 'utf8').match(/^[^#\n].*/gm);
+	const text = ['Dockerfile', 'Dockerfile.cuda'].map((name) => readFileSync(join(folder, name), 'utf8')).join('');
+	const copied = [...text.matchAll(/^COPY (?!--from)(.*) \S+$/gm)].flatMap(([, sources]) => sources.split(' '));
+	assert.equal(rules[0], '*');
+	assert.deepEqual(new Set(rules.filter((rule) => rule.startsWith('!'))), new Set(copied.map((path) => `!${path}`)));
 });
 
 test('systemd keeps the node running when a worker is OOM-killed', () => {

@@ -21,7 +21,8 @@ export async function checkGpuLocks({ prover }: Pick<Config, 'prover'>): Promise
 			await prepare(path, lockDir).catch((cause: unknown) => {
 				throw new PosterError('config-locks', `[prover] lock_dir: ${path} cannot be opened`, {
 					cause,
-					advice: `lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. A systemd unit needs ReadWritePaths=${lockDir}`,
+					advice:
+						'lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. For a service, repeat `poster-node service --install`.',
 					meta: { option: '[prover] lock_dir', path },
 				});
 			});

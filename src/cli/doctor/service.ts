@@ -1,0 +1,50 @@
+/** Compares the installed unit with the config file. A running node would show the difference only at its next start. */
+import { existsSync, realpathSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { missingParameters } from '../../node/proving/params/required.ts';
+import { findUnit, installCommand, isWithin, reinstallAdvice } from '../service/installed.ts';
+import { needsOf, ownerOf, PROGRAM, requiredVariables } from '../service/plan.ts';
+import { LOAD_GPU_MODULE } from '../service/unit.ts';
+import { type ExaminedNode, type Finding, fail, ok, warn } from './finding.ts';
+
+export async function* checkService(
+	{ home, config }: Pick<ExaminedNode, 'home' | 'config'>,
+	file: string,
+	unitFolder?: string,
+): AsyncGenerator<Finding> {
+	const { root } = home.paths;
+	const unit = await findUnit(root, unitFolder);
+	if (unit === undefined || (unit.path('--config') ?? home.paths.config) !== resolve(file)) return;
+	const owner = await ownerOf(root);
+	const { writable, gpu } = needsOf(config, root, owner);
+	const findings: Finding[] = [];
+	const add = (level: typeof fail, problem: string, fix = reinstallAdvice(root, unit)): void =>
+		void findings.push(level(`${unit.name}.service ${problem}`, fix));
+
+	const user = unit.words('User').at(-1) ?? 'root';
+	if (![owner.name, String(owner.uid), 'root'].includes(user)) {
+		add(fail, `runs as ${user}, but the home belongs to ${owner.name}`);
+	}
+	const [program = ''] = unit.words('ExecStart');
+	if (program.startsWith('/') && !existsSync(program)) add(fail, `starts ${program}, which does not exist`);
+	else if (program.endsWith('/poster-node') && realpathSync(program) !== PROGRAM) {
+		add(warn, `starts ${program}, but this command is ${PROGRAM}`);
+	}
+	for (const { path, use } of writable) {
+		if (unit.writable().some((folder) => isWithin(path, folder))) continue;
+		const isIdle = use === 'parameters' && missingParameters(config).length === 0;
+		add(isIdle ? warn : fail, `does not let the node write its ${use} to ${path}`);
+	}
+	if (gpu && unit.words('PrivateDevices').at(-1) === 'true') add(fail, 'hides the GPUs from the node');
+	else if (gpu && !unit.words('ExecStartPre').includes(LOAD_GPU_MODULE)) {
+		add(warn, 'does not load nvidia-uvm, which CUDA needs after a reboot');
+	}
+	// Only root can read an environment file.
+	const hasFile = unit.words('EnvironmentFile').some((path) => existsSync(path.replace(/^-/, '')));
+	for (const name of hasFile ? [] : await requiredVariables(file)) {
+		if (unit.words('Environment').some((word) => word.startsWith(`${name}=`))) continue;
+		add(fail, `does not set ${name}, which the config needs`, `Run \`${installCommand(root, [name])}\`.`);
+	}
+	if (!unit.isEnabled) add(warn, 'does not start at boot', `Run \`sudo systemctl enable ${unit.name}\`.`);
+	yield* findings.length > 0 ? findings : [ok(`${unit.name}.service fits the config`)];
+}

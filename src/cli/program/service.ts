@@ -1,0 +1,28 @@
+/** The command that runs a node under systemd. */
+import type { Command } from 'commander';
+import { badValue } from '../../domain/values.ts';
+import { flag, homeOption, jsonOption, pathText } from '../options.ts';
+
+export function addServiceCommand(root: Command): void {
+	root
+		.command('service')
+		.description('print or install the systemd unit that fits this home')
+		.addOption(homeOption())
+		.option('--install', 'install or update the unit (needs root)')
+		.option(
+			'--name <name>',
+			'name of the unit, for a second node on this machine (default: poster-node)',
+			flag(unitName),
+		)
+		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
+		.addOption(jsonOption())
+		.addHelpText('after', '\nExample:\n  sudo poster-node service --install --home ~/.poster-node')
+		.action(async (options, command: Command) =>
+			(await import('../commands/service.ts')).service(options, command.getOptionValueSource('home') === 'default'),
+		);
+}
+
+function unitName(text: string): string {
+	if (!/^\w[\w.-]{0,99}$/.test(text)) throw badValue('expected letters, digits and dashes, such as poster-node-2');
+	return text.replace(/\.service$/, '');
+}

@@ -1,0 +1,44 @@
+/** Reports the progress and the failure of a start to systemd. Does nothing outside a service. */
+import { execFile } from 'node:child_process';
+import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
+import { printRemark } from '../output.ts';
+import { findUnit, type InstalledUnit, isWithin, reinstallAdvice } from './installed.ts';
+
+const { NOTIFY_SOCKET, INVOCATION_ID, PATH } = process.env;
+// A worker must not speak for the node.
+delete process.env['NOTIFY_SOCKET'];
+
+/** Sets the text in `systemctl status`. Node has no datagram sockets for local use, so systemd's own tool sends it. */
+export function notify(status: string, ...flags: readonly '--ready'[]): Promise<void> {
+	if (NOTIFY_SOCKET === undefined) return Promise.resolve();
+	const args = [`--status=${status.replace(/\s*\n\s*/g, ' ')}`, ...flags];
+	return new Promise((resolve) => {
+		execFile('systemd-notify', args, { env: { NOTIFY_SOCKET, PATH } }, (error) => {
+			if (error !== null) printRemark(`Cannot report to systemd: ${error.message}`);
+			resolve();
+		});
+	});
+}
+
+/** Rethrows the error that ended the node, after it is shown in `systemctl status`. */
+export async function reportFailure(cause: unknown, home: string): Promise<never> {
+	const unit = INVOCATION_ID === undefined ? undefined : await findUnit(home);
+	const error = (unit && blockedByUnit(cause, home, unit)) ?? cause;
+	if (isPosterError(error)) await notify(`${error.message}. ${error.advice ?? ''}`);
+	throw error;
+}
+
+/**
+ * A restart cannot make a directory writable that the unit does not list, so that error ends the restarts. A listed
+ * directory may still be waiting for its mount.
+ */
+export function blockedByUnit(cause: unknown, home: string, unit: InstalledUnit): PosterError | undefined {
+	if (!(cause instanceof Error)) return undefined;
+	const { path } = cause as NodeJS.ErrnoException;
+	if (!hasCode(cause, 'EROFS') || path === undefined) return blockedByUnit(cause.cause, home, unit);
+	if (unit.writable().some((folder) => isWithin(path, folder) || isWithin(folder, path))) return undefined;
+	return new PosterError('config-service', `${unit.name}.service does not let the node write ${path}`, {
+		cause,
+		advice: reinstallAdvice(home, unit),
+	});
+}

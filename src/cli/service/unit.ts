@@ -1,0 +1,128 @@
+/** Writes the systemd unit. docs/service.md explains its choices. */
+
+export interface UnitPlan {
+	readonly name: string;
+	readonly user: string;
+	readonly program: readonly string[];
+	readonly home: string;
+	/** A config outside the home. */
+	readonly config?: string | undefined;
+	/** The directories outside the home that the node writes to. */
+	readonly writable: readonly WritableFolder[];
+	/** The node may use a GPU. */
+	readonly gpu: boolean;
+}
+
+export interface WritableFolder {
+	readonly path: string;
+	readonly use: 'parameters' | 'spool' | 'GPU locks' | 'GPU kernels' | 'temporary files';
+}
+
+export const DEFAULT_UNIT = 'poster-node';
+export const LOAD_GPU_MODULE = '/usr/bin/nvidia-modprobe';
+
+/** A reboot or a cleaner can empty these. */
+const VOLATILE = /^\/(tmp|var\/tmp|run|dev\/shm)\//;
+
+/** Only root can write it, because its variables also reach the commands that run as root. */
+export function environmentFile(name: string): string {
+	return `/etc/poster-node/${name}.env`;
+}
+
+/** Lock directories belong to the sealing process, so the service never creates them. */
+export function ownFolders({ writable }: UnitPlan): readonly string[] {
+	return writable.filter(({ use }) => use !== 'GPU locks').map(({ path }) => path);
+}
+
+export function unitText(plan: UnitPlan): string {
+	const { name, user, program, home, config, writable, gpu } = plan;
+	const create = `test -e "$0" || install -d -o ${user} "$0"`;
+	const volatile = ownFolders(plan).filter((path) => VOLATILE.test(path));
+	return `[Unit]
+Description=poster-node, a node of a WindowPoSt proving mesh
+After=network-online.target
+Wants=network-online.target
+# Do not add storage here. A dead mount would stop the node, or keep it from starting.
+RequiresMountsFor=${word(home)}
+# Keep restarting after temporary failures, such as a full disk or a late mount.
+StartLimitIntervalSec=0
+
+[Service]
+User=${user}
+# Variables, such as API tokens, go into this file.
+EnvironmentFile=-${environmentFile(name)}
+${lines(volatile.map((path) => `ExecStartPre=-+${command(['/bin/sh', '-c', create, path])}`))}\
+${gpu ? nvidiaLines(home) : ''}\
+ExecStart=${command([...program, 'start', '--home', home, ...(config === undefined ? [] : ['--config', config])])}
+ExecReload=${command([...program, 'reload', '--home', home])}
+Type=notify
+NotifyAccess=all
+# The first start may download parameters for hours.
+TimeoutStartSec=infinity
+Restart=on-failure
+# A restart cannot fix a wrong command line, config, home, key or token.
+RestartPreventExitStatus=2 3 5
+RestartSec=2
+# On SIGTERM the node finishes its callers' open requests, for up to 10 minutes.
+TimeoutStopSec=630
+KillMode=mixed
+# An OOM-killed worker costs only one job.
+OOMPolicy=continue
+LimitNOFILE=65536
+LimitMEMLOCK=infinity
+
+ProtectSystem=strict
+ReadWritePaths=${word(home)}
+${lines(writable.map(({ path }) => `ReadWritePaths=${word(`-${path}`)}`))}\
+NoNewPrivileges=true
+CapabilityBoundingSet=${user === 'root' ? 'CAP_DAC_OVERRIDE' : ''}
+${gpu ? '' : 'PrivateDevices=true\nPrivateIPC=true\nProtectClock=true\n'}\
+ProtectControlGroups=true
+ProtectHostname=true
+ProtectKernelLogs=true
+ProtectKernelModules=true
+ProtectKernelTunables=true
+ProtectProc=invisible
+LockPersonality=true
+RestrictAddressFamilies=AF_INET AF_INET6 AF_NETLINK AF_UNIX
+RestrictNamespaces=true
+RestrictRealtime=true
+RestrictSUIDSGID=true
+SystemCallArchitectures=native
+SystemCallFilter=@system-service
+SystemCallErrorNumber=EPERM
+
+[Install]
+WantedBy=multi-user.target
+`;
+}
+
+function nvidiaLines(home: string): string {
+	return `# After a reboot, the node itself may not load the NVIDIA modules or create their devices.
+ExecStartPre=-+/usr/bin/timeout 60 nvidia-smi -L
+ExecStartPre=-+/usr/bin/timeout 60 ${LOAD_GPU_MODULE} -c 0 -u
+Environment=${word(`CUDA_CACHE_PATH=${home}/cuda-cache`)}
+`;
+}
+
+function lines(items: readonly string[]): string {
+	return items.map((item) => `${item}\n`).join('');
+}
+
+/** Quotes as in systemd.syntax(7). `%` starts a specifier. */
+function word(text: string): string {
+	const escaped = text.replaceAll('%', '%%');
+	return /[\s"'\\;]/.test(text) ? JSON.stringify(escaped) : escaped;
+}
+
+/** `$` starts a variable in arguments, but not in the program's path. */
+function command(words: readonly string[]): string {
+	return words.map((text, index) => word(index === 0 ? text : text.replaceAll('$', '$$$$'))).join(' ');
+}
+
+/** The reverse of `word` and `command`. */
+export function wordsOf(value: string): readonly string[] {
+	return [...value.matchAll(/"((?:\\.|[^"\\])*)"|'([^']*)'|(\S+)/g)].map(([, double, single, bare]) =>
+		(double?.replace(/\\(.)/g, '$1') ?? single ?? bare ?? '').replace(/([%$])\1/g, '$1'),
+	);
+}

@@ -1,0 +1,39 @@
+/** The service's environment file. It keeps secrets out of the unit, which every user can read. */
+import { dirname } from 'node:path';
+import { parseEnv } from 'node:util';
+import { PosterError } from '../../domain/errors.ts';
+import { isWithin } from './installed.ts';
+import { PROGRAM } from './plan.ts';
+
+/** The node reads these if they are set. */
+const OPTIONAL = [
+	...['POSTER_NATIVE', 'POSTER_NATIVE_CUDA', 'POSTER_NATIVE_OPENCL', 'FIL_PROOFS_PARAMETER_CACHE', 'IPFS_GATEWAY'],
+	...['HTTPS_PROXY', 'HTTP_PROXY', 'NO_PROXY'].flatMap((name) => [name, name.toLowerCase()]),
+];
+
+/** The variables of this shell that the service needs too. */
+export function carriedVariables(required: readonly string[], env: NodeJS.ProcessEnv): Record<string, string> {
+	const entries = [...required, ...OPTIONAL].flatMap((name) => {
+		const value = env[name];
+		// The launcher names the workers of its own archive. A saved path would outlive an upgrade.
+		const isBundled = name.startsWith('POSTER_NATIVE') && isWithin(value ?? '/', dirname(PROGRAM));
+		return value && !isBundled ? [[name, value] as const] : [];
+	});
+	return Object.fromEntries(entries);
+}
+
+/** Sets the variables in the file's text, and keeps its other lines. Throws `config-invalid`. */
+export function withVariables(text: string, variables: Readonly<Record<string, string>>): string {
+	const saved = parseEnv(text);
+	let lines = text.split('\n').filter((line, index, all) => line !== '' || index < all.length - 1);
+	for (const [name, value] of Object.entries(variables)) {
+		if (saved[name] === value) continue;
+		if (/['\n]/.test(value)) {
+			throw new PosterError('config-invalid', `${name} contains a quote or a line break`, {
+				advice: 'Correct this environment variable. In a URL, write a quote as %27.',
+			});
+		}
+		lines = [...lines.filter((line) => !line.trimStart().startsWith(`${name}=`)), `${name}='${value}'`];
+	}
+	return lines.map((line) => `${line}\n`).join('');
+}
