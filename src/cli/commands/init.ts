@@ -29,7 +29,6 @@ import { renderChoices, renderSteps } from '../render/choices.ts';
 
 export interface InitOptions extends NewHomeOptions {
 	readonly site: string;
-	readonly join?: string;
 	readonly json?: boolean;
 }
 
@@ -86,7 +85,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 		notes.push('No full node named the network. If it is not mainnet, run `poster-node roster network NAME`.');
 	}
 	if (attach === undefined && !miners.every(hasSender)) {
-		notes.push('The mesh sends no proofs for a miner without a sender. To add one later, see docs/setup.md.');
+		notes.push('The mesh sends no proofs for a miner without a sender. To create senders, run `poster-node roster miner senders`.');
 	}
 	if (options.json) {
 		return printJson({
@@ -149,7 +148,7 @@ function minersOf({ findings, flags: { sender = [], wallet, attach } }: Survey):
 			['init found no miner', ...findings.notes].join('\n  '),
 			attach === 'curio'
 				? 'Run `curio config get base > base.toml` and pass --from base.toml, or pass --miner.'
-				: 'Pass --miner, set MINER_API_INFO, or pass --from with a Lotus or Damocles config. Example: poster-node init --miner f01000',
+				: 'Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node init --miner f01000',
 		);
 	}
 	if (miner.length !== sender.length && (sender.length > 0 || wallet !== undefined)) {

@@ -29,6 +29,7 @@ With both --miner and --sender, you write the config, unless you add --discover,
 Examples:
   poster-node init --attach lotus
   poster-node init --attach curio --from base.toml
+  poster-node init --attach lotus --from /srv/miner-1 --from /srv/miner-2
   poster-node init --sender f3…
   poster-node init --from ~/.damocles-manager
   poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
@@ -52,7 +53,7 @@ export function addHomeCommands(root: Command): void {
 				.choices(['lotus', 'curio', 'damocles'])
 				.conflicts(['sender', 'wallet', 'join']),
 		)
-		.option('--from <path>', 'Lotus, Curio or Damocles repo or config file to read (repeatable)', pathList)
+		.option('--from <path>', 'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)', pathList)
 		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
 		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)

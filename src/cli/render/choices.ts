@@ -7,6 +7,8 @@ import { type Config, configuredRoles } from '../../node/base/config/config.ts';
 import { walletsOf } from '../../node/base/config/served-miners.ts';
 import type { Facts, Findings } from '../../node/setup/discovery/findings.ts';
 
+const ITEMS_NAMED = 4;
+
 export interface Choice {
 	readonly setting: string;
 	readonly value: string;
@@ -52,10 +54,17 @@ export function choicesOf(roster: Roster, config: Config, findings: Findings): C
 export function renderChoices(choices: readonly Choice[], notes: readonly string[]): string {
 	const width = Math.max(...choices.map(({ setting }) => setting.length));
 	const lines = choices.map(({ setting, value, source }) => {
-		const origin = source === 'default' ? source : `from ${source}`;
-		return `  ${setting.padEnd(width)}  ${value}${source === null ? '' : `  (${origin})`}`;
+		const origin = source === 'default' ? source : `from ${brief('', source ?? '')}`;
+		return `  ${setting.padEnd(width)}  ${brief(setting, value)}${source === null ? '' : `  (${origin})`}`;
 	});
 	return [...lines, ...notes.map((note) => `Note: ${safeText(note)}`)].join('\n');
+}
+
+/** A fleet has hundreds of paths. The miners appear in full, because the operator must check them. */
+function brief(setting: string, list: string): string {
+	const items = setting === 'senders' ? [...new Set(list.split(', '))] : list.split(', ');
+	if (setting === 'miners' || items.length <= 2 * ITEMS_NAMED) return items.join(', ');
+	return `${items.slice(0, ITEMS_NAMED).join(', ')} and ${items.length - ITEMS_NAMED} more`;
 }
 
 /** The changes to make in an attached system. */

@@ -4,8 +4,10 @@ import { KIB } from './units.ts';
 export const setupLimits = {
 	/** Timeout of each question that `init` asks a full node, a miner or the GPU driver. An operator is waiting. */
 	discoveryMs: 10_000,
-	/** Sealed files per storage path that `init` lists to find the miners. */
+	/** Sealed files per storage path that `init` lists to find sector sizes and further miners. */
 	discoverySectors: 10_000,
+	/** Time to list a whole storage path, if only the sector files name the miners. */
+	discoveryListingMs: 90_000,
 	/** Default and longest lifetime of an invitation. Its record is deleted after it has been expired for the longest lifetime. */
 	invitationMs: 86_400_000,
 	invitationMostMs: 30 * 86_400_000,

@@ -41,15 +41,18 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 		losses,
 		async replace(before, after, isOwn, wallMs) {
 			if (!isOwn && content.edits.length + content.losses.length === 0) return;
-			const lost = lostEdits(content.edits, before, after).map((loss) => ({
+			// The rosters alone do not show that an edit of many entries, such as an import, was made from `before`.
+			const isNext = isOwn && after.roster.version === before.roster.version + 1;
+			const own = isOwn ? editsOf(before, after) : [];
+			const lost = (isNext ? [] : lostEdits(content.edits, before, after)).map((loss) => ({
 				...loss,
 				version: after.roster.version,
 				wallMs,
 			}));
-			const ended = [...editedEntries(before, after), ...lost.map(({ entry }) => entry)];
+			const ended = [...editedEntries(before, after), ...(isNext ? own : lost).map(({ entry }) => entry)];
 			const kept = content.edits.filter(({ entry }) => !lost.some((loss) => loss.entry === entry));
 			content = {
-				edits: [...kept, ...(isOwn ? editsOf(before, after) : [])].slice(-limits.rosterEdits),
+				edits: [...kept, ...own].slice(-limits.rosterEdits),
 				losses: [...losses(wallMs).filter(({ entry }) => !ended.includes(entry)), ...lost].slice(-limits.rosterEdits),
 			};
 			await writeFileAtomic(path, `${JSON.stringify(content)}\n`, 0o600);

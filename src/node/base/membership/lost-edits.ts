@@ -53,7 +53,9 @@ export function lostEdits(
 	const missing = edits.filter((edit) => !(hasAncestor(next, edit) ?? mayDescend(current, next, changed.size)));
 	return [...Map.groupBy(missing, ({ entry }) => entry)].flatMap(([entry, group]) => {
 		const fields = changed.get(entry)?.filter((field) => group.some((edit) => edit.fields.includes(field))) ?? [];
-		if (fields.length === 0) return [];
+		// No edit takes a sender away, so a first sender undoes nothing.
+		const { id, sender } = ours.get(entry)?.fields ?? {};
+		if (fields.length === 0 || (fields.join() === 'sender' && sender === id)) return [];
 		const { what, advice } = describe(ours.get(entry), theirs.get(entry), fields);
 		const mayHaveKey = entry.startsWith('member/') && !ours.has(entry) && changed.has('mesh-key');
 		return { entry, what, advice: mayHaveKey ? `${advice} ${ROTATE_AGAIN}` : advice };
@@ -76,7 +78,7 @@ function hasAncestor(
 	return signed.hash === hash || signed.ancestors.includes(shortRosterHash(hash));
 }
 
-/** Format 1 names no ancestors. But an edit changes one entry, so a descendant differs in at most one per version. */
+/** Format 1 names no ancestors. But most edits change one entry, so a descendant differs in at most one per version. */
 function mayDescend(current: SignedRoster, next: SignedRoster, changedEntries: number): boolean {
 	return changedEntries <= next.roster.version - current.roster.version;
 }

@@ -10,7 +10,7 @@ import { parameterFiles, WINNING_TYPES } from '../../../domain/parameters.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import type { Findings } from './findings.ts';
+import type { Endpoint, Findings } from './findings.ts';
 import { refusesAdminToken } from './probes.ts';
 import type { Survey } from './survey.ts';
 
@@ -37,31 +37,36 @@ export async function attachmentFor(caller: Caller, { findings, flags }: Survey,
 	return { sections, steps };
 }
 
-async function lotus(findings: Findings): Promise<Attachment> {
-	const api = findings.get('minerApi');
+const ADMIN_ADVICE =
+	'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.';
+
+async function adminApi(api: Endpoint | undefined, findings: Findings): Promise<{ href: string; token: string }> {
 	const info = api && parseApiInfo(api.url, 'v0');
 	const token = api?.tokenFile === undefined ? info?.token : await readToken(api.tokenFile);
-	const advice =
-		'Run `export $(lotus-miner auth api-info --perm admin)` first, or pass --from with the repo of a running lotus-miner.';
-	if (api === undefined || info === undefined || token === undefined)
-		throw new PosterError('usage', '--attach lotus needs the API address and an admin token of lotus-miner', {
-			advice,
-		});
-	if (await refusesAdminToken(api, findings)) {
-		const message = `lotus-miner does not accept the token from ${findings.origin('minerApi')} as an admin token`;
-		throw new PosterError('usage', message, { advice });
+	if (api === undefined || info === undefined || token === undefined) {
+		const message = `--attach lotus needs the API address and an admin token of lotus-miner${info ? ` at ${info.label}` : ''}`;
+		throw new PosterError('usage', message, { advice: ADMIN_ADVICE });
 	}
-	const isLocal = isLoopback(new URL(info.href).hostname.replace(/^\[|\]$/g, ''));
+	if (await refusesAdminToken(api, findings)) {
+		const message = `lotus-miner does not accept the token from ${api.tokenFile ?? findings.origin('minerApis')} as an admin token`;
+		throw new PosterError('usage', message, { advice: ADMIN_ADVICE });
+	}
+	return { href: info.href, token };
+}
+
+async function lotus(findings: Findings): Promise<Attachment> {
+	const apis = await Promise.all((findings.get('minerApis') ?? [undefined]).map((api) => adminApi(api, findings)));
+	const isLocal = apis.every(({ href }) => isLoopback(new URL(href).hostname.replace(/^\[|\]$/g, '')));
 	const remote =
 		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
-	const others =
-		'This node registers with one lotus-miner. Add the others to lotus_worker.api_info in its config.toml.';
+	const others = `This node registers only with the lotus-miner of ${findings.origin('minerApis')}. Add the others to lotus_worker.api_info in its config.toml.`;
+	// A service does not inherit MINER_API_INFO from this shell, so the tokens are saved.
+	const entries = apis.map(({ href, token }) => `${token}:${href}`);
 	return {
-		// A service does not inherit MINER_API_INFO from this shell, so the token is saved.
-		sections: { lotus_worker: { api_info: [`${token}:${info.href}`], ...(!isLocal && { listen: '0.0.0.0:4160' }) } },
+		sections: { lotus_worker: { api_info: entries, ...(!isLocal && { listen: '0.0.0.0:4160' }) } },
 		steps: [
 			...(isLocal ? [] : [remote]),
-			...((findings.get('miners')?.length ?? 0) > 1 ? [others] : []),
+			...((findings.get('miners')?.length ?? 0) > apis.length ? [others] : []),
 			'Leave DisableBuiltinWindowPoSt and DisableBuiltinWinningPoSt off under [Proving], so that lotus-miner proves by itself when the mesh cannot.',
 			'Check that `lotus-miner proving workers` lists poster-node. The node registers by itself.',
 		],

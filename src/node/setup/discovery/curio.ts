@@ -1,19 +1,60 @@
-/** Reads a Curio config layer, as `curio config get base` prints it (curio `deps/config/types.go`). */
+/** Reads Curio's config layers, as `curio config get NAME` prints them (curio `deps/config/`). */
+import { parse } from 'node:path';
 import { z } from 'zod';
+import { minerAddress } from '../../../codec/address.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
-import { readForeignToml, type Source } from './findings.ts';
+import { type Findings, feeLimit, type Source } from './findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken } from './foreign-file.ts';
 
-const Addresses = z.object({ mineraddresses: z.array(miner).default([]) });
+const Addresses = z.object({ mineraddresses: z.array(miner).optional() });
 const Layer = z.object({
 	// Early layers have one table instead of a list.
 	addresses: z.preprocess((value) => [value].flat(), z.array(Addresses)).optional(),
-	apis: z.object({ chainapiinfo: z.array(apiInfo).default([]) }).optional(),
+	apis: z.object({ chainapiinfo: z.array(apiInfo).optional() }).optional(),
+	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
 });
 
-/** Returns undefined if the file names neither a miner nor a full node. */
-export async function readCurioLayer(file: string): Promise<Source | undefined> {
-	const { addresses = [], apis } = await readForeignToml(file, Layer);
-	const miners = [...new Set(addresses.flatMap(({ mineraddresses }) => mineraddresses))];
-	const fullNodes = apis?.chainapiinfo.map((url) => ({ url })) ?? [];
-	return miners.length + fullNodes.length === 0 ? undefined : { origin: file, miners, fullNodes };
+const NOT_TAKEN = /^(proving\.|cuzk\.|subsystems\.\w*win(dow|ning)post|fees\.maximizefeecap|addresses\.disable)/i;
+
+/** lotus-miner also has [Addresses], [Fees], [Proving] and [Subsystems], but with other keys or beside other sections. */
+export function isCurioLayer({ file, table }: ForeignFile): boolean {
+	const has = (pattern: RegExp): boolean => Object.keys(table).some((section) => pattern.test(section));
+	if (has(/^(apis|cuzk|ingest|seal|alerting|batching)$/i)) return true;
+	if (keysOf(table).some((key) => /^addresses\.mineraddresses$/i.test(key))) return true;
+	const isLotus = parse(file).base === 'config.toml' || has(/^(api|sealing|storage|chainstore)$/i);
+	return !isLotus && has(/^(addresses|fees|proving|subsystems)$/i);
+}
+
+/** Stacks the layers as `ApplyLayers` does: base comes first, and a later value replaces an earlier one. */
+export function readCurioLayers(files: readonly ForeignFile[], findings: Findings): Source {
+	const isBase = ({ file }: ForeignFile): boolean => parse(file).name === 'base';
+	const ordered = files.toSorted((a, b) => Number(isBase(b)) - Number(isBase(a)));
+	const layers = ordered.map((file) => decodeAsGo(file, Layer));
+	for (const { file, table } of ordered) {
+		const keys = keysOf(table).filter((key) => NOT_TAKEN.test(key));
+		findings.notes.push(...notTaken(file, keys));
+	}
+	// Go decodes a list into the earlier one, so an entry keeps the miners that it does not set.
+	let lists: readonly (readonly ActorId[])[] = [];
+	for (const { addresses } of layers)
+		lists = addresses?.map(({ mineraddresses }, i) => mineraddresses ?? lists[i] ?? []) ?? lists;
+	const miners = new Set(lists.flat());
+	const named = new Set(layers.flatMap(({ addresses = [] }) => addresses.flatMap((a) => a.mineraddresses ?? [])));
+	const replaced = [...named.difference(miners)].map(minerAddress);
+	if (replaced.length > 0) {
+		findings.notes.push(
+			`Skipped ${minersText(replaced)}: as in Curio, a later layer replaces [[Addresses]]. To add them, run \`poster-node roster miner import\` with one layer at a time.`,
+		);
+	}
+	const last = <T>(pick: (layer: z.infer<typeof Layer>) => T | undefined): T | undefined =>
+		layers.map(pick).findLast((value) => value !== undefined);
+	return {
+		origin: ordered.map(({ file }) => file).join(', '),
+		kind: 'curio',
+		miners: [...miners],
+		fullNodes: last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url })),
+		maxFee: last(({ fees }) => fees?.maxwindowpostgasfee),
+	};
 }

@@ -1,27 +1,26 @@
-/**
- * Reads sector-manager.cfg, ext-prover.cfg or a worker's config (damocles `modules/config.go`, `pkg/extproc/config.go`,
- * `damocles-worker/src/config.rs`). Their top-level keys differ, so one schema covers all three.
- */
-
+/** Reads a Damocles manager's sector-manager.cfg and ext-prover.cfg (damocles `modules/config.go`, `pkg/extproc/config.go`). */
 import { existsSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { dirname } from 'node:path';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { damoclesPaths, scanStores } from '../../../compat/storage/store-paths.ts';
-import { parseList, parseSectorSize } from '../../../domain/values.ts';
-import { apiInfo, miner, parsed } from '../../base/config/fields.ts';
-import type { Table } from '../../base/config/normalize.ts';
-import { type Endpoint, type Findings, readForeignToml, type Source } from './findings.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
+import { minersText } from '../../../domain/miner-list.ts';
+import { apiInfo, miner } from '../../base/config/fields.ts';
+import type { Endpoint, Findings, Source } from './findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken } from './foreign-file.ts';
+import { keysLostInSlot, paramsOf, proverOf } from './processors.ts';
 
-const Processor = z.object({
-	bin: z.string().optional(),
-	args: z.array(z.string()).default([]),
-	envs: z.record(z.string(), z.string()).default({}),
-	concurrent: z.int().default(1),
-	weight: z.int().default(1),
-	readytimeoutsecs: z.int().default(5),
-});
-type Processor = z.infer<typeof Processor>;
+const ExtProver = z
+	.object({
+		bin: z.string().optional(),
+		args: z.array(z.string()).default([]),
+		envs: z.record(z.string(), z.string()).default({}),
+		concurrent: z.int().default(1),
+		weight: z.int().default(1),
+		readytimeoutsecs: z.int().default(5),
+	})
+	.transform((entry) => ({ ...entry, readyTimeout: `${Math.max(1, entry.readytimeoutsecs)}s`, options: {} }));
 
 const Api = z.object({
 	chain: apiInfo.optional(),
@@ -29,50 +28,50 @@ const Api = z.object({
 	token: z.string().default(''),
 });
 
-const DamoclesConfig = z
+/** The top-level keys of the two files differ, so one schema covers both. */
+const ManagerConfig = z
 	.object({
 		common: z.object({ api: Api.optional() }),
-		miners: z.array(z.object({ actor: miner.optional() })),
-		wdpost: z.array(Processor),
-		winpost: z.array(Processor),
-		sector_manager: z.unknown(),
-		worker: z.object({ scan_persist_stores: z.array(z.string()).default([]) }),
-		attached: z.array(z.object({ location: z.string() })),
-		processors: z.object({ window_post: z.array(Processor).optional() }),
-		sealing: z.object({ allowed_miners: z.array(miner), allowed_sizes: z.array(parsed(parseSectorSize)) }).partial(),
+		miners: z.array(z.object({ actor: miner, post: z.object({ enabled: z.boolean().optional() }) }).partial()),
+		wdpost: z.array(ExtProver),
+		winpost: z.array(ExtProver),
 	})
 	.partial();
 
-/** Returns undefined if the file is none of the three. */
-export async function readDamoclesFile(file: string, findings: Findings): Promise<Source | undefined> {
-	// lotus-miner also has a [Sealing] section.
-	const { sealing, ...config } = await readForeignToml(file, DamoclesConfig);
+const NOT_TAKEN = /^(common\.(proving\.|persiststores\.plugin)|miners\.(post|proof)\.)/i;
+
+/** Returns undefined if the file is neither of the two. */
+export async function readDamoclesManager(foreign: ForeignFile, findings: Findings): Promise<Source | undefined> {
+	const { file, table } = foreign;
+	const config = decodeAsGo(foreign, ManagerConfig);
 	// Damocles generates its files with every line commented out.
 	if (Object.keys(config).length === 0) return file.endsWith('.cfg') && existsSync(file) ? { origin: file } : undefined;
-	const { common, miners, wdpost, winpost = [], processors } = config;
+	const { common, miners = [], wdpost = [], winpost = [] } = config;
+	const keys = keysOf(table);
+	const lost = wdpost.some(({ bin }) => bin === undefined) ? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k))) : [];
+	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...lost]));
+	const unproven = miners.flatMap(({ actor, post }) => (actor && post?.enabled === false ? minerAddress(actor) : []));
+	if (unproven.length > 0) {
+		findings.notes.push(
+			`${file} turns PoSt off for ${minersText(unproven)}. The mesh still expects their proofs on chain.`,
+		);
+	}
 	if (winpost.length > 0) {
 		findings.notes.push(
 			`WinPost in ${file} enables [winning] with the built-in CPU worker, not with its Bin or GPU. See docs/proving.md#winningpost.`,
 		);
 	}
-	// An entry that calls this mesh must not become one of its provers.
-	const provers = (wdpost ?? processors?.window_post ?? []).filter(
-		({ bin = '', args }) => basename(bin) !== 'poster-node' && !args.includes('ext-prover'),
-	);
 	const stores = common && (await findings.storageFile('the storage paths', () => damoclesPaths(file)));
 	return {
 		origin: file,
 		fullNodes: common?.api && fullNodes(common.api),
-		miners: miners?.flatMap(({ actor }) => actor ?? []) ?? sealing?.allowed_miners,
-		sectorSizes: sealing?.allowed_sizes,
-		storage:
-			stores === undefined
-				? await workerStorage(config, dirname(file))
-				: { section: { damocles_config: file }, paths: stores },
-		prover: proverOf(provers, dirname(file)),
+		// An entry whose Actor is commented out has the id 0.
+		miners: miners.flatMap(({ actor }) => actor || []),
+		storage: stores && { section: { damocles_config: file }, paths: stores },
+		prover: proverOf(wdpost, dirname(file)),
 		winning: winpost.length > 0 ? {} : undefined,
-		extProverFile: (wdpost ?? []).length + winpost.length > 0 ? file : undefined,
-		params: [...provers, ...winpost].map(({ envs }) => envs['FIL_PROOFS_PARAMETER_CACHE']).find(Boolean),
+		extProverFile: wdpost.length + winpost.length > 0 ? file : undefined,
+		params: paramsOf([...wdpost, ...winpost]),
 	};
 }
 
@@ -80,48 +79,4 @@ export async function readDamoclesFile(file: string, findings: Findings): Promis
 function fullNodes({ gateway, chain = gateway[0], token }: z.infer<typeof Api>): Endpoint[] {
 	if (chain === undefined) return [];
 	return [{ url: token === '' || parseApiInfo(chain).token !== undefined ? chain : `${token}:${chain}` }];
-}
-
-async function workerStorage(
-	{ attached = [], worker }: z.infer<typeof DamoclesConfig>,
-	folder: string,
-): Promise<Source['storage']> {
-	const scanned = await scanStores(worker?.scan_persist_stores ?? []);
-	const paths = [...attached.map(({ location }) => resolve(folder, location)), ...scanned];
-	return paths.length === 0 ? undefined : { section: { paths }, paths };
-}
-
-/** An entry without `Bin` runs the stock prover, so a built-in slot replaces it. */
-function proverOf(processors: readonly Processor[], folder: string): Source['prover'] {
-	const slots = new Map(
-		processors
-			.filter(({ bin }) => bin === undefined)
-			.flatMap(gpuSlots)
-			.map((slot) => [slot['device'], slot]),
-	);
-	const external = processors.flatMap(({ bin, args, envs, concurrent, weight, readytimeoutsecs }) => {
-		if (bin === undefined) return [];
-		const limits = {
-			concurrency: Math.max(1, concurrent),
-			weight,
-			ready_timeout_ms: `${Math.max(1, readytimeoutsecs)}s`,
-		};
-		return [{ bin: resolve(folder, bin), protocol: 'damocles', args, env: envs, ...limits }];
-	});
-	const locks = [...slots.values()].map((slot) => slot['lock_dir']);
-	// Two GPUs cannot share a lock.
-	const own = [...slots.values()].map(({ lock_dir: lock, ...slot }) =>
-		lock !== undefined && locks.indexOf(lock) === locks.lastIndexOf(lock) ? { ...slot, lock_dir: lock } : slot,
-	);
-	return own.length + external.length === 0 ? undefined : { slots: own, external };
-}
-
-/** bellperson locks a GPU through a file in TMPDIR. With the same lock, both systems can run during a migration. */
-function gpuSlots({ envs: { CUDA_VISIBLE_DEVICES: visible = '', TMPDIR: lock = '' } }: Processor): Table[] {
-	const devices = parseList(visible).filter((device) => /^\d+$/.test(device));
-	return devices.map((device) => ({
-		kind: 'gpu',
-		device: Number(device),
-		...(existsSync(lock) && { lock_dir: lock }),
-	}));
 }

@@ -1,5 +1,7 @@
 /** Turns a survey into the config of a new home. */
 import { pathsWithReplicas } from '../../../adapters/native/probe-storage.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
 import { hasSender, type Role, type RosterMiner } from '../../../domain/roster.ts';
@@ -11,10 +13,11 @@ import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
 import { RESERVE_SLOT } from './gpus.ts';
 import { chainSection, compact, flagLayer } from './machine-flags.ts';
+import { STORAGE_ADVICE } from './sources.ts';
 import type { Survey } from './survey.ts';
 
 /** The default of MaxWindowPoStGasFee in Lotus. */
-const MAX_FEE = '5 FIL';
+export const MAX_FEE = '5 FIL';
 
 const NEEDS = {
 	chain: 'Add --full-node with the output of `lotus auth api-info --perm sign`, or set FULLNODE_API_INFO.',
@@ -47,14 +50,9 @@ export async function draftConfig(
 	{ file, roles, miners, defaults = {}, machine }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
-	const [unreadable] = findings.unreadable;
-	if (unreadable !== undefined && findings.get('storage') === undefined && (roles?.includes('storage') ?? true)) {
-		throw new PosterError(unreadable.code, unreadable.message, {
-			advice:
-				'Correct the file or its permissions, name the directories with --storage, or leave storage out of --roles.',
-		});
-	}
-	const notes = [...findings.notes];
+	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
+		findings.requireReadable(STORAGE_ADVICE);
+	const notes = [...new Set(findings.notes)];
 	const given = await flagLayer(flags, miners, env);
 	const winning = findings.get('winning');
 	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));
@@ -73,12 +71,32 @@ export async function draftConfig(
 	const absent = paths.filter((path) => !present.includes(path));
 	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
 	const config = await resolveConfig(layer, file);
+	notes.push(...limitNotes(survey, config, miners));
 	const { prover } = layer;
 	if (!isTable(prover) || !Array.isArray(prover['slots']) || fitsReserve(config, machine ?? (await thisMachine())))
 		return { layer, config, notes };
 	notes.push('This machine has too little memory for a reserve CPU slot, so it has no stand-in for a failed GPU.');
 	layer['prover'] = { ...prover, slots: prover['slots'].filter((slot) => !isTable(slot) || !slot['reserve']) };
 	return { layer, config: await resolveConfig(layer, file), notes };
+}
+
+/** Where the new config does less than the operator may expect from the other system's. */
+function limitNotes({ findings }: Survey, { prover, submitter }: Config, miners: readonly RosterMiner[]): string[] {
+	const notes: string[] = [];
+	const fee = findings.get('maxFee');
+	if (fee !== undefined && submitter === undefined) {
+		notes.push(
+			`MaxWindowPoStGasFee (${fee}) is not taken, because this node sends nothing. A submitter has submitter.max_fee_fil instead.`,
+		);
+	}
+	const slots = prover === undefined ? [] : [...prover.slots.filter(({ reserve }) => !reserve), ...prover.external];
+	const unserved = miners.filter(({ miner }) => slots.every((slot) => slot.miners?.includes(miner) === false));
+	if (slots.length > 0 && unserved.length > 0) {
+		notes.push(
+			`The slots of this node do not accept ${minersText(unserved.map(({ miner }) => minerAddress(miner)))}, as in ${findings.origin('prover')}. Add another prover, or remove \`miners\` from the slots in config.toml.`,
+		);
+	}
+	return notes;
 }
 
 /** True without a reserve slot. The parameters may not be installed yet, so the configured sizes count. */

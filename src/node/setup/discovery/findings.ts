@@ -1,14 +1,16 @@
 /** What one source, such as a Lotus repo or an environment variable, says about this machine. */
-import type { z } from 'zod';
-import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
-import { decodeText } from '../../../domain/values.ts';
-import { parseToml } from '../../base/config/layers.ts';
+import { parseFil } from '../../../domain/values.ts';
+import { parsed } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
-import { readSmallFile } from '../../base/home/files.ts';
+
+/** Checks an amount, and keeps its spelling for the new config. */
+export const feeLimit = parsed((text) => {
+	parseFil(text);
+	return text;
+});
 
 export interface Endpoint {
 	/** A URL or API info, which can contain the token. */
@@ -21,7 +23,7 @@ export interface Facts {
 	readonly miners: readonly ActorId[];
 	readonly sectorSizes: readonly SectorSizeName[];
 	readonly fullNodes: readonly Endpoint[];
-	readonly minerApi: Endpoint;
+	readonly minerApis: readonly Endpoint[];
 	/** The [storage] section, and the directories that it names today. */
 	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
@@ -36,6 +38,7 @@ export interface Facts {
 export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
 	/** Shown to the operator. */
 	readonly origin: string;
+	readonly kind?: 'lotus-miner' | 'curio' | undefined;
 };
 
 /** Sources in order of precedence. */
@@ -43,7 +46,7 @@ export class Findings {
 	readonly #sources: Source[] = [];
 	readonly notes: string[] = [];
 	/** Why files that may list storage paths could not be read. */
-	readonly unreadable: PosterError[] = [];
+	readonly #unreadable: PosterError[] = [];
 
 	add(...sources: readonly Source[]): void {
 		this.#sources.push(...sources);
@@ -81,27 +84,19 @@ export class Findings {
 	storageFile<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
 		return this.optional(what, () =>
 			step().catch((error: unknown) => {
-				if (isPosterError(error) && error.meta['isEmpty'] !== true) this.unreadable.push(error);
+				if (isPosterError(error) && error.meta['isEmpty'] !== true) this.#unreadable.push(error);
 				throw error;
 			}),
 		);
 	}
 
+	/** Throws if a file that may list storage paths could not be read. */
+	requireReadable(advice: string): void {
+		const [error] = this.#unreadable;
+		if (error !== undefined) throw new PosterError(error.code, error.message, { advice });
+	}
+
 	#first(key: keyof Facts): Source | undefined {
 		return this.#sources.find((source) => [source[key] ?? []].flat().length > 0);
 	}
-}
-
-export async function readText(file: string): Promise<string | undefined> {
-	const bytes = await readSmallFile(file, limits.configFileBytes);
-	return bytes && decodeText(bytes);
-}
-
-/** A missing file counts as empty. Keys become lower case. */
-export async function readForeignToml<T>(file: string, schema: z.ZodType<T>): Promise<T> {
-	const { data, error } = schema.safeParse(lowerKeys(parseToml((await readText(file)) ?? '', file)));
-	if (error === undefined) return data;
-	throw new PosterError('config-invalid', `${file}: ${error.issues[0]?.path.join('.')}: ${error.issues[0]?.message}`, {
-		advice: 'Correct the file, or give the values as flags. See `poster-node init --help`.',
-	});
 }

@@ -5,37 +5,47 @@ import { join } from 'node:path';
 import { z } from 'zod';
 import { lotusPaths } from '../../../compat/storage/store-paths.ts';
 import { apiInfo } from '../../base/config/fields.ts';
-import { type Findings, readForeignToml, readText, type Source } from './findings.ts';
+import { type Findings, feeLimit, type Source } from './findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken, readText } from './foreign-file.ts';
 
 const LotusConfig = z.object({
 	api: z.object({ listenaddress: apiInfo.optional() }).optional(),
-	fees: z.object({ maxwindowpostgasfee: z.string().optional() }).optional(),
+	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
 	chainstore: z.unknown().optional(),
 	sealing: z.unknown().optional(),
 	proving: z.unknown().optional(),
 });
 
+const NOT_TAKEN = /^(proving\.|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
+
 /** Returns undefined if the directory is not a repo. */
-export async function readLotusRepo(
-	repo: string,
-	findings: Findings,
-	configFile = join(repo, 'config.toml'),
-): Promise<Source | undefined> {
-	const config = await readForeignToml(configFile, LotusConfig);
+export async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignFile): Promise<Source | undefined> {
+	const config = decodeAsGo(foreign, LotusConfig);
 	const [tokenFile, storageFile] = [join(repo, 'token'), join(repo, 'storage.json')];
 	// Lotus removes `api` when it stops.
 	const url = apiInfo.safeParse(await readText(join(repo, 'api'))).data?.trim() ?? config.api?.listenaddress;
 	const endpoint = url === undefined ? undefined : { url, ...(existsSync(tokenFile) && { tokenFile }) };
 	const hasStorage = existsSync(storageFile);
-	if (hasStorage || config.sealing !== undefined || config.proving !== undefined) {
-		const paths = hasStorage
-			? await findings.storageFile('the storage paths', () => lotusPaths(storageFile))
-			: undefined;
-		const storage = paths && { section: { lotus_storage: [storageFile] }, paths };
-		return { origin: repo, minerApi: endpoint, storage, maxFee: config.fees?.maxwindowpostgasfee };
+	// The repo of a lotus-worker or of Curio has a storage.json too, but an empty config.
+	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
+	if (hasStorage || isMiner) {
+		findings.notes.push(...notTaken(foreign.file, keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key))));
+		return {
+			...(hasStorage && (await readStorageFile(storageFile, findings))),
+			origin: repo,
+			kind: isMiner ? 'lotus-miner' : undefined,
+			minerApis: endpoint && [endpoint],
+			maxFee: config.fees?.maxwindowpostgasfee,
+		};
 	}
 	if (endpoint !== undefined) return { origin: repo, fullNodes: [endpoint] };
 	if (config.api === undefined && config.chainstore === undefined) return undefined;
 	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or pass --full-node.`);
 	return { origin: repo };
+}
+
+/** Lotus and Curio have the same storage.json. */
+export async function readStorageFile(file: string, findings: Findings): Promise<Source> {
+	const paths = await findings.storageFile('the storage paths', () => lotusPaths(file));
+	return { origin: file, storage: paths && { section: { lotus_storage: [file] }, paths } };
 }

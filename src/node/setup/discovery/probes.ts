@@ -16,9 +16,11 @@ import { parseMiner, parseSectorSize, parseSize } from '../../../domain/values.t
 import { readToken } from '../../base/config/token-file.ts';
 import type { Endpoint, Findings, Source } from './findings.ts';
 
-type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
+export const SECTOR_FILES = 'the sector files';
 
-async function connect({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
+export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
+
+export async function connect({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
 	const token = tokenFile && (await readToken(tokenFile));
 	const components = { clock: createClock(), metrics: createMetrics(), reader: new BulkDecoder() };
 	const endpoint = new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
@@ -50,7 +52,7 @@ async function sectorSize(call: Call, miner: string, network: string): Promise<S
 	} catch (error) {
 		if (!isPosterError(error, 'chain-rpc')) throw error;
 		throw new PosterError('config-miner', `the full node on ${network} does not know ${miner}: ${error.message}`, {
-			advice: 'Check --miner, and check that the full node is in sync.',
+			advice: 'Nothing was changed. Correct or remove that miner, or check that the full node is in sync.',
 		});
 	}
 }
@@ -77,12 +79,12 @@ export function refusesAdminToken(endpoint: Endpoint, findings: Findings): Promi
 }
 
 /** The methods are those of lotus `api/api_storage.go`. Only StorageLocal needs an admin token. */
-export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<Source> {
+export async function askMiner(endpoint: Endpoint, findings: Findings, needsPaths: boolean): Promise<Source> {
 	const call = await connectMiner(endpoint);
 	const address = await call('ActorAddress', [], (result) => readString(result, 'miner address'));
 	const size = await call('ActorSectorSize', [address], String);
 	const source = { origin: 'lotus-miner', miners: [parseMiner(address)], sectorSizes: [parseSectorSize(size)] };
-	if (findings.get('storage') !== undefined) return source;
+	if (!needsPaths) return source;
 	const listed = await findings.optional("lotus-miner's storage paths", () =>
 		call('StorageLocal', [], (result) => Object.values(result ?? {}).map(String)),
 	);
@@ -93,14 +95,25 @@ export async function askMiner(endpoint: Endpoint, findings: Findings): Promise<
 	return { ...source, storage: paths && { section: { paths, lotus_miner: api }, paths } };
 }
 
+/** Lists the paths in full, so that a miner with few sectors is found too. */
+export function listSectorMiners(paths: readonly string[], findings: Findings): Promise<Source> {
+	return readSectorFiles(paths, findings, Number.MAX_SAFE_INTEGER, limits.discoveryListingMs);
+}
+
 /** A sealed file is named after its miner and is as long as its sector. A path that cannot be read becomes a note. */
-export async function readSectorFiles(paths: readonly string[], findings: Findings): Promise<Source> {
-	const samples = await probeStorage('sample', [paths, limits.discoverySectors]);
+export async function readSectorFiles(
+	paths: readonly string[],
+	findings: Findings,
+	entries: number = limits.discoverySectors,
+	timeoutMs?: number,
+): Promise<Source> {
+	const samples = await probeStorage('sample', [paths, entries], timeoutMs);
 	for (const [i, sample] of samples.entries()) {
 		const problem = sample === null ? 'it does not answer' : sample.failure?.message;
 		if (problem !== undefined) findings.notes.push(`Skipped the sector files of ${paths[i]}: ${problem}`);
 	}
 	const files = samples.flatMap((sample) => sample?.sizes ?? []);
 	const sectorSizes = SECTOR_SIZES.filter((name) => files.some(({ size }) => size === parseSize(name)));
-	return { origin: 'the sector files', miners: [...new Set(files.map(({ miner }) => parseMiner(miner)))], sectorSizes };
+	const miners = [...new Set(files.map(({ miner }) => parseMiner(miner)))].sort((a, b) => a - b);
+	return { origin: SECTOR_FILES, miners, sectorSizes };
 }

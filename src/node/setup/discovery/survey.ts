@@ -1,25 +1,22 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
-import type { Caller } from '../../../compat/adapter-list.ts';
+import { minerAddress } from '../../../codec/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import type { Role } from '../../../domain/roster.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
 import { Findings, type Source } from './findings.ts';
 import { findGpus, gpuSlots } from './gpus.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
-import { askFullNode, askMiner, readSectorFiles } from './probes.ts';
-import { addSources } from './sources.ts';
+import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
+import { addSources, type SourceFlags } from './sources.ts';
 
 export const COMMAND_LINE = 'the command line';
 
-export interface SurveyFlags extends MachineFlags {
+export interface SurveyFlags extends MachineFlags, SourceFlags {
 	/** If false, only the flags count. */
 	readonly discover?: boolean;
-	readonly attach?: Caller;
-	readonly from?: readonly string[];
-	readonly roles?: readonly Role[];
 	readonly network?: string;
 	readonly miner?: readonly ActorId[];
 	readonly sender?: readonly string[];
@@ -76,19 +73,31 @@ function sharedSource(shared: Table, origin: string): Source {
 
 /** Asks lotus-miner, if the miner or the storage paths are still unknown. */
 export async function surveyMiner({ findings }: Survey): Promise<void> {
-	const api = findings.get('minerApi');
-	if (api === undefined || (findings.get('miners') !== undefined && findings.get('storage') !== undefined)) return;
-	const source = await findings.optional(`lotus-miner (${findings.origin('minerApi')})`, () => askMiner(api, findings));
+	const [api] = findings.get('minerApis') ?? [];
+	const needsPaths = findings.get('storage') === undefined;
+	if (api === undefined || (findings.get('miners') !== undefined && !needsPaths)) return;
+	const ask = (): Promise<Source> => askMiner(api, findings, needsPaths);
+	const source = await findings.optional(`lotus-miner (${findings.origin('minerApis')})`, ask);
 	if (source !== undefined) findings.add(source);
 }
 
 /** Completes the miners, their sector sizes and the network. */
 export async function surveyChain(survey: Survey): Promise<void> {
 	const { findings } = survey;
-	const files = await findings.optional('the sector files', () =>
-		readSectorFiles(findings.get('storage')?.paths ?? [], findings),
-	);
-	const chain = await askChain(survey, findings.get('miners') ?? files?.miners ?? []);
+	const named = findings.get('miners');
+	const read = named === undefined ? listSectorMiners : readSectorFiles;
+	const files = await findings.optional(SECTOR_FILES, () => read(findings.get('storage')?.paths ?? [], findings));
+	const miners = named ?? files?.miners ?? [];
+	const others = files?.miners?.filter((miner) => !miners.includes(miner)).map(minerAddress) ?? [];
+	if (others.length > 0) {
+		findings.notes.push(
+			`The storage paths also hold sectors of ${minersText(others)}. To add them, pass the paths to \`poster-node roster miner import\`.`,
+		);
+	}
+	const chain = await askChain(survey, miners);
+	// One repo or worker knows only the sizes of its own miners.
+	if (chain?.sectorSizes?.length && survey.flags.from && !(survey.flags.sectorSize ?? survey.flags.confDir))
+		findings.drop('sectorSizes');
 	findings.add(...[chain, files].filter((source) => source !== undefined));
 }
 
