@@ -24,6 +24,10 @@ export function signingKey(type: 'secp256k1' | 'bls', privateKey: Uint8Array): S
 	return type === 'bls' ? blsKey(privateKey) : secpKey(privateKey);
 }
 
+export function newSecpKey(): Uint8Array {
+	return secp256k1.utils.randomSecretKey();
+}
+
 function secpKey(privateKey: Uint8Array): SigningKey | undefined {
 	if (!secp256k1.utils.isValidSecretKey(privateKey)) return undefined;
 	return {

@@ -85,7 +85,9 @@ async function createMesh(options: InitOptions): Promise<void> {
 		notes.push('No full node named the network. If it is not mainnet, run `poster-node roster network NAME`.');
 	}
 	if (attach === undefined && !miners.every(hasSender)) {
-		notes.push('The mesh sends no proofs for a miner without a sender. To create senders, run `poster-node roster miner senders`.');
+		notes.push(
+			'The mesh sends no proofs for a miner without a sender. To create senders, run `poster-node roster miner senders --miner all`.',
+		);
 	}
 	if (options.json) {
 		return printJson({

@@ -53,7 +53,11 @@ export function addHomeCommands(root: Command): void {
 				.choices(['lotus', 'curio', 'damocles'])
 				.conflicts(['sender', 'wallet', 'join']),
 		)
-		.option('--from <path>', 'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)', pathList)
+		.option(
+			'--from <path>',
+			'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)',
+			pathList,
+		)
 		.option('--discover', 'discover the other values even with both --miner and --sender')
 		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
 		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)

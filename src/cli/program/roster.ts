@@ -8,10 +8,12 @@ import {
 	homeOption,
 	jsonOption,
 	minerId,
+	minerIds,
 	minerList,
 	nameText,
 	networkText,
 	operatorKeyOption,
+	pathList,
 	pathText,
 	peerAddresses,
 	roleList,
@@ -135,6 +137,60 @@ function addInviteCommands(roster: Command): void {
 		.action(async (name, options) => (await import('../commands/invite.ts')).rosterRevoke(options, name));
 }
 
+const IMPORT_HELP = `
+New miners get no sender, so the mesh sends nothing for them. One bad miner or file changes nothing.
+
+Examples:
+  poster-node roster miner import ~/.damocles-manager
+  poster-node roster miner import base.toml ~/.curio/storage.json
+  poster-node roster miner import /srv/miner-1 /srv/miner-2 miners.txt`;
+
+const SENDERS_HELP = `
+Run it on the node that will submit, and repeat it when the owners are done. It sends no funds, and no miner starts to send.
+
+Example:
+  poster-node roster miner senders --miner all`;
+
+function addFleetCommands(miner: Command): void {
+	miner
+		.command('import')
+		.description('add the new miners of Lotus, Curio or Damocles, of storage paths or of a list')
+		.addArgument(
+			new Argument('[paths...]', 'repos, config files, storage paths or lists; - is stdin').argParser(pathList),
+		)
+		.addOption(homeOption())
+		.option('--from <path>', 'a further path, as in `init` (repeatable)', pathList)
+		.option('--miner <list>', 'further miners, such as f01000,f01001', minerIds)
+		.addOption(
+			new Option('--mode <mode>', 'mode of the new miners (default: watch; shadow without a chain node)').choices([
+				'watch',
+				'shadow',
+			]),
+		)
+		.option('--dry-run', 'check the miners and print the result, but change nothing')
+		.addOption(operatorKeyOption())
+		.addOption(jsonOption())
+		.addHelpText('after', IMPORT_HELP)
+		.action(async (paths, options) => (await import('../commands/roster-import.ts')).rosterMinerImport(options, paths));
+	miner
+		.command('senders')
+		.description('create the missing sender keys, print what each owner must do, and put ready senders into the roster')
+		.addOption(homeOption())
+		.requiredOption('--miner <list>', 'miners, or "all"', minerList)
+		.option('--keys <dir>', "directory of the key files (default: the submitter's, or keys/ in the home)", pathText)
+		.addOption(
+			new Option('--tool <name>', "program in the owners' commands (default: that of the attached system)").choices([
+				'lotus-miner',
+				'sptool',
+				'damocles-manager',
+			]),
+		)
+		.addOption(operatorKeyOption())
+		.addOption(jsonOption())
+		.addHelpText('after', SENDERS_HELP)
+		.action(async (options) => (await import('../commands/roster-senders.ts')).rosterMinerSenders(options));
+}
+
 function addRosterMinerCommands(miner: Command): void {
 	const idArgument = (): Argument => new Argument('<id>', 'miner address, such as f01000').argParser(minerId);
 	const senderOf = "f1 or f3 address that submits the miner's proofs; use it for nothing else";
@@ -153,6 +209,7 @@ function addRosterMinerCommands(miner: Command): void {
 		.addOption(operatorKeyOption())
 		.addOption(jsonOption())
 		.action(async (id, options) => (await import('../commands/roster-miner.ts')).rosterMinerAdd(options, id));
+	addFleetCommands(miner);
 	miner
 		.command('show')
 		.description("print a miner's mode, and the members that can do each role for it")

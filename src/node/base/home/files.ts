@@ -157,7 +157,7 @@ export async function unlessMissing<T>(reading: Promise<T>, path: string): Promi
 	}
 }
 
-async function syncFolder(path: string): Promise<void> {
+export async function syncFolder(path: string): Promise<void> {
 	// Windows cannot open a directory to sync it.
 	if (process.platform === 'win32') return;
 	const folder = await open(path, 'r');

@@ -88,6 +88,15 @@ export function withoutMiner(roster: Roster, miner: ActorId): Roster {
 	};
 }
 
+/** Applies one edit for each item. Together they make one version. */
+export function inOneVersion<T>(
+	roster: Roster,
+	items: readonly T[],
+	edit: (roster: Roster, item: T) => Roster,
+): Roster {
+	return { ...items.reduce(edit, roster), version: roster.version + 1 };
+}
+
 export function withNetwork(roster: Roster, network: string): Roster {
 	return { ...roster, version: roster.version + 1, network };
 }
@@ -126,7 +135,7 @@ function requirePeer({ peers }: Roster, idOrName: string): RosterPeer {
 	});
 }
 
-function requireMiner(roster: Roster, miner: ActorId): void {
+export function requireMiner(roster: Roster, miner: ActorId): void {
 	if (roster.miners.some((entry) => entry.miner === miner)) return;
 	throw new PosterError('roster-unknown-miner', `the roster has no miner ${minerAddress(miner)}`, {
 		advice: `Known miners: ${roster.miners.map((entry) => minerAddress(entry.miner)).join(', ')}`,

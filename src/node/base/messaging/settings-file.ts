@@ -16,14 +16,10 @@ export interface SettingsFile {
 }
 
 export function settingsFile(paths: HomePaths, log: Log): SettingsFile {
-	const { settings: path, operatorKey } = paths;
 	return {
 		async read() {
 			try {
-				const content = await readSmallFile(path, limits.rosterBytes);
-				// Settings are made where the operator key is, so that node has nothing to learn at first.
-				if (content === undefined) return existsSync(operatorKey) ? [] : undefined;
-				return z.array(bytes).safeParse(decodeCbor(content, limits.rosterBytes, path)).data;
+				return await readSettings(paths);
 			} catch (error) {
 				log.warn({ error, code: expected(error).code }, 'cannot read the settings; learning them from a peer');
 				return undefined;
@@ -31,6 +27,14 @@ export function settingsFile(paths: HomePaths, log: Log): SettingsFile {
 		},
 		write: (settings) => writeSettings(paths, settings),
 	};
+}
+
+/** Rejects `file-…` and `bad-cbor`. */
+export async function readSettings({ settings: path, operatorKey }: HomePaths): Promise<Uint8Array[] | undefined> {
+	const content = await readSmallFile(path, limits.rosterBytes);
+	// Settings are made where the operator key is, so that node has nothing to learn at first.
+	if (content === undefined) return existsSync(operatorKey) ? [] : undefined;
+	return z.array(bytes).safeParse(decodeCbor(content, limits.rosterBytes, path)).data;
 }
 
 export function writeSettings(paths: HomePaths, settings: readonly Uint8Array[]): Promise<void> {

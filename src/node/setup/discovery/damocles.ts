@@ -48,7 +48,9 @@ export async function readDamoclesManager(foreign: ForeignFile, findings: Findin
 	if (Object.keys(config).length === 0) return file.endsWith('.cfg') && existsSync(file) ? { origin: file } : undefined;
 	const { common, miners = [], wdpost = [], winpost = [] } = config;
 	const keys = keysOf(table);
-	const lost = wdpost.some(({ bin }) => bin === undefined) ? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k))) : [];
+	const lost = wdpost.some(({ bin }) => bin === undefined)
+		? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k)))
+		: [];
 	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...lost]));
 	const unproven = miners.flatMap(({ actor, post }) => (actor && post?.enabled === false ? minerAddress(actor) : []));
 	if (unproven.length > 0) {

@@ -1,8 +1,8 @@
 /** Turns a survey into the config of a new home. */
 import { pathsWithReplicas } from '../../../adapters/native/probe-storage.ts';
 import { minerAddress } from '../../../codec/address.ts';
-import { minersText } from '../../../domain/miner-list.ts';
 import { PosterError } from '../../../domain/errors.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
 import { hasSender, type Role, type RosterMiner } from '../../../domain/roster.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';

@@ -54,10 +54,14 @@ async function completeMiners(sources: Source[], findings: Findings): Promise<vo
 	const unknown = repos.filter(({ kind }, i) => kind !== undefined && !answers[i]?.miners?.length);
 	// A single repo leaves the search to the other sources of `init`.
 	if (unknown.length > 0 && sources.length > 1) {
-		throw new PosterError('config-miner', `cannot find the miner of ${unknown.map(({ origin }) => origin).join(', ')}`, {
-			advice:
-				'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.',
-		});
+		throw new PosterError(
+			'config-miner',
+			`cannot find the miner of ${unknown.map(({ origin }) => origin).join(', ')}`,
+			{
+				advice:
+					'Nothing was changed. Its lotus-miner does not answer, and its storage paths show no sector. Start it, or list the miners with --miner.',
+			},
+		);
 	}
 	sources.push(...answers.filter((answer) => answer !== undefined));
 	if (isNamed()) return;
@@ -66,7 +70,11 @@ async function completeMiners(sources: Source[], findings: Findings): Promise<vo
 
 /** One source for each fact that adds up, so that each names its own origins. */
 function combined(sources: readonly Source[]): Source[] {
-	const combine = <K extends keyof Facts>(key: K, merge: (values: Facts[K][]) => Facts[K], from = sources): Source[] => {
+	const combine = <K extends keyof Facts>(
+		key: K,
+		merge: (values: Facts[K][]) => Facts[K],
+		from = sources,
+	): Source[] => {
 		const having = from.filter((source) => [source[key] ?? []].flat().length > 0);
 		const origin = [...new Set(having.map((source) => source.origin))].join(', ');
 		return having.length === 0 ? [] : [{ origin, [key]: merge(having.map((source) => source[key] as Facts[K])) }];
@@ -94,7 +102,9 @@ function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
 	};
 	const manager = first('damocles_config');
 	const section = compact({
-		paths: listed(all.map(({ section: own, paths }) => ((own['damocles_config'] ?? manager) === manager ? own['paths'] : paths))),
+		paths: listed(
+			all.map(({ section: own, paths }) => ((own['damocles_config'] ?? manager) === manager ? own['paths'] : paths)),
+		),
 		lotus_storage: listed(all.map(({ section: own }) => own['lotus_storage'])),
 		lotus_miner: first('lotus_miner'),
 		damocles_config: manager,

@@ -19,7 +19,11 @@ const LotusConfig = z.object({
 const NOT_TAKEN = /^(proving\.|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
 
 /** Returns undefined if the directory is not a repo. */
-export async function readLotusRepo(repo: string, findings: Findings, foreign: ForeignFile): Promise<Source | undefined> {
+export async function readLotusRepo(
+	repo: string,
+	findings: Findings,
+	foreign: ForeignFile,
+): Promise<Source | undefined> {
 	const config = decodeAsGo(foreign, LotusConfig);
 	const [tokenFile, storageFile] = [join(repo, 'token'), join(repo, 'storage.json')];
 	// Lotus removes `api` when it stops.
@@ -29,7 +33,12 @@ export async function readLotusRepo(repo: string, findings: Findings, foreign: F
 	// The repo of a lotus-worker or of Curio has a storage.json too, but an empty config.
 	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
 	if (hasStorage || isMiner) {
-		findings.notes.push(...notTaken(foreign.file, keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key))));
+		findings.notes.push(
+			...notTaken(
+				foreign.file,
+				keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key)),
+			),
+		);
 		return {
 			...(hasStorage && (await readStorageFile(storageFile, findings))),
 			origin: repo,

@@ -1,5 +1,8 @@
 /** Asks a running full node or lotus-miner, and looks at sector files. Nothing here writes. */
 import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { isUnreachable } from '../../../adapters/chain/errors.ts';
+import { permissionsOf } from '../../../adapters/chain/permissions.ts';
 import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
 import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
@@ -7,7 +10,7 @@ import { createMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { readString } from '../../../codec/json-read.ts';
 import { minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { assert, expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
@@ -20,30 +23,55 @@ export const SECTOR_FILES = 'the sector files';
 
 export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
 
-export async function connect({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
+async function open({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<RpcEndpoint> {
 	const token = tokenFile && (await readToken(tokenFile));
 	const components = { clock: createClock(), metrics: createMetrics(), reader: new BulkDecoder() };
-	const endpoint = new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
+	return new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
+}
+
+async function connect(to: Endpoint, version: 'v0' | 'v1'): Promise<Call> {
+	const endpoint = await open(to, version);
 	return (method, params, read) => endpoint.call({ method, params, read }, new AbortController().signal);
 }
 
-/** Uses the first full node that answers. Rejects with `chain-…`, or `config-miner` for a miner that is not on chain. */
-export async function askFullNode(
-	[first, ...others]: readonly Endpoint[],
-	miners: readonly ActorId[],
-): Promise<Source> {
-	const origin = 'the full node';
-	if (first === undefined) return { origin };
+/** Uses the first full node that answers. Rejects with `chain-…`. */
+export async function connectFullNode([first, ...others]: readonly Endpoint[]): Promise<{
+	call: Call;
+	network: string;
+}> {
+	assert(first !== undefined, 'the caller has a full node');
 	try {
 		const call = await connect(first, 'v1');
-		const network = canonicalNetwork(await call('StateNetworkName', [], (name) => readString(name, 'network name')));
-		const sizes = new Set<SectorSizeName>();
-		for (const miner of miners) sizes.add(await sectorSize(call, minerAddress(miner), network));
-		return { origin, network, sectorSizes: [...sizes] };
+		const name = await call('StateNetworkName', [], (result) => readString(result, 'network name'));
+		return { call, network: canonicalNetwork(name) };
 	} catch (error) {
 		if (others.length === 0 || !isPosterError(error, 'chain-unreachable', 'chain-timeout')) throw error;
-		return askFullNode(others, miners);
+		return connectFullNode(others);
 	}
+}
+
+/** Rejects with `chain-…`, or `config-miner` for a miner that is not on chain. */
+export async function askFullNode(endpoints: readonly Endpoint[], miners: readonly ActorId[]): Promise<Source> {
+	const origin = 'the full node';
+	if (endpoints.length === 0) return { origin };
+	const { call, network } = await connectFullNode(endpoints);
+	const sizes = new Set<SectorSizeName>();
+	for (const miner of miners) sizes.add(await sectorSize(call, minerAddress(miner), network));
+	return { origin, network, sectorSizes: [...sizes] };
+}
+
+/** The full nodes whose token cannot push a message. One that is down is not among them. */
+export async function readOnlyEndpoints(endpoints: readonly Endpoint[]): Promise<(Endpoint & { label: string })[]> {
+	const readOnly = await Promise.all(
+		endpoints.map(async (endpoint) => {
+			const granted = await permissionsOf(await open(endpoint, 'v1'), 'write', new AbortController().signal).catch(
+				expected,
+			);
+			const canPush = granted instanceof Error ? isUnreachable(granted) : granted.includes('write');
+			return canPush ? [] : [{ ...endpoint, label: parseApiInfo(endpoint.url).label }];
+		}),
+	);
+	return readOnly.flat();
 }
 
 async function sectorSize(call: Call, miner: string, network: string): Promise<SectorSizeName> {

@@ -34,7 +34,9 @@ export function paramsOf(processors: readonly Pick<Processor, 'envs'>[]): string
  */
 export function proverOf(all: readonly Processor[], folder: string, gpus: readonly number[] = []): Source['prover'] {
 	// An entry that calls this mesh must not become one of its provers.
-	const processors = all.filter(({ bin = '', args }) => basename(bin) !== 'poster-node' && !args.includes('ext-prover'));
+	const processors = all.filter(
+		({ bin = '', args }) => basename(bin) !== 'poster-node' && !args.includes('ext-prover'),
+	);
 	const wanted = processors.filter(({ bin }) => bin === undefined).flatMap((entry) => slotsOf(entry, gpus));
 	const slots = [...Map.groupBy(wanted, (slot, i) => slot['device'] ?? `cpu-${i}`).values()].map(oneSlot);
 	const external = processors.flatMap(({ bin, args, envs, concurrent, weight, readyTimeout, options }) => {

@@ -62,7 +62,9 @@ async function readRepo(folder: string, findings: Findings, isDamocles: boolean)
 	const sources: (Source | undefined)[] = [];
 	for (const name of isDamocles ? DAMOCLES_FILES : ['config.toml']) {
 		const foreign = await readForeignToml(join(folder, name));
-		sources.push(await (isDamocles ? readDamoclesManager(foreign, findings) : readLotusRepo(folder, findings, foreign)));
+		sources.push(
+			await (isDamocles ? readDamoclesManager(foreign, findings) : readLotusRepo(folder, findings, foreign)),
+		);
 	}
 	return sources.filter((source) => source !== undefined);
 }

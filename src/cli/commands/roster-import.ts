@@ -1,0 +1,70 @@
+/** `roster miner import` adds the new miners of other systems' files or of a list, in one roster change. */
+import { minerAddress } from '../../codec/address.ts';
+import { expected } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { minersText } from '../../domain/miner-list.ts';
+import { minerIds, withoutSender } from '../../domain/roster.ts';
+import { safeText } from '../../domain/safe-text.ts';
+import { countOf } from '../../domain/text.ts';
+import { loadConfig } from '../../node/base/config/config.ts';
+import { inOneVersion, withMiner } from '../../node/base/membership/roster-changes.ts';
+import { addModes } from '../../node/proving/modes/first-modes.ts';
+import { checkImport, readImport } from '../../node/setup/discovery/import.ts';
+import { usageError } from '../exit.ts';
+import type { SigningOptions } from '../operator.ts';
+import { printResult } from '../output.ts';
+import { type Edit, editRoster, known } from '../roster-edit.ts';
+import { setMode } from './mode.ts';
+
+interface ImportOptions extends SigningOptions {
+	readonly from?: readonly string[];
+	readonly miner?: readonly ActorId[];
+	readonly mode?: 'watch' | 'shadow';
+	readonly dryRun?: boolean;
+}
+
+export async function rosterMinerImport(options: ImportOptions, paths: readonly string[]): Promise<void> {
+	const { home, newest } = await known(options.home);
+	const findings = await readImport([...paths, ...(options.from ?? [])], process.env);
+	const found = [...new Set([...(findings.get('miners') ?? []), ...(options.miner ?? [])])].sort((a, b) => a - b);
+	if (found.length === 0) {
+		throw usageError(
+			['import found no miner', ...findings.notes].join('\n  '),
+			'Name a config, a repo, a storage path or a list of miners. Commented-out lines do not count.',
+		);
+	}
+	const present = found.filter((miner) => minerIds(newest.roster).includes(miner));
+	const added = found.filter((miner) => !present.includes(miner));
+	const config = await loadConfig(home.paths.config).catch(expected);
+	const notes = await checkImport(findings, added, {
+		roster: newest.roster,
+		config: config instanceof Error ? undefined : config,
+		env: process.env,
+	});
+	// Watch mode needs a chain node.
+	const { mode = newest.roster.peers.some(({ roles }) => roles.includes('chain')) ? 'watch' : 'shadow' } = options;
+	const addresses = added.map(minerAddress);
+	const what = `${countOf(added.length, 'miner')} in ${mode} mode, without a sender: ${addresses.join(', ')}`;
+	const edit: Edit = {
+		what: `added ${what}`,
+		evolve: (roster) => inOneVersion(roster, added.map(withoutSender), withMiner),
+		// With a mode of its own, a miner does not become active when it gets a sender.
+		async prepare({ roster }, { node, operator }) {
+			if (node === undefined && roster.peers.length === 1) return addModes(home.paths, operator, added, mode);
+			for (const address of addresses) await setMode(options, address, { mode });
+		},
+	};
+	const edited = added.length === 0 || options.dryRun ? undefined : await editRoster(options, edit);
+	const json = {
+		...(edited?.json ?? { version: newest.roster.version, hash: newest.hash, spread: false }),
+		...{ changed: edited !== undefined, added: addresses, present: present.map(minerAddress), mode, notes },
+	};
+	printResult(options.json, json, () =>
+		[
+			edited?.text ??
+				`Nothing was changed. ${added.length === 0 ? 'No miner is new.' : `The import would add ${what}.`}`,
+			...(present.length > 0 ? [`Already in the roster: ${minersText(json.present)}.`] : []),
+			...notes.map((note) => `Note: ${safeText(note)}`),
+		].join('\n'),
+	);
+}

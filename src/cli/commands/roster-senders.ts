@@ -1,0 +1,175 @@
+/**
+ * `roster miner senders` gives miners their senders. Each run does what is possible and prints the rest: it creates key
+ * files, makes this node their submitter, and puts the addresses that the owners have authorized into the roster.
+ */
+import { join, resolve } from 'node:path';
+import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { minersText } from '../../domain/miner-list.ts';
+import { hasSender, isAssigned, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
+import { shellCommand } from '../../domain/shell.ts';
+import { type Config, loadConfig } from '../../node/base/config/config.ts';
+import { inOneVersion, requireMiner, withChangedPeer, withSender } from '../../node/base/membership/roster-changes.ts';
+import { ownEntry } from '../../node/base/membership/roster-file.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
+import { fullNodesOf } from '../../node/proving/chain/chain-settings.ts';
+import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
+import { connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
+import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
+import { ownerSteps, type Tool } from '../../node/setup/senders/owner-steps.ts';
+import { addKeyFolder, keyFolders } from '../../node/setup/senders/submitter-config.ts';
+import { type ControlClient, connectControl } from '../control-client.ts';
+import { usageError } from '../exit.ts';
+import { homeFlag } from '../home-flag.ts';
+import type { SigningOptions } from '../operator.ts';
+import { printResult } from '../output.ts';
+import { renderSenders, type SenderRow } from '../render/senders.ts';
+import { type Edited, editRoster, type Known, known } from '../roster-edit.ts';
+import { setMode } from './mode.ts';
+
+interface SendersOptions extends SigningOptions {
+	/** Empty means all. */
+	readonly miner: readonly ActorId[];
+	readonly keys?: string;
+	readonly tool?: Tool;
+}
+
+interface Submitter {
+	/** True if the config names the key directory. */
+	readonly isConfigured: boolean;
+	readonly changes: readonly string[];
+	readonly steps: readonly string[];
+}
+
+export async function rosterMinerSenders(options: SendersOptions): Promise<void> {
+	const node = await connectControl(options.home);
+	const mesh = await known(options.home);
+	const { paths, identity } = mesh.home;
+	const config = await loadConfig(paths.config);
+	const self = ownEntry(mesh.newest.roster, identity.id);
+	const chosen = chosenMiners(mesh, self, config, options.miner);
+	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? join(paths.root, 'keys'));
+	const miners = await senderRows(chosen, keys, config, options.tool ?? toolOf(config));
+	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
+		? await prepareSubmitter(mesh, node, config, keys)
+		: { isConfigured: false, changes: [], steps: [] };
+	const usable = miners.filter(({ keyFile, fund, control }) => isConfigured && keyFile !== null && !fund && !control);
+	const edited = await enterSenders(options, node, self, usable);
+	const rows = miners.map((row) => ({ ...row, inRoster: row.inRoster || usable.includes(row) }));
+	const report = { keys, miners: rows, steps };
+	const json = { version: mesh.newest.roster.version, ...edited?.json, changed: edited !== undefined, ...report };
+	printResult(options.json, json, () => renderSenders(report, [...changes, ...(edited ? [edited.text] : [])]));
+}
+
+function chosenMiners(
+	{ newest: { roster } }: Known,
+	self: RosterPeer,
+	config: Config,
+	wanted: readonly ActorId[],
+): readonly RosterMiner[] {
+	if (config.chain === undefined || !self.roles.includes('chain')) {
+		throw usageError(
+			`${self.name} cannot submit, because it lacks the chain role`,
+			'Run this command on a chain node. If that machine has no operator.key, add --operator-key FILE.',
+		);
+	}
+	for (const miner of wanted) requireMiner(roster, miner);
+	const chosen = roster.miners.filter(({ miner }) => wanted.length === 0 || wanted.includes(miner));
+	const foreign = chosen.filter(({ miner }) => !isAssigned(self, miner)).map(({ miner }) => minerAddress(miner));
+	if (foreign.length === 0) return chosen;
+	throw usageError(
+		`${self.name} does not serve ${minersText(foreign)}`,
+		`Name only its miners with --miner, or run \`poster-node roster set ${self.name} --miners all\`.`,
+	);
+}
+
+function toolOf({ curio, damoclesWorker, storage }: Config): Tool {
+	if (curio !== undefined) return 'sptool';
+	return (damoclesWorker ?? storage?.damoclesConfig) === undefined ? 'lotus-miner' : 'damocles-manager';
+}
+
+/** A miner that has a sender keeps it. An unusable key file or a full node that is down stops this before any key is made. */
+async function senderRows(
+	chosen: readonly RosterMiner[],
+	folder: string,
+	config: Config,
+	tool: Tool,
+): Promise<SenderRow[]> {
+	const held = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
+	const { call } = await connectFullNode(fullNodesOf(config));
+	const rows: SenderRow[] = [];
+	for (const [i, entry] of chosen.entries()) {
+		const [miner, keyFile] = [minerAddress(entry.miner), keyFileOf(folder, entry.miner)];
+		if (hasSender(entry)) {
+			const { sender } = entry;
+			rows.push({ miner, sender, keyFile: held[i] === sender ? keyFile : null, created: false, inRoster: true });
+			continue;
+		}
+		const sender = held[i] ?? (await createKeyFile(keyFile));
+		const steps = await ownerSteps(call, { ...entry, sender }, tool);
+		rows.push({ miner, sender, keyFile, created: held[i] === undefined, inRoster: false, ...steps });
+	}
+	return rows;
+}
+
+async function prepareSubmitter(
+	{ home: { paths } }: Known,
+	node: ControlClient,
+	config: Config,
+	folder: string,
+): Promise<Submitter> {
+	// A submitter refuses a full node whose token cannot push, so the config waits for the tokens.
+	const readOnly = await readOnlyEndpoints(fullNodesOf(config));
+	if (readOnly.length > 0) {
+		const steps = readOnly.map(
+			({ label, tokenFile }) =>
+				`The token for ${label} cannot send. Save the output of \`lotus auth create-token --perm write\` in ${tokenFile ? shellCommand([tokenFile]) : 'a file, and name it as token_file under [chain]'}.`,
+		);
+		return { isConfigured: false, changes: [], steps };
+	}
+	const wasConfigured = keyFolders(config).includes(folder);
+	if (!wasConfigured && !(await addKeyFolder(paths.config, config, folder))) {
+		const step = `Add ${JSON.stringify(folder)} to submitter.wallets in ${paths.config}, and remove submitter.miners if it is set.`;
+		return { isConfigured: false, changes: [], steps: [step] };
+	}
+	const { roles, inactiveRoles } = await node.get<StatusReport>('/status');
+	const reload = wasConfigured ? [] : [`Run \`poster-node reload${homeFlag(paths.root)}\`.`];
+	return {
+		isConfigured: true,
+		changes: wasConfigured ? [] : [`Added ${folder} to submitter.wallets in ${paths.config}.`],
+		steps: [...roles, ...inactiveRoles].includes('submitter')
+			? reload
+			: ['Restart the node while no deadline is due, so that it can submit.'],
+	};
+}
+
+/** One roster change adds the new senders, and gives this node the submitter role. */
+async function enterSenders(
+	options: SendersOptions,
+	node: ControlClient,
+	self: RosterPeer,
+	usable: readonly SenderRow[],
+): Promise<Edited | undefined> {
+	const added = usable.filter(({ inRoster }) => !inRoster);
+	const needsRole = usable.length > 0 && !self.roles.includes('submitter');
+	if (added.length === 0 && !needsRole) return undefined;
+	const addresses = added.map(({ miner }) => miner);
+	const entries = added.map(({ miner, sender }) => ({ miner: actorIdOfAddress(miner), sender }));
+	const parts = [
+		added.length > 0 && `set the sender of ${minersText(addresses)}`,
+		needsRole && `made ${self.name} a submitter`,
+	];
+	return editRoster(options, {
+		what: parts.filter(Boolean).join(', and '),
+		evolve(roster) {
+			const roles = [...ownEntry(roster, self.id).roles, 'submitter' as const];
+			return { ...inOneVersion(roster, entries, withSender), peers: withChangedPeer(roster, self.id, { roles }).peers };
+		},
+		// Without a sender, a miner is in shadow mode whatever its setting. With one, it would become active.
+		async prepare() {
+			const { miners } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+			const shadowed = miners.filter(({ miner, mode }) => addresses.includes(miner) && mode !== 'watch');
+			for (const { miner } of shadowed) await setMode(options, miner, { mode: 'shadow' });
+		},
+	});
+}

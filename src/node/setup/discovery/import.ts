@@ -1,0 +1,88 @@
+/** Reads and checks miners for a mesh that exists. An import changes no config, so it names what the operator may add. */
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { canonicalNetwork } from '../../../domain/network.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import { rpcTargets } from '../../base/config/compat-targets.ts';
+import type { Config } from '../../base/config/config.ts';
+import { endpointsFromEnv } from '../../base/config/environment.ts';
+import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
+import { Findings } from './findings.ts';
+import { addFleet } from './fleet.ts';
+import { askFullNode } from './probes.ts';
+
+interface Mesh {
+	readonly roster: Roster;
+	/** This node's config, if it loads. */
+	readonly config: Config | undefined;
+	readonly env: NodeJS.ProcessEnv;
+}
+
+export async function readImport(paths: readonly string[], env: NodeJS.ProcessEnv): Promise<Findings> {
+	const findings = new Findings();
+	await addFleet(findings, paths, { env, needsMiners: true });
+	findings.requireReadable('Nothing was changed. Correct the file or its permissions.');
+	return findings;
+}
+
+/** Returns notes for the operator. Rejects `config-miner` for a new miner that is not on chain, and `chain-…`. */
+export async function checkImport(findings: Findings, added: readonly ActorId[], mesh: Mesh): Promise<string[]> {
+	const notes = [...findings.notes, ...configNotes(findings, mesh.config)];
+	if (added.length === 0) return notes;
+	const listing = mesh.roster.peers.filter(({ miners }) => miners.length > 0).map(({ name }) => name);
+	if (listing.length > 0) {
+		notes.push(
+			`These members serve only their listed miners: ${some(listing)}. To extend a list, run \`poster-node roster set NAME --miners LIST\`.`,
+		);
+	}
+	return [...notes, ...(await chainNotes(added, mesh))];
+}
+
+async function chainNotes(miners: readonly ActorId[], { roster, config, env }: Mesh): Promise<string[]> {
+	const endpoints = config?.chain ? fullNodesOf(config) : (endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? []);
+	const { network, sectorSizes = [] } = await askFullNode(endpoints, miners);
+	if (network === undefined) return ['The miners were not checked on chain, because this node has no full node.'];
+	if (network !== canonicalNetwork(roster.network)) {
+		throw new PosterError('chain-network', `the full node is on ${network}, but the mesh is on ${roster.network}`, {
+			advice: 'Nothing was changed. Correct [chain] in config.toml, or FULLNODE_API_INFO.',
+		});
+	}
+	const lacking = sectorSizes.filter((size) => !(config?.proofs.sectorSizes ?? ['32GiB']).includes(size));
+	if (config === undefined || lacking.length === 0) return [];
+	return [
+		`Some new miners have sectors of ${lacking.join(' and ')}. On each node, add that to proofs.sector_sizes, run \`poster-node params fetch\` and restart.`,
+	];
+}
+
+function configNotes(findings: Findings, config: Config | undefined): string[] {
+	const notes: string[] = [];
+	const paths = findings.get('storage')?.paths.filter((path) => !config?.storage?.paths.includes(path)) ?? [];
+	if (paths.length > 0) {
+		notes.push(
+			`This node does not read ${some(paths)}. Unless another node does, add them under [storage] and run \`poster-node reload\`.`,
+		);
+	}
+	const registered = config?.lotusWorker?.apiInfo;
+	const hrefs = rpcTargets('lotus_worker.api_info', registered?.filter((entry) => !entry.startsWith('$')) ?? []).map(
+		({ href }) => href,
+	);
+	const apis = (findings.get('minerApis') ?? []).map(({ url }) => parseApiInfo(url, 'v0'));
+	const others = apis.filter(({ href }) => !hrefs.includes(href)).map(({ label }) => label);
+	if (registered !== undefined && others.length > 0)
+		notes.push(
+			`To prove for the lotus-miner at ${some(others)}, add it to lotus_worker.api_info and restart this node.`,
+		);
+	const settings = { prover: 'the provers', maxFee: 'MaxWindowPoStGasFee', params: 'the parameter directory' } as const;
+	for (const key of Object.keys(settings) as (keyof typeof settings)[]) {
+		if (findings.get(key) !== undefined)
+			notes.push(`An import changes no config, so it does not take ${settings[key]} of ${findings.origin(key)}.`);
+	}
+	return notes;
+}
+
+function some(items: readonly string[]): string {
+	const more = items.length - limits.sectorsNamed;
+	return `${items.slice(0, limits.sectorsNamed).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}

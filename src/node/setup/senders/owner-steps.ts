@@ -1,0 +1,66 @@
+/** Finds out what a miner's owner must still do before an address can send its proofs. Nothing here writes. */
+import { addressBytes, minerAddress, normalizeAddress, parseAddress } from '../../../codec/address.ts';
+import { encodeCbor } from '../../../codec/cbor.ts';
+import { toHex } from '../../../codec/hex.ts';
+import { readString } from '../../../codec/json-read.ts';
+import { actorFromJson, minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { RosterMiner } from '../../../domain/roster.ts';
+import type { Call } from '../discovery/probes.ts';
+
+/** Each replaces the whole list (lotus `cli/spcli/actor.go`, curio `cmd/sptool`, damocles `internal/util_sealer_actor.go`). */
+const CONTROL_COMMANDS = {
+	'lotus-miner': (miner: string) => `lotus-miner --actor ${miner} actor control set`,
+	sptool: (miner: string) => `sptool --actor ${miner} actor control set`,
+	'damocles-manager': (miner: string) => `damocles-manager util sealer actor --miner ${miner} control set`,
+};
+export type Tool = keyof typeof CONTROL_COMMANDS;
+
+/** Both are from builtin-actors. */
+const MAX_CONTROL_ADDRESSES = 10;
+const CHANGE_WORKER_ADDRESS = 3;
+/** The amount that the `sender-refused` alarm suggests too. */
+export const FIRST_FUNDS_FIL = 1;
+
+export interface OwnerSteps {
+	readonly owner: string;
+	/** Each is null if it is done. The address must exist before it can become a control address. */
+	readonly fund: string | null;
+	readonly control: string | null;
+	readonly warning: string | null;
+}
+
+/** Rejects `chain-…`. */
+export async function ownerSteps(call: Call, { miner, sender }: RosterMiner, tool: Tool): Promise<OwnerSteps> {
+	const address = minerAddress(miner);
+	const { owner, worker, controlAddresses } = await call('StateMinerInfo', [address, []], minerInfoFromJson);
+	const ask = (method: string, actor: string): Promise<string> =>
+		call(method, [actor, []], (result) => normalizeAddress(readString(result, 'address')));
+	const actor = await unless(/actor not found/, call('StateGetActor', [sender, []], actorFromJson));
+	const fund = actor?.balance ? null : `lotus send ${sender} ${FIRST_FUNDS_FIL}`;
+	const id = actor && (await ask('StateLookupID', sender));
+	if (id !== undefined && [owner, worker, ...controlAddresses].includes(id))
+		return { owner, fund, control: null, warning: null };
+	const control = [...controlAddresses, sender];
+	const warning =
+		control.length > MAX_CONTROL_ADDRESSES
+			? `${address} has the maximum of ${MAX_CONTROL_ADDRESSES} control addresses. Remove an unused one from the command.`
+			: null;
+	if ((await unless(/not account|account actor|key address/, ask('StateAccountKey', owner))) !== undefined)
+		return { owner, fund, control: `${CONTROL_COMMANDS[tool](address)} --really-do-it ${control.join(' ')}`, warning };
+	// The three tools send from the owner, which a multisig cannot do.
+	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
+	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
+	return {
+		...{ owner, fund, control: `lotus msig propose ${owner} ${address} 0 ${CHANGE_WORKER_ADDRESS} ${params}` },
+		warning: warning ?? 'The owner is a multisig. A signer proposes each change, and the others approve it.',
+	};
+}
+
+/** Undefined if the full node refuses with this message. */
+function unless<T>(message: RegExp, answer: Promise<T>): Promise<T | undefined> {
+	return answer.catch((error: unknown) => {
+		if (isPosterError(error, 'chain-rpc') && message.test(error.message)) return undefined;
+		throw error;
+	});
+}
