@@ -2,6 +2,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { expected } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import { minersText } from '../../domain/miner-list.ts';
 import { minerIds, withoutSender } from '../../domain/roster.ts';
 import { safeText } from '../../domain/safe-text.ts';
@@ -11,6 +12,7 @@ import { inOneVersion, withMiner } from '../../node/base/membership/roster-chang
 import { addModes } from '../../node/proving/modes/first-modes.ts';
 import { checkImport, readImport } from '../../node/setup/discovery/import.ts';
 import { usageError } from '../exit.ts';
+import { mapAtOnce } from '../for-miners.ts';
 import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';
 import { type Edit, editRoster, known } from '../roster-edit.ts';
@@ -51,7 +53,7 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 		// With a mode of its own, a miner does not become active when it gets a sender.
 		async prepare({ roster }, { node, operator }) {
 			if (node === undefined && roster.peers.length === 1) return addModes(home.paths, operator, added, mode);
-			for (const address of addresses) await setMode(options, address, { mode });
+			await mapAtOnce(addresses, limits.minersPerCommand, (address) => setMode(options, address, { mode }));
 		},
 	};
 	const edited = added.length === 0 || options.dryRun ? undefined : await editRoster(options, edit);

@@ -5,6 +5,7 @@
 import { join, resolve } from 'node:path';
 import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import { minersText } from '../../domain/miner-list.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
 import { shellCommand } from '../../domain/shell.ts';
@@ -20,6 +21,7 @@ import { ownerSteps, type Tool } from '../../node/setup/senders/owner-steps.ts';
 import { addKeyFolder, keyFolders } from '../../node/setup/senders/submitter-config.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
+import { mapAtOnce } from '../for-miners.ts';
 import { homeFlag } from '../home-flag.ts';
 import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';
@@ -169,7 +171,7 @@ async function enterSenders(
 		async prepare() {
 			const { miners } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
 			const shadowed = miners.filter(({ miner, mode }) => addresses.includes(miner) && mode !== 'watch');
-			for (const { miner } of shadowed) await setMode(options, miner, { mode: 'shadow' });
+			await mapAtOnce(shadowed, limits.minersPerCommand, ({ miner }) => setMode(options, miner, { mode: 'shadow' }));
 		},
 	});
 }

@@ -46,7 +46,7 @@ export async function ownerSteps(call: Call, { miner, sender }: RosterMiner, too
 		control.length > MAX_CONTROL_ADDRESSES
 			? `${address} has the maximum of ${MAX_CONTROL_ADDRESSES} control addresses. Remove an unused one from the command.`
 			: null;
-	if ((await unless(/not account|account actor|key address/, ask('StateAccountKey', owner))) !== undefined)
+	if ((await unless(/account actor state/, ask('StateAccountKey', owner))) !== undefined)
 		return { owner, fund, control: `${CONTROL_COMMANDS[tool](address)} --really-do-it ${control.join(' ')}`, warning };
 	// The three tools send from the owner, which a multisig cannot do.
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));

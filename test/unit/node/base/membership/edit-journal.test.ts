@@ -7,6 +7,7 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
 import { openEditJournal } from '../../../../../src/node/base/membership/edit-journal.ts';
 import {
+	inOneVersion,
 	withMiner,
 	withNetwork,
 	withoutPeer,
@@ -110,4 +111,20 @@ test('a damaged journal does not block an edit', async () => {
 	await own.edit(remove('a'));
 	await own.take(edited(format2, 'spare', add));
 	assert.deepEqual(await own.repeats(), ['remove a']);
+});
+
+test('an edit of many miners does not look like a concurrent one', async () => {
+	const miners = [2000, 2001, 2002];
+	const imports = (roster) => inOneVersion(roster, miners.map(withoutSender), withMiner);
+	const entries = miners.map((miner) => ({ miner, sender: `f0${miner + 1000}` }));
+	const senders = (roster) => inOneVersion(roster, entries, withSender);
+	const own = machine(format1);
+	await own.edit(set('a', { roles: ['chain'] }), imports, (roster) => ({
+		...senders(roster),
+		peers: set('a', { roles: ['chain', 'submitter'] })(roster).peers,
+	}));
+	assert.deepEqual(await own.losses(), []);
+	const other = machine(format1);
+	await other.take(edited(await other.edit(imports), 'first', senders));
+	assert.deepEqual(await other.losses(), []);
 });

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { addressBytes, parseAddress } from '../../../../../src/codec/address.ts';
+import { toHex } from '../../../../../src/codec/hex.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { loadConfig } from '../../../../../src/node/base/config/config.ts';
+import { createKeyFile } from '../../../../../src/node/setup/senders/key-files.ts';
+import { ownerSteps } from '../../../../../src/node/setup/senders/owner-steps.ts';
+import { addKeyFolder } from '../../../../../src/node/setup/senders/submitter-config.ts';
+import { SENDER } from '../../../../support/founder.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'poster-senders-'));
+after(() => rm(root, { recursive: true }));
+const keys = join(root, 'keys');
+await mkdir(keys);
+
+test('commands that race for a key file get the same key', async () => {
+	const addresses = await Promise.all([1, 2, 3].map(() => createKeyFile(join(keys, 'f01000.key'))));
+	assert.deepEqual([new Set(addresses).size, await readdir(keys)], [1, ['f01000.key']]);
+});
+
+test("the key directory joins the config's wallets, and the comments stay", async () => {
+	const file = join(root, 'config.toml');
+	for (const [submitter, wallets] of [
+		['', [keys]],
+		['[submitter] # mine\nmax_fee_fil = "1"', [keys, 'node']],
+		['[submitter]\n# wallets = ["old"]\nwallets = [\n"node", # first\n]', [keys, 'node']],
+		['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', undefined],
+	]) {
+		const text = `# why\n[chain]\nurl = "http://127.0.0.1:1/rpc/v1"\n${submitter}`;
+		await writeFile(file, text);
+		assert.equal(await addKeyFolder(file, await loadConfig(file), keys), wallets !== undefined);
+		const written = await readFile(file, 'utf8');
+		assert.deepEqual(written.match(/#.*/g), text.match(/#.*/g));
+		if (wallets === undefined) assert.equal(written, text);
+		else assert.deepEqual((await loadConfig(file)).submitter.wallets, wallets);
+	}
+});
+
+/** The errors have the texts of Lotus. */
+function fullNode(controls, isMultisig) {
+	return async (method, _params, read) => {
+		if (method === 'StateGetActor') throw new PosterError('chain-rpc', 'resolution lookup failed: actor not found');
+		if (method === 'StateAccountKey' && isMultisig)
+			throw new PosterError('chain-rpc', 'failed to get account actor state for f0100');
+		if (method === 'StateAccountKey') return read(SENDER);
+		const sizes = { WindowPoStProofType: 13, SectorSize: 2 ** 35, WindowPoStPartitionSectors: 2349 };
+		return read({ Owner: 'f0100', Worker: 'f0101', ControlAddresses: controls, ...sizes });
+	};
+}
+const entry = { miner: 1000, sender: SENDER };
+
+test("each owner's command keeps the control addresses", async () => {
+	for (const [tool, start] of [
+		['lotus-miner', 'lotus-miner --actor f01000 actor control set'],
+		['sptool', 'sptool --actor f01000 actor control set'],
+		['damocles-manager', 'damocles-manager util sealer actor --miner f01000 control set'],
+	]) {
+		const { control } = await ownerSteps(fullNode(['f0102', 'f0103']), entry, tool);
+		assert.equal(control, `${start} --really-do-it f0102 f0103 ${SENDER}`);
+	}
+	const params = `824200658242006655${toHex(addressBytes(parseAddress(SENDER)))}`;
+	const { control } = await ownerSteps(fullNode(['f0102'], true), entry, 'sptool');
+	assert.equal(control, `lotus msig propose f0100 f01000 0 3 ${params}`);
+	const full = Array.from({ length: 10 }, (_, i) => `f0${200 + i}`);
+	assert.match((await ownerSteps(fullNode(full), entry, 'sptool')).warning, /maximum of 10/);
+});
