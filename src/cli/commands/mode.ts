@@ -52,7 +52,8 @@ function toUsageError(error: unknown): never {
 async function change(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
 	const senderless = rows.flatMap(({ miner, sender }) => (sender === null ? miner : []));
 	if (senderless.length > 0 && !sendsNothing(name)) {
-		const advice = 'Nothing was changed. Add senders with `poster-node roster miner sender`, then repeat this command.';
+		const advice =
+			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command.';
 		const verb = senderless.length === 1 ? 'has' : 'have';
 		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}

@@ -29,7 +29,7 @@ With both --miner and --sender, you write the config, unless you add --discover,
 Examples:
   poster-node init --attach lotus
   poster-node init --attach curio --from base.toml
-  poster-node init --attach lotus --from /srv/miner-1 --from /srv/miner-2
+  poster-node init --attach lotus --from /srv/lotusminer-*
   poster-node init --sender f3…
   poster-node init --from ~/.damocles-manager
   poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
@@ -54,7 +54,7 @@ export function addHomeCommands(root: Command): void {
 				.conflicts(['sender', 'wallet', 'join']),
 		)
 		.option(
-			'--from <path>',
+			'--from <paths...>',
 			'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)',
 			pathList,
 		)
