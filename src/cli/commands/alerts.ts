@@ -7,7 +7,8 @@ import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
-import { renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
+import { incidentsIn, renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
+import { isBrief, requireMiners, type Scope } from '../render/fleet.ts';
 import { renderVerdicts } from '../render/verdict.ts';
 
 /** Nodes before release 0.4 report neither verdicts nor silences. */
@@ -15,6 +16,8 @@ interface ShownReport extends Omit<AlertsReport, 'verdicts' | 'silences'> {
 	readonly verdicts?: readonly Verdict[];
 	readonly silences?: AlertsReport['silences'];
 }
+
+const CAUSES_SHOWN = 10;
 
 interface SilenceOptions extends CommonOptions {
 	readonly all?: boolean;
@@ -24,18 +27,22 @@ interface SilenceOptions extends CommonOptions {
 	readonly code?: string;
 }
 
-export async function alertsShow(options: CommonOptions): Promise<void> {
+export async function alertsShow(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);
 	const report = await node.get<ShownReport>('/alerts');
+	const { notifiers, receivers, verdicts = [], silences = [] } = report;
+	requireMiners(verdicts, options);
 	if (options.json) return printJson(report);
-	const { incidents, notifiers, receivers, verdicts = [], silences = [] } = report;
-	const alarms = incidents.length === 0 ? ['The mesh has no alarms.'] : renderIncidents(incidents, Date.now());
+	const incidents = incidentsIn(report.incidents, verdicts, options);
+	const none = report.incidents.length === 0 ? 'The mesh has no alarms.' : 'No alarm concerns the chosen miners.';
+	const most = isBrief(options, verdicts.length) ? CAUSES_SHOWN : Infinity;
+	const alarms = incidents.length === 0 ? [none] : renderIncidents(incidents, Date.now(), { all: options.all, most });
 	const senders =
 		notifiers.length === 0
 			? 'No running node sends notifications. Set webhook or alertmanager under [alerts] (docs/monitoring.md).'
 			: `Nodes that send notifications: ${notifiers.join(', ')}`;
 	const parts = [
-		renderVerdicts(verdicts),
+		renderVerdicts(verdicts, options),
 		alarms,
 		silences.map(silenceText),
 		[senders, ...receivers.map(receiverText)],

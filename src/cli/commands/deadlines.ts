@@ -3,38 +3,52 @@
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
+import { mapAtMost } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { type CommonOptions, printRemark, printResult } from '../output.ts';
-import { type FaultRow, renderDeadline, renderDeadlines, renderFaults } from '../render/deadlines.ts';
+import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';
+import { type FaultRow, renderDeadline, renderDeadlines, renderFaults, renderFleetDeadlines, renderFleetFaults } from '../render/deadlines.ts';
+import { alike, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
 
 export interface MinerOptions extends CommonOptions {
 	readonly miner?: ActorId | undefined;
 }
 
-/** Reads the miners at the head. A miner that cannot be read sets the exit code. */
-export async function connectAndRead({ home, miner }: MinerOptions): Promise<[ControlClient, MinersReport]> {
-	const node = await connectControl(home);
-	const report = await node.post<MinersReport>('/miners', { miner }, limits.computeStartMs);
-	for (const error of report.errors) printRemark(`Cannot read ${error.miner}: ${safeText(error.message)}`);
+export type ReportOptions = CommonOptions & Scope;
+
+/** Reads the chosen miners at the head. A miner that cannot be read sets the exit code. */
+export async function connectAndRead(options: ReportOptions): Promise<[ControlClient, MinersReport]> {
+	const node = await connectControl(options.home);
+	const miner = options.miner?.length === 1 ? options.miner[0] : undefined;
+	const read = await node.post<MinersReport>('/miners', { miner }, limits.computeStartMs);
+	requireMiners([...read.miners, ...read.errors], options);
+	const report = { ...read, miners: inScope(read.miners, options), errors: inScope(read.errors, options) };
+	for (const errors of alike(report.errors, ({ miner, message }) => message.replaceAll(miner, ''))) {
+		printRemark(`Cannot read ${namesOf(errors)}: ${safeText(errors[0].message)}`);
+	}
 	if (report.chainStalled) printRemark('The full node is stalled, so this state may be outdated.');
 	if (report.errors.length > 0) process.exitCode = EXIT.failed;
 	else if (report.miners.length === 0) printRemark('The roster has no miners.');
 	return [node, report];
 }
 
-export async function deadlines(options: MinerOptions, index: number | undefined): Promise<void> {
+export async function deadlines(options: ReportOptions, index: number | undefined): Promise<void> {
 	const [node, report] = await connectAndRead(options);
 	const { epochMs } = report;
+	// The node refuses an index that does not exist.
+	const isKnown = report.miners.some((miner) => (index ?? 0) < miner.deadlines.length);
+	if (!options.json && isKnown && isBrief(options, report.miners.length)) {
+		return printText(renderFleetDeadlines(report.miners, epochMs, index));
+	}
 	if (index === undefined) {
 		printResult(options.json, report, () => report.miners.map((miner) => renderDeadlines(miner, epochMs)).join('\n\n'));
 		return;
 	}
-	const found: { summary: MinerSummary; partitions: readonly PartitionRow[] }[] = [];
-	for (const summary of report.miners)
-		found.push({ summary, partitions: await partitionsOf(node, summary.minerId, index) });
+	const found = await mapAtMost(limits.reportRequests, report.miners, async (summary) => ({
+		summary,
+		partitions: await partitionsOf(node, summary.minerId, index),
+	}));
 	const miners = found.map(({ summary, partitions }) => ({
 		miner: summary.miner,
 		epoch: summary.epoch,
@@ -46,16 +60,20 @@ export async function deadlines(options: MinerOptions, index: number | undefined
 	);
 }
 
-export async function faults(options: MinerOptions): Promise<void> {
+export async function faults(options: ReportOptions): Promise<void> {
 	const [node, report] = await connectAndRead(options);
-	const rows: FaultRow[] = [];
-	for (const { miner, minerId, deadlines: all } of report.miners) {
-		for (const { index: deadline } of all.filter(({ faulty }) => faulty > 0)) {
-			for (const { partition, faulty, recovering } of await partitionsOf(node, minerId, deadline)) {
-				if (faulty.length > 0) rows.push({ miner, deadline, partition, sectors: faulty, recovering });
-			}
-		}
+	if (!options.json && isBrief(options, report.miners.length)) {
+		return printText(renderFleetFaults(report.miners, report.epochMs));
 	}
+	const affected = report.miners.flatMap((summary) =>
+		summary.deadlines.filter(({ faulty }) => faulty > 0).map(({ index }) => ({ summary, deadline: index })),
+	);
+	const found = await mapAtMost(limits.reportRequests, affected, async ({ summary: { miner, minerId }, deadline }) =>
+		(await partitionsOf(node, minerId, deadline)).flatMap(({ partition, faulty, recovering }): FaultRow[] =>
+			faulty.length === 0 ? [] : [{ miner, deadline, partition, sectors: faulty, recovering }],
+		),
+	);
+	const rows = found.flat();
 	const miners = report.miners.map(({ miner, epoch, live, faulty, recovering, sectorSize }) => ({
 		miner,
 		epoch,

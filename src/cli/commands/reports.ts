@@ -10,6 +10,7 @@ import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printText } from '../output.ts';
 import { blocksCsv, renderBlocks } from '../render/blocks.ts';
+import { requireMiners, type Scope } from '../render/fleet.ts';
 import { historyCsv, renderHistory } from '../render/history.ts';
 import { renderNodes } from '../render/nodes.ts';
 import { renderMaintenance, renderPlan } from '../render/plan.ts';
@@ -21,10 +22,9 @@ export interface HistoryOptions extends CommonOptions {
 	readonly csv?: boolean;
 }
 
-export interface PlanOptions extends CommonOptions {
+export interface PlanOptions extends CommonOptions, Scope {
 	readonly lose?: string;
 	readonly add?: number;
-	readonly miner?: ActorId;
 }
 
 export async function nodes(options: CommonOptions): Promise<void> {
@@ -45,11 +45,15 @@ export async function blocks(options: HistoryOptions & { readonly until?: number
 }
 
 export async function plan(options: PlanOptions): Promise<void> {
-	const { lose, add, miner } = options;
-	if (miner !== undefined && add === undefined) {
-		throw usageError('--miner needs --add', 'The plan always covers all miners, because they share the provers.');
-	}
-	await show(options, '/plan', { lose, addBytes: add, miner: addressOf(miner) }, renderPlan);
+	const { lose, add, miner = [] } = options;
+	if (add !== undefined && miner.length > 1) throw usageError('--add applies to one miner', 'Name one with --miner.');
+	const query = { lose, addBytes: add, miner: add === undefined ? undefined : addressOf(miner[0]) };
+	// The miners share the provers, so the growth of one concerns all of them.
+	const scope = add === undefined ? options : { all: options.all ?? false };
+	await show<Parameters<typeof renderPlan>[0]>(options, '/plan', query, (report) => {
+		requireMiners(report.verdicts ?? report.deadlines, scope);
+		return renderPlan(report, scope);
+	});
 }
 
 export async function maintenance(options: CommonOptions & { readonly minutes: number }, node: string): Promise<void> {

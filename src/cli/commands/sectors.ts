@@ -1,45 +1,61 @@
 /** `sectors`: storage coverage, the places of given sectors, or the sectors that match a filter. */
 
-import { isPosterError, type PosterError } from '../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
+import { rangesText } from '../../node/monitoring/health/text.ts';
+import { mapAtMost } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printRemark, printResult } from '../output.ts';
-import { renderCoverage, renderLocations, renderSelection } from '../render/sectors.ts';
-import { connectAndRead, type MinerOptions } from './deadlines.ts';
+import { isBrief } from '../render/fleet.ts';
+import { renderCoverage, renderFleetCoverage, renderFleetSelection, renderLocations, renderSelection, type Selection } from '../render/sectors.ts';
+import { connectAndRead, type ReportOptions } from './deadlines.ts';
 
-export interface SectorsOptions extends MinerOptions {
+export interface SectorsOptions extends ReportOptions {
 	/** False with `--no-holder`. */
 	readonly holder: boolean;
 	readonly oneHolder?: boolean;
 	readonly lose?: string;
 }
 
-interface Output {
-	readonly json: object;
-	readonly text: string;
-}
-
 export async function sectors(options: SectorsOptions, numbers: readonly number[]): Promise<void> {
 	const [node, { miners, errors, epochMs }] = await connectAndRead(options);
 	const filter = filterOf(options);
-	const outputs: Output[] = [];
-	const refusals: PosterError[] = [];
-	for (const summary of miners) {
-		try {
-			if (numbers.length > 0) outputs.push(await locate(node, summary, numbers));
-			else outputs.push(filter === undefined ? coverage(summary, epochMs) : await select(node, summary, filter));
-		} catch (error) {
-			// A member that is restricted to some miners still shows those.
-			if (!isPosterError(error, 'locate-refused', 'select-refused')) throw error;
-			if (refusals.push(error) === miners.length) throw error;
-		}
+	const brief = isBrief(options, miners.length);
+	const print = <Row>(rows: readonly Row[], text: () => string): void => printResult(options.json, { miners: rows, errors }, text);
+	if (numbers.length > 0) {
+		const found = await askEach(miners, (summary) => locate(node, summary, numbers));
+		return print(found, () => {
+			const rows = found.flatMap(({ miner, sectors }) => sectors.map((sector) => ({ miner, ...sector })));
+			const known = rows.filter(({ state, holders }) => state !== 'unknown' || holders.length > 0);
+			if (!brief) return renderLocations(rows);
+			const unknown = numbers.filter((number) => !known.some(({ sector }) => sector === number));
+			const missing = unknown.length === 0 ? [] : [`No miner has these sectors: ${rangesText(unknown)}`];
+			return [...(known.length === 0 ? [] : [renderLocations(known)]), ...missing].join('\n');
+		});
 	}
-	for (const { message } of refusals) printRemark(`Left out: ${message}`);
-	printResult(options.json, { miners: outputs.map(({ json }) => json), errors }, () =>
-		outputs.map(({ text }) => text).join('\n\n'),
+	if (filter === undefined) {
+		return print(miners.map(coverage), () =>
+			brief ? renderFleetCoverage(miners) : miners.map((miner) => renderCoverage(miner, epochMs)).join('\n\n'),
+		);
+	}
+	const found = await askEach(miners, (summary) => select(node, summary, filter));
+	print(found, () => (brief ? renderFleetSelection(found, filter) : found.map((one) => renderSelection(one, filter)).join('\n\n')));
+}
+
+/** A member that is restricted to some miners still shows those. */
+async function askEach<Answer>(miners: readonly MinerSummary[], ask: (summary: MinerSummary) => Promise<Answer>): Promise<readonly Answer[]> {
+	const answers = await mapAtMost(limits.reportRequests, miners, (summary) =>
+		ask(summary).catch((error: unknown) => {
+			if (isPosterError(error, 'locate-refused', 'select-refused')) return error;
+			throw error;
+		}),
 	);
+	const refusals = answers.filter((answer) => answer instanceof PosterError);
+	if (refusals.length > 0 && refusals.length === miners.length) throw refusals[0];
+	for (const { message } of refusals) printRemark(`Left out: ${message}`);
+	return answers.filter((answer): answer is Awaited<Answer> => !(answer instanceof PosterError));
 }
 
 function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | undefined {
@@ -48,19 +64,15 @@ function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | u
 	return holder ? undefined : 'no-holder';
 }
 
-function coverage(summary: MinerSummary, epochMs: number): Output {
-	const { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck = null } = summary;
-	return {
-		json: { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck },
-		text: renderCoverage(summary, epochMs),
-	};
+function coverage({ miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck }: MinerSummary): object {
+	return { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck: precheck ?? null };
 }
 
 async function locate(
 	node: ControlClient,
 	{ miner, minerId }: MinerSummary,
 	numbers: readonly number[],
-): Promise<Output> {
+): Promise<{ readonly miner: string; readonly sectors: readonly SectorLocation[] }> {
 	const found: SectorLocation[] = [];
 	for (let from = 0; from < numbers.length; from += limits.sectorsLocated) {
 		const body = { miner: minerId, sectors: numbers.slice(from, from + limits.sectorsLocated) };
@@ -68,10 +80,10 @@ async function locate(
 			...(await node.post<{ sectors: SectorLocation[] }>('/sectors/locate', body, limits.computeStartMs)).sectors,
 		);
 	}
-	return { json: { miner, sectors: found }, text: renderLocations(miner, found) };
+	return { miner, sectors: found };
 }
 
-async function select(node: ControlClient, summary: MinerSummary, filter: SectorFilter): Promise<Output> {
+async function select(node: ControlClient, summary: MinerSummary, filter: SectorFilter): Promise<Selection> {
 	const body = { miner: summary.minerId, filter };
 	const { deadlines } = await node.post<{ deadlines: SelectedSectors[] }>(
 		'/sectors/select',
@@ -79,8 +91,5 @@ async function select(node: ControlClient, summary: MinerSummary, filter: Sector
 		limits.computeStartMs,
 	);
 	const count = deadlines.reduce((sum, row) => sum + row.count, 0);
-	return {
-		json: { miner: summary.miner, count, powerBytes: count * summary.sectorSize, deadlines },
-		text: renderSelection(summary, filter, count, deadlines),
-	};
+	return { miner: summary.miner, count, powerBytes: count * summary.sectorSize, deadlines };
 }

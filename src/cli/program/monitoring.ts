@@ -2,13 +2,12 @@
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { badValue, parseDuration } from '../../domain/values.ts';
-import { flag, homeOption, jsonOption, nameText } from '../options.ts';
+import { flag, homeOption, jsonOption, nameText, withScope } from '../options.ts';
 
 const HOUR_MS = 3_600_000;
 
 export function addMonitoringCommands(root: Command): void {
-	root
-		.command('status')
+	withScope(root.command('status'))
 		.description("show the node's state and alarms")
 		.addOption(homeOption())
 		.addOption(jsonOption())
@@ -24,8 +23,7 @@ export function addMonitoringCommands(root: Command): void {
 		.command('alerts')
 		.description('show the alarms of the whole mesh, and silence or test notifications')
 		.addHelpText('after', '\nExample:\n  poster-node alerts');
-	alerts
-		.command('show', { isDefault: true })
+	withScope(alerts.command('show', { isDefault: true }))
 		.description("list the mesh's incidents, acks and mutes, and this node's receivers")
 		.addOption(homeOption())
 		.addOption(jsonOption())

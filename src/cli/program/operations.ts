@@ -1,7 +1,7 @@
 /** Commands that report on the whole mesh, or steer its work. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, homeOption, jsonOption, minerId, operatorKeyOption, sizeBytes } from '../options.ts';
+import { count, homeOption, jsonOption, minerId, operatorKeyOption, sizeBytes, withScope } from '../options.ts';
 import { sinceWallMs } from '../since.ts';
 
 const YEAR_MINUTES = 525_600;
@@ -41,13 +41,13 @@ export function addReportCommands(root: Command): void {
 }
 
 export function addMaintenanceCommands(root: Command): void {
-	declare(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
+	const plan = declare(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
 		'plan',
 		'plan --lose prover-2 --add 5PiB',
-	])
+	]);
+withScope(plan, 'the miner that --add applies to (default: the largest), or else the miners to show')
 		.option('--lose <node>', 'plan without this member, or without one of its slots, such as gpu-1/gpu-0', onlyOnce)
 		.option('--add <size>', 'plan with this much more raw storage', addedBytes)
-		.option('--miner <id>', 'the miner that --add applies to (default: the largest)', minerId)
 		.action(async (options) => (await import('../commands/reports.ts')).plan(options));
 	declare(root, 'maintenance <node>', 'find the next interval in which no deadline needs a member', [
 		'maintenance storage-1 --minutes 40',

@@ -3,14 +3,18 @@
 import { styleText } from 'node:util';
 import { limits } from '../../domain/limits.ts';
 import { duration } from '../../domain/text.ts';
-import { groupsOf, severityOf } from '../../node/monitoring/alerts/group.ts';
+import { fixOf, type Group, groupsOf, severityOf } from '../../node/monitoring/alerts/group.ts';
 import { deadlineText, headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
-import { consequenceText } from '../../node/monitoring/alerts/notification.ts';
+import { consequenceGroups, consequenceText, omittedLines } from '../../node/monitoring/alerts/notification.ts';
 import type { Silence } from '../../node/monitoring/alerts/silences.ts';
+import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { dateText } from './date.ts';
+import { alike, firstLines, inScope, type Scope } from './fleet.ts';
 
 type Alarm = StatusReport['alarms'][number];
+
+const CODES_NAMED = 4;
 
 /** For a node of release 0.1, which reports no incidents. */
 export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
@@ -18,23 +22,53 @@ export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
 	return lines.length === 0 ? [] : [...lines, 'See docs/alarms.md for the meaning and fix of each alarm.'];
 }
 
-/** One entry for each cause, with a line for each consequence. */
-export function renderIncidents(incidents: readonly Incident[], wallMs: number): readonly string[] {
-	return groupsOf(incidents).flatMap((group) => {
-		const { cause, consequences } = group;
-		const { id, code, detail, fix, nodes, sinceWallMs, silenced } = cause;
-		const severity = severityOf(group);
-		const reporters = nodes.length > 3 ? `${nodes.length} nodes` : nodes.join(', ');
-		const state = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
-		return [
-			styleText(severity === 'critical' ? 'red' : 'yellow', `alarm ${code} (${severity}): ${headline(cause)}`),
-			...(detail === '' ? [] : [`  Cause: ${detail}`]),
-			`  Fix:   ${fix}`,
-			...consequences.map((one) => `  Also:  ${one.code}: ${consequenceText(one)}`),
-			`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${reporters} (docs/alarms.md#${code})`,
-			`  Id:    ${shortId(id)}${silenced ? `, ${state} until ${dateText(silenced.untilWallMs)} UTC` : ''}`,
-		];
-	});
+/** The incidents that concern the chosen miners. */
+export function incidentsIn(incidents: readonly Incident[], verdicts: readonly Verdict[], scope: Scope): readonly Incident[] {
+	if (!scope.miner?.length) return incidents;
+	const ids = new Set(inScope(verdicts, scope).flatMap(({ causes, warnings }) => [...causes, ...warnings]));
+	return incidents.filter(({ id }) => ids.has(id));
+}
+
+/**
+ * One entry for each cause, with its consequences. With `all`, each consequence has its own line. The causes after the
+ * first `most` get one line for each code.
+ */
+export function renderIncidents(
+	incidents: readonly Incident[],
+	wallMs: number,
+	{ all = false, most = Infinity }: { readonly all?: boolean | undefined; readonly most?: number } = {},
+): readonly string[] {
+	const groups = groupsOf(incidents);
+	const rest = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
+		titleOf(same[0], consequenceText(same.map(({ cause }) => cause))),
+	);
+	return [
+		...groups.slice(0, most).flatMap((group) => groupLines(group, wallMs, all)),
+		...firstLines(rest, CODES_NAMED),
+		...omittedLines(incidents),
+	];
+}
+
+function titleOf(group: Group, text: string): string {
+	const severity = severityOf(group);
+	return styleText(severity === 'critical' ? 'red' : 'yellow', `alarm ${group.cause.code} (${severity}): ${text}`);
+}
+
+function groupLines(group: Group, wallMs: number, all: boolean): readonly string[] {
+	const { cause, consequences } = group;
+	const { id, code, detail, nodes, sinceWallMs, silenced } = cause;
+	const reporters = nodes.length > 3 ? `${nodes.length} nodes` : nodes.join(', ');
+	const state = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
+	const also = (same: readonly Incident[]): string => `  Also:  ${same[0]?.code}: ${consequenceText(same)}`;
+	const inFull = (one: Incident): string[] => [also([one]), ...(one.code === code ? [`         Fix: ${one.fix}`] : [])];
+	return [
+		titleOf(group, headline(cause)),
+		...(detail === '' ? [] : [`  Cause: ${detail}`]),
+		`  Fix:   ${all ? cause.fix : fixOf(group)}`,
+		...(all ? consequences.flatMap(inFull) : consequenceGroups(consequences).map(also)),
+		`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${reporters} (docs/alarms.md#${code})`,
+		`  Id:    ${shortId(id)}${silenced ? `, ${state} until ${dateText(silenced.untilWallMs)} UTC` : ''}`,
+	];
 }
 
 export function silenceText(silence: Silence): string {

@@ -1,19 +1,24 @@
 /** The output of `plan` and `maintenance`. */
 
 import { limits } from '../../domain/limits.ts';
+import { minersText } from '../../domain/miner-list.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration } from '../../domain/text.ts';
 import type { Interval, MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
 import type { PlannedDeadline, PlanReport } from '../../node/monitoring/planning/plan.ts';
-import { fixesOf, PROBLEMS, whyNot } from '../../node/monitoring/planning/problems.ts';
+import { fixesOf, PROBLEMS, tightestFirst, whyNot } from '../../node/monitoring/planning/problems.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { dateText } from './date.ts';
+import { firstRows } from './deadlines.ts';
+import { alike, DETAIL_HINT, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 import { renderVerdicts } from './verdict.ts';
 
 /** Nodes before release 0.4 omit the verdicts and the keys in `Later`. */
 type Served<Report, Later extends keyof Report> = Omit<Report, Later> &
 	Partial<Pick<Report, Later>> & { readonly verdicts?: readonly Verdict[] };
+
+const ALARMS_NAMED = 5;
 
 const columns: readonly Column<PlannedDeadline>[] = [
 	{ title: 'Miner', align: 'left', cell: ({ miner }) => miner },
@@ -35,28 +40,38 @@ const columns: readonly Column<PlannedDeadline>[] = [
 	},
 ];
 
-export function renderPlan(report: Served<PlanReport, 'attached'>): string {
-	const { attached = [], tightest, verdicts } = report;
-	const onRequest = attached.map(({ miner, problems, reserveOnly }) => {
+export function renderPlan(report: Served<PlanReport, 'attached'>, scope: Scope = {}): string {
+	const { attached = [], verdicts } = report;
+	const brief = isBrief(scope, new Set([...report.deadlines, ...attached].map(({ miner }) => miner)).size);
+	const outlookOf = ({ problems, reserveOnly }: PlanReport['attached'][number]): string => {
 		const serves = reserveOnly ? 'Only a reserve slot can serve it, which may be too slow' : 'The mesh can serve it';
-		const outlook = problems.length === 0 ? serves : `The mesh cannot serve it: ${problemList(problems)}`;
-		return `${miner} is proven on request, so only your other system knows its deadlines. ${outlook}.`;
+		return problems.length === 0 ? serves : `The mesh cannot serve it: ${problemList(problems)}`;
+	};
+	const onRequest = alike(inScope(attached, scope), brief ? outlookOf : (row) => row).map((rows) => {
+		const subject = `${rows.length > 1 ? 'Each of ' : ''}${namesOf(rows)}`;
+		return `${subject} is proven on request, so only your other system knows its deadlines. ${outlookOf(rows[0])}.`;
 	});
-	const planned = tightest === null ? [] : [deadlinesText(report, tightest)];
-	const parts = [...planned, ...onRequest];
+	const deadlines = inScope(report.deadlines, scope);
+	const byMargin = tightestFirst(deadlines);
+	const [tightest] = byMargin;
+	const summary = tightest === undefined ? [] : summaryLines({ ...report, deadlines }, tightest);
+	const parts = [...summary, ...onRequest];
 	if (parts.length === 0) parts.push('No deadline has a partition to prove.');
-	return [...parts, ...verdictLines(verdicts)].join('\n');
+	const text = [...parts, ...verdictLines(verdicts, scope)];
+	if (brief) return [...text, '', ...firstRows('Tightest deadlines', columns, byMargin), DETAIL_HINT].join('\n');
+	const due = deadlines.filter(({ partitions }) => partitions > 0);
+	return [...(tightest === undefined ? [] : [renderTable(columns, due), '']), ...text].join('\n');
 }
 
 /** The verdict describes the mesh as it runs now, whatever the report assumes. */
-function verdictLines(verdicts: readonly Verdict[] | undefined): readonly string[] {
-	return renderVerdicts(verdicts).map((line) => `Verdict now for ${line}`);
+function verdictLines(verdicts: readonly Verdict[] | undefined, scope: Scope = {}): readonly string[] {
+	return renderVerdicts(verdicts, scope).map((line) => `Verdict now for ${line}`);
 }
 
-function deadlinesText(
+function summaryLines(
 	{ lose, add, down, alarms, deadlines }: Omit<PlanReport, 'attached'>,
 	tightest: PlannedDeadline,
-): string {
+): readonly string[] {
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
 	const failing = due.filter(({ fits }) => !fits);
 	const lines: string[] = [];
@@ -65,6 +80,7 @@ function deadlinesText(
 	if (down.length > 0) lines.push(`Not counted, because down or draining: ${down.join(', ')}.`);
 	const all = `${deadlines.length} deadlines${due.length < deadlines.length ? ` (${deadlines.length - due.length} empty)` : ''}`;
 	lines.push(failing.length === 0 ? `All ${all} fit.` : `${failing.length} of ${all} will not fit.`);
+	if (failing.some(({ miner }) => miner !== tightest.miner)) lines.push(`They belong to ${namesOf(failing)}.`);
 	const spare = `${duration(tightest.spareMs ?? 0)} to spare before the ${limits.marginEpochs}-epoch safety margin`;
 	lines.push(
 		`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
@@ -73,12 +89,14 @@ function deadlinesText(
 	if (saved > 0) lines.push(`A reserve slot, the last resort, is needed for ${countOf(saved, 'deadline')}.`);
 	lines.push(...fixesOf(failing));
 	lines.push(...alarmLines(alarms));
-	return [renderTable(columns, due), '', ...lines.map(safeText)].join('\n');
+	return lines.map(safeText);
 }
 
 function alarmLines(alarms: readonly string[]): readonly string[] {
 	if (alarms.length === 0) return [];
-	return ['Fix these alarms first (see `poster-node alerts`):', ...alarms.map((alarm) => `- ${alarm}`)];
+	const more = alarms.length - ALARMS_NAMED;
+	const named = more > 1 ? [...alarms.slice(0, ALARMS_NAMED), `${more} more`] : alarms;
+	return ['Fix these alarms first (see `poster-node alerts`):', ...named.map((alarm) => `- ${alarm}`)];
 }
 
 export function renderMaintenance(report: Served<MaintenanceReport, 'attached' | 'awaitingRecovery'>): string {
@@ -100,7 +118,7 @@ export function renderMaintenance(report: Served<MaintenanceReport, 'attached' |
 	if (problems.length > 0) lines.push(`Without it: ${problemList(problems)}.`);
 	if (attached.length > 0) {
 		lines.push(
-			`Your other system can request a proof for ${attached.join(', ')} at any time. Choose a gap between its deadlines.`,
+			`Your other system can request a proof for ${minersText(attached)} at any time. Choose a gap between its deadlines.`,
 		);
 	}
 	if (awaitingRecovery > 0)

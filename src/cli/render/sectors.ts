@@ -1,6 +1,8 @@
 /** The tables of `sectors` and `check`. */
+import { minersText } from '../../domain/miner-list.ts';
 import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
 import type { MinerSummary, PathSummary } from '../../node/monitoring/health/api.ts';
+import { type FleetPath, fleetPaths } from '../../node/monitoring/health/fleet-paths.ts';
 import type {
 	CheckedSector,
 	CheckReport,
@@ -9,14 +11,24 @@ import type {
 	SelectedSectors,
 } from '../../node/monitoring/health/reports.ts';
 import { rangesText } from '../../node/monitoring/health/text.ts';
-import { minerText, numberColumn, textColumn } from './deadlines.ts';
+import { soleSectors } from '../../node/monitoring/path/holders.ts';
+import { firstRows, fleetText, minerText, numberColumn, textColumn } from './deadlines.ts';
+import { alike, DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
+
+/** A miner's sectors that match a filter. */
+export interface Selection {
+	readonly miner: string;
+	readonly count: number;
+	readonly powerBytes: number;
+	readonly deadlines: readonly SelectedSectors[];
+}
 
 const statusCell = (problem: string | null): Cell | string =>
 	problem === null ? 'ok' : { text: problem, style: 'red' };
 
 export function renderCoverage(summary: MinerSummary, epochMs: number): string {
-	const { live, noHolder, oneHolder, lostWith, sectorSize, paths } = summary;
+	const { live, noHolder, lostWith, sectorSize, paths } = summary;
 	const columns: readonly Column<PathSummary>[] = [
 		textColumn('Node', (row) => row.node),
 		textColumn('Path', (row) => row.path ?? '-'),
@@ -29,7 +41,7 @@ export function renderCoverage(summary: MinerSummary, epochMs: number): string {
 	const noPaths = noHolder < live ? 'Only the nodes of this miner see its paths.' : 'No storage path is known.';
 	return [
 		minerText(summary),
-		`Usable copies: ${noHolder} with none (--no-holder), ${oneHolder} with one (--one-holder), ${live - noHolder - oneHolder} with several.`,
+		copiesText([summary]),
 		...Object.entries(lostWith).map(
 			([node, count]) => `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`,
 		),
@@ -37,6 +49,49 @@ export function renderCoverage(summary: MinerSummary, epochMs: number): string {
 		'',
 		paths.length === 0 ? noPaths : renderTable(columns, paths),
 	].join('\n');
+}
+
+/** The paths that have a problem, and one row for each storage node. */
+export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
+	const paths = fleetPaths(miners);
+	const pathColumns: readonly Column<FleetPath>[] = [
+		textColumn('Node', (row) => row.node),
+		textColumn('Path', (row) => row.path ?? '-'),
+		numberColumn('Sectors', (row) => row.sectors),
+		textColumn('Miners', (row) => minersText(row.miners) || '-'),
+		textColumn('Status', (row) => statusCell(row.problem)),
+	];
+	const nodes = alike(paths, ({ node }) => node);
+	const nodeColumns: readonly Column<(typeof nodes)[number]>[] = [
+		textColumn('Node', ([{ node }]) => node),
+		numberColumn('Paths', (rows) => rows.length),
+		numberColumn('Unavailable', (rows) => rows.filter(({ problem }) => problem !== null).length),
+		numberColumn('Sectors', (rows) => total(rows, ({ sectors }) => sectors)),
+		numberColumn('Lost if it dies', ([{ node }]) => total(miners, (miner) => soleSectors(miner, node))),
+		numberColumn('Slowest read ms', (rows) => rounded(Math.max(...rows.map(({ speed }) => speed?.readMs ?? 0)) || undefined)),
+	];
+	const unchecked = miners.filter(({ live, precheck }) => live > 0 && precheck === undefined);
+	const behind = miners.filter(({ precheck }) => precheck?.behind);
+	const precheck = [
+		`Pre-checked recently: ${total(miners, (miner) => miner.precheck?.checked ?? 0)} of ${countOf(total(miners, ({ live }) => live), 'live sector')}.`,
+		behind.length > 0 ? `The pre-check is behind for ${namesOf(behind)}.` : [],
+		unchecked.length > 0 ? `No recent pre-check is known for ${namesOf(unchecked)}.` : [],
+	];
+	return [
+		fleetText(miners),
+		copiesText(miners),
+		precheck.flat().join(' '),
+		'',
+		...firstRows('Unavailable paths', pathColumns, paths.filter(({ problem }) => problem !== null)),
+		...firstRows('Storage nodes', nodeColumns, nodes),
+		DETAIL_HINT,
+	].join('\n');
+}
+
+function copiesText(miners: readonly MinerSummary[]): string {
+	const [none, one] = [total(miners, ({ noHolder }) => noHolder), total(miners, ({ oneHolder }) => oneHolder)];
+	const several = total(miners, ({ live }) => live) - none - one;
+	return `Usable copies: ${none} with none (--no-holder), ${one} with one (--one-holder), ${several} with several.`;
 }
 
 function rounded(value: number | undefined): number | null {
@@ -50,13 +105,13 @@ function precheckText({ live, precheck }: MinerSummary, epochMs: number): string
 	return behind === 0 ? text : `${text} The pre-check is behind by ${countOf(behind, 'sector')}.`;
 }
 
-export function renderLocations(miner: string, sectors: readonly SectorLocation[]): string {
+export function renderLocations(sectors: readonly (SectorLocation & { readonly miner: string })[]): string {
 	const nowhere = { node: '-', path: null, problem: 'no holder' };
 	const rows = sectors.flatMap((one) =>
 		(one.holders.length > 0 ? one.holders : [nowhere]).map((holder) => ({ ...one, ...holder })),
 	);
 	const columns: readonly Column<(typeof rows)[number]>[] = [
-		textColumn('Miner', () => miner),
+		textColumn('Miner', (row) => row.miner),
 		numberColumn('Sector', (row) => row.sector),
 		textColumn('State', (row) => (row.state === 'unknown' ? 'not on chain' : row.state)),
 		numberColumn('Deadline', (row) => row.deadline),
@@ -69,17 +124,27 @@ export function renderLocations(miner: string, sectors: readonly SectorLocation[
 	return renderTable(columns, rows);
 }
 
-export function renderSelection(
-	{ miner, sectorSize }: MinerSummary,
-	filter: SectorFilter,
-	count: number,
-	rows: readonly SelectedSectors[],
-): string {
-	const what =
-		typeof filter === 'string'
-			? { 'no-holder': 'without a usable copy', 'one-holder': 'with only one copy' }[filter]
-			: `lost if ${filter.lose} dies`;
-	const head = `${miner}: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}) ${what}`;
+/** One row for each miner that has such sectors, the most power first. */
+export function renderFleetSelection(miners: readonly Selection[], filter: SectorFilter): string {
+	const rows = miners.filter(({ count }) => count > 0).sort((a, b) => b.powerBytes - a.powerBytes);
+	const sectors = countOf(total(rows, ({ count }) => count), 'sector');
+	const head = `${countOf(miners.length, 'miner')}: ${sectors} (${powerText(total(rows, (row) => row.powerBytes))}) ${filterText(filter)}`;
+	const columns: readonly Column<Selection>[] = [
+		textColumn('Miner', (row) => row.miner),
+		numberColumn('Sectors', (row) => row.count),
+		{ title: 'Power', align: 'right', cell: (row) => powerText(row.powerBytes) },
+		textColumn('Deadlines', (row) => rangesText(row.deadlines.map(({ deadline }) => deadline))),
+	];
+	return rows.length === 0 ? head : [head, '', ...firstRows('Miners', columns, rows), DETAIL_HINT].join('\n');
+}
+
+function filterText(filter: SectorFilter): string {
+	if (typeof filter !== 'string') return `lost if ${filter.lose} dies`;
+	return filter === 'no-holder' ? 'without a usable copy' : 'with only one copy';
+}
+
+export function renderSelection({ miner, count, powerBytes, deadlines: rows }: Selection, filter: SectorFilter): string {
+	const head = `${miner}: ${countOf(count, 'sector')} (${powerText(powerBytes)}) ${filterText(filter)}`;
 	const columns: readonly Column<SelectedSectors>[] = [
 		numberColumn('Deadline', (row) => row.deadline),
 		numberColumn('Count', (row) => row.count),

@@ -1,14 +1,16 @@
 /** The text of `poster-node status`. */
 
 import type { MinerMode } from '../../domain/mode.ts';
+import { minersText } from '../../domain/miner-list.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import { duration, epochText } from '../../domain/text.ts';
+import { countOf, duration, epochText } from '../../domain/text.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
-import { renderAlarms, renderIncidents } from './alarms.ts';
-import { minerText } from './deadlines.ts';
+import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
+import { fleetText, minerText } from './deadlines.ts';
+import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
 import { notReadyReason } from './readiness.ts';
-import { renderVerdicts } from './verdict.ts';
+import { shownVerdicts, verdictLine } from './verdict.ts';
 
 const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 	none: 'learned from other nodes',
@@ -23,9 +25,15 @@ const MODES: Readonly<Record<MinerMode['mode'], string>> = {
 	active: '',
 };
 
-export function renderStatus(report: StatusReport, wallMs: number): string {
-	const lines: readonly (readonly [string, string])[] = [
-		...verdictLines(report),
+type Line = readonly [name: string, value: string];
+
+export function renderStatus(report: StatusReport, wallMs: number, scope: Scope = {}): string {
+	const { verdicts = [], miners = [], meshAlarms } = report;
+	const brief = isBrief(scope, verdicts.length);
+	const some = (name: string, values: readonly string[], most: number): Line[] =>
+		(brief ? firstLines(values, most) : values).map((value) => [name, value]);
+	const minerLines = inScope(miners, scope).map((miner) => `${minerText(miner)}, at epoch ${miner.epoch}`);
+	const facts: readonly Line[] = [
 		['Node', `${report.name} (${report.id})`],
 		['Program', `${report.version}, process ${report.pid}, up ${duration(wallMs - report.startedWallMs)}`],
 		[
@@ -40,37 +48,76 @@ export function renderStatus(report: StatusReport, wallMs: number): string {
 				? 'no chain node; the mesh proves only on request'
 				: `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
 		],
-		...(report.fullNodes ?? []).map(
-			(one) => ['Full node', safeText(`${one.url} on ${one.node}: ${stateText(one)}`)] as const,
-		),
+		...some('Full node', fullNodeLines(report, brief), 3),
 		['State', notReadyReason(report) ?? (report.chainStalled ? 'the chain head is stalled' : 'in sync')],
-		...(report.miners ?? []).map((miner) => ['Miner', `${minerText(miner)}, at epoch ${miner.epoch}`] as const),
-		...modeLines(report),
-		...(report.adapters ?? []).map((adapter) => ['Adapter', adapterText(adapter, wallMs)] as const),
+		...(brief && miners.length > 0 ? some('Fleet', [fleetText(miners)], 1) : some('Miner', minerLines, Infinity)),
+		...some('Mode', modeLines(report, scope, brief), 1),
+		...some('Adapter', adapterLines(report, wallMs, scope, brief), 4),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
-		...report.proofTimes.map((times) => ['Proofs', timesText(times)] as const),
+		...some('Proofs', report.proofTimes.map(timesText), 2),
 		['Loop', `p99 delay ${duration(report.loopDelayP99Ms)}`],
 		...(report.storeStalledMs === 0 ? [] : [['Store', storeText(report.storeStalledMs)] as const]),
-		['Addresses', report.addresses.join('\n           ')],
+		['Addresses', report.addresses.join(brief ? ' ' : '\n           ')],
 	];
-	const alarms = report.meshAlarms ? renderIncidents(report.meshAlarms, wallMs) : renderAlarms(report.alarms);
-	return [...lines.map(([name, value]) => `${name.padEnd(11)}${value}`), ...alarms].join('\n');
+	const alarms = meshAlarms
+		? renderIncidents(incidentsIn(meshAlarms, verdicts, scope), wallMs, { all: scope.all, most: brief ? 1 : Infinity })
+		: renderAlarms(report.alarms);
+	const texts = (lines: readonly Line[]): string[] => lines.map(([name, value]) => `${name.padEnd(11)}${value}`);
+	const rest = brief ? [...alarms, ...texts(facts), DETAIL_HINT] : [...texts(facts), ...alarms];
+	return [...texts(verdictLines(report, scope)), ...rest].join('\n');
 }
 
 /** The fix for a miner at risk is printed with its alarm. */
-function verdictLines({ verdicts = [] }: StatusReport): (readonly [string, string])[] {
-	return verdicts.flatMap((verdict) => [
-		...renderVerdicts([verdict]).map((line) => ['Verdict', line] as const),
+function verdictLines({ verdicts = [] }: StatusReport, scope: Scope): Line[] {
+	return shownVerdicts(verdicts, scope).flatMap((verdict): Line[] => [
+		['Verdict', verdictLine(verdict)],
 		...(verdict.state === 'unknown' && verdict.advice !== null ? [['', safeText(verdict.advice)] as const] : []),
 	]);
 }
 
-function modeLines({ modes = [], chainNodes }: StatusReport): (readonly [string, string])[] {
-	if (modes.some(({ known }) => known === false)) return [['Mode', 'not known until this node has synced with a peer']];
-	return [...Map.groupBy(modes, ({ mode }) => mode)].map(([mode, rows]) => {
-		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : MODES[mode];
-		return ['Mode', `${rows.map(({ miner }) => miner).join(', ')}: ${mode}${meaning}`];
+function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief: boolean): readonly string[] {
+	if (modes.some(({ known }) => known === false)) return ['not known until this node has synced with a peer'];
+	const groups = alike(inScope(modes, scope), ({ mode }) => mode);
+	if (brief && groups.length > 1) {
+		const external = modes.filter(({ mode }) => mode !== 'active');
+		const counts = groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ');
+		return [`${counts}; another system must submit for ${namesOf(external)}`];
+	}
+	return groups.map((rows) => {
+		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : MODES[rows[0].mode];
+		return `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}${meaning}`;
+	});
+}
+
+/** A summary lists the connections that need attention first, and gives those with the same kind and state one line. */
+function connectionGroups<Row extends Connection>(rows: readonly Row[], brief: boolean, kindOf: (row: Row) => string): [Row, ...Row[]][] {
+	if (!brief) return rows.map((row) => [row]);
+	const failingFirst = rows.toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'));
+	return alike(failingFirst, (row) => `${kindOf(row)} ${stateText(row)}`);
+}
+
+function nodesText(rows: readonly Connection[]): string {
+	const nodes = [...new Set(rows.map(({ node }) => node))];
+	return nodes.length > 3 ? countOf(nodes.length, 'node') : nodes.join(', ');
+}
+
+function fullNodeLines({ fullNodes = [] }: StatusReport, brief: boolean): readonly string[] {
+	return connectionGroups(fullNodes, brief, () => '').map((rows) => {
+		const urls = new Set(rows.map(({ url }) => url)).size;
+		return safeText(`${urls === 1 ? rows[0].url : `${urls} URLs`} on ${nodesText(rows)}: ${stateText(rows[0])}`);
+	});
+}
+
+function adapterLines({ adapters = [] }: StatusReport, wallMs: number, scope: Scope, brief: boolean): readonly string[] {
+	const chosen = adapters.filter(({ miners }) => !miners?.length || inScope(miners.map((miner) => ({ miner })), scope).length > 0);
+	return connectionGroups(chosen, brief, ({ caller }) => caller).map((rows) => {
+		const [first] = rows;
+		if (rows.length === 1) return adapterText(first, wallMs);
+		const name = countOf(rows.length, `${first.caller} adapter`);
+		const miners = rows.some((row) => row.miners === null) ? null : [...new Set(rows.flatMap((row) => row.miners ?? []))];
+		const lastRequestWallMs = Math.max(...rows.map((row) => row.lastRequestWallMs ?? 0)) || null;
+		return adapterText({ ...first, name, node: nodesText(rows), miners, lastRequestWallMs }, wallMs);
 	});
 }
 
@@ -79,7 +126,7 @@ function adapterText(adapter: AdapterRow, wallMs: number): string {
 	const request =
 		last === null ? 'no request since the start' : `last request ${duration(Math.max(0, wallMs - last))} ago`;
 	return safeText(
-		`${name} on ${node}${miners === null ? '' : ` for ${miners.join(', ')}`}: ${stateText(adapter)}, ${request}`,
+		`${name} on ${node}${miners === null ? '' : ` for ${minersText(miners)}`}: ${stateText(adapter)}, ${request}`,
 	);
 }
 

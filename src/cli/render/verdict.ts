@@ -2,17 +2,59 @@
 import { styleText } from 'node:util';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, powerText } from '../../domain/text.ts';
+import { fixFor } from '../../node/monitoring/alerts/group.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
+import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
+/** Worst first. */
 const STATES = {
-	safe: { text: 'safe', style: 'green' },
 	'at-risk': { text: 'AT RISK', style: 'red' },
 	unknown: { text: 'unknown', style: 'yellow' },
+	safe: { text: 'safe', style: 'green' },
 } as const;
+/** The causes that a summary names for each state. */
+const CAUSES_NAMED = 2;
 
-/** One line per miner. Nodes before release 0.4 report no verdicts. */
-export function renderVerdicts(verdicts: readonly Verdict[] = []): readonly string[] {
-	return verdicts.map((verdict) => styleText(STATES[verdict.state].style, verdictText(verdict)));
+/** Nodes before release 0.4 report no verdicts. */
+export function renderVerdicts(verdicts: readonly Verdict[] = [], scope: Scope = {}): readonly string[] {
+	return shownVerdicts(verdicts, scope).map(verdictLine);
+}
+
+/** One for each chosen miner. In a summary, the miners with one cause share a verdict, whose `miner` names them all. */
+export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): readonly Verdict[] {
+	if (!isBrief(scope, verdicts.length)) return inScope(verdicts, scope);
+	const soonestFirst = verdicts.toSorted((a, b) => (a.leftMs ?? Number.MAX_VALUE) - (b.leftMs ?? Number.MAX_VALUE));
+	return Object.keys(STATES).flatMap((wanted) => {
+		const groups = alike(
+			soonestFirst.filter(({ state }) => state === wanted),
+			({ state, cause, causes, requestsOnly }) => (state === 'safe' ? requestsOnly : (causes[0] ?? cause)),
+		);
+		if (groups.length <= CAUSES_NAMED + 1) return groups.map(merged);
+		const rest = groups.slice(CAUSES_NAMED).flat();
+		const reason = `Other alarms or doubts: ${[...new Set(rest.map(({ cause }) => cause))].join(', ')}.`;
+		return [...groups.slice(0, CAUSES_NAMED).map(merged), { ...merged(rest), reason, advice: null }];
+	});
+}
+
+function merged(group: readonly Verdict[]): Verdict {
+	const first = group[0] as Verdict;
+	if (group.length === 1) return first;
+	const ages = group.flatMap(({ evidenceAgeMs }) => evidenceAgeMs ?? []);
+	const isAlike = group.every(({ reason }) => reason === first.reason);
+	const example = first.state === 'safe' ? 'Each has a tested path.' : `For example: ${first.reason}`;
+	return {
+		...first,
+		miner: namesOf(group.toSorted((a, b) => a.miner.localeCompare(b.miner, 'en', { numeric: true }))),
+		reason: isAlike ? first.reason : example,
+		advice: first.advice && (fixFor(group.map(({ advice }) => advice ?? '')) ?? first.advice),
+		powerBytes: total(group, ({ powerBytes }) => powerBytes ?? 0) || null,
+		evidenceAgeMs: ages.length === 0 ? null : Math.max(...ages),
+		warnings: [...new Set(group.flatMap(({ warnings }) => warnings))],
+	};
+}
+
+export function verdictLine(verdict: Verdict): string {
+	return styleText(STATES[verdict.state].style, verdictText(verdict));
 }
 
 export function verdictText(verdict: Verdict): string {

@@ -28,6 +28,8 @@ export interface AlarmListener {
 export class NodeAlarms {
 	readonly #listener: AlarmListener;
 	readonly #active = new Map<NodeAlarmCode, Map<string, AnyAlarm>>();
+	/** By code: a lower bound on the alarms that exceed the limit. */
+	readonly #omitted = new Map<NodeAlarmCode, number>();
 
 	constructor(listener: AlarmListener) {
 		this.#listener = listener;
@@ -37,14 +39,19 @@ export class NodeAlarms {
 	raise(code: NodeAlarmCode, subject: string, facts: AlarmFacts): void {
 		const bySubject = this.#active.get(code) ?? new Map<string, AnyAlarm>();
 		const isNew = !bySubject.has(subject);
-		if (isNew && bySubject.size >= limits.alarms) return;
+		if (isNew && bySubject.size >= limits.alarms) {
+this.#omitted.set(code, this.#omitted.get(code) || 1);
+return;
+}
 		const alarm = { code, subject, facts };
 		this.#active.set(code, bySubject.set(subject, alarm));
 		if (isNew) this.#listener.alarm(alarm);
 	}
 
 	clear(code: NodeAlarmCode, subject: string): void {
-		if (this.#active.get(code)?.delete(subject)) this.#listener.alarmCleared(code, subject);
+		if (!this.#active.get(code)?.delete(subject)) return;
+this.#omitted.delete(code);
+this.#listener.alarmCleared(code, subject);
 	}
 
 	/** Raises `code` for the given subjects and clears it for all others. */
@@ -53,10 +60,17 @@ export class NodeAlarms {
 			if (!bySubject.has(subject)) this.clear(code, subject);
 		}
 		for (const [subject, facts] of bySubject) this.raise(code, subject, facts);
+this.#omitted.set(code, Math.max(0, bySubject.size - limits.alarms));
 	}
 
+	/** The first alarm of a code that exceeds the limit has the fact `omitted`. */
 	list(): readonly AnyAlarm[] {
-		return [...this.#active.values()].flatMap((bySubject) => [...bySubject.values()]);
+		return [...this.#active].flatMap(([code, bySubject]) => {
+			const omitted = this.#omitted.get(code);
+			return [...bySubject.values()].map((alarm, index) =>
+				omitted && index === 0 ? { ...alarm, facts: { ...alarm.facts, omitted } } : alarm,
+			);
+		});
 	}
 }
 

@@ -43,6 +43,8 @@ export const incidentSchema = z.object({
 	/** Raw power. */
 	powerBytes: z.number().optional(),
 	epochsLeft: z.number().optional(),
+	/** The number of further incidents with this code that a limit keeps out of the list. */
+	omitted: z.number().optional(),
 	/** The miners whose verdict it may put at risk. Absent until a verdict has considered it. */
 	endangers: z.array(text).max(limits.rosterMiners).optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
@@ -129,6 +131,7 @@ function figuresOf(group: readonly AnyAlarm[], nameOf: (id: string) => string): 
 		...(deadline !== undefined && { deadline }),
 		...(count.length > 0 && { count: sum(count) }),
 		...(powerBytes.length > 0 && { powerBytes: sum(powerBytes) }),
+		...(numbers('omitted').length > 0 && { omitted: sum(numbers('omitted')) }),
 		...(epochsLeft.length > 0 && { epochsLeft: Math.min(...epochsLeft) }),
 	};
 }
@@ -158,10 +161,28 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 	const sorted = reports.toSorted(
 		(a, b) => a.severity.localeCompare(b.severity) || isEvent(a) - isEvent(b) || a.sinceWallMs - b.sinceWallMs,
 	);
-	return [...Map.groupBy(sorted, ({ id }) => id).values()].slice(0, limits.incidents).map((group) => ({
+	const merged = [...Map.groupBy(sorted, ({ id }) => id).values()].map((group) => ({
 		...(group[0] as Incident),
 		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
 	}));
+	return merged.length > limits.incidents ? fairShare(merged, (all) => all.slice(0, limits.incidents)) : merged;
+}
+
+/**
+ * Shortens a list with `cut`, which keeps a prefix. The codes take turns, so that a flood of one alarm hides no other.
+ * The first incident of each code counts those that are left out.
+ */
+export function fairShare(incidents: readonly Incident[], cut: (all: Incident[]) => readonly Incident[]): Incident[] {
+	const byCode = Map.groupBy(incidents, ({ code }) => code);
+	const turns = [...byCode.values()].flatMap((all) => all.map((incident, turn) => ({ incident, turn })));
+	const kept = new Set(cut(turns.sort((a, b) => a.turn - b.turn).map(({ incident }) => incident)));
+	return incidents.flatMap((incident) => {
+		if (!kept.has(incident)) return [];
+		const all = byCode.get(incident.code) ?? [];
+		const lost = incident === all[0] ? all.filter((one) => !kept.has(one)) : [];
+		const omitted = lost.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
+		return lost.length === 0 ? incident : { ...incident, omitted };
+	});
 }
 
 /** One line that says what is wrong and where. */

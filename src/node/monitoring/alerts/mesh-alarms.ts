@@ -11,7 +11,7 @@ import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import { explain } from './causes.ts';
 import type { Delays } from './delays.ts';
 import { brokenBy, componentOf, endingOf } from './faults.ts';
-import { fitStatement, type Incident, incidentSchema, incidentsOf, mergeIncidents } from './incident.ts';
+import { fairShare, fitStatement, type Incident, incidentSchema, incidentsOf, mergeIncidents } from './incident.ts';
 import { judged, type VerdictSource } from './verdicts.ts';
 
 const reportSchema = z.object({
@@ -189,7 +189,7 @@ export class MeshAlarms {
 
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
-		const incidents = fitStatement(report.incidents.filter(({ code }) => !UNSHARED.includes(code)));
+		const incidents = fairShare(report.incidents.filter(({ code }) => !UNSHARED.includes(code)), fitStatement);
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < limits.incidentUpdateMs) return;
 		this.#published = { key, atMs: clock.now() };

@@ -1,8 +1,9 @@
 /** What a receiver is told about one fault, and its text. */
 import { limits } from '../../../domain/limits.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
-import { membersAtFault, stoppedRoles } from './faults.ts';
-import { sectorsOf } from './group.ts';
+import { membersAtFault, minersOf, stoppedRoles } from './faults.ts';
+import { fixOf, sectorsOf } from './group.ts';
 import { headline, type Incident } from './incident.ts';
 import type { MinerVerdict } from './verdicts.ts';
 
@@ -21,7 +22,7 @@ export interface Notification {
 	readonly verdicts?: readonly MinerVerdict[];
 }
 
-/** Adds the verdicts of the affected miners. Their power and time left replace the incident's own. */
+/** Adds the verdicts of the affected miners. Their power and time left replace the incident's own, and the fix covers them all. */
 export function withVerdicts(notification: Notification, all: readonly MinerVerdict[]): Notification {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
@@ -35,7 +36,7 @@ export function withVerdicts(notification: Notification, all: readonly MinerVerd
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
-	return { ...notification, incident: { ...incident, ...figures }, verdicts };
+	return { ...notification, incident: { ...incident, ...figures, fix: fixOf({ cause: incident, consequences }) }, verdicts };
 }
 
 export function notificationText(notification: Notification): string {
@@ -58,31 +59,58 @@ export function bodyLines({ incident, cause, consequences = [], grownTo, verdict
 		// Such a fault names no member, and others may not have it.
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
-		...verdicts.slice(0, limits.alertConsequences).map(verdictLine),
+		...omittedLines([incident, ...consequences]),
+...verdictLines(verdicts),
 		...consequenceLines('Also', consequences),
 	].filter((line) => line !== '');
 }
 
 function consequenceLines(label: string, consequences: readonly Incident[]): string[] {
-	const more = consequences.length - limits.alertConsequences;
-	const lines = consequences.slice(0, limits.alertConsequences).map((one) => `${label}: ${consequenceText(one)}`);
-	return more > 0 ? [...lines, `${label}: ${more} more, which \`poster-node alerts\` lists.`] : lines;
+	return consequenceGroups(consequences).map((group) => `${label}: ${consequenceText(group)}`);
 }
 
-/** A held proof has a time limit and a command of its own, so it is shown in full. */
-export function consequenceText(incident: Incident): string {
-	if (incident.code === 'proof-held') return `${headline(incident)}. ${incident.detail} ${incident.fix}`;
-	const sectors = sectorsOf([incident]);
-	return headline(incident) + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
+/** The consequences for each line: one by one if they are few, and otherwise by code. */
+export function consequenceGroups(consequences: readonly Incident[]): Incident[][] {
+	const isFew = consequences.length <= limits.alertConsequences;
+	return [...Map.groupBy(consequences, ({ id, code }) => (isFew ? id : code)).values()];
 }
 
-function verdictLine({ miner, state, powerBytes, leftMs, requestsOnly }: MinerVerdict): string {
-	if (state === 'safe' && requestsOnly) return `The mesh can still serve the requests of ${miner}.`;
-	if (state !== 'at-risk')
-		return state === 'safe' ? `${miner} is still safe.` : `It is unknown whether ${miner} is safe.`;
-	const figures = [
-		...(!powerBytes ? [] : [`${powerText(powerBytes)} of power`]),
-		...(leftMs === null ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
-	];
-	return `${miner} is at risk${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
+/** Describes incidents of one code. A held proof has a time limit and a command of its own, so it is shown in full. */
+export function consequenceText(incidents: readonly Incident[]): string {
+	const [first, ...others] = incidents as [Incident, ...Incident[]];
+	const miners = [...new Set(incidents.flatMap((one) => minersOf(one) ?? []))].sort();
+	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.subject.startsWith('f0'));
+	const more = others.length > 0 ? `, and ${others.length} more` : '';
+	const head = isByMiner ? `${first.summary}: ${minersText(miners)}` : headline(first) + more;
+	if (first.code === 'proof-held') return `${head}. ${first.detail} ${fixOf({ cause: first, consequences: others })}`;
+	const sectors = sectorsOf(incidents);
+	return head + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
+}
+
+/** Says which alarms exceed the limits of the lists. */
+export function omittedLines(incidents: readonly Incident[]): string[] {
+	const counts = [...Map.groupBy(incidents, ({ code }) => code)].flatMap(([code, all]) => {
+		const count = all.reduce((sum, { omitted = 0 }) => sum + omitted, 0);
+		return count > 0 ? `${count} more ${code}` : [];
+	});
+	return counts.length === 0 ? [] : [`Too many alarms to list: at least ${counts.join(', ')}.`];
+}
+
+/** One line for each state. */
+function verdictLines(verdicts: readonly MinerVerdict[]): string[] {
+	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
+	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) => (state === 'safe' && requestsOnly ? 'ready' : state));
+	return [...groups].map(([state, group]) => {
+		const miners = minersText(group.map(({ miner }) => miner));
+		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
+		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
+		if (state !== 'at-risk') return state === 'safe' ? `${subject} still safe.` : `It is unknown whether ${subject} safe.`;
+		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
+		const figures = [
+			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
+			...(leftMs === Infinity ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
+		];
+		return `${subject} at risk${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
+	});
 }

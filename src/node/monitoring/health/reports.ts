@@ -6,6 +6,7 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { mapAtMost } from '../../../ports/semaphore.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
@@ -93,19 +94,19 @@ export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefin
 /** Reads one miner or all at the head. Rejects only if none can be read. */
 export async function readMiners(health: HealthMonitor, wanted: ActorId | undefined): Promise<MinersReport> {
 	const { members } = health.ports;
-	const reads: ResponseOf<typeof MINER>[] = [];
-	const failures: [ActorId, PosterError][] = [];
-	for (const miner of wanted === undefined ? members.miners() : [chooseMiner(members.miners(), wanted)]) {
-		const read = await health.ask(MINER, { miner, fresh: true }).catch(expected);
-		if (read instanceof PosterError) failures.push([miner, read]);
-		else reads.push(read);
-	}
-	if (reads.length === 0 && failures[0] !== undefined) throw failures[0][1];
+	const miners = wanted === undefined ? members.miners() : [chooseMiner(members.miners(), wanted)];
+	const answers = await mapAtMost(limits.reportRequests, miners, async (miner) => ({
+		miner,
+		read: await health.ask(MINER, { miner, fresh: true }).catch(expected),
+	}));
+	const reads = answers.flatMap(({ read }) => (read instanceof PosterError ? [] : read));
+	const failures = answers.flatMap(({ miner, read }) => (read instanceof PosterError ? { miner, error: read } : []));
+	if (reads.length === 0 && failures[0] !== undefined) throw failures[0].error;
 	return {
 		epochMs: reads[0]?.epochMs ?? members.epochMs(),
 		chainStalled: reads.some(({ alarms }) => alarms.some(({ code }) => code === 'chain-stalled')),
 		miners: reads.map(({ summary }) => summary),
-		errors: failures.map(([miner, { message }]) => ({ miner: minerAddress(miner), message })),
+		errors: failures.map(({ miner, error }) => ({ miner: minerAddress(miner), message: error.message })),
 	};
 }
 

@@ -3,6 +3,7 @@ import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import type { DeadlineSummary, MinerSummary } from '../health/api.ts';
 import type { Member } from '../inventory/members.ts';
 import { holdersOf, sectorsLostWith, sharedSectors } from '../path/holders.ts';
@@ -154,7 +155,7 @@ export function requireDeadlines({ epoch, miners, summaries }: Situation, except
 		(miner) => !except.includes(miner) && (epoch < 0 || !summaries.some(({ minerId }) => minerId === miner)),
 	);
 	if (unread.length === 0) return;
-	throw new PosterError('plan-no-deadlines', `the deadlines of ${unread.map(minerAddress).join(', ')} are not known`, {
+	throw new PosterError('plan-no-deadlines', `the deadlines of ${minersText(unread.map(minerAddress))} are not known`, {
 		advice: 'A chain node of this release must read them first. Check `poster-node nodes` and `poster-node status`.',
 	});
 }

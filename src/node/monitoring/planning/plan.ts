@@ -6,7 +6,7 @@ import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
 import { lossOf } from './loss.ts';
 import { PlannedPath, seriousAlarms } from './planned-path.ts';
-import type { Misfit, Problem } from './problems.ts';
+import { type Misfit, type Problem, tightestFirst } from './problems.ts';
 
 export interface PlanRequest {
 	/** A member's name or peer id, optionally followed by `/` and one of its slots. */
@@ -86,10 +86,7 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 			problems,
 		};
 	});
-	const spareOf = ({ spareMs }: PlannedDeadline): number => spareMs ?? -Number.MAX_VALUE;
-	const [tightest = null] = deadlines
-		.filter(({ partitions }) => partitions > 0)
-		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
+	const [tightest = null] = tightestFirst(deadlines);
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
 	const attached = onRequest

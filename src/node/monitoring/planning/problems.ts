@@ -45,3 +45,11 @@ export function whyNot({ problems, lostSectors, slowStorage }: Misfit): string {
 export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly string[] {
 	return [...new Set(misfits.flatMap(({ problems }) => problems.map((problem) => PROBLEMS[problem].fix)))];
 }
+
+/** The deadlines that have partitions: first those that do not fit, then by the time to spare. */
+export function tightestFirst<Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null }>(deadlines: readonly Row[]): Row[] {
+	const spareOf = ({ spareMs }: Row): number => spareMs ?? -Number.MAX_VALUE;
+	return deadlines
+		.filter(({ partitions }) => partitions > 0)
+		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
+}
