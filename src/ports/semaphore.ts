@@ -41,7 +41,11 @@ export class Semaphore {
 }
 
 /** As `Promise.all` over `items.map(run)`, with at most `count` calls running. No call starts after a failure. */
-export async function mapAtMost<Item, Result>(count: number, items: readonly Item[], run: (item: Item) => Promise<Result>): Promise<Result[]> {
+export async function mapAtMost<Item, Result>(
+	count: number,
+	items: readonly Item[],
+	run: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
 	const results: Result[] = [];
 	// The workers share one generator, which ends for all of them when one throws.
 	const queue = (function* () {

@@ -8,7 +8,14 @@ import { mapAtMost } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';
-import { type FaultRow, renderDeadline, renderDeadlines, renderFaults, renderFleetDeadlines, renderFleetFaults } from '../render/deadlines.ts';
+import {
+	type FaultRow,
+	renderDeadline,
+	renderDeadlines,
+	renderFaults,
+	renderFleetDeadlines,
+	renderFleetFaults,
+} from '../render/deadlines.ts';
 import { alike, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
 
 export interface MinerOptions extends CommonOptions {

@@ -9,7 +9,14 @@ import { mapAtMost } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printRemark, printResult } from '../output.ts';
 import { isBrief } from '../render/fleet.ts';
-import { renderCoverage, renderFleetCoverage, renderFleetSelection, renderLocations, renderSelection, type Selection } from '../render/sectors.ts';
+import {
+	renderCoverage,
+	renderFleetCoverage,
+	renderFleetSelection,
+	renderLocations,
+	renderSelection,
+	type Selection,
+} from '../render/sectors.ts';
 import { connectAndRead, type ReportOptions } from './deadlines.ts';
 
 export interface SectorsOptions extends ReportOptions {
@@ -23,7 +30,8 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 	const [node, { miners, errors, epochMs }] = await connectAndRead(options);
 	const filter = filterOf(options);
 	const brief = isBrief(options, miners.length);
-	const print = <Row>(rows: readonly Row[], text: () => string): void => printResult(options.json, { miners: rows, errors }, text);
+	const print = <Row>(rows: readonly Row[], text: () => string): void =>
+		printResult(options.json, { miners: rows, errors }, text);
 	if (numbers.length > 0) {
 		const found = await askEach(miners, (summary) => locate(node, summary, numbers));
 		return print(found, () => {
@@ -41,11 +49,16 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 		);
 	}
 	const found = await askEach(miners, (summary) => select(node, summary, filter));
-	print(found, () => (brief ? renderFleetSelection(found, filter) : found.map((one) => renderSelection(one, filter)).join('\n\n')));
+	print(found, () =>
+		brief ? renderFleetSelection(found, filter) : found.map((one) => renderSelection(one, filter)).join('\n\n'),
+	);
 }
 
 /** A member that is restricted to some miners still shows those. */
-async function askEach<Answer>(miners: readonly MinerSummary[], ask: (summary: MinerSummary) => Promise<Answer>): Promise<readonly Answer[]> {
+async function askEach<Answer>(
+	miners: readonly MinerSummary[],
+	ask: (summary: MinerSummary) => Promise<Answer>,
+): Promise<readonly Answer[]> {
 	const answers = await mapAtMost(limits.reportRequests, miners, (summary) =>
 		ask(summary).catch((error: unknown) => {
 			if (isPosterError(error, 'locate-refused', 'select-refused')) return error;

@@ -45,7 +45,7 @@ export function addMaintenanceCommands(root: Command): void {
 		'plan',
 		'plan --lose prover-2 --add 5PiB',
 	]);
-withScope(plan, 'the miner that --add applies to (default: the largest), or else the miners to show')
+	withScope(plan, 'the miner that --add applies to (default: the largest), or else the miners to show')
 		.option('--lose <node>', 'plan without this member, or without one of its slots, such as gpu-1/gpu-0', onlyOnce)
 		.option('--add <size>', 'plan with this much more raw storage', addedBytes)
 		.action(async (options) => (await import('../commands/reports.ts')).plan(options));

@@ -23,7 +23,11 @@ export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
 }
 
 /** The incidents that concern the chosen miners. */
-export function incidentsIn(incidents: readonly Incident[], verdicts: readonly Verdict[], scope: Scope): readonly Incident[] {
+export function incidentsIn(
+	incidents: readonly Incident[],
+	verdicts: readonly Verdict[],
+	scope: Scope,
+): readonly Incident[] {
 	if (!scope.miner?.length) return incidents;
 	const ids = new Set(inScope(verdicts, scope).flatMap(({ causes, warnings }) => [...causes, ...warnings]));
 	return incidents.filter(({ id }) => ids.has(id));

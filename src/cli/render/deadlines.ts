@@ -45,12 +45,17 @@ function sectorsText(miners: readonly Totals[], where: (key: 'faulty' | 'atRisk'
 	const power = (key: 'live' | 'faulty'): string => powerText(total(miners, (miner) => miner[key] * miner.sectorSize));
 	const [live, faulty, atRisk] = [count('live'), count('faulty'), count('atRisk')];
 	const share = `${((100 * faulty) / live).toFixed(2)}%, ${power('faulty')}`;
-	const faults = faulty === 0 ? 'no faults' : `${faulty} FAULTY (${share})${where('faulty')}, ${count('recovering')} recovering`;
+	const faults =
+		faulty === 0 ? 'no faults' : `${faulty} FAULTY (${share})${where('faulty')}, ${count('recovering')} recovering`;
 	return `${live} live sectors (${power('live')}), ${faults}${atRisk > 0 ? `, ${atRisk} AT RISK${where('atRisk')}` : ''}`;
 }
 
 /** A titled table of the first rows, followed by an empty line. Nothing without a row. */
-export function firstRows<Row>(title: string, columns: readonly Column<Row>[], rows: readonly Row[]): readonly string[] {
+export function firstRows<Row>(
+	title: string,
+	columns: readonly Column<Row>[],
+	rows: readonly Row[],
+): readonly string[] {
 	const part = rows.length > ROWS_SHOWN ? ` (${ROWS_SHOWN} of ${rows.length})` : '';
 	return rows.length === 0 ? [] : [`${title}${part}:`, renderTable(columns, rows.slice(0, ROWS_SHOWN)), ''];
 }
@@ -119,7 +124,7 @@ export function renderDeadlines(summary: MinerSummary, epochMs: number): string 
 	const { epoch, periodStart, provingPeriod, currentDeadline } = summary;
 	const when = timeOf(summary, epochMs);
 	const columns: readonly Column<DeadlineSummary>[] = [
-...countColumns(() => summary),
+		...countColumns(() => summary),
 		textColumn('Opens', (row) =>
 			row.index === currentDeadline ? { text: `${row.open} (current)`, style: 'bold' } : when(row.open),
 		),

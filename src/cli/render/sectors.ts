@@ -68,12 +68,17 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 		numberColumn('Unavailable', (rows) => rows.filter(({ problem }) => problem !== null).length),
 		numberColumn('Sectors', (rows) => total(rows, ({ sectors }) => sectors)),
 		numberColumn('Lost if it dies', ([{ node }]) => total(miners, (miner) => soleSectors(miner, node))),
-		numberColumn('Slowest read ms', (rows) => rounded(Math.max(...rows.map(({ speed }) => speed?.readMs ?? 0)) || undefined)),
+		numberColumn('Slowest read ms', (rows) =>
+			rounded(Math.max(...rows.map(({ speed }) => speed?.readMs ?? 0)) || undefined),
+		),
 	];
 	const unchecked = miners.filter(({ live, precheck }) => live > 0 && precheck === undefined);
 	const behind = miners.filter(({ precheck }) => precheck?.behind);
 	const precheck = [
-		`Pre-checked recently: ${total(miners, (miner) => miner.precheck?.checked ?? 0)} of ${countOf(total(miners, ({ live }) => live), 'live sector')}.`,
+		`Pre-checked recently: ${total(miners, (miner) => miner.precheck?.checked ?? 0)} of ${countOf(
+			total(miners, ({ live }) => live),
+			'live sector',
+		)}.`,
 		behind.length > 0 ? `The pre-check is behind for ${namesOf(behind)}.` : [],
 		unchecked.length > 0 ? `No recent pre-check is known for ${namesOf(unchecked)}.` : [],
 	];
@@ -82,7 +87,11 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 		copiesText(miners),
 		precheck.flat().join(' '),
 		'',
-		...firstRows('Unavailable paths', pathColumns, paths.filter(({ problem }) => problem !== null)),
+		...firstRows(
+			'Unavailable paths',
+			pathColumns,
+			paths.filter(({ problem }) => problem !== null),
+		),
 		...firstRows('Storage nodes', nodeColumns, nodes),
 		DETAIL_HINT,
 	].join('\n');
@@ -127,7 +136,10 @@ export function renderLocations(sectors: readonly (SectorLocation & { readonly m
 /** One row for each miner that has such sectors, the most power first. */
 export function renderFleetSelection(miners: readonly Selection[], filter: SectorFilter): string {
 	const rows = miners.filter(({ count }) => count > 0).sort((a, b) => b.powerBytes - a.powerBytes);
-	const sectors = countOf(total(rows, ({ count }) => count), 'sector');
+	const sectors = countOf(
+		total(rows, ({ count }) => count),
+		'sector',
+	);
 	const head = `${countOf(miners.length, 'miner')}: ${sectors} (${powerText(total(rows, (row) => row.powerBytes))}) ${filterText(filter)}`;
 	const columns: readonly Column<Selection>[] = [
 		textColumn('Miner', (row) => row.miner),
@@ -143,7 +155,10 @@ function filterText(filter: SectorFilter): string {
 	return filter === 'no-holder' ? 'without a usable copy' : 'with only one copy';
 }
 
-export function renderSelection({ miner, count, powerBytes, deadlines: rows }: Selection, filter: SectorFilter): string {
+export function renderSelection(
+	{ miner, count, powerBytes, deadlines: rows }: Selection,
+	filter: SectorFilter,
+): string {
 	const head = `${miner}: ${countOf(count, 'sector')} (${powerText(powerBytes)}) ${filterText(filter)}`;
 	const columns: readonly Column<SelectedSectors>[] = [
 		numberColumn('Deadline', (row) => row.deadline),

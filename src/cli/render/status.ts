@@ -1,7 +1,7 @@
 /** The text of `poster-node status`. */
 
-import type { MinerMode } from '../../domain/mode.ts';
 import { minersText } from '../../domain/miner-list.ts';
+import type { MinerMode } from '../../domain/mode.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, epochText } from '../../domain/text.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
@@ -91,7 +91,11 @@ function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief
 }
 
 /** A summary lists the connections that need attention first, and gives those with the same kind and state one line. */
-function connectionGroups<Row extends Connection>(rows: readonly Row[], brief: boolean, kindOf: (row: Row) => string): [Row, ...Row[]][] {
+function connectionGroups<Row extends Connection>(
+	rows: readonly Row[],
+	brief: boolean,
+	kindOf: (row: Row) => string,
+): [Row, ...Row[]][] {
 	if (!brief) return rows.map((row) => [row]);
 	const failingFirst = rows.toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'));
 	return alike(failingFirst, (row) => `${kindOf(row)} ${stateText(row)}`);
@@ -109,13 +113,27 @@ function fullNodeLines({ fullNodes = [] }: StatusReport, brief: boolean): readon
 	});
 }
 
-function adapterLines({ adapters = [] }: StatusReport, wallMs: number, scope: Scope, brief: boolean): readonly string[] {
-	const chosen = adapters.filter(({ miners }) => !miners?.length || inScope(miners.map((miner) => ({ miner })), scope).length > 0);
+function adapterLines(
+	{ adapters = [] }: StatusReport,
+	wallMs: number,
+	scope: Scope,
+	brief: boolean,
+): readonly string[] {
+	const chosen = adapters.filter(
+		({ miners }) =>
+			!miners?.length ||
+			inScope(
+				miners.map((miner) => ({ miner })),
+				scope,
+			).length > 0,
+	);
 	return connectionGroups(chosen, brief, ({ caller }) => caller).map((rows) => {
 		const [first] = rows;
 		if (rows.length === 1) return adapterText(first, wallMs);
 		const name = countOf(rows.length, `${first.caller} adapter`);
-		const miners = rows.some((row) => row.miners === null) ? null : [...new Set(rows.flatMap((row) => row.miners ?? []))];
+		const miners = rows.some((row) => row.miners === null)
+			? null
+			: [...new Set(rows.flatMap((row) => row.miners ?? []))];
 		const lastRequestWallMs = Math.max(...rows.map((row) => row.lastRequestWallMs ?? 0)) || null;
 		return adapterText({ ...first, name, node: nodesText(rows), miners, lastRequestWallMs }, wallMs);
 	});

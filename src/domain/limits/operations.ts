@@ -75,7 +75,7 @@ export const operationLimits = {
 	/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
 	planAlarmEpochs: 6,
 	planAlarmMs: 6_000,
-	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. */
+	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. At least one epoch. */
 	planReuseMs: 10_000,
 	/** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
 	planGatherMs: 60_000,

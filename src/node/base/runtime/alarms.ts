@@ -40,9 +40,9 @@ export class NodeAlarms {
 		const bySubject = this.#active.get(code) ?? new Map<string, AnyAlarm>();
 		const isNew = !bySubject.has(subject);
 		if (isNew && bySubject.size >= limits.alarms) {
-this.#omitted.set(code, this.#omitted.get(code) || 1);
-return;
-}
+			this.#omitted.set(code, this.#omitted.get(code) || 1);
+			return;
+		}
 		const alarm = { code, subject, facts };
 		this.#active.set(code, bySubject.set(subject, alarm));
 		if (isNew) this.#listener.alarm(alarm);
@@ -50,8 +50,8 @@ return;
 
 	clear(code: NodeAlarmCode, subject: string): void {
 		if (!this.#active.get(code)?.delete(subject)) return;
-this.#omitted.delete(code);
-this.#listener.alarmCleared(code, subject);
+		this.#omitted.delete(code);
+		this.#listener.alarmCleared(code, subject);
 	}
 
 	/** Raises `code` for the given subjects and clears it for all others. */
@@ -60,7 +60,7 @@ this.#listener.alarmCleared(code, subject);
 			if (!bySubject.has(subject)) this.clear(code, subject);
 		}
 		for (const [subject, facts] of bySubject) this.raise(code, subject, facts);
-this.#omitted.set(code, Math.max(0, bySubject.size - limits.alarms));
+		this.#omitted.set(code, Math.max(0, bySubject.size - limits.alarms));
 	}
 
 	/** The first alarm of a code that exceeds the limit has the fact `omitted`. */

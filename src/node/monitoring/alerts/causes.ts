@@ -110,6 +110,17 @@ function upstreamOf(incident: Incident): readonly (Component | null)[] {
 	return [...new Set(['member', ...uses, ...follows, component] as const)];
 }
 
+/** A cheap test that every relation implies. A lost file server has hundreds of incidents, and this spares most pairs. */
+function mayExplain(effect: Incident, component: Component | null): (cause: Incident) => boolean {
+	const [dependent, miners] = [componentOf(effect), minersOf(effect)];
+	const needsPath = component === 'path' && !(dependent !== null && COMPONENTS[dependent].follows?.includes('path'));
+	const paths = needsPath ? effect.path?.split(',') : undefined;
+	return (cause) => {
+		if (cause.code === effect.code) return cause.causedBy === undefined;
+		return component === 'member' || (paths?.includes(cause.subject) !== false && overlap(miners, minersOf(cause)));
+	};
+}
+
 /** True if the incident can show before its cause. */
 export function mayBeEffect(incident: Incident): boolean {
 	const component = componentOf(incident);
@@ -142,9 +153,10 @@ export function explain(
 	const byComponent = Map.groupBy(causes, componentOf);
 	// A lost block names its own cause, which the request's record shows.
 	for (const effect of ordered.filter((one) => isOpen(one) && one.code !== 'block-lost')) {
-		const candidates = upstreamOf(effect).flatMap((component) => byComponent.get(component) ?? []);
+		const candidates = upstreamOf(effect).flatMap((component) =>
+			(byComponent.get(component) ?? []).filter(mayExplain(effect, component)),
+		);
 		const pairs = candidates.flatMap((cause): Pair | never[] => {
-			if (cause.code === effect.code && cause.causedBy !== undefined) return [];
 			const [root, gapMs] = [rootOf(cause), effect.sinceWallMs - cause.sinceWallMs];
 			if (root === effect || !byId.has(root.id) || gapMs < -slackMs(effect, cause, delays)) return [];
 			return { effect, cause, gapMs, isTogether: gapMs <= delays.togetherMs, delays };

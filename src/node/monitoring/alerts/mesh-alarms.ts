@@ -189,7 +189,10 @@ export class MeshAlarms {
 
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
-		const incidents = fairShare(report.incidents.filter(({ code }) => !UNSHARED.includes(code)), fitStatement);
+		const incidents = fairShare(
+			report.incidents.filter(({ code }) => !UNSHARED.includes(code)),
+			fitStatement,
+		);
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
 		if (key === this.#published.key && clock.now() - this.#published.atMs < limits.incidentUpdateMs) return;
 		this.#published = { key, atMs: clock.now() };

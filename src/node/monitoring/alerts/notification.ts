@@ -36,7 +36,11 @@ export function withVerdicts(notification: Notification, all: readonly MinerVerd
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
-	return { ...notification, incident: { ...incident, ...figures, fix: fixOf({ cause: incident, consequences }) }, verdicts };
+	return {
+		...notification,
+		incident: { ...incident, ...figures, fix: fixOf({ cause: incident, consequences }) },
+		verdicts,
+	};
 }
 
 export function notificationText(notification: Notification): string {
@@ -60,7 +64,7 @@ export function bodyLines({ incident, cause, consequences = [], grownTo, verdict
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
-...verdictLines(verdicts),
+		...verdictLines(verdicts),
 		...consequenceLines('Also', consequences),
 	].filter((line) => line !== '');
 }
@@ -99,12 +103,15 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 /** One line for each state. */
 function verdictLines(verdicts: readonly MinerVerdict[]): string[] {
 	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
-	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) => (state === 'safe' && requestsOnly ? 'ready' : state));
+	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) =>
+		state === 'safe' && requestsOnly ? 'ready' : state,
+	);
 	return [...groups].map(([state, group]) => {
 		const miners = minersText(group.map(({ miner }) => miner));
 		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
 		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
-		if (state !== 'at-risk') return state === 'safe' ? `${subject} still safe.` : `It is unknown whether ${subject} safe.`;
+		if (state !== 'at-risk')
+			return state === 'safe' ? `${subject} still safe.` : `It is unknown whether ${subject} safe.`;
 		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
 		const figures = [

@@ -20,12 +20,21 @@ export interface VerdictSource {
 	severityOf(incident: string): Severity | undefined;
 }
 
+const ROLES = new WeakMap<MinerVerdict, ReadonlyMap<string, 'cause' | 'warning'>>();
+
+/** The verdict's incidents by id. Every incident is looked up in every verdict. */
+function rolesIn(verdict: MinerVerdict): ReadonlyMap<string, 'cause' | 'warning'> {
+	const roles = ROLES.get(verdict) ?? new Map([...verdict.warnings.map((id) => [id, 'warning'] as const), ...verdict.causes.map((id) => [id, 'cause'] as const)]);
+	ROLES.set(verdict, roles);
+	return roles;
+}
+
 /** Gives the incident the severity and the endangered miners that the verdicts have found. */
 export function judged(incident: Incident, source: VerdictSource): Incident {
 	const { id, severity: raisedSeverity } = incident;
 	const severity = source.severityOf(id) ?? raisedSeverity;
-	const concerned = source.list().filter(({ causes, warnings }) => causes.includes(id) || warnings.includes(id));
-	const endangered = concerned.filter(({ state, causes }) => state === 'unknown' || causes.includes(id));
+	const concerned = source.list().filter((verdict) => rolesIn(verdict).has(id));
+	const endangered = concerned.filter((verdict) => verdict.state === 'unknown' || rolesIn(verdict).get(id) === 'cause');
 	return {
 		...incident,
 		...(severity !== raisedSeverity && { severity, raisedSeverity }),

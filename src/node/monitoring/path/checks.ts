@@ -73,11 +73,11 @@ function split(checks: readonly Check[]): {
 } {
 	const failed = checks.filter((check) => check.state === 'failed');
 	return {
-		ages: checks.flatMap((check) => (check.state === 'passed' ? check.ageMs : [])),
+		ages: checks.filter((check) => check.state === 'passed').map(({ ageMs }) => ageMs),
 		doubts: checks
 			.filter((check) => check.state === 'unknown')
 			.sort((a, b) => DOUBTS.indexOf(a.doubt) - DOUBTS.indexOf(b.doubt)),
-		incidents: [...new Set(failed.flatMap(({ incidents }) => incidents))],
+		incidents: failed.length === 0 ? [] : [...new Set(failed.flatMap(({ incidents }) => incidents))],
 		sectors: failed.map(({ sectors }) => sectors),
 	};
 }

@@ -20,6 +20,8 @@ const ACTIONS: ReadonlyMap<string, (target: string) => string> = new Map([
 /** `wallMs` is this node's time. */
 export function evidenceOf({ name, clockOffsetMs }: Member, outcome: OwedStep, wallMs: number): Check {
 	const { step, target, passed: hasPassed = null, wallMs: ranWallMs = 0, validMs = 0 } = outcome;
+	const ageMs = Math.max(0, wallMs + (clockOffsetMs ?? 0) - ranWallMs);
+	if (hasPassed && ageMs < validMs) return passed(ageMs);
 	const action = ACTIONS.get(step)?.(target) ?? `pass the step ${step}`;
 	const advice = `If this lasts, run \`poster-node doctor\` on ${name} and read its log.`;
 	if (hasPassed === null) {
@@ -27,8 +29,6 @@ export function evidenceOf({ name, clockOffsetMs }: Member, outcome: OwedStep, w
 		return unknown(doubt, `${name} has not yet shown that it can ${action}.`, advice);
 	}
 	if (!hasPassed) return unknown('unconfirmed', `${name} failed to ${action}.`, advice);
-	const ageMs = Math.max(0, wallMs + (clockOffsetMs ?? 0) - ranWallMs);
-	if (ageMs < validMs) return passed(ageMs);
 	return unknown('evidence-stale', `${name} last showed that it can ${action} ${coarseDuration(ageMs)} ago.`, advice);
 }
 

@@ -30,6 +30,7 @@ export interface Caller {
 	readonly verifierFaults: readonly Incident[];
 }
 
+/** A path asks the same questions for each prover and storage node, so it keeps the answers that do not depend on both. */
 export class MinerPath {
 	readonly situation: Situation;
 	readonly miner: ActorId;
@@ -37,13 +38,23 @@ export class MinerPath {
 	readonly summary: MinerSummary | undefined;
 	/** The incidents that concern the miner. */
 	readonly incidents: readonly Incident[];
+	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
+	/** The faults that stop a role of their member. */
+	readonly #stopping: readonly Incident[];
+	readonly #holders: readonly string[] | undefined;
+	readonly #parts = new Map<Role, Map<Member, readonly Check[]>>();
+	#callers: readonly Caller[] | undefined;
 
 	constructor(situation: Situation, miner: ActorId) {
 		this.situation = situation;
 		this.miner = miner;
 		this.address = minerAddress(miner);
 		this.summary = situation.summaries.find(({ minerId }) => minerId === miner);
-		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident));
+		const isOurs = new Map(situation.members.map((member) => [member.name, isAssigned(member, miner)]));
+		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
+		this.#faults = Map.groupBy(this.incidents, brokenBy);
+		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
+		this.#holders = this.summary && holdersOf(this.summary);
 	}
 
 	/** The members that have the role, whether they run or not. */
@@ -54,7 +65,7 @@ export class MinerPath {
 
 	/** The incidents that break a component of this kind. */
 	faults(component: Component, member?: Member): readonly Incident[] {
-		const all = this.incidents.filter((incident) => brokenBy(incident) === component);
+		const all = this.#faults.get(component) ?? [];
 		return member === undefined ? all : all.filter((incident) => hostsOf(incident).includes(member.name));
 	}
 
@@ -68,7 +79,14 @@ export class MinerPath {
 
 	/** All that the member needs for the role, apart from a prover's slots and links. */
 	parts(member: Member, role: Role): readonly Check[] {
-		const stopping = this.incidents.filter(
+		const known = this.#parts.get(role) ?? new Map<Member, readonly Check[]>();
+		const parts = known.get(member) ?? this.#partsOf(member, role);
+		this.#parts.set(role, known.set(member, parts));
+		return parts;
+	}
+
+	#partsOf(member: Member, role: Role): readonly Check[] {
+		const stopping = this.#stopping.filter(
 			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
 		);
 		const broken =
@@ -101,14 +119,14 @@ export class MinerPath {
 	/** The prover's link to each storage node that holds sectors. */
 	links(prover: Member): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = this.#outcomes(prover, 'storage');
-		const names = this.summary && holdersOf(this.summary);
 		const holders = this.situation.members.filter(
 			(member) =>
-				names?.includes(member.name) ??
+				this.#holders?.includes(member.name) ??
 				(isGranted(member, 'storage', this.miner) && outcomes.some(({ target }) => target === member.id)),
 		);
 		return holders.map((holder) => {
-			const outcome = { ...outcomes.find(({ target }) => target === holder.id), step: 'storage', target: holder.name };
+			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
+			const outcome = { step: 'storage', target: holder.name, passed, wallMs, validMs };
 			return { holder, check: failedBy(this.#cut(prover, holder)) ?? this.#judge(prover, outcome) };
 		});
 	}
@@ -122,6 +140,11 @@ export class MinerPath {
 
 	/** Only the callers on which the miner depends. A mesh that submits needs none for its deadlines. */
 	callers(): readonly Caller[] {
+		this.#callers ??= this.#findCallers();
+		return this.#callers;
+	}
+
+	#findCallers(): readonly Caller[] {
 		const offers = this.situation.members.flatMap((member) =>
 			(isAssigned(member, this.miner) ? (member.profile?.adapters ?? []) : [])
 				.filter(({ miners }) => miners?.includes(this.miner) ?? true)
@@ -190,10 +213,11 @@ export class MinerPath {
 		return this.situation.outcomes(id, this.miner).filter((outcome) => outcome.step === step);
 	}
 
-	#concerns(incident: Incident): boolean {
+	/** `isOurs` tells by name whether a member works for the miner. */
+	#concerns(incident: Incident, isOurs: ReadonlyMap<string, boolean>): boolean {
 		const named = minersOf(incident);
 		if (named !== undefined) return named.includes(this.address);
-		const hosts = this.situation.members.filter(({ name }) => hostsOf(incident).includes(name));
-		return hosts.length === 0 || hosts.some((member) => isAssigned(member, this.miner));
+		const hosts = hostsOf(incident).filter((name) => isOurs.has(name));
+		return hosts.length === 0 || hosts.some((name) => isOurs.get(name));
 	}
 }

@@ -64,8 +64,10 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
-	const coming = forecast(situation, windows, lost).filter(({ challenge }) => challenge > epoch);
-	const next = [...Map.groupBy(coming, ({ summary }) => summary).values()].flatMap((all) => all.slice(0, 1));
+	// Windows that close after the last of the next ones cannot delay them.
+	const lastClose = nextOf(windows, epoch).reduce((last, { close }) => Math.max(last, close), -Infinity);
+	const relevant = windows.filter(({ close }) => close <= lastClose);
+	const next = nextOf(forecast(situation, relevant, lost), epoch);
 	const deadlines = next.map((window): PlannedDeadline => {
 		const { open, close, partitions, slots, untimedSlots, endMs, spareMs, lostSectors, slowStorage, problems } = window;
 		return {
@@ -98,6 +100,12 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 		}));
 	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
 	return { epoch, fits, lose: loss?.name ?? null, add, down, alarms, tightest, deadlines, attached };
+}
+
+/** The first window of each deadline whose challenge is still ahead. */
+function nextOf<W extends Window>(windows: readonly W[], epoch: number): W[] {
+	const coming = windows.filter(({ challenge }) => challenge > epoch);
+	return [...Map.groupBy(coming, ({ summary }) => summary).values()].map(([first]) => first as W);
 }
 
 function grow(

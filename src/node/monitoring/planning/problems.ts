@@ -47,7 +47,9 @@ export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly 
 }
 
 /** The deadlines that have partitions: first those that do not fit, then by the time to spare. */
-export function tightestFirst<Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null }>(deadlines: readonly Row[]): Row[] {
+export function tightestFirst<
+	Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null },
+>(deadlines: readonly Row[]): Row[] {
 	const spareOf = ({ spareMs }: Row): number => spareMs ?? -Number.MAX_VALUE;
 	return deadlines
 		.filter(({ partitions }) => partitions > 0)

@@ -15,9 +15,16 @@ export interface Reading {
 }
 
 interface Reader extends Omit<Reading, 'endMs'> {
+	/** Identifies the node and path. */
+	readonly key: string;
 	readonly msPerSector: number;
 	/** The node's part of the sectors that several nodes serve. */
 	readonly sharedPart: number;
+}
+
+interface Finished {
+	readonly reader: Reader;
+	readonly endMs: number;
 }
 
 export interface ReadDemand {
@@ -45,9 +52,9 @@ export class ReadSchedule {
 		this.#readers.set(miner, all);
 		const readers = all.filter(({ node }) => this.#present.includes(node));
 		const shared = sharedSectors(summary);
-		const finish = ({ msPerSector, sharedPart, ...place }: Reader, sharedCount: number): Reading => {
-			const ms = (soleSectors(summary, place.node) + sharedCount * sharedPart) * scale * msPerSector;
-			return { ...place, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(keyOf(place)) ?? 0) + ms };
+		const finish = (reader: Reader, sharedCount: number): Finished => {
+			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
+			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
 		};
 		const sharers = readers.filter(({ sharedPart }) => sharedPart > 0).map((reader) => finish(reader, shared));
 		// While every holder is present, the shared sectors of the slowest one can be read elsewhere.
@@ -55,8 +62,11 @@ export class ReadSchedule {
 		const readings = [...needed, ...readers.map((reader) => finish(reader, 0))]
 			.filter(({ endMs }) => endMs > 0)
 			.sort(lastFirst);
-		for (const reading of readings.toReversed()) this.#freeAtMs.set(keyOf(reading), Math.min(reading.endMs, closeMs));
-		return readings[0];
+		for (const { reader, endMs } of readings.toReversed()) this.#freeAtMs.set(reader.key, Math.min(endMs, closeMs));
+		const [last] = readings;
+		if (last === undefined) return undefined;
+		const { node, path, sectorsPerSecond } = last.reader;
+		return { node, path, sectorsPerSecond, endMs: last.endMs };
 	}
 }
 
@@ -72,14 +82,10 @@ function readersOf(miner: MinerSummary): readonly Reader[] {
 		});
 		const slowest = timed.reduce((a, b) => (b.msPerSector > a.msPerSector ? b : a));
 		const sharedPart = shared > 0 ? Math.min(1, Math.max(0, held - soleSectors(miner, node)) / shared) : 0;
-		return { node, ...slowest, sharedPart };
+		return { key: `${node}/${slowest.path}`, node, ...slowest, sharedPart };
 	});
 }
 
-function lastFirst(a: Reading, b: Reading): number {
+function lastFirst(a: Finished, b: Finished): number {
 	return b.endMs - a.endMs;
-}
-
-function keyOf({ node, path }: Pick<Reading, 'node' | 'path'>): string {
-	return `${node}/${path}`;
 }

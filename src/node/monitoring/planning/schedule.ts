@@ -112,16 +112,18 @@ export function schedule<D extends Demand>(
 		}
 		return [endMs, inReserve];
 	};
+	// A slot's time depends only on the miner and its proof type.
+	const timesByMiner = new Map<ActorId, readonly { slot: Slot; proofMs: ReturnType<Slot['proofMs']> }[]>();
 	const place = (demand: D): D & Finish => {
 		const { proofs, startMs, closeMs } = demand;
-		const times = slots.map((slot) => ({ slot, proofMs: slot.proofMs(demand) }));
-		const all = times.flatMap(({ slot, proofMs }): Queue[] => {
-			const fromMs = Math.max(
-				startMs + (slot.isReserve ? limits.reserveWaitEpochs * epochMs : 0),
-				freeAt.get(slot) ?? 0,
-			);
-			return typeof proofMs === 'number' ? [{ slot, proofMs, fromMs }] : [];
-		});
+		const times = timesByMiner.get(demand.miner) ?? slots.map((slot) => ({ slot, proofMs: slot.proofMs(demand) }));
+		timesByMiner.set(demand.miner, times);
+		const all: Queue[] = [];
+		for (const { slot, proofMs } of times) {
+			if (typeof proofMs !== 'number') continue;
+			const readyMs = startMs + (slot.isReserve ? limits.reserveWaitEpochs * epochMs : 0);
+			all.push({ slot, proofMs, fromMs: Math.max(readyMs, freeAt.get(slot) ?? 0) });
+		}
 		const [ordinary, reserves] = [all.filter(({ slot }) => !slot.isReserve), all.filter(({ slot }) => slot.isReserve)];
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
 		const late = Math.max(0, proofs - finishedBy(ordinary, limitMs));
@@ -146,7 +148,9 @@ export function schedule<D extends Demand>(
 }
 
 function finishedBy(queues: readonly Queue[], ms: number): number {
-	return queues.reduce((sum, { fromMs, proofMs }) => sum + Math.max(0, Math.floor((ms - fromMs) / proofMs)), 0);
+	let proofs = 0;
+	for (const { fromMs, proofMs } of queues) proofs += Math.max(0, Math.floor((ms - fromMs) / proofMs));
+	return proofs;
 }
 
 /** Bisects, because `--add` can ask for any number of proofs. */

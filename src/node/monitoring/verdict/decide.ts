@@ -30,6 +30,8 @@ export interface Decision {
 	readonly isBlind: boolean;
 }
 
+type ById = ReadonlyMap<string, Incident>;
+
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
@@ -44,14 +46,15 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const checks = [...ownChecks(standing), ...wholePath(path, standing.fitsWithReserve)];
 	const whole = allOf(checks);
 	const broken = whole.state === 'failed' ? whole.incidents : [];
+	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
 	const critical = incidents
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
 		// A block that was lost says nothing about the next deadline.
 		.filter((incident) => componentOf(incident) !== 'block')
-		.sort((a, b) => urgencyOf(b, incidents) - urgencyOf(a, incidents));
+		.sort((a, b) => urgencyOf(b, byId) - urgencyOf(a, byId));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const causes = standing.inRoster ? withRoots([...broken, ...critical], incidents) : [];
-	const isStopped = causes.some((cause) => stopsAll(cause, incidents));
+	const causes = standing.inRoster ? withRoots([...broken, ...critical], byId) : [];
+	const isStopped = causes.some((cause) => stopsAll(cause, byId));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	const isTested = isStopped || checks.every(({ state }) => state !== 'unknown');
 	const uncovered = [...causes, ...checks.flatMap((check) => (check.state === 'unknown' && check.incidents) || [])];
@@ -102,19 +105,19 @@ function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
 }
 
 /** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
-function urgencyOf(incident: Incident, all: readonly Incident[]): number {
+function urgencyOf(incident: Incident, all: ById): number {
 	if (stopsAll(incident, all)) return 1;
 	return sparesPower(incident) || isAftermath(incident) ? -1 : 0;
 }
 
 /** A consequence has the stakes of its cause, if that is among the miner's incidents. */
-function stopsAll(incident: Incident, all: readonly Incident[]): boolean {
-	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.some(({ id }) => id === incident.causedBy);
+function stopsAll(incident: Incident, all: ById): boolean {
+	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.has(incident.causedBy ?? '');
 }
 
 /** Puts the incidents that explain the others first. */
-function withRoots(incidents: readonly Incident[], all: readonly Incident[]): readonly Incident[] {
-	const roots = incidents.map((incident) => all.find(({ id }) => id === incident.causedBy) ?? incident);
+function withRoots(incidents: readonly Incident[], all: ById): readonly Incident[] {
+	const roots = incidents.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots, ...incidents])];
 }
 
@@ -146,9 +149,8 @@ function stakesOf(
 	const times = own.flatMap(({ epochsLeft }) => epochsLeft ?? []);
 	if (summary !== undefined && epoch >= 0) {
 		const { miner, deadlines, sectorSize, provingPeriod } = summary;
-		const named = deadlines.filter(({ index }) =>
-			causes.some(({ subject }) => subject === `${miner} deadline ${index}`),
-		);
+		const subjects = new Set(causes.map(({ subject }) => subject));
+		const named = deadlines.filter(({ index }) => subjects.has(`${miner} deadline ${index}`));
 		const isWhole = lostSectors === Infinity || (powers.length === 0 && named.length === 0 && lostSectors === 0);
 		const affected = isWhole ? deadlines : named;
 		const due = affected.reduce((sum, { live, faulty, recovering }) => sum + live - faulty + recovering, 0);

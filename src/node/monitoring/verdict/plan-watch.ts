@@ -82,7 +82,7 @@ export class PlanWatch {
 			const onReserve = new Set(
 				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
 			);
-			this.#planned = { key, untilMs: now + limits.planReuseMs, misfits, onReserve };
+			this.#planned = { key, untilMs: now + Math.max(limits.planReuseMs, situation.epochMs), misfits, onReserve };
 		}
 		return this.#planned.misfits;
 	}

@@ -78,7 +78,7 @@ function reads(path: MinerPath, prover: Member): Check {
 		.links(prover)
 		.map(({ holder, check }) => ({ holder, check: path.parts(holder, 'storage')[0] ?? check }));
 	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
-	const all = allOf(links.flatMap(({ check }) => (lost > 0 || check.state === 'passed' ? check : [])));
+	const all = allOf(links.map(({ check }) => check).filter(({ state }) => lost > 0 || state === 'passed'));
 	if (all.state !== 'failed') return all;
 	// Any other fault of the storage may have taken the second copy.
 	const others = path.members('storage').flatMap((member) => path.parts(member, 'storage'));
