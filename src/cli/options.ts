@@ -58,7 +58,7 @@ export function oneMiner(command: Command): ActorId | undefined {
 /** Adds the flags with which a report shows details instead of a summary of several miners. */
 export function withScope(command: Command, minerHelp = 'show the details of these miners'): Command {
 	return command
-		.option('--miner <id>', `${minerHelp}, such as f01000,f01001`, minerList)
+		.option('--miner <list>', `${minerHelp}, such as f01000,f01001`, minerList)
 		.option('--all', 'show the details of every miner');
 }
 

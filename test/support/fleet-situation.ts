@@ -23,12 +23,26 @@ function summaryOf(id) {
 		counts.lostWith = Object.fromEntries(stores.map((name) => [name, Math.floor(counts.live / stores.length)]));
 	const speed = { readMs: 12, sectorsPerSecond: 40 };
 	const sectors = Math.floor(summary.live / 400);
-	summary.paths = times(400, (i) => ({ node: stores[i % 10], path: `/mnt/disk-${i}`, id: null, sectors, problem: null, speed }));
+	summary.paths = times(400, (i) => ({
+		node: stores[i % 10],
+		path: `/mnt/disk-${i}`,
+		id: null,
+		sectors,
+		problem: null,
+		speed,
+	}));
 	return summary;
 }
 
 function membersOf() {
-	const adapter = (caller, id) => ({ caller, name: `${caller}/${id}`, miners: [id], window: true, winning: true, lastRequestWallMs: 0 });
+	const adapter = (caller, id) => ({
+		caller,
+		name: `${caller}/${id}`,
+		miners: [id],
+		window: true,
+		winning: true,
+		lastRequestWallMs: 0,
+	});
 	const slots = [{ name: 'gpu0', device: 'gpu', miners: null, proofTypes: [13] }];
 	return [
 		...times(4, (i) => member(`chain-${i}`, ['chain', 'submitter'])),
@@ -40,7 +54,8 @@ function membersOf() {
 			roles: one.roles,
 			submits: ids,
 			slots: one.slots > 0 ? slots : [],
-			adapters: i < 3 ? ids.filter((id) => id % 3 === i).map((id) => adapter(['lotus', 'curio', 'damocles'][i], id)) : [],
+			adapters:
+				i < 3 ? ids.filter((id) => id % 3 === i).map((id) => adapter(['lotus', 'curio', 'damocles'][i], id)) : [],
 			fullNodes: i < 4 ? [`http://lotus-${i}:1234`, 'http://spare:1234'] : [],
 			rehearsal: { enabled: true, proves: true },
 		},
@@ -50,29 +65,48 @@ function membersOf() {
 export function fleetSituation() {
 	const [members, summaries, clock] = [membersOf(), ids.map(summaryOf), new ManualClock()];
 	const reads = members.filter(({ roles }) => roles.includes('storage')).map(({ id }) => ['storage', id]);
-	const owed = ({ roles }) => (roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : [['submission', 'f3sender']]);
+	const owed = ({ roles }) =>
+		roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : [['submission', 'f3sender']];
 	const passed = ([step, target]) => ({ step, target, passed: true, wallMs: -MINUTE, validMs: 10 * MINUTE });
 	const steps = new Map(members.map((one) => [one.id, owed(one).map(passed)]));
 	const modeOf = (id) => MODES[id % MODES.length];
-	const situation = { ...situationOf(summaries, []), members, modeOf, outcomes: (id) => steps.get(id), inRoster: true, synced: true };
+	const situation = {
+		...situationOf(summaries, []),
+		members,
+		modeOf,
+		outcomes: (id) => steps.get(id),
+		inRoster: true,
+		synced: true,
+	};
 	const alarms = new NodeAlarms({ alarm() {}, alarmCleared() {} });
 	const judge = new Judge({ clock, alarms, metrics: { gauge() {} }, observe: () => situation, startMs: () => 0 });
 	const reported = [];
-	const raise = (node, code, subject, facts) => reported.push(...incidentsOf([{ code, subject, facts }], node, String, 0));
+	const raise = (node, code, subject, facts) =>
+		reported.push(...incidentsOf([{ code, subject, facts }], node, String, 0));
 	/** Runs alerting and the verdicts until their alarms are raised. */
 	const settle = () => {
 		for (let round = 0; round < 3; round++) {
 			judge.decide();
 			clock.advance(10 * MINUTE);
 			const all = mergeIncidents([...reported, ...incidentsOf(alarms.list(), 'chain-0', String, 0)]);
-			situation.incidents = explain(all.map((one) => judged(one, judge)), situation.incidents, delaysFor(30_000, 45_000));
+			situation.incidents = explain(
+				all.map((one) => judged(one, judge)),
+				situation.incidents,
+				delaysFor(30_000, 45_000),
+			);
 		}
 		return judge.decide();
 	};
 	const loseDisk = (index) => {
 		const { node, path } = summaries[0].paths[index];
 		const advice = `Restore it, or run \`poster-node sectors give-up --miner all --node ${node} --path ${path}\`.`;
-		raise(node, 'storage-unavailable', path, { reason: 'No such file or directory', advice, node, path, miner: summaries.map(({ miner }) => miner).join() });
+		raise(node, 'storage-unavailable', path, {
+			reason: 'No such file or directory',
+			advice,
+			node,
+			path,
+			miner: summaries.map(({ miner }) => miner).join(),
+		});
 		for (const summary of summaries) {
 			const { miner, deadlines, paths } = summary;
 			const count = 8 * deadlines.length;
@@ -81,7 +115,15 @@ export function fleetSituation() {
 				for (const key of ['atRisk', 'noHolder']) counts[key] += counts === summary ? count : 8;
 				counts.oneHolder = counts.live - counts.noHolder;
 			}
-			const facts = { reason: 'The sectors cannot be read.', miner, node, path, count, powerBytes: count * 2 ** 35, epochsLeft: 160 };
+			const facts = {
+				reason: 'The sectors cannot be read.',
+				miner,
+				node,
+				path,
+				count,
+				powerBytes: count * 2 ** 35,
+				epochsLeft: 160,
+			};
 			raise('chain-0', 'sectors-at-risk', `${miner} ${node}:${path}`, facts);
 		}
 	};
@@ -90,14 +132,29 @@ export function fleetSituation() {
 	const status = () => {
 		const whole = { p50Ms: MINUTE, p95Ms: 2 * MINUTE, proofs: 9 };
 		const facts = {
-			version: '1.0.0', pid: 1, name: 'chain-0', roles: ['chain', 'submitter', 'storage', 'prover'], startedWallMs: 0,
-			addresses: times(4, (i) => `/ip4/192.0.2.${i}/tcp/4150`), unnamedMiners: [], chain: 'following', loopDelayP99Ms: 1,
+			version: '1.0.0',
+			pid: 1,
+			name: 'chain-0',
+			roles: ['chain', 'submitter', 'storage', 'prover'],
+			startedWallMs: 0,
+			addresses: times(4, (i) => `/ip4/192.0.2.${i}/tcp/4150`),
+			unnamedMiners: [],
+			chain: 'following',
+			loopDelayP99Ms: 1,
 			proofTimes: times(8, (i) => ({ slot: `gpu-${i}`, proof: 'window 32GiB', engine: 'own', whole })),
-			sectors: 650_000, storeStalledMs: 0, miners: summaries,
+			sectors: 650_000,
+			storeStalledMs: 0,
+			miners: summaries,
 		};
 		const verdicts = settle();
 		const { incidents } = situation;
-		return { ...statusReport(view([]), facts, 1), modes, verdicts, meshAlarms: incidents, ...connectionsOf(members, incidents) };
+		return {
+			...statusReport(view([]), facts, 1),
+			modes,
+			verdicts,
+			meshAlarms: incidents,
+			...connectionsOf(members, incidents),
+		};
 	};
 	return { situation, judge, modes, raise, loseDisk, settle, status };
 }

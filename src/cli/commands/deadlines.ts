@@ -1,6 +1,5 @@
 /** `deadlines` and `faults`. */
 
-import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import type { MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
@@ -17,10 +16,6 @@ import {
 	renderFleetFaults,
 } from '../render/deadlines.ts';
 import { alike, inScope, isBrief, namesOf, requireMiners, type Scope } from '../render/fleet.ts';
-
-export interface MinerOptions extends CommonOptions {
-	readonly miner?: ActorId | undefined;
-}
 
 export type ReportOptions = CommonOptions & Scope;
 

@@ -1,15 +1,16 @@
 /** `sectors repair` asks the node what to rebuild, and then runs the worker itself, with the rights of its own user. */
+import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type RepairRow, repairPlanned } from '../../node/operations/repair/outcome.ts';
 import type { RepairPlan, Suspects } from '../../node/operations/repair/plan.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
-import { printResult, printText } from '../output.ts';
+import { type CommonOptions, printResult, printText } from '../output.ts';
 import { openLine, type ProgressLine } from '../progress-line.ts';
 import { type RepairReport, renderRepair, renderRepairRow, repairProgress } from '../render/repair.ts';
-import type { MinerOptions } from './deadlines.ts';
 
-export interface RepairOptions extends MinerOptions {
+export interface RepairOptions extends CommonOptions {
+	readonly miner?: ActorId | undefined;
 	readonly out?: string;
 	readonly threads?: number;
 	readonly rowsToDiscard?: number;

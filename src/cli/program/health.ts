@@ -1,18 +1,14 @@
 /** Commands that show and test a miner's deadlines and sectors. */
 import { type Command, Option } from 'commander';
-import { count, homeOption, jsonOption, MAX_INDEX, minerId, minersOption, oneMiner, pathText } from '../options.ts';
+import { count, homeOption, jsonOption, MAX_INDEX, minerId, minersOption, pathText, withScope } from '../options.ts';
 
 export function addHealthCommands(root: Command): void {
+	const withMiners = (one: Command): Command =>
+		one.name() === 'check' ? one.addOption(minersOption()) : withScope(one);
 	const command = (name: string, description: string, ...examples: readonly string[]): Command =>
-		root
-			.command(name)
+		withMiners(root.command(name))
 			.description(description)
 			.addOption(homeOption())
-			.addOption(
-				name === 'check' || name === 'sectors'
-					? minersOption()
-					: new Option('--miner <id>', 'miner address (default: all)').argParser(minerId),
-			)
 			.addOption(jsonOption())
 			.addHelpText('after', `\nExamples:\n${examples.map((example) => `  poster-node ${example}`).join('\n')}`);
 	const sector = count(0, Number.MAX_SAFE_INTEGER);
@@ -53,11 +49,15 @@ export function addHealthCommands(root: Command): void {
 				'oneHolder',
 			]),
 		)
+		// This command parses the options of its subcommands too, and none of them has --all.
+		.hook('preSubcommand', (self) => {
+			if (self.opts()['all']) self.error("error: unknown option '--all'");
+		})
 		.action(async (numbers, options, self: Command) => {
 			if (numbers.length > 0 && (!options.holder || options.oneHolder || options.lose !== undefined)) {
 				self.error('error: sector numbers cannot be combined with --no-holder, --one-holder or --lose');
 			}
-			await (await import('../commands/sectors.ts')).sectors({ ...options, miner: oneMiner(self) }, numbers);
+			await (await import('../commands/sectors.ts')).sectors(options, numbers);
 		});
 	root
 		.command('compute')

@@ -2,7 +2,7 @@
 export const monitoringLimits = {
 	/** Interval at which a node shares its alarms and looks for notifications to send. */
 	alertTickMs: 1_000,
-	/** Incidents that a node shows and notifies. Critical ones come first. */
+	/** Incidents that a node shows and notifies. Beyond this, the codes take turns, and the reports count the rest. */
 	incidents: 512,
 	/** Digits of an incident's id that commands print. */
 	incidentIdChars: 8,
@@ -40,7 +40,7 @@ export const monitoringLimits = {
 	/** An incident is notified again when it affects this many times as many sectors, and at least this many more. */
 	alertGrowthFactor: 2,
 	alertGrowthSectors: 5,
-	/** Consequences that a notification lists. */
+	/** Consequences that an alarm lists one by one. More get one line for each code. */
 	alertConsequences: 8,
 	/** An incident must be gone for this long before it is resolved, which damps flapping. The shorter one applies. */
 	alertResolveMs: 10_000,

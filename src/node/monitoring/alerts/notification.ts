@@ -75,8 +75,8 @@ function consequenceLines(label: string, consequences: readonly Incident[]): str
 
 /** The consequences for each line: one by one if they are few, and otherwise by code. */
 export function consequenceGroups(consequences: readonly Incident[]): Incident[][] {
-	const isFew = consequences.length <= limits.alertConsequences;
-	return [...Map.groupBy(consequences, ({ id, code }) => (isFew ? id : code)).values()];
+	if (consequences.length <= limits.alertConsequences) return consequences.map((one) => [one]);
+	return [...Map.groupBy(consequences, ({ code }) => code).values()];
 }
 
 /** Describes incidents of one code. A held proof has a time limit and a command of its own, so it is shown in full. */

@@ -24,7 +24,12 @@ const ROLES = new WeakMap<MinerVerdict, ReadonlyMap<string, 'cause' | 'warning'>
 
 /** The verdict's incidents by id. Every incident is looked up in every verdict. */
 function rolesIn(verdict: MinerVerdict): ReadonlyMap<string, 'cause' | 'warning'> {
-	const roles = ROLES.get(verdict) ?? new Map([...verdict.warnings.map((id) => [id, 'warning'] as const), ...verdict.causes.map((id) => [id, 'cause'] as const)]);
+	const roles =
+		ROLES.get(verdict) ??
+		new Map([
+			...verdict.warnings.map((id) => [id, 'warning'] as const),
+			...verdict.causes.map((id) => [id, 'cause'] as const),
+		]);
 	ROLES.set(verdict, roles);
 	return roles;
 }

@@ -58,7 +58,19 @@ export function windowsOf(calendar: Calendar): readonly Window[] {
 				const proofs = Math.max(0, Math.min(partitions, unproven));
 				const startMs = Math.max(0, (challenge - epoch) * epochMs + gatherMs);
 				const closeMs = (close - epoch) * epochMs;
-				return { miner, proofType, summary, partitions, proofs, challenge, open, close, neededFrom: challenge, startMs, closeMs };
+				return {
+					miner,
+					proofType,
+					summary,
+					partitions,
+					proofs,
+					challenge,
+					open,
+					close,
+					neededFrom: challenge,
+					startMs,
+					closeMs,
+				};
 			});
 		}),
 	);
@@ -114,7 +126,7 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 		if (partitions > 0) problems.push(...unserved);
 		const slowStorage = isReadingLate ? withoutEnd(reading) : null;
 		// `schedule` has copied the window, and a second copy is slow with thousands of them.
-return Object.assign(window, { endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems });
+		return Object.assign(window, { endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems });
 	});
 }
 

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { notificationText } from '../../../../../src/node/monitoring/alerts/notification.ts';
 import { Past } from '../../../../../src/node/monitoring/alerts/past.ts';
 import { AlertMesh, alarm, atRisk, faulty, lostDisk, ofDeadline } from '../../../../support/alert-mesh.ts';
@@ -278,5 +279,25 @@ test('a refused token explains a stalled head, but a bad token file explains not
 		await mesh.told(10);
 		mesh.alarms.a = [cause, alarm('chain-stalled', 'a')];
 		assert.deepEqual(await mesh.told(), expected);
+	}
+});
+
+test('a flood of one alarm hides no later one, and every node says how many are left out', async () => {
+	const mesh = await AlertMesh.settled();
+	const raised = new NodeAlarms({ alarm() {}, alarmCleared() {} });
+	const paths = Array.from({ length: 2000 }, (_, i) => `/mnt/${i}`);
+	raised.replace('storage-unavailable', new Map(paths.map((path) => [path, lostDisk(path).facts])));
+	mesh.alarms = { disks: raised.list(), c: paths.slice(0, limits.incidents).map((path) => atRisk(1, path)) };
+	await mesh.run(2);
+	mesh.alarms.disks = [...raised.list(), alarm('clock-skew', 'disks')];
+	await mesh.run(2);
+	for (const name of ['a', 'c', 'disks']) {
+		const shown = mesh.shown(name);
+		assert.ok(shown.length <= limits.incidents && shown.some(({ code }) => code === 'clock-skew'), name);
+		const omitted = paths.length - shown.filter(({ code }) => code === 'storage-unavailable').length;
+		assert.match(
+			renderIncidents(shown, 0).at(-1),
+			new RegExp(`^Too many alarms .* ${omitted} more storage-unavailable`),
+		);
 	}
 });

@@ -441,7 +441,7 @@ test('a plan is reused while nothing changes', () => {
 	let plans = 0;
 	Object.assign(mesh.state, { epoch: 90, summaries: [{ ...mesh.state.summaries[0], epoch: 90 }] });
 	mesh.state.proofsMade = () => 0 * plans++;
-	mesh.after(limits.planReuseMs - 1);
+	mesh.after(EPOCH_MS - 1);
 	assert.equal(plans, 1);
 	mesh.after(1);
 	assert.equal(plans, 2);
