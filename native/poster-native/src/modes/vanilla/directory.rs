@@ -1,9 +1,9 @@
-//! The incremental index of one directory (`sealed`, `cache`, …) for one miner.
+//! The incremental index of one directory (`sealed`, `cache`, …). One listing serves all miners.
 //!
 //! A refresh lists the directory only if its timestamps changed. Writing a replica or a p_aux does
 //! not change them, so a refresh also checks new entries, incomplete entries and a few old ones.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fs;
 use std::io::{self, ErrorKind};
 use std::os::unix::fs::MetadataExt;
@@ -25,10 +25,10 @@ const TIMESTAMP_RESOLUTION: Duration = Duration::from_secs(2);
 /// A directory is listed this often even if its timestamps do not change.
 const RELIST_INTERVAL: Duration = Duration::from_secs(3600);
 const FUSE_RELIST_INTERVAL: Duration = Duration::from_secs(30);
-/// New entries checked per listing, highest numbers first. The others count by name until they are
-/// audited: a million `stat` calls over NFS would delay the first scan by a whole deadline.
+/// New entries checked per listing, shared by the miners, highest numbers first. The others count by name until they
+/// are audited: a million `stat` calls over NFS would delay the first scan by a whole deadline.
 const NEW_CHECKS_MAX: usize = 1024;
-/// Old entries audited per refresh, round robin.
+/// Old entries audited per refresh, shared by the miners, round robin.
 const AUDITS: usize = 32;
 /// Unfinished copies remembered per listing.
 const TEMPORARIES_MAX: usize = 1024;
@@ -36,14 +36,24 @@ const TEMPORARIES_MAX: usize = 1024;
 /// Inode, size, mtime and ctime of a directory.
 type Stamp = (u64, u64, [i64; 4]);
 
+/// A miner and a sector number.
+type SectorId = (u64, u64);
+
+/// One miner's entries.
+#[derive(Default, Serialize, Deserialize)]
+pub struct Entries {
+    names: SectorSet,
+    /// The names whose replica is empty, whose p_aux is missing, or whose check is still due.
+    incomplete: BTreeSet<u64>,
+    next_audit: u64,
+}
+
 #[derive(Default, Serialize, Deserialize)]
 pub struct Directory {
-    names: SectorSet,
-    /// The names whose replica is empty or whose p_aux is missing.
-    incomplete: BTreeSet<u64>,
-    /// `names` is current as long as the directory has this stamp.
+    /// Only the miners that have entries.
+    miners: BTreeMap<u64, Entries>,
+    /// The names are current as long as the directory has this stamp.
     trusted: Option<Stamp>,
-    next_audit: u64,
     /// The latest stamp and when it was first seen. The file server's clock may differ from ours.
     #[serde(skip)]
     seen: Option<(Stamp, Instant)>,
@@ -54,21 +64,64 @@ pub struct Directory {
     pub changed: bool,
 }
 
+/// A directory's stamp, and how often it is listed regardless. May block.
+pub fn stamp_of(path: &Path) -> io::Result<(Stamp, Duration)> {
+    let m = fresh_metadata(path)?;
+    let times = [m.mtime(), m.mtime_nsec(), m.ctime(), m.ctime_nsec()];
+    let interval = match is_fuse(path) {
+        true => FUSE_RELIST_INTERVAL,
+        false => RELIST_INTERVAL,
+    };
+    Ok(((m.ino(), m.size(), times), interval))
+}
+
 impl Directory {
-    /// The sectors that have a usable entry.
-    pub fn sectors(&self) -> SectorSet {
-        self.names
-            .without(&self.incomplete.iter().copied().collect())
+    /// The miner's sectors that have a usable entry.
+    pub fn sectors(&self, miner: u64) -> SectorSet {
+        let usable = |of: &Entries| of.names.without(&of.incomplete.iter().copied().collect());
+        self.miners.get(&miner).map(usable).unwrap_or_default()
+    }
+
+    pub fn miners(&self) -> impl Iterator<Item = u64> + '_ {
+        self.miners.keys().copied()
     }
 
     pub fn is_empty(&self) -> bool {
-        self.names.is_empty()
+        self.miners.is_empty()
     }
 
-    /// Keeps the known sectors after a timeout or a transient error.
-    pub fn refresh(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
-        match self.update_names(reader, path, miner) {
-            Ok(()) => self.check_entries(reader, path, miner),
+    /// The mtime in seconds, by the file server's clock.
+    pub fn modified(&self) -> Option<i64> {
+        let stamp = self.seen.map(|(stamp, _)| stamp).or(self.trusted);
+        stamp.map(|(_, _, [mtime, ..])| mtime)
+    }
+
+    /// Takes over saved entries. They hold until the next listing.
+    pub fn adopt(&mut self, miner: u64, entries: Entries) {
+        if !entries.names.is_empty() {
+            self.miners.insert(miner, entries);
+            self.trusted = None;
+        }
+    }
+
+    /// Halves the memory, because replicas and caches usually have the same names.
+    pub fn share_names(&mut self, other: &Self) {
+        for (miner, entries) in &mut self.miners {
+            if let Some(same) = (other.miners.get(miner)).filter(|o| o.names == entries.names) {
+                entries.names = same.names.clone();
+            }
+        }
+    }
+
+    /// `stamp` comes from [`stamp_of`]. Keeps the known sectors after a timeout or a transient error.
+    pub fn refresh(
+        &mut self,
+        reader: &Reader,
+        path: &Path,
+        stamp: io::Result<(Stamp, Duration)>,
+    ) -> io::Result<()> {
+        match stamp.and_then(|stamp| self.update_names(reader, path, stamp)) {
+            Ok(()) => self.check_entries(reader, path),
             Err(error) if is_definite(&error) => {
                 *self = Self {
                     changed: self.changed || !self.is_empty(),
@@ -84,16 +137,12 @@ impl Directory {
         }
     }
 
-    fn update_names(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
-        let (stamp, interval) = scan_call(reader, path, |path, _| {
-            let m = fresh_metadata(path)?;
-            let times = [m.mtime(), m.mtime_nsec(), m.ctime(), m.ctime_nsec()];
-            let interval = match is_fuse(path) {
-                true => FUSE_RELIST_INTERVAL,
-                false => RELIST_INTERVAL,
-            };
-            Ok(((m.ino(), m.size(), times), interval))
-        })?;
+    fn update_names(
+        &mut self,
+        reader: &Reader,
+        path: &Path,
+        (stamp, interval): (Stamp, Duration),
+    ) -> io::Result<()> {
         let now = Instant::now();
         let is_trusted = self.trusted == Some(stamp);
         if is_trusted && now - *self.listed_at.get_or_insert(now) < interval {
@@ -101,32 +150,49 @@ impl Directory {
         }
         let same = self.seen.filter(|(seen, _)| *seen == stamp);
         let (_, since) = *self.seen.insert(same.unwrap_or((stamp, now)));
-        let (names, temporaries) =
-            scan_call(reader, path, move |path, tick| list(path, miner, tick))?;
-        reader.storage.set_temporaries(path, miner, temporaries);
+        let (listed, temporaries) = scan_call(reader, path, list)?;
+        reader.storage.set_temporaries(path, temporaries);
         let trusted = (is_trusted || now - since >= TIMESTAMP_RESOLUTION).then_some(stamp);
-        self.changed |= trusted != self.trusted || names != self.names;
-        let added = names.without(&self.names);
-        self.incomplete.retain(|sector| names.contains(*sector));
-        self.incomplete
-            .extend(added.iter_from(0).rev().take(NEW_CHECKS_MAX));
-        (self.names, self.trusted, self.listed_at) = (names, trusted, Some(now));
+        self.changed |= trusted != self.trusted || !self.miners.keys().eq(listed.keys());
+        self.miners.retain(|miner, _| listed.contains_key(miner));
+        let checks = NEW_CHECKS_MAX.div_ceil(listed.len().max(1));
+        for (miner, names) in listed {
+            let entries = self.miners.entry(miner).or_default();
+            if names != entries.names {
+                let added = names.without(&entries.names);
+                entries.incomplete.retain(|sector| names.contains(*sector));
+                (entries.incomplete).extend(added.iter_from(0).rev().take(checks));
+                (entries.names, self.changed) = (names, true);
+            }
+        }
+        (self.trusted, self.listed_at) = (trusted, Some(now));
         Ok(())
     }
 
-    fn check_entries(&mut self, reader: &Reader, path: &Path, miner: u64) -> io::Result<()> {
-        let mut due = self.incomplete.clone();
-        let audited = self.names.iter_from(self.next_audit);
-        for sector in audited.chain(self.names.iter_from(0)).take(AUDITS) {
-            due.insert(sector);
-            self.next_audit = sector + 1;
+    /// Leaves the files of other miners alone. They may belong to another user, or link to another machine's mounts.
+    fn check_entries(&mut self, reader: &Reader, path: &Path) -> io::Result<()> {
+        let audits = AUDITS.div_ceil(self.miners.len().max(1));
+        let mut due = BTreeSet::new();
+        for (&miner, entries) in &mut self.miners {
+            if !reader.storage.serves(miner) {
+                continue;
+            }
+            due.extend(entries.incomplete.iter().map(|sector| (miner, *sector)));
+            let audited = entries.names.iter_from(entries.next_audit);
+            for sector in audited.chain(entries.names.iter_from(0)).take(audits) {
+                due.insert((miner, sector));
+                entries.next_audit = sector + 1;
+            }
+        }
+        if due.is_empty() {
+            return Ok(());
         }
         let is_cache = path.ends_with("cache") || path.ends_with("update-cache");
         let groups = scan_call(reader, path, move |path, tick| {
-            Ok(group_by_target(path, miner, due, tick))
+            Ok(group_by_target(path, due, tick))
         })?;
         // A link may lead to a hung mount. That must not hide the entries stored elsewhere.
-        let mut verdicts = HashMap::<u64, bool>::new();
+        let mut verdicts = HashMap::<SectorId, bool>::new();
         for (target, entries) in groups {
             let timeout = match target.parent() == Some(path) {
                 true => LIST_PATIENCE,
@@ -141,10 +207,11 @@ impl Directory {
                 *verdicts.entry(sector).or_default() |= complete;
             }
         }
-        for (sector, complete) in verdicts {
+        for ((miner, sector), complete) in verdicts {
+            let entries = self.miners.get_mut(&miner).expect("it had entries");
             self.changed |= match complete {
-                true => self.incomplete.remove(&sector),
-                false => self.incomplete.insert(sector),
+                true => entries.incomplete.remove(&sector),
+                false => entries.incomplete.insert(sector),
             };
         }
         Ok(())
@@ -168,36 +235,35 @@ fn scan_call<T: Send + 'static>(
     last.unwrap_or_else(|| Err(ErrorKind::TimedOut.into()))
 }
 
-fn list(path: &Path, miner: u64, tick: &dyn Fn()) -> io::Result<(SectorSet, Temporaries)> {
+/// The names by miner.
+fn list(path: &Path, tick: &dyn Fn()) -> io::Result<(BTreeMap<u64, SectorSet>, Temporaries)> {
     let mut ticked = Instant::now();
     let mut temporaries = Temporaries::new();
-    let sectors = fs::read_dir(path)?.filter_map(|entry| {
+    let mut names = BTreeMap::<u64, Vec<u64>>::new();
+    for entry in fs::read_dir(path)? {
         if ticked.elapsed() > Duration::from_secs(1) {
             ticked = Instant::now();
             tick();
         }
-        let sector = entry.map(|entry| {
-            let name = entry.file_name().into_string().ok()?;
-            if temporaries.len() < TEMPORARIES_MAX {
-                temporaries
-                    .extend(sector_of_temporary(&name, miner).map(|sector| (sector, entry.path())));
-            }
-            sector_of_name(&name, miner)
-        });
-        sector.transpose()
-    });
-    Ok((sectors.collect::<io::Result<_>>()?, temporaries))
+        let name = entry?.file_name().into_string().unwrap_or_default();
+        if let Some((miner, sector)) = sector_of_name(&name) {
+            names.entry(miner).or_default().push(sector);
+        } else if temporaries.len() < TEMPORARIES_MAX {
+            temporaries.extend(sector_of_temporary(&name).map(|id| (id, path.join(&name))));
+        }
+    }
+    let compact = |(miner, sectors)| (miner, SectorSet::from_iter(sectors));
+    Ok((names.into_iter().map(compact).collect(), temporaries))
 }
 
 /// The entries of the sectors with links resolved, keyed by `<target directory>/*`.
 fn group_by_target(
     path: &Path,
-    miner: u64,
-    sectors: BTreeSet<u64>,
+    sectors: BTreeSet<SectorId>,
     tick: &dyn Fn(),
-) -> HashMap<PathBuf, Vec<(u64, PathBuf)>> {
+) -> HashMap<PathBuf, Vec<(SectorId, PathBuf)>> {
     let mut groups = HashMap::<_, Vec<_>>::new();
-    for sector in sectors {
+    for (miner, sector) in sectors {
         tick();
         for entry in sector_names(miner, sector).map(|name| path.join(name)) {
             let target = match resolve_link(&entry) {
@@ -205,7 +271,7 @@ fn group_by_target(
                 resolved => resolved.unwrap_or(entry),
             };
             let group = groups.entry(target.with_file_name("*")).or_default();
-            group.push((sector, target));
+            group.push(((miner, sector), target));
         }
     }
     groups
@@ -236,8 +302,9 @@ mod tests {
 
     fn refresh(directory: &mut Directory, path: &Path) -> Vec<u64> {
         let reader = Reader::new(&Storage::new(Vec::new()));
-        directory.refresh(&reader, path, 1000).unwrap();
-        directory.sectors().iter_from(0).collect()
+        reader.storage.serve(1000);
+        directory.refresh(&reader, path, stamp_of(path)).unwrap();
+        directory.sectors(1000).iter_from(0).collect()
     }
 
     /// An index of 100 caches that trusts the directory's stamp. Cache 99 has no p_aux.
@@ -263,7 +330,7 @@ mod tests {
         let saved = serde_json::to_vec(&settled(&path)).unwrap();
         let mut directory: Directory = serde_json::from_slice(&saved).unwrap();
         // Only a listing can bring the other names back.
-        directory.names = [7].into_iter().collect();
+        directory.miners.get_mut(&1000).unwrap().names = [7].into_iter().collect();
         assert_eq!(refresh(&mut directory, &path), [7]);
         assert!(!directory.changed);
         let touched = fs::File::open(&path).unwrap();

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::sector_set::{bits, SectorSet};
-use super::storage::Contents;
+use super::storage::Held;
 
 /// Sector numbers per page, so that an offset fits a u16.
 const PAGE_SECTORS: u64 = 1 << 16;
@@ -14,12 +14,14 @@ type Run = [u16; 3];
 
 /// Set in the path of a run that lists further copies. Such runs come last in their page.
 const FURTHER_COPY: usize = 0x8000;
+/// The storage paths that a run can name.
+pub const PATHS_MAX: usize = FURTHER_COPY;
 
 /// The sectors that have a replica and a cache of the same kind, ascending. Each comes with the
 /// position of the first storage path that has its replica.
-pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + '_ {
+pub fn sectors(paths: &Held) -> impl Iterator<Item = (u64, usize)> + '_ {
     let [sealed, cache, update, update_cache] = std::array::from_fn(|directory| {
-        SectorSet::from_words(paths.iter().flat_map(|path| path.0[directory].words()))
+        SectorSet::from_words(paths.values().flat_map(|path| path.0[directory].words()))
     });
     let pairs = [(&sealed, &cache), (&update, &update_cache)];
     let held = SectorSet::from_words(pairs.iter().flat_map(|(replicas, caches)| {
@@ -28,7 +30,7 @@ pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + 
     let words: Vec<_> = held.words().collect();
     words.into_iter().flat_map(|(index, word)| {
         let mut positions = [0; 64];
-        for (position, path) in paths.iter().enumerate().rev() {
+        for (&position, path) in paths.iter().rev() {
             for bit in bits(path.replicas(index)) {
                 positions[bit as usize] = position;
             }
@@ -38,10 +40,10 @@ pub fn sectors(paths: &[Arc<Contents>]) -> impl Iterator<Item = (u64, usize)> + 
 }
 
 /// The sectors that are complete in one path although an earlier path has their replica, by path.
-fn further_copies(paths: &[Arc<Contents>]) -> Vec<(u64, usize)> {
+fn further_copies(paths: &Held) -> Vec<(u64, usize)> {
     let mut earlier = BTreeMap::<u64, u64>::new();
     let mut copies = Vec::new();
-    for (position, path) in paths.iter().enumerate() {
+    for (position, path) in paths {
         let [sealed, cache, update, update_cache] = &path.0;
         for (i, replicas) in SectorSet::from_words(sealed.words().chain(update.words())).words() {
             let complete =
@@ -56,7 +58,7 @@ fn further_copies(paths: &[Arc<Contents>]) -> Vec<(u64, usize)> {
 }
 
 /// The list format: two u64 per sector.
-pub fn list(paths: &[Arc<Contents>]) -> Vec<u8> {
+pub fn list(paths: &Held) -> Vec<u8> {
     let words = sectors(paths).flat_map(|(sector, position)| [sector, position as u64]);
     words.flat_map(u64::to_le_bytes).collect()
 }
@@ -64,25 +66,21 @@ pub fn list(paths: &[Arc<Contents>]) -> Vec<u8> {
 /// The page format. Remembers what the parent has received for one miner.
 #[derive(Default)]
 pub struct Pages {
-    paths: Vec<Arc<Contents>>,
+    paths: Arc<Held>,
     sent: BTreeMap<u64, Vec<Run>>,
 }
 
 impl Pages {
     /// Encodes the pages that changed since the last call: u64 page number, u32 run count, runs.
-    pub fn changes(&mut self, paths: Vec<Arc<Contents>>, copies: bool) -> Vec<u8> {
+    pub fn changes(&mut self, paths: Arc<Held>, copies: bool) -> Vec<u8> {
         let mut body = Vec::new();
-        if paths
-            .iter()
-            .map(Arc::as_ptr)
-            .eq(self.paths.iter().map(Arc::as_ptr))
-        {
+        if Arc::ptr_eq(&paths, &self.paths) {
             return body;
         }
         let mut pages: BTreeMap<u64, Vec<Run>> =
             self.sent.keys().map(|page| (*page, Vec::new())).collect();
-        let further = further_copies(if copies { &paths } else { &[] });
-        for (sector, position) in sectors(&paths).chain(further) {
+        let further = copies.then(|| further_copies(&paths));
+        for (sector, position) in sectors(&paths).chain(further.into_iter().flatten()) {
             let (offset, position) = ((sector % PAGE_SECTORS) as u16, position as u16);
             let runs = pages.entry(sector / PAGE_SECTORS).or_default();
             match runs.last_mut() {
@@ -104,18 +102,19 @@ impl Pages {
 
 #[cfg(test)]
 mod tests {
+    use super::super::storage::Contents;
     use super::*;
 
-    fn path(directories: [&[u64]; 4]) -> Arc<Contents> {
-        Arc::new(Contents(directories.map(|d| d.iter().copied().collect())))
+    fn path(directories: [&[u64]; 4]) -> Contents {
+        Contents(directories.map(|d| d.iter().copied().collect()))
     }
 
     #[test]
     fn a_sector_needs_a_replica_and_a_cache_of_one_kind_in_any_paths() {
-        let paths = [
-            path([&[2, 3], &[1, 2], &[70], &[]]),
-            path([&[1, 2], &[4], &[], &[3, 70]]),
-        ];
+        let paths = Held::from([
+            (0, path([&[2, 3], &[1, 2], &[70], &[]])),
+            (1, path([&[1, 2], &[4], &[], &[3, 70]])),
+        ]);
         assert_eq!(Vec::from_iter(sectors(&paths)), [(1, 1), (2, 0), (70, 0)]);
     }
 
@@ -123,7 +122,7 @@ mod tests {
     fn only_changed_pages_are_sent() {
         let mut pages = Pages::default();
         let mut changes = |held: &[u64]| -> Vec<u16> {
-            let body = pages.changes(vec![path([held, held, &[], &[]])], true);
+            let body = pages.changes(Arc::new([(0, path([held, held, &[], &[]]))].into()), true);
             body.chunks(2)
                 .map(|b| u16::from_le_bytes([b[0], b[1]]))
                 .collect()

@@ -35,19 +35,19 @@ pub fn sector_names(miner: u64, sector: u64) -> [String; 2] {
     ]
 }
 
-/// Parses a file name. Returns `None` for another miner's sector.
-pub fn sector_of_name(name: &str, miner: u64) -> Option<u64> {
+/// The miner and the sector in a file name.
+pub fn sector_of_name(name: &str) -> Option<(u64, u64)> {
     let rest = name
         .strip_prefix("s-t0")
         .or_else(|| name.strip_prefix("s-f0"))?;
     let (owner, number) = rest.split_once('-')?;
-    decimal(number).filter(|sector| *sector <= INTEGER_MAX && decimal(owner) == Some(miner))
+    decimal(owner).zip(decimal(number).filter(|sector| *sector <= INTEGER_MAX))
 }
 
 /// Parses the name of an unfinished copy, such as rsync's `.s-t01000-7.AbCdEf` or `s-t01000-7.tmp`.
-pub fn sector_of_temporary(name: &str, miner: u64) -> Option<u64> {
+pub fn sector_of_temporary(name: &str) -> Option<(u64, u64)> {
     let (stem, _) = name.strip_prefix('.').unwrap_or(name).split_once('.')?;
-    sector_of_name(stem, miner)
+    sector_of_name(stem)
 }
 
 /// Rejects non-canonical forms such as "+7" and "007".
@@ -105,10 +105,10 @@ mod tests {
 
     #[test]
     fn names() {
-        assert_eq!(sector_of_name("s-t01000-7", 1000), Some(7));
-        assert_eq!(sector_of_name("s-f01000-0", 1000), Some(0));
+        assert_eq!(sector_of_name("s-t01000-7"), Some((1000, 7)));
+        assert_eq!(sector_of_name("s-f01001-0"), Some((1001, 0)));
         for name in [
-            "s-t01001-7",
+            "s-t001000-7",
             "s-t01000-07",
             "s-t01000-+7",
             "s-t01000-",
@@ -117,7 +117,7 @@ mod tests {
             "s-t01000-9007199254740992",
             "t01000-7",
         ] {
-            assert_eq!(sector_of_name(name, 1000), None, "{name}");
+            assert_eq!(sector_of_name(name), None, "{name}");
         }
     }
 }

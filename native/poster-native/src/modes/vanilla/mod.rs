@@ -12,6 +12,7 @@ mod io_queue;
 mod jobs;
 mod locate;
 mod open;
+mod path_table;
 mod reader;
 mod scan;
 mod scheduler;
@@ -67,6 +68,10 @@ struct OpenFields {
 pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure> {
     let (arguments, threads) = prepare(words, &["storage"], &[])?;
     let roots = arguments.folders("storage").map_err(Failure::arguments)?;
+    if roots.len() > holdings::PATHS_MAX {
+        let reason = format!("--storage is given more than {} times", holdings::PATHS_MAX);
+        return Err(Failure::arguments(reason));
+    }
     let storage = Storage::new(roots);
     warm_up();
     allow_many_open_files();
@@ -178,8 +183,8 @@ fn allow_many_open_files() {
 /// Scans run on their own thread, so that a slow mount cannot block stdin.
 fn spawn_scanner(storage: Arc<Storage>, output: Arc<Output>) -> SyncSender<(u32, ScanRequest)> {
     let (sender, receiver) = sync_channel(SCANS_MAX);
-    let inspector = Scanner::new(&storage);
-    spawn_essential(move || inspector.warn());
+    let inspected = Arc::clone(&storage);
+    spawn_essential(move || scan::warn(&inspected));
     spawn_essential(move || {
         let mut scanner = Scanner::new(&storage);
         for (job, request) in receiver {

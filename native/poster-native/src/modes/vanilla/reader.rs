@@ -1,13 +1,17 @@
 //! The scans' file system calls, with timeouts for disks and mounts that may hang.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::mpsc::{channel, RecvTimeoutError, Sender};
 use std::sync::Arc;
-use std::thread;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use super::storage::Storage;
 use crate::system::spawn_essential;
+
+/// Tasks that start together.
+const BATCH: usize = 64;
+/// The next batch starts after this time at the latest, so 2,000 hung paths delay the last one by 1.3 s.
+const BATCH_WAIT: Duration = Duration::from_millis(40);
 
 /// Runs each call on its own thread. A thread that hangs is left behind, and its path gets no further calls.
 pub struct Reader {
@@ -66,25 +70,30 @@ impl Reader {
     }
 }
 
-/// Runs `task` for all storage paths in parallel, so that several hung paths cost a single timeout.
-pub fn for_each_root<T: Send>(
-    storage: &Arc<Storage>,
-    task: impl Fn(&Reader, &Path) -> T + Sync,
-) -> Vec<T> {
-    let task = |root: &PathBuf| task(&Reader::new(storage), root);
-    thread::scope(|scope| {
-        let roots = storage.roots.iter();
-        let tasks: Vec<_> = roots.map(|root| scope.spawn(|| task(root))).collect();
-        let answers = tasks.into_iter().map(|task| task.join());
-        answers
-            .map(|answer| answer.expect("a task does not panic"))
-            .collect()
-    })
+/// Runs each task on its own thread, and waits for them for about `wait`. Only slow tasks add up to many threads.
+pub fn run_all(tasks: Vec<impl FnOnce() + Send + 'static>, wait: Duration) {
+    let (started, mut tasks) = (Instant::now(), tasks.into_iter().peekable());
+    let (running, all_finished) = channel::<()>();
+    while tasks.peek().is_some() {
+        let (batch, batch_finished) = channel::<()>();
+        for task in tasks.by_ref().take(BATCH) {
+            let guards = (running.clone(), batch.clone());
+            spawn_essential(move || {
+                task();
+                drop(guards);
+            });
+        }
+        drop(batch);
+        let _ = batch_finished.recv_timeout(BATCH_WAIT);
+    }
+    drop(running);
+    let _ = all_finished.recv_timeout(wait.saturating_sub(started.elapsed()));
 }
 
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
+    use std::thread;
 
     use super::*;
 
@@ -108,13 +117,13 @@ mod tests {
     }
 
     #[test]
-    fn storage_paths_are_visited_in_parallel() {
-        let storage = Storage::new(vec!["/a".into(), "/b".into(), "/c".into()]);
-        let all = Barrier::new(3);
-        let tasks = for_each_root(&storage, |_, root| {
-            all.wait();
-            root.to_path_buf()
-        });
-        assert_eq!(tasks, storage.roots);
+    fn tasks_that_hang_do_not_keep_later_ones_from_starting() {
+        let (all, (sender, finished)) = (Arc::new(Barrier::new(3 * BATCH)), channel());
+        let task = |_| {
+            let (all, sender) = (Arc::clone(&all), sender.clone());
+            move || sender.send(all.wait()).unwrap()
+        };
+        run_all((0..3 * BATCH).map(task).collect(), LONG);
+        assert_eq!(finished.try_iter().count(), 3 * BATCH);
     }
 }

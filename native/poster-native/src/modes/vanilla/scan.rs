@@ -1,31 +1,29 @@
 //! Answers `scan` requests. Each storage path is refreshed on its own thread, so a slow mount does
-//! not delay the sectors of the others.
+//! not delay the sectors of the others. One round of refreshes serves all miners.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
-use std::sync::mpsc::channel;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use frames::limits::{HEADER_BYTES_MAX, LOOK_PATIENCE};
+use frames::limits::LOOK_PATIENCE;
 use serde::Deserialize;
 use serde_json::{json, Value};
 
 use super::holdings::{self, Pages};
 use super::index::PathIndex;
-use super::io_queue::IoQueue;
 use super::locate::{looks_unmounted, UNMOUNTED};
-use super::reader::{for_each_root, Reader};
+use super::path_table::PathTable;
+use super::reader::{run_all, Reader};
 use super::storage::{Problem, ProblemKind, Storage};
 use crate::system::lock;
-use crate::system::spawn_essential;
 
 /// How long a reply waits for a refresh. A later reply carries the result of a slower one.
 const REFRESH_WAIT: Duration = Duration::from_secs(2);
 /// A longer refresh is reported as slow. The first reply waits this long for a path with no index.
 const SLOW_REFRESH: Duration = Duration::from_secs(30);
-/// A longer list of paths is omitted, which leaves room for problems in the header.
-const PATHS_BYTES_MAX: usize = 40 * 1024;
+/// A round ends when a miner is scanned again, or after this time without a scan.
+const ROUND_PAUSE: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -38,48 +36,65 @@ pub struct ScanRequest {
     /// Also report the storage paths and the further copies of each sector.
     #[serde(default)]
     copies: bool,
+    /// Moves the paths and problems to the body: the `table` of the last reply that the parent applied, or empty.
+    table: Option<String>,
 }
 
 pub struct Scanner {
     storage: Arc<Storage>,
+    /// In the order of the storage's roots. Empty before the first scan.
+    paths: Vec<Arc<PathScan>>,
     miners: HashMap<u64, MinerScan>,
+    round: u64,
+    scanned_at: Option<Instant>,
+    table: PathTable,
 }
 
+#[derive(Default)]
 struct MinerScan {
-    paths: Vec<Arc<PathScan>>,
     pages: Pages,
     /// Counts the replies in the page format.
     version: u64,
+    /// The round of its last scan.
+    round: u64,
 }
 
 struct PathScan {
     index: Mutex<PathIndex>,
+    is_restored: bool,
     running_since: Mutex<Option<Instant>>,
     /// From the last finished refresh.
     problem: Mutex<Option<Problem>>,
     id: Mutex<Option<String>>,
 }
 
+/// Logs the paths that look misconfigured. This is not fatal: a disk may be mounted later.
+pub fn warn(storage: &Arc<Storage>) {
+    let task = |root: &PathBuf| {
+        let (reader, root, path) = (Reader::new(storage), root.clone(), root.clone());
+        let inspect = move || match path.is_dir() {
+            false => Some("is not a directory"),
+            true => looks_unmounted(&path).then_some(UNMOUNTED),
+        };
+        move || {
+            if let Some(Some(complaint)) = reader.call(&root, LOOK_PATIENCE, inspect) {
+                log::warn!("{} {complaint}", root.display());
+            }
+        }
+    };
+    run_all(storage.roots.iter().map(task).collect(), Duration::ZERO);
+}
+
 impl Scanner {
     pub fn new(storage: &Arc<Storage>) -> Self {
         Self {
             storage: Arc::clone(storage),
+            paths: Vec::new(),
             miners: HashMap::new(),
+            round: 0,
+            scanned_at: None,
+            table: PathTable::default(),
         }
-    }
-
-    /// Logs the paths that look misconfigured. This is not fatal: a disk may be mounted later.
-    pub fn warn(&self) {
-        for_each_root(&self.storage, |reader, root| {
-            let path = root.to_path_buf();
-            let inspect = move || match path.is_dir() {
-                false => Some("is not a directory"),
-                true => looks_unmounted(&path).then_some(UNMOUNTED),
-            };
-            if let Some(Some(complaint)) = reader.call(root, LOOK_PATIENCE, inspect) {
-                log::warn!("{} {complaint}", root.display());
-            }
-        });
     }
 
     /// Waits for every path and returns the miner's sector numbers, ascending.
@@ -94,104 +109,105 @@ impl Scanner {
 
     /// The header and body of the `holdings` frame.
     pub fn reply(&mut self, job: u32, request: &ScanRequest) -> (Value, Vec<u8>) {
-        let storage = Arc::clone(&self.storage);
+        let miner = request.miner_id;
         let wait = request.since.map_or(Duration::MAX, |_| REFRESH_WAIT);
-        let scan = self.refresh(request.miner_id, request.index.as_deref(), wait);
-        let contents = storage.contents(request.miner_id);
-        let mut header = json!({"type": "holdings", "job": job, "folders": storage.roots.len()});
+        self.refresh(miner, request.index.as_deref(), wait);
+        let contents = self.storage.contents(miner);
+        let mut header = json!({"type": "holdings", "job": job, "folders": self.paths.len()});
         let Some(since) = request.since else {
             return (header, holdings::list(&contents));
         };
+        let scan = self.miners.entry(miner).or_default();
         let is_delta = since != 0 && since == scan.version;
         if !is_delta {
             scan.pages = Pages::default();
         }
         scan.version += 1;
-        let paths = scan.paths.iter().zip(&storage.roots);
-        let mut problems: Vec<_> = paths
-            .filter_map(|(path, root)| path.problem(root))
-            .collect();
-        problems.extend(storage.read_problems());
-        // One per path, the most severe.
-        problems.sort_by(|a, b| (&a.path, a.kind).cmp(&(&b.path, b.kind)));
-        problems.dedup_by(|a, b| a.path == b.path);
         header["version"] = json!(scan.version);
         header["delta"] = json!(is_delta);
-        let paths = scan.paths.iter().zip(&storage.roots);
-        let describe = |((path, root), queue): ((&Arc<PathScan>, &PathBuf), &Arc<IoQueue>)| {
-            let mut entry = json!({"path": root.display().to_string(), "id": *lock(&path.id)});
-            if let Some(speed) = queue.speed() {
-                entry["speed"] = json!(speed);
-            }
-            entry
-        };
-        let paths: Value = paths.zip(&storage.queues).map(describe).collect();
-        if request.copies && paths.to_string().len() <= PATHS_BYTES_MAX {
-            header["paths"] = paths;
+        let mut body = scan.pages.changes(contents, request.copies);
+        match &request.table {
+            Some(known) => self.table.add_to_body(known, &mut header, &mut body),
+            None => self.table.add_to_header(request.copies, &mut header),
         }
-        header["problems"] = json!([]);
-        // A path whose problem is left out counts as healthy, so the problems take all the room that is left.
-        let mut bytes = header.to_string().len();
-        problems.retain(|problem| {
-            bytes += json!(problem).to_string().len() + 1;
-            bytes <= HEADER_BYTES_MAX
-        });
-        header["problems"] = json!(problems);
-        (header, scan.pages.changes(contents, request.copies))
+        (header, body)
     }
 
-    /// Starts a refresh of each path that has none running, and waits for those.
-    fn refresh(
-        &mut self,
-        miner: u64,
-        index_dir: Option<&Path>,
-        mut wait: Duration,
-    ) -> &mut MinerScan {
-        let storage = &self.storage;
-        let load = |(position, root): (usize, &PathBuf)| {
-            let index = PathIndex::load(root, miner, index_dir);
-            storage.set_contents(miner, position, index.contents());
-            if !index.restored {
-                wait = wait.max(SLOW_REFRESH);
+    /// A new round refreshes every path. Within a round, only a miner's first scan has files to check.
+    fn refresh(&mut self, miner: u64, index_dir: Option<&Path>, wait: Duration) {
+        if self.paths.is_empty() {
+            self.load(index_dir);
+        }
+        self.storage.serve(miner);
+        let last = self.miners.get(&miner).map(|scan| scan.round);
+        let has_paused = self.scanned_at.is_none_or(|at| at.elapsed() > ROUND_PAUSE);
+        let is_new_round = has_paused || last == Some(self.round) || wait == Duration::MAX;
+        self.round += u64::from(is_new_round);
+        self.miners.entry(miner).or_default().round = self.round;
+        if is_new_round {
+            self.refresh_paths(0..self.paths.len(), wait, last.is_none());
+        } else if last.is_none() {
+            let positions = Vec::from_iter(self.storage.contents(miner).keys().copied());
+            self.refresh_paths(positions, wait, true);
+        }
+        self.scanned_at = Some(Instant::now());
+    }
+
+    fn load(&mut self, index_dir: Option<&Path>) {
+        let indexes = PathIndex::load_all(&self.storage.roots, index_dir);
+        for (position, mut index) in indexes.into_iter().enumerate() {
+            self.storage.set_contents(position, index.contents());
+            if index.restored {
+                self.storage.set_modified(position, index.modified());
             }
-            Arc::new(PathScan {
+            self.paths.push(Arc::new(PathScan {
+                is_restored: index.restored,
                 index: Mutex::new(index),
                 running_since: Mutex::default(),
                 problem: Mutex::default(),
                 id: Mutex::default(),
-            })
-        };
-        let scan = self.miners.entry(miner).or_insert_with(|| MinerScan {
-            paths: storage.roots.iter().enumerate().map(load).collect(),
-            pages: Pages::default(),
-            version: 0,
-        });
-        let (running, all_finished) = channel::<()>();
-        for (position, path) in scan.paths.iter().enumerate() {
+            }));
+        }
+    }
+
+    /// Starts a refresh of each path that has none running, and waits for those.
+    fn refresh_paths(
+        &mut self,
+        positions: impl IntoIterator<Item = usize>,
+        mut wait: Duration,
+        is_first: bool,
+    ) {
+        let mut tasks = Vec::new();
+        for position in positions {
+            let (path, storage) = (Arc::clone(&self.paths[position]), Arc::clone(&self.storage));
             if lock(&path.running_since).is_some() {
                 continue;
             }
             *lock(&path.running_since) = Some(Instant::now());
-            let (path, storage, running) = (Arc::clone(path), Arc::clone(storage), running.clone());
-            spawn_essential(move || {
-                path.refresh(&storage, miner, position);
-                drop(running);
-            });
+            if is_first && !path.is_restored {
+                wait = wait.max(SLOW_REFRESH);
+            }
+            tasks.push(move || path.refresh(&storage, position));
         }
-        drop(running);
-        let _ = all_finished.recv_timeout(wait);
-        scan
+        run_all(tasks, wait);
+        let paths = self.paths.iter().zip(&self.storage.roots);
+        let problems = paths.filter_map(|(path, root)| path.problem(root));
+        let ids = self.paths.iter().map(|path| lock(&path.id).clone());
+        self.table = PathTable::new(&self.storage, ids, problems.collect());
     }
 }
 
 impl PathScan {
-    fn refresh(&self, storage: &Arc<Storage>, miner: u64, position: usize) {
+    fn refresh(&self, storage: &Arc<Storage>, position: usize) {
         let root = &storage.roots[position];
         let mut index = lock(&self.index);
         let error = index.refresh(&Reader::new(storage)).err();
         lock(&self.id).clone_from(&index.id);
         if index.save_changes() {
-            storage.set_contents(miner, position, index.contents());
+            storage.set_contents(position, index.contents());
+        }
+        if error.is_none() {
+            storage.set_modified(position, index.modified());
         }
         if let Some(error) = error.as_ref().filter(|_| lock(&self.problem).is_none()) {
             log::warn!("{error}");
@@ -320,6 +336,39 @@ mod tests {
     }
 
     #[test]
+    fn the_miners_of_one_round_share_its_listing() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        let mut scanner = Scanner::new(&Storage::new(vec![root.to_path_buf()]));
+        let mut scan = |miner| {
+            scanner.refresh(miner, None, Duration::from_secs(600));
+            // The round must not end because this machine is slow.
+            scanner.scanned_at = Some(Instant::now() + Duration::from_secs(600));
+            holdings::sectors(&scanner.storage.contents(miner)).count()
+        };
+        add(root, 3);
+        assert_eq!([scan(1001), scan(1000), scan(1001)], [0, 1, 0]);
+        add(root, 4);
+        assert_eq!([scan(1000), scan(1001), scan(1000)], [1, 0, 2]);
+    }
+
+    #[test]
+    fn the_index_files_of_single_miners_are_converted() {
+        let index = tempfile::tempdir().unwrap();
+        let hash = blake2b_simd::blake2b(b"/no/such/mount").to_hex();
+        let old = index.path().join(format!("1000-{}.json", &hash[..16]));
+        let directory =
+            |names| json!({"names": names, "incomplete": [], "trusted": null, "next_audit": 0});
+        let saved = [json!({"0": 8}), json!({"0": 8}), json!({}), json!({})].map(directory);
+        fs::write(&old, json!(saved).to_string()).unwrap();
+        for _restart in 0..2 {
+            let mut scanner = Scanner::new(&Storage::new(vec!["/no/such/mount".into()]));
+            scanner.load(Some(index.path()));
+            assert_eq!((scanner.holdings(1000), old.exists()), (vec![3], false));
+        }
+    }
+
+    #[test]
     fn a_restart_with_a_hung_mount_reports_the_saved_sectors_and_the_problem() {
         let [root, index] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         add(root.path(), 3);
@@ -327,6 +376,7 @@ mod tests {
             miner_id: 1000,
             since: Some(0),
             copies: false,
+            table: None,
             index: Some(index.path().into()),
         };
         let [before, after] = [(); 2].map(|()| Storage::new(vec![root.path().into()]));

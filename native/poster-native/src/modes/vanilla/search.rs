@@ -117,7 +117,8 @@ impl Search {
                 self.start_lookup(position, true, context);
             } else if !self.has_looked_everywhere {
                 self.has_looked_everywhere = true;
-                for position in 0..context.storage.roots.len() {
+                let (miner, sector) = (self.wanted.challenge.miner, self.wanted.sector.number);
+                for position in context.storage.candidates(miner, sector) {
                     self.start_lookup(position, false, context);
                 }
             } else {

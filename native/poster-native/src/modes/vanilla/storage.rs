@@ -1,6 +1,7 @@
 //! State that all threads share: the contents and the health of each storage path.
 
-use std::collections::HashMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use std::time::{Duration, Instant};
@@ -16,10 +17,16 @@ use crate::system::lock;
 /// How long a slow or failed read is reported. The node retries a failed read every epoch.
 const READ_PROBLEM_TTL: Duration = Duration::from_secs(300);
 const REASON_CHARS_MAX: usize = 400;
+/// Indexed paths that are searched for a sector which their index does not list. A dead disk would otherwise cost
+/// thousands of lookups per sector.
+const RECENT_PATHS: usize = 64;
 
 /// One miner's sectors in `sealed`, `cache`, `update` and `update-cache` of one storage path.
-#[derive(Default)]
+#[derive(Clone, PartialEq)]
 pub struct Contents(pub [SectorSet; 4]);
+
+/// One miner's contents, by the position of each storage path that has entries of it.
+pub type Held = BTreeMap<usize, Contents>;
 
 impl Contents {
     fn contains(&self, sector: u64) -> bool {
@@ -40,8 +47,8 @@ pub struct Source {
     pub queue: Arc<IoQueue>,
 }
 
-/// The sector and the path of each unfinished copy in one directory.
-pub type Temporaries = Vec<(u64, PathBuf)>;
+/// The miner, the sector and the path of each unfinished copy in one directory.
+pub type Temporaries = Vec<((u64, u64), PathBuf)>;
 
 /// The node raises an alarm for each problem.
 #[derive(Clone, Serialize)]
@@ -84,10 +91,16 @@ pub struct Storage {
     pub queues: Vec<Arc<IoQueue>>,
     /// Also has the queues for link targets outside all storage paths, while they are in use.
     queues_by_root: Mutex<HashMap<PathBuf, Arc<IoQueue>>>,
-    /// By miner, in the order of `roots`.
-    contents: Mutex<HashMap<u64, Vec<Arc<Contents>>>>,
-    /// By directory and miner.
-    temporaries: Mutex<HashMap<(PathBuf, u64), Temporaries>>,
+    /// The same paths as `roots`.
+    paths: HashSet<PathBuf>,
+    /// The miners that the parent has asked for.
+    served: Mutex<HashSet<u64>>,
+    /// By miner.
+    contents: Mutex<HashMap<u64, Arc<Held>>>,
+    /// When each indexed path last gained or lost an entry, in the order of `roots`.
+    modified: Mutex<Vec<Option<i64>>>,
+    /// By directory, for those that have any.
+    temporaries: Mutex<HashMap<PathBuf, Temporaries>>,
     hung: Mutex<Vec<HungCall>>,
     /// The latest slow or failed read of each storage path.
     read_problems: Mutex<HashMap<String, (Problem, Instant)>>,
@@ -109,39 +122,80 @@ impl Storage {
         Arc::new(Self {
             queues: roots.iter().map(queue).collect(),
             queues_by_root: Mutex::new(by_root),
+            paths: roots.iter().cloned().collect(),
+            modified: Mutex::new(vec![None; roots.len()]),
             roots,
             ..Self::default()
         })
     }
 
-    /// The indexed contents of each path. Empty before the miner's first scan.
-    pub fn contents(&self, miner: u64) -> Vec<Arc<Contents>> {
-        lock(&self.contents)
-            .get(&miner)
-            .cloned()
-            .unwrap_or_default()
+    pub fn serve(&self, miner: u64) {
+        lock(&self.served).insert(miner);
     }
 
-    pub fn set_contents(&self, miner: u64, position: usize, contents: Contents) {
+    pub fn serves(&self, miner: u64) -> bool {
+        lock(&self.served).contains(&miner)
+    }
+
+    /// Empty before the first scan. The pointer changes whenever the contents do, provided that the caller keeps it.
+    pub fn contents(&self, miner: u64) -> Arc<Held> {
+        Arc::clone(lock(&self.contents).entry(miner).or_default())
+    }
+
+    /// Replaces the contents of one path, for all miners.
+    pub fn set_contents(&self, position: usize, found: BTreeMap<u64, Contents>) {
         let mut miners = lock(&self.contents);
-        let paths = miners.entry(miner).or_default();
-        paths.resize_with(self.roots.len(), Arc::default);
-        paths[position] = Arc::new(contents);
+        for (miner, held) in miners.iter_mut() {
+            if held.contains_key(&position) && !found.contains_key(miner) {
+                Arc::make_mut(held).remove(&position);
+            }
+        }
+        for (miner, contents) in found {
+            let held = miners.entry(miner).or_default();
+            if held.get(&position) != Some(&contents) {
+                Arc::make_mut(held).insert(position, contents);
+            }
+        }
     }
 
-    pub fn set_temporaries(&self, directory: &Path, miner: u64, found: Temporaries) {
-        lock(&self.temporaries).insert((directory.to_path_buf(), miner), found);
+    pub fn set_modified(&self, position: usize, time: i64) {
+        lock(&self.modified)[position] = Some(time);
+    }
+
+    pub fn set_temporaries(&self, directory: &Path, found: Temporaries) {
+        match found.is_empty() {
+            true => lock(&self.temporaries).remove(directory),
+            false => lock(&self.temporaries).insert(directory.to_path_buf(), found),
+        };
     }
 
     /// The sector's unfinished copies in the latest listings of one storage path.
     pub fn temporaries(&self, root: &Path, miner: u64, sector: u64) -> Vec<PathBuf> {
         let all = lock(&self.temporaries);
-        let listed = DIRECTORIES.map(|name| all.get(&(root.join(name), miner)));
+        let listed = DIRECTORIES.map(|name| all.get(&root.join(name)));
         let entries = listed.into_iter().flatten().flatten();
         entries
-            .filter(|(number, _)| *number == sector)
+            .filter(|(id, _)| *id == (miner, sector))
             .map(|(_, path)| path.clone())
             .collect()
+    }
+
+    /// The positions of the paths that may have files of the sector which the index does not list, ascending: its
+    /// holders, the paths without an index, and those that changed last. The next scan finds a file anywhere else.
+    pub fn candidates(&self, miner: u64, sector: u64) -> Vec<usize> {
+        let mut found = self.holders(miner, sector);
+        let mut indexed = Vec::new();
+        for (position, modified) in lock(&self.modified).iter().enumerate() {
+            match modified {
+                Some(time) => indexed.push((Reverse(*time), position)),
+                None => found.push(position),
+            }
+        }
+        indexed.sort_unstable();
+        found.extend(indexed.iter().take(RECENT_PATHS).map(|(_, at)| at));
+        found.sort_unstable();
+        found.dedup();
+        found
     }
 
     /// The positions of the storage paths with a replica of the sector. The replica dominates the read time.
@@ -157,16 +211,15 @@ impl Storage {
     }
 
     fn positions(&self, miner: u64, matches: impl Fn(&Contents) -> bool) -> Vec<usize> {
-        let paths = self.contents(miner).into_iter().enumerate();
-        paths
-            .filter_map(|(i, held)| matches(&held).then_some(i))
+        (self.contents(miner).iter())
+            .filter_map(|(i, held)| matches(held).then_some(*i))
             .collect()
     }
 
     /// The subdirectories of one storage path in which the index has the sector.
     pub fn directories_with(&self, miner: u64, sector: u64, position: usize) -> Vec<&'static str> {
         let contents = self.contents(miner);
-        let sets = contents.get(position).into_iter().flat_map(|held| &held.0);
+        let sets = contents.get(&position).into_iter().flat_map(|held| &held.0);
         let found = sets
             .zip(DIRECTORIES)
             .filter(|(set, _)| set.contains(sector));
@@ -245,10 +298,8 @@ impl Storage {
     }
 
     /// The storage path that contains `path`, or the parent of a link target outside all of them.
-    pub fn root_of<'a>(&'a self, path: &'a Path) -> &'a Path {
-        let roots = self.roots.iter().map(PathBuf::as_path);
-        let above = roots.filter(|root| path.starts_with(root));
-        let nearest = above.max_by_key(|root| root.as_os_str().len());
+    pub fn root_of<'a>(&self, path: &'a Path) -> &'a Path {
+        let nearest = path.ancestors().find(|above| self.paths.contains(*above));
         nearest.or(path.parent()).unwrap_or(path)
     }
 
@@ -273,6 +324,16 @@ mod tests {
         assert!(!storage.is_hung(Path::new("/ab/cache/s-t01000-1")));
         drop(call);
         assert!(!storage.is_hung(Path::new("/a/cache/s-t01000-1")));
+    }
+
+    #[test]
+    fn a_lost_sector_is_sought_in_its_holders_and_in_unindexed_and_recently_changed_paths() {
+        let storage = Storage::new((0..2_000).map(|n| format!("/{n}").into()).collect());
+        (1..2_000).for_each(|position| storage.set_modified(position, position as i64));
+        let contents = Contents([(); 4].map(|()| SectorSet::from_iter([7])));
+        storage.set_contents(5, [(1000, contents)].into());
+        let expected = [0, 5].into_iter().chain(2_000 - RECENT_PATHS..2_000);
+        assert_eq!(storage.candidates(1000, 7), Vec::from_iter(expected));
     }
 
     #[test]
