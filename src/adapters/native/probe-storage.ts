@@ -13,6 +13,8 @@ import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);
 /** Threads besides one per path, for the directories that a pattern matches. */
 const SPARE_THREADS = 64;
+/** libuv starts at most 1,024 threads. */
+const PATHS_PER_PROCESS = 1024 - SPARE_THREADS;
 
 /** The paths that killed processes still wait for. Trying them again would add an unkillable process each time. */
 const lingering = new Set<readonly string[]>();
@@ -25,6 +27,14 @@ export async function probeStorage<Name extends keyof Probes>(
 ): Promise<Awaited<ReturnType<Probes[Name]>>> {
 	type Value = Awaited<ReturnType<Probes[Name]>>;
 	if (args[0].length === 0) return [] as Value;
+	const [paths, ...rest] = args;
+	// A search ends when it has found everything, so it needs all paths in one process.
+	if (paths.length > PATHS_PER_PROCESS && name !== 'locate') {
+		const parts = [paths.slice(0, PATHS_PER_PROCESS), paths.slice(PATHS_PER_PROCESS)];
+		const probe = (part: readonly string[]): Promise<unknown> =>
+			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs);
+		return (await Promise.all(parts.map(probe))).flat() as Value;
+	}
 	const env = { ...process.env, UV_THREADPOOL_SIZE: String(args[0].length + SPARE_THREADS) };
 	// A process that lingers must not hold this one's stderr open.
 	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'] });
@@ -64,6 +74,6 @@ export async function existingPaths(paths: readonly string[]): Promise<string[]>
 /** The storage paths that have a folder for replicas. An unmounted disk and a misspelled path have none. */
 export async function pathsWithReplicas(paths: readonly string[]): Promise<string[]> {
 	const foldersOf = (path: string): string[] => [join(path, 'sealed'), join(path, 'update')];
-	const present = await existingPaths(paths.flatMap(foldersOf));
-	return paths.filter((path) => foldersOf(path).some((folder) => present.includes(folder)));
+	const present = new Set(await existingPaths(paths.flatMap(foldersOf)));
+	return paths.filter((path) => foldersOf(path).some((folder) => present.has(folder)));
 }

@@ -31,14 +31,19 @@ export async function findReplicas(
 	// A failed test read may concern only one sector, so such a path stays as the last choice.
 	const places = folders
 		.map((folder, i) => ({ folder, entries: new Set(listings[i]?.entries), hasFailed: Boolean(listings[i]?.failure) }))
+		.filter(({ entries }) => entries.size > 0)
 		.sort((a, b) => Number(a.hasFailed) - Number(b.hasFailed));
 	const find = (kind: string, sector: ProvenSector): string => {
+		const names = entriesOf(kind, sector);
 		for (const { folder, entries } of places) {
-			const entry = entriesOf(kind, sector).find((one) => entries.has(one));
+			const entry = names.find((one) => entries.has(one));
 			if (entry !== undefined) return join(folder, entry);
 		}
 		const hung = folders.filter((_, i) => listings[i] === null);
-		const hint = hung.length > 0 ? ` (no answer from ${hung.join(', ')})` : '';
+		const hint =
+			hung.length > 0
+				? ` (no answer from ${hung.slice(0, limits.sectorsNamed).join(', ')}${hung.length > limits.sectorsNamed ? ' and others' : ''})`
+				: '';
 		throw new PosterError('prover-failed', `sector ${sector.number} has no ${kind} on this machine${hint}`, {
 			meta: { code: 'not-held-here', sector: sector.number },
 		});

@@ -3,6 +3,7 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
+import { parseJson } from '../../codec/json-read.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame } from './frame.ts';
@@ -20,14 +21,23 @@ const PATH = z.object({
 	speed: z.object({ readMs: z.number().nonnegative(), sectorsPerSecond: z.number().nonnegative() }).exactOptional(),
 });
 
-/** A worker that knows only the list format sends `folders` alone. */
-const HEADER = z.object({
-	folders: z.number(),
-	version: z.int().positive().optional(),
+const TABLE = z.object({
 	paths: z.array(PATH).optional(),
-	delta: z.boolean().default(false),
 	problems: z.array(z.object({ path: z.string(), kind: z.string(), reason: z.string() })).default([]),
 });
+
+/** A worker that knows only the list format sends `folders` alone. One without `table` puts what fits into the header. */
+const HEADER = TABLE.extend({
+	folders: z.number(),
+	version: z.int().positive().optional(),
+	delta: z.boolean().default(false),
+	table: z.string().default(''),
+	tableBytes: z.int().nonnegative().default(0),
+});
+
+/** A worker's paths and their problems. All miners share them, and `tag` names them in a request. */
+export type PathTable = z.infer<typeof TABLE> & { readonly tag: string };
+export const NO_TABLE: PathTable = { tag: '', problems: [] };
 
 /** Three values per run: first offset, last offset, storage path. */
 type Runs = Uint16Array;
@@ -36,17 +46,20 @@ export class SectorIndex {
 	/** The version of the last applied frame. 0 asks the worker for all pages. */
 	version = 0;
 	holdings: Holdings = { pages: new Map(), problems: [] };
+	table = NO_TABLE;
 	#runs = new Map<number, Runs>();
 
-	/** Yields to the event loop after each page. A malformed frame changes nothing. */
-	async apply({ header, body }: NativeFrame): Promise<void> {
+	/** Yields to the event loop after each page. A malformed frame changes nothing. The request named `known`. */
+	async apply({ header, body }: NativeFrame, known = NO_TABLE): Promise<void> {
 		const parsed = HEADER.safeParse(header);
 		if (!parsed.success) throw frameError('an invalid holdings header', parsed.error);
-		const { folders, version, delta, problems, paths } = parsed.data;
+		const { folders, version, delta, tableBytes } = parsed.data;
+		const table = tableOf(parsed.data, body, known);
+		const { paths, problems } = table;
 		const runs = new Map(delta ? this.#runs : []);
 		const pages = new Map(delta ? this.holdings.pages : []);
 		const copies = new Map(delta ? this.holdings.copies : []);
-		const view = new DataView(body.buffer, body.byteOffset, body.length);
+		const view = new DataView(body.buffer, body.byteOffset, body.length - tableBytes);
 		for (const [page, pageRuns] of version === undefined ? readList(view, folders) : readPages(view)) {
 			const first = firstCopies(pageRuns);
 			copies.set(page, pageRuns);
@@ -55,6 +68,7 @@ export class SectorIndex {
 			await nextTurn();
 		}
 		this.#runs = runs;
+		this.table = table;
 		this.holdings = { pages, problems, ...(paths && { paths, copies }) };
 		this.version = version ?? 0;
 	}
@@ -70,6 +84,16 @@ export class SectorIndex {
 		}
 		return undefined;
 	}
+}
+
+function tableOf(header: z.infer<typeof HEADER>, body: Uint8Array, known: PathTable): PathTable {
+	const { table: tag, tableBytes, paths, problems } = header;
+	if (tableBytes > body.length) throw frameError('a truncated table of paths');
+	if (tag === '') return { tag, paths, problems };
+	if (tag === known.tag) return known;
+	const parsed = TABLE.safeParse(parseJson(new TextDecoder().decode(body.subarray(body.length - tableBytes))));
+	if (!parsed.success) throw frameError('an invalid table of paths', parsed.error);
+	return { ...parsed.data, tag };
 }
 
 /** Also clears the flag of the further copies. */

@@ -35,6 +35,8 @@ export interface Listing {
 const DIRECTORIES = ['sealed', 'cache', 'update', 'update-cache'];
 /** Entries per directory whose permissions are tested. `poster-node check` reads every sector. */
 const SAMPLE = 32;
+/** Many paths share this number of sectors, so that the time limit is not spent on waiting for each other. */
+const SAMPLE_TOTAL = 1024;
 /** How long a search that has found everything waits for the other paths, so that the first copy usually wins. */
 const GRACE_MS = 2_000;
 
@@ -56,7 +58,8 @@ const PROBES = {
 			attempt(async (entries) => {
 				const until = performance.now() + request.timeoutMs / 2;
 				entries.push(...(await readdir(path)).filter((name) => DIRECTORIES.includes(name)));
-				for (const name of entries) await openSample(join(path, name), 2, until);
+				const most = Math.min(SAMPLE, Math.ceil(SAMPLE_TOTAL / paths.length));
+				for (const name of entries) await openSample(join(path, name), 2, most, until);
 			}),
 		),
 
@@ -118,14 +121,14 @@ async function expand(pattern: string): Promise<string[]> {
 	return folders;
 }
 
-async function openSample(directory: string, depth: number, until: number): Promise<void> {
+async function openSample(directory: string, depth: number, most: number, until: number): Promise<void> {
 	let seen = 0;
 	for await (const entry of await opendir(directory)) {
-		if (++seen > SAMPLE || performance.now() > until) return;
 		// Lotus keeps partial downloads in `fetching`.
 		if (entry.name === 'fetching') continue;
+		if (++seen > most || performance.now() > until) return;
 		const path = join(directory, entry.name);
-		if (entry.isDirectory() && depth > 1) await openSample(path, depth - 1, until);
+		if (entry.isDirectory() && depth > 1) await openSample(path, depth - 1, SAMPLE, until);
 		else await (await open(path)).close();
 	}
 }

@@ -8,7 +8,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Holdings, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame, numberField, textField } from './frame.ts';
 import { type NativeChild, stuck } from './native-child.ts';
-import { SectorIndex } from './sector-index.ts';
+import { NO_TABLE, SectorIndex } from './sector-index.ts';
 import { encodeSectorList } from './sector-list.ts';
 import { SilenceWatch } from './silence-watch.ts';
 
@@ -22,6 +22,7 @@ export class NativeVanillaSource implements VanillaSource {
 	readonly #clock: Clock;
 	readonly #indexDir: string | undefined;
 	readonly #indexes = new Map<ActorId, { readonly index: SectorIndex; readonly freshUntil: number }>();
+	#table = NO_TABLE;
 
 	/** The worker keeps its sector index in `indexDir` across restarts. */
 	constructor(child: NativeChild, clock: Clock, indexDir?: string) {
@@ -43,10 +44,22 @@ export class NativeVanillaSource implements VanillaSource {
 		const { index, freshUntil } = this.#indexes.get(miner) ?? { index: new SectorIndex(), freshUntil: 0 };
 		if (this.#clock.now() < freshUntil) return index.holdings;
 		try {
-			const header = { type: 'scan', minerId: miner, since: index.version, index: this.#indexDir, copies: true };
+			const known = this.#table;
+			const header = {
+				type: 'scan',
+				minerId: miner,
+				since: index.version,
+				index: this.#indexDir,
+				copies: true,
+				table: known.tag,
+			};
 			// If this scan fails, the next one must ask for all pages.
 			index.version = 0;
-			await index.apply(await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs));
+			await index.apply(
+				await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs),
+				known,
+			);
+			this.#table = index.table;
 			const isIncremental = index.version > 0;
 			this.#indexes.set(miner, { index, freshUntil: isIncremental ? 0 : this.#clock.now() + FULL_SCAN_PAUSE_MS });
 			return index.holdings;

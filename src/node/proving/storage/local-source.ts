@@ -20,6 +20,9 @@ export interface LocalSourceParts {
 /** Lists the paths that Lotus and Damocles have now. */
 export type ListPaths = () => Promise<readonly string[]>;
 
+/** The read queue that unavailable paths share when there are many. */
+const OUTAGE_QUEUE = -1;
+
 interface Worker {
 	readonly source: VanillaSource;
 	readonly paths: readonly string[];
@@ -50,6 +53,8 @@ export class LocalSource implements VanillaSource {
 	#isSwitching = false;
 	/** The paths that no worker could be started for. */
 	#unserved: readonly StorageProblem[] = [];
+	/** The unavailable paths of the latest scan. */
+	#outages: ReadonlySet<string> = new Set();
 	/** A new worker takes a while to notice that a path hangs. Until then, the previous worker's findings hold. */
 	#inherited: { readonly from: Worker; readonly confirmed: Set<string>; readonly untilMs: number } | undefined;
 	#onSwitch = (): void => undefined;
@@ -98,7 +103,9 @@ export class LocalSource implements VanillaSource {
 		// `folderOf` must agree with the result.
 		if (worker !== this.#current) return this.holdings(miner);
 		const others = [...this.#inheritedProblems(miner, holdings.problems), ...this.#unserved];
-		return others.length === 0 ? holdings : { ...holdings, problems: [...holdings.problems, ...others] };
+		const problems = others.length === 0 ? holdings.problems : [...holdings.problems, ...others];
+		this.#outages = new Set(problems.filter(({ kind }) => kind !== 'slow').map(({ path }) => path));
+		return { ...holdings, problems };
 	}
 
 	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {
@@ -109,10 +116,13 @@ export class LocalSource implements VanillaSource {
 		return this.#current.paths[this.folderOf(miner, sector) ?? -1];
 	}
 
+	/** Each hung path takes a read job, so the hundreds behind one dead file server would leave none for the others. */
 	queueOf(miner: ActorId, sector: SectorNumber): number | undefined {
 		const folder = this.folderOf(miner, sector);
+		const path = this.#current.paths[folder ?? -1] ?? '';
+		if (this.#outages.size > limits.vanillaFirstReads / 2 && this.#outages.has(path)) return OUTAGE_QUEUE;
 		// A `storage.worker` can have more folders than the config lists.
-		return folder === undefined ? undefined : (this.#queues.get(this.#current.paths[folder] ?? '') ?? folder);
+		return this.#queues.get(path) ?? folder;
 	}
 
 	async close(): Promise<void> {
@@ -210,7 +220,7 @@ export class LocalSource implements VanillaSource {
 		const { from, confirmed } = this.#inherited;
 		for (const { path } of found) confirmed.add(path);
 		return (from.problems.get(miner) ?? []).filter(
-			({ path }) => this.#inService.includes(path) && !confirmed.has(path),
+			({ path }) => !confirmed.has(path) && this.#inService.includes(path),
 		);
 	}
 

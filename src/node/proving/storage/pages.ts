@@ -1,6 +1,7 @@
 /** Index pages: runs of three u16 values (first offset, last offset, storage path) within 65,536 sector numbers. */
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
+import type { Holdings } from '../../../ports/vanilla.ts';
 
 export function pageOf(sector: number): number {
 	return Math.floor(sector / PAGE_SECTORS);
@@ -26,4 +27,23 @@ export function forEachRun(
 ): void {
 	if (runs === undefined) return;
 	for (let i = 0; i < runs.length; i += 3) visit(runs[i] as number, runs[i + 1] as number, runs[i + 2] as number);
+}
+
+/** A scan keeps the identity of an unchanged page. */
+const counted = new WeakMap<Uint16Array, ReadonlyMap<number, number>>();
+
+/** The number of sectors by position in `paths`, for the paths that have any. */
+export function sectorsByPath({ copies }: Holdings): ReadonlyMap<number, number> {
+	const total = new Map<number, number>();
+	const add = (counts: Map<number, number>, path: number, sectors: number): void =>
+		void counts.set(path, (counts.get(path) ?? 0) + sectors);
+	for (const runs of copies?.values() ?? []) {
+		if (!counted.has(runs)) {
+			const counts = new Map<number, number>();
+			forEachRun(runs, (first, last, path) => add(counts, path, last - first + 1));
+			counted.set(runs, counts);
+		}
+		for (const [path, sectors] of counted.get(runs) ?? []) add(total, path, sectors);
+	}
+	return total;
 }

@@ -4,6 +4,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
+import { sectorsByPath } from './pages.ts';
 
 /** The facts by path. `count` is the number of sectors that were last seen there. */
 export function pathAlarms(
@@ -11,10 +12,16 @@ export function pathAlarms(
 	scans: ReadonlyMap<ActorId, Holdings>,
 ): Record<'unavailable' | 'slow', Map<string, AlarmFacts>> {
 	const alarms = { unavailable: new Map<string, AlarmFacts>(), slow: new Map<string, AlarmFacts>() };
-	for (const { path, kind, reason } of scans.values().flatMap(({ problems }) => problems)) {
-		const stored = [...scans]
-			.map(([miner, holdings]) => ({ miner, sectors: sectorsOn(holdings, path) }))
-			.filter(({ sectors }) => sectors > 0);
+	// The miners usually share one list of problems.
+	const lists = new Set(scans.values().map(({ problems }) => problems));
+	const problems = new Map([...lists].flat().map((problem) => [problem.path, problem]));
+	if (problems.size === 0) return alarms;
+	const held = [...scans].flatMap(([miner, holdings]) =>
+		[...sectorsByPath(holdings)].map(([at, sectors]) => ({ miner, sectors, path: holdings.paths?.[at]?.path })),
+	);
+	const byPath = Map.groupBy(held, ({ path }) => path);
+	for (const { path, kind, reason } of problems.values()) {
+		const stored = byPath.get(path) ?? [];
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
@@ -46,15 +53,4 @@ export function isDenied(reason: string): boolean {
 
 export function permissionAdvice(node: string, path: string): string {
 	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`${shellCommand(['chmod', '-R', 'ug+rX', path])}\` and membership of their group.`;
-}
-
-function sectorsOn({ paths = [], copies }: Holdings, path: string): number {
-	const position = paths.findIndex((one) => one.path === path);
-	let sectors = 0;
-	for (const runs of copies?.values() ?? []) {
-		for (let i = 0; i < runs.length; i += 3) {
-			if (runs[i + 2] === position) sectors += (runs[i + 1] as number) - (runs[i] as number) + 1;
-		}
-	}
-	return sectors;
 }

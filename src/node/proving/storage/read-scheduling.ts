@@ -67,6 +67,7 @@ export class FolderQueues<T> {
 
 	/** Takes the next item whose storage path is below its limit. */
 	take(limiter: ReadLimiter): T | undefined {
+		if (limiter.total >= limits.vanillaReadJobs) return undefined;
 		for (const [folder, queue] of this.#queues) {
 			// The sector may have moved since it was queued.
 			if (!limiter.allows(this.#folderOf(queue[0] as T))) continue;
