@@ -21,7 +21,7 @@ import { awaitedSkips, bestResult, isReopened, replicasOf } from './proofs/index
 import { currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
 import { giveUpsOf, holdersOf, holdingsOf, type MemberGiveUp, mayGiveUp } from './sectors/index.ts';
 import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
-import { isDead } from './submission/index.ts';
+import { isDead, pendingMessages } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
 export type { MemberGiveUp, Outcome, RequestOutcome };
@@ -250,6 +250,12 @@ export class CoreReader {
 
 	chainView(miner: ActorId): ChainView | undefined {
 		return this.#state.chain.views.get(miner);
+	}
+
+	/** True while the miner's sender has a message that the chain has not executed. */
+	hasPendingMessages(miner: ActorId): boolean {
+		const seen = this.chainView(miner);
+		return seen !== undefined && pendingMessages(this.#state, seen).length > 0;
 	}
 
 	/** The miners in watch mode. */

@@ -50,6 +50,13 @@ export interface PartitionState {
 	readonly active: Bitfield;
 }
 
+export const SECTOR_SETS = ['all', 'live', 'active', 'faulty', 'recovering'] as const;
+
+export function isSamePartitions(a: readonly PartitionState[], b: readonly PartitionState[]): boolean {
+	if (a === b) return true;
+	return a.length === b.length && a.every((one, i) => SECTOR_SETS.every((set) => b[i]?.[set].equals(one[set])));
+}
+
 export interface SectorOnChain {
 	readonly number: SectorNumber;
 	readonly sealProof: number;

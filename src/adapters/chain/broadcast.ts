@@ -94,7 +94,8 @@ export class Broadcast {
 		};
 		if (!offers.has(endpoint)) offers.set(endpoint, undefined);
 		try {
-			const answer = await this.#failover.use(endpoint, () => endpoint.call(request, this.#signal));
+			const send = () => this.#failover.use(endpoint, () => endpoint.call(request, this.#signal));
+			const answer = await this.#failover.retryRateLimited(send, this.#signal);
 			if (answer !== cid) throw badResponse(method, `${answer} is not the CID of the message that was pushed`);
 		} catch (error) {
 			if (!isRpcError(error, ALREADY_POOLED)) {

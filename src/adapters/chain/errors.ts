@@ -13,10 +13,16 @@ const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
 const NEW_TOKEN =
 	'Create a token with `lotus auth create-token --perm PERM` and save it in chain.token_file. PERM is read, or write for a submitter with a key file, or sign for wallet = "node". Forest tokens (`forest-cli auth create-token`) expire after two months unless you set --expire-in.';
 const ERROR_TEXT_MAX = 2000;
+/** The limiters of `lotus-gateway` (`gateway/node.go`). */
+const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
 
 /** True if the full node did not respond. */
 export function isUnreachable(error: unknown): boolean {
 	return isPosterError(error, 'chain-unreachable', 'chain-timeout');
+}
+
+export function isRateLimited(error: unknown): boolean {
+	return isPosterError(error) && error.meta['isRateLimited'] === true;
 }
 
 /** True if the failure is specific to this full node, so another one may succeed. */
@@ -40,7 +46,7 @@ export function isRpcError(error: unknown, text: RegExp): error is PosterError {
 export function mostInformative(all: readonly unknown[]): unknown {
 	const errors = all.every(isMissingMethod) ? all : all.filter((error) => !isMissingMethod(error));
 	const of = (...codes: string[]): unknown => errors.find((error) => isPosterError(error, ...codes));
-	return of('chain-rpc', 'chain-outbid') ?? of('chain-permission') ?? errors.at(-1);
+	return of('chain-rpc', 'chain-outbid') ?? of('chain-permission') ?? errors.find(isRateLimited) ?? errors.at(-1);
 }
 
 export function wrongNetwork(url: string, found: string, network: string): PosterError {
@@ -57,6 +63,13 @@ export function unreachable(url: string, cause: Error): PosterError {
 		cause,
 		advice: 'Check that the full node is running and listening on this address, and that the URL ends in /rpc/v1.',
 		meta: { url },
+	});
+}
+
+export function rateLimited(method: string, why: string): PosterError {
+	return new PosterError('chain-unreachable', `a rate limit of the full node refused ${method}: ${why}`, {
+		advice: 'Raise the limit of the gateway or proxy, or add another full node to chain.fallback.',
+		meta: { method, isRateLimited: true },
 	});
 }
 
@@ -129,6 +142,7 @@ export function badStatus(url: string, status: number): PosterError {
 export function rpcError(method: string, error: { readonly code: number; readonly message: string }): PosterError {
 	const text = error.message.slice(0, ERROR_TEXT_MAX);
 	const meta = { method, rpcCode: error.code };
+	if (GATEWAY_LIMIT.test(text)) return rateLimited(method, text);
 	// Venus writes two spaces, and Forest includes the namespace.
 	const needed = /^missing permission to invoke '[\w.]+' +\(need '(\w+)'\)/.exec(text)?.[1];
 	if (needed !== undefined) {

@@ -10,7 +10,7 @@ import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
-import { mayFailOver, mostInformative, timedOut } from './errors.ts';
+import { isRateLimited, mayFailOver, mostInformative, timedOut } from './errors.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
 export class Failover {
@@ -115,13 +115,30 @@ export class Failover {
 			await this.admit(endpoint);
 			return await run(endpoint);
 		} catch (error) {
-			if (mayFailOver(error)) this.#admitted.delete(endpoint);
+			if (mayFailOver(error) && !isRateLimited(error)) this.#admitted.delete(endpoint);
 			throw error;
 		}
 	}
 
-	/** Tries each usable endpoint at most once. Rejects with the most informative error. */
-	async call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
+	/** Tries each usable endpoint, and waits for a rate limit only if none answers. Rejects with the most informative error. */
+	call<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
+		return this.retryRateLimited(() => this.#tryEach(run, signal), signal);
+	}
+
+	/** A rate limit is no outage, so the call is repeated for as long as one call may take. */
+	async retryRateLimited<T>(call: () => Promise<T>, signal: AbortSignal): Promise<T> {
+		const end = this.#clock.now() + limits.chainCallMs;
+		for (let pauseMs: number = limits.rateLimitRetryMs; ; pauseMs = Math.min(2 * pauseMs, limits.rateLimitRetryMaxMs)) {
+			try {
+				return await call();
+			} catch (error) {
+				if (!isRateLimited(error) || this.#clock.now() >= end) throw error;
+			}
+			await this.#clock.sleep(pauseMs, signal);
+		}
+	}
+
+	async #tryEach<T>(run: (endpoint: RpcEndpoint) => Promise<T>, signal: AbortSignal): Promise<T> {
 		const errors: unknown[] = [];
 		const { usable } = this;
 		for (const endpoint of usable) {

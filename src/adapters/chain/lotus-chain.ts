@@ -4,7 +4,15 @@
  */
 import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
-import { readBigInt, readBoolean, readInteger, readObject, readString, writeBytes } from '../../codec/json-read.ts';
+import {
+	readBigInt,
+	readBoolean,
+	readBytes,
+	readInteger,
+	readObject,
+	readString,
+	writeBytes,
+} from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
@@ -28,7 +36,6 @@ import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
-import type { Chain } from '../../ports/chain.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -51,6 +58,7 @@ import { searchMessage } from './message-search.ts';
 import { MethodCheck, WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
 import { permissionsOf } from './permissions.ts';
 import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
+import type { StateSource } from './state-cache.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;
@@ -81,7 +89,7 @@ export interface LotusChainOptions {
 	readonly timeoutMs?: number;
 }
 
-export class LotusChain implements Chain {
+export class LotusChain implements StateSource {
 	readonly #components: LotusChainComponents;
 	readonly #failover: Failover;
 	readonly #forkChoice: ForkChoice;
@@ -290,6 +298,17 @@ export class LotusChain implements Chain {
 		);
 		if (found === undefined) throw rpcError(method, { code: 1, message: 'actor not found' });
 		return found;
+	}
+
+	minerHead(miner: ActorId, at: TipSetKey): Promise<{ head: CidText; balance: AttoFil }> {
+		return this.#call('StateGetActor', [minerAddress(miner), key(at)], (result) => ({
+			head: lotus.cidFromJson(readObject(result, 'actor')['Head'], 'actor.Head'),
+			balance: state.actorFromJson(result).balance,
+		}));
+	}
+
+	readBlock(cid: string): Promise<Uint8Array> {
+		return this.#call('ChainReadObj', [{ '/': cid }], (result) => readBytes(result, 'block'));
 	}
 
 	accountKey(address: string, at: TipSetKey): Promise<string> {

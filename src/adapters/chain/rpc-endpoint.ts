@@ -8,7 +8,7 @@ import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
-import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
+import { badResponse, badStatus, rateLimited, rpcError, timedOut, unreachable } from './errors.ts';
 import { bearer, parseRpcMessage, post, ResponseTooLarge, rpcCall } from './json-rpc.ts';
 import { type BulkResponse, decodeResponse } from './responses.ts';
 
@@ -142,6 +142,7 @@ export class RpcEndpoint {
 			throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(this.url, error);
 		});
 		if (status === 401 || status === 403) throw badStatus(this.url, status);
+		if (status === 429) throw rateLimited(method, `HTTP 429 from ${this.url}`);
 		// A proxy's error page can have any status.
 		if (type.startsWith('text/html')) throw unreachable(this.url, new Error('the server returned a web page'));
 		if (status !== 200) {

@@ -13,6 +13,7 @@ export {
 	liveMessageOf,
 	messagesFor,
 	messagesToAcknowledge,
+	pendingMessages,
 	viewEpoch,
 } from './messages.ts';
 export { detectMissed, isMissed, onLookedBack } from './missed.ts';

@@ -2,6 +2,7 @@
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { addressBytes, parseAddress } from '../../codec/address.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
+import { writeBytes } from '../../codec/json-read.ts';
 import { cidToJson } from '../../codec/lotus-json.ts';
 import { deadlineInfoToJson, partitionToJson } from '../../codec/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
@@ -9,6 +10,7 @@ import type { Bitfield } from '../../domain/bitfield.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { StateBlocks } from '../actor/blocks.ts';
 import { findSector, type SectorTable } from '../actor/sector-table.ts';
 import {
 	activeSectors,
@@ -28,7 +30,7 @@ import type { FullNode } from '../full-node.ts';
 import { RpcError } from '../rpc-error.ts';
 import { findActor, loadMiner, loadNamedTipSet, loadTipSet } from './load.ts';
 import { type MethodTable, method } from './method.ts';
-import { address, bitfield, chainEpoch, tipSetKey, uint64 } from './params.ts';
+import { address, bitfield, chainEpoch, cid, tipSetKey, uint64 } from './params.ts';
 import { beaconToJson, deadlineToJson, minerInfoToJson, sectorToJson } from './to-json.ts';
 
 /** Actor code CIDs of builtin-actors v18. */
@@ -110,13 +112,19 @@ function sectorMethods(node: FullNode): MethodTable {
 }
 
 function accountMethods(node: FullNode): MethodTable {
+	const blocks = new StateBlocks();
 	return {
+		ChainReadObj: method('read', [cid], ([wanted]) => {
+			const bytes = blocks.get(wanted);
+			if (bytes === undefined) throw new RpcError(`blockstore get: ipld: could not find ${wanted}`);
+			return writeBytes(bytes);
+		}),
 		StateGetActor: method('read', [address, tipSetKey], ([text, key]) => {
 			const actor = findActor(loadTipSet(node, key), text);
 			if (actor === undefined) throw new RpcError('actor not found');
 			const { id, balance } = actor.kind === 'miner' ? actor.miner : actor.account;
 			const nonce = actor.kind === 'miner' ? 0 : actor.account.nonce;
-			const head = listCid([id, nonce, balance.toString()]);
+			const head = actor.kind === 'miner' ? blocks.put(actor.miner) : listCid([id]);
 			return {
 				Code: cidToJson(CODE[actor.kind]),
 				Head: cidToJson(head),

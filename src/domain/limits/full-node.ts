@@ -9,6 +9,17 @@ export const fullNodeLimits = {
 	/** Concurrent and queued calls per full node. A chain node follows at most a few hundred miners. */
 	chainCalls: 16,
 	chainCallQueue: 4096,
+	/** Concurrent calls of monitoring, and how long each waits for the calls of proving to end. */
+	monitoringCalls: 4,
+	monitoringYieldMs: 5_000,
+	/** The first and the longest pause before a rate-limited call is repeated. It fails after `chainCallMs`. */
+	rateLimitRetryMs: 100,
+	rateLimitRetryMaxMs: 2_000,
+	/** Recent heads at which state is read through the cache, and answers in it: about 70 per miner. */
+	cachedHeads: 32,
+	cachedAnswers: 65_536,
+	/** Senders with nothing to send whose balance is read at one head. They take turns. */
+	idleSendersPerHead: 4,
 	/** Pushed messages for which the node remembers which full nodes have accepted them. */
 	pushedMessages: 4096,
 	/** Interval between checks of each full node's API token. Two epochs if that is less. */

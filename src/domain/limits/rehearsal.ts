@@ -5,6 +5,8 @@ export const rehearsalLimits = {
 	rehearsalTickMaxMs: 2_000,
 	/** One look starts at most one in this many steps, so that a round causes no burst. */
 	rehearsalSpread: 8,
+	/** Trial messages that a submitter signs per epoch. With many miners, each one's turn comes less often than a round. */
+	rehearsalSendersPerEpoch: 2,
 	/**
 	 * An attempt may take this long, and a step must fail for this long before it raises an alarm. With the default
 	 * interval of 6 epochs, a hang is confirmed within about 12 epochs.

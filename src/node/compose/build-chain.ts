@@ -1,5 +1,6 @@
 /** Builds the parts that need a full node: the token watch, the follower and the submitter. */
 
+import { shareChain } from '../../adapters/chain/share-chain.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { type ActorId, attoFil } from '../../domain/ids.ts';
 import type { Chain } from '../../ports/chain.ts';
@@ -18,6 +19,7 @@ import { PendingPosts } from '../proving/modes/pending-posts.ts';
 import type { Node } from './open-base.ts';
 
 export interface ChainParts {
+	/** For everything that can wait for a proof. */
 	readonly client: Chain;
 	readonly follower: ChainFollower;
 	readonly submitter: Submitter;
@@ -45,17 +47,24 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			({ miner, sender }) =>
 				sender === from && minerAddress(miner) === to && signs(miner) && core.chainView(miner)?.mode?.mode === 'active',
 		);
-	const partitions = new DuePartitions(chain, manifestStore, (root, sectors) =>
+	const { submitting, following, monitoring } = shareChain(chain, clock);
+	const partitions = new DuePartitions(following, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),
 	);
 	const maxFee = (id: ActorId) => (wallet?.offers(id) ? wallet.maxFee : undefined);
-	const senders = new SenderCheck(chain, maxFee, wallet);
+	const senders = new SenderCheck(following, maxFee, wallet, monitoring);
 	const follower = new ChainFollower(
-		{ chain, clock, log, metrics },
+		{ chain: following, clock, log, metrics },
 		{
-			views: withModes(new ViewReader(chain, partitions, senders), modes, wallet && new PendingPosts(chain, log)),
+			views: withModes(
+				new ViewReader(following, partitions, senders),
+				modes,
+				wallet && new PendingPosts(following, log),
+			),
 			miners,
 			readsPool: wallet !== undefined,
+			hasMessages: (miner) => core.hasPendingMessages(miner),
+			epochMs: () => chain.blockDelaySeconds * 1000,
 			enqueue,
 		},
 	);
@@ -66,7 +75,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 		follower.refresh();
 	});
 	const submitter = new Submitter(
-		{ chain, wallet, log },
+		{ chain: submitting, wallet, log },
 		{
 			sender: (id) => miners().find(({ miner }) => miner === id)?.sender,
 			get maxFee() {
@@ -79,5 +88,5 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 			enqueue,
 		},
 	);
-	return { client: chain, follower, submitter, partitions, senders, signs };
+	return { client: monitoring, follower, submitter, partitions, senders, signs };
 }

@@ -3,7 +3,7 @@
  * deadline, so those are read at every head. The others change by rare messages and are read in turn.
  */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { PartitionState, TipSet } from '../../../domain/chain.ts';
+import { isSamePartitions, type PartitionState, type TipSet } from '../../../domain/chain.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -48,7 +48,7 @@ export class MinerReader {
 			this.#read.delete(index);
 			this.#read.set(index, {
 				at: head,
-				partitions: known && isSame(known.partitions, partitions) ? known.partitions : partitions,
+				partitions: known && isSamePartitions(known.partitions, partitions) ? known.partitions : partitions,
 			});
 		}
 		const posts = this.#read.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
@@ -73,10 +73,4 @@ export class MinerReader {
 		}
 		return chosen;
 	}
-}
-
-export const SECTOR_SETS = ['all', 'live', 'active', 'faulty', 'recovering'] as const;
-
-function isSame(a: readonly PartitionState[], b: readonly PartitionState[]): boolean {
-	return a.length === b.length && a.every((one, i) => SECTOR_SETS.every((set) => b[i]?.[set].equals(one[set])));
 }

@@ -1,8 +1,8 @@
 /** Reduces a miner's state and coverage to counts. */
 import { minerAddress } from '../../../codec/address.ts';
+import { SECTOR_SETS } from '../../../domain/chain.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from './api.ts';
 import type { CoverageReport } from './coverage.ts';
-import { SECTOR_SETS } from './miner-reader.ts';
 
 export function summarize(
 	{ miner, head, info, current, deadlines: all }: MinerState,

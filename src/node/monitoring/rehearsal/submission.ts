@@ -1,9 +1,10 @@
 /** Rehearses that this submitter could sign and pay for each of its miners now. It sends nothing. */
 import { minerAddress } from '../../../codec/address.ts';
-import type { ChainView } from '../../../core/api.ts';
+import type { ChainView, PoolMessage } from '../../../core/api.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { SenderCheck } from '../../proving/chain/sender-check.ts';
@@ -41,7 +42,8 @@ export function submissionSteps(
 	return () =>
 		roster()
 			.miners.filter((entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner))
-			.map(({ miner, sender }) => ({
+			.map(({ miner, sender }, _, all) => ({
+				everyEpochs: Math.max(settings.current.rehearsal.intervalEpochs, all.length / limits.rehearsalSendersPerEpoch),
 				step: 'submission',
 				target: sender,
 				variant: minerAddress(miner),
@@ -51,17 +53,25 @@ export function submissionSteps(
 					settings.current.submitter,
 					settings.current.chain,
 					core.chainView(miner)?.sender.fault?.reason,
+					stuckMessage(core.chainView(miner))?.cid,
 				],
 				run: () => run(miner, sender),
 			}));
 }
 
 /** The mesh raises the fees of proofs and recoveries. It must not replace any other message. */
-function blockedSender(
-	{ miner, mode, baseFee, sender: { address, pool } }: ChainView,
-	isInFile: boolean,
-): readonly Problem[] {
-	const stuck = pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < baseFee);
+function stuckMessage(view: ChainView | undefined): PoolMessage | undefined {
+	return view?.sender.pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < view.baseFee);
+}
+
+function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
+	const {
+		miner,
+		mode,
+		baseFee,
+		sender: { address },
+	} = view;
+	const stuck = stuckMessage(view);
 	if (stuck === undefined || sendsNothing(mode?.mode)) return [];
 	const { nonce, gasFeeCap } = stuck.signed.message;
 	// Lotus signs the replacement with its own wallet (`cli/mpool.go`).

@@ -15,6 +15,7 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+import { type Followed, SenderTurns, type Turn } from './sender-turns.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
 export interface FollowerPorts {
@@ -24,17 +25,16 @@ export interface FollowerPorts {
 	readonly metrics: Metrics;
 }
 
-interface Followed {
-	readonly miner: ActorId;
-	readonly sender: string;
-}
-
 export interface FollowerOptions {
 	readonly views: Pick<ViewReader, 'read'>;
 	/** The miners that the current roster assigns to this node. */
 	readonly miners: () => readonly Followed[];
 	/** Only a submitter reads the mpool. */
 	readonly readsPool: boolean;
+	/** True while a message for the miner has not landed. */
+	readonly hasMessages?: (miner: ActorId) => boolean;
+	/** The full node's block delay, or 0 if it is unknown. */
+	readonly epochMs?: () => number;
 	readonly enqueue: (event: Event) => void;
 }
 
@@ -42,6 +42,8 @@ export class ChainFollower {
 	readonly #ports: FollowerPorts;
 	readonly #options: FollowerOptions;
 	readonly #abort = new AbortController();
+	readonly #turns: SenderTurns;
+	#turn: (Turn & { readonly head: TipSet }) | undefined;
 	#latest: TipSet | undefined;
 	#lastContactAt: MonoMs;
 	#wake = Promise.withResolvers<void>();
@@ -49,10 +51,11 @@ export class ChainFollower {
 	#poolRead: { readonly head: TipSet; readonly of: string; readonly pool: Promise<PoolRead | null> } | undefined;
 	/** Miners whose view is being read. */
 	readonly #reading = new Set<ActorId>();
-	/**
-	 * The head of each miner's last view, or null if that read failed or is running. Ordered by when the read started.
-	 */
+	/** The head of each miner's last view, or null if that read failed or is running. */
 	readonly #lastRead = new Map<ActorId, TipSet | null>();
+	/** The value of `#heads` when each miner's last read started. */
+	readonly #startedAt = new Map<ActorId, number>();
+	#heads = 0;
 	#refreshes = 0;
 	#lost = true;
 	#lastError: string | undefined;
@@ -61,6 +64,7 @@ export class ChainFollower {
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
 		this.#ports = ports;
 		this.#options = options;
+		this.#turns = new SenderTurns(options.hasMessages ?? (() => false));
 		this.#lastContactAt = ports.clock.now();
 	}
 
@@ -98,6 +102,8 @@ export class ChainFollower {
 	refresh(): void {
 		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
 		this.#refreshes++;
+		this.#turns.wakeAll();
+		this.#turn = undefined;
 		this.#wake.resolve();
 	}
 
@@ -110,6 +116,7 @@ export class ChainFollower {
 	/** Only the newest head matters. A miner skips the heads that arrive while its view is being read. */
 	#onHead(head: TipSet): void {
 		this.#latest = head;
+		this.#heads++;
 		this.#lastContactAt = this.#ports.clock.now();
 		this.#options.enqueue({ type: 'head', epoch: head.height });
 		this.#wake.resolve();
@@ -129,7 +136,7 @@ export class ChainFollower {
 		while (!signal.aborted) {
 			const quietMs = clock.now() - this.#lastContactAt;
 			await clock.sleep(Math.max(limits.chainRetryMs, limits.chainSilenceMs - quietMs), signal);
-			if (clock.now() - this.#lastContactAt < limits.chainSilenceMs) continue;
+			if (clock.now() - this.#lastContactAt < this.#silenceMs()) continue;
 			await this.#attempt('ChainHead', async () => {
 				const before = this.#latest;
 				const head = await chain.head();
@@ -138,6 +145,13 @@ export class ChainFollower {
 				this.#markReachable();
 			});
 		}
+	}
+
+	/** While no miner has anything to send, one poll between two heads is enough. */
+	#silenceMs(): number {
+		const { miners, epochMs = () => 0 } = this.#options;
+		const isIdle = !this.#lost && !miners().some((one) => this.#turns.isBusy(one));
+		return Math.max(limits.chainSilenceMs, isIdle ? epochMs() / 2 : 0);
 	}
 
 	/** Reads miners concurrently, one view per miner at a time, so a large deadline does not delay other miners. */
@@ -152,25 +166,36 @@ export class ChainFollower {
 		}
 	}
 
-	/** Idle miners that have no view of this head, least recently read first. */
+	/** The miners that have no view of this head, least recently read first. Among equals, those with work go first. */
 	#due(head: TipSet): readonly Followed[] {
 		const miners = this.#options.miners();
-		for (const id of this.#lastRead.keys()) if (!miners.some(({ miner }) => miner === id)) this.#lastRead.delete(id);
-		const order = [...this.#lastRead.keys()];
+		const ids = new Set(miners.map(({ miner }) => miner));
+		for (const id of this.#lastRead.keys()) if (!ids.has(id) && this.#lastRead.delete(id)) this.#startedAt.delete(id);
+		const { busy } = this.#turnAt(head);
+		const rank = ({ miner, sender }: Followed): number =>
+			(this.#startedAt.get(miner) ?? 0) - (busy.has(sender) ? 0.5 : 0);
 		return miners
 			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
-			.sort((a, b) => order.indexOf(a.miner) - order.indexOf(b.miner));
+			.sort((a, b) => rank(a) - rank(b));
+	}
+
+	#turnAt(head: TipSet): Turn {
+		if (this.#turn?.head !== head) this.#turn = { head, ...this.#turns.take(this.#options.miners()) };
+		return this.#turn;
 	}
 
 	async #readNext({ miner, sender }: Followed, head: TipSet): Promise<void> {
 		this.#reading.add(miner);
-		this.#lastRead.delete(miner);
+		this.#startedAt.set(miner, this.#heads);
 		this.#lastRead.set(miner, null);
 		// An mpool failure does not block announcements. Only signing needs the mpool.
 		const pool = this.#readPool(head);
 		const refreshes = this.#refreshes;
 		const viewRead = await this.#attempt(`f0${miner}`, async () => {
-			const view = await this.#options.views.read({ miner, sender, head, pool });
+			const query = { miner, sender, head, pool, isResting: this.#turnAt(head).resting.has(sender) };
+			let view = await this.#options.views.read(query);
+			if (!this.#turns.note(view) && query.isResting)
+				view = await this.#options.views.read({ ...query, isResting: false });
 			this.#markReachable();
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
@@ -200,8 +225,14 @@ export class ChainFollower {
 
 	async #pending(senders: readonly string[], head: TipSet): Promise<PoolRead | null> {
 		let pool: PoolRead | null = null;
+		const { busy } = this.#turnAt(head);
 		await this.#attempt('MpoolPending', async () => {
-			pool = await readPool(this.#ports.chain, senders, head.key);
+			pool = await readPool(
+				this.#ports.chain,
+				senders,
+				head.key,
+				senders.filter((sender) => busy.has(sender)),
+			);
 		});
 		if (pool === null) this.#poolRead = undefined;
 		return pool;

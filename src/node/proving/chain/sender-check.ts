@@ -6,6 +6,7 @@
 import { isUnreachable } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import type { ActorState, TipSetKey } from '../../../domain/chain.ts';
 import { assert, expected, isPosterError } from '../../../domain/errors.ts';
 import { findShortfall } from '../../../domain/fees.ts';
@@ -24,6 +25,8 @@ export interface SenderQuery {
 	readonly periodStart: Epoch;
 	readonly at: TipSetKey;
 	readonly baseFee: AttoFil;
+	/** The account is not read again. */
+	readonly isResting?: boolean;
 }
 
 export interface SenderState extends ActorState {
@@ -45,9 +48,15 @@ export class SenderCheck {
 	readonly #wallet: Signer | undefined;
 	/** The sender and proving period of each miner's last successful key lookup. */
 	readonly #good = new Map<ActorId, { readonly sender: string; readonly periodStart: Epoch }>();
+	/** Each miner's sender as it was last read. */
+	readonly #accounts = new Map<ActorId, { readonly sender: string; readonly actor?: ActorState; id?: string }>();
+	readonly #trials: Chain;
+	/** A gas estimate executes the head's messages, so one that succeeds counts for all senders. */
+	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void> } | undefined;
 
-	/** `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. */
-	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer) {
+	/** `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trials` serves `rehearse`. */
+	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trials = chain) {
+		this.#trials = trials;
 		this.#chain = chain;
 		this.maxFee = maxFee;
 		this.#wallet = wallet;
@@ -88,17 +97,25 @@ export class SenderCheck {
 		});
 		return (
 			(await trialFault(signed, `${sender} cannot sign`, WALLET_ADVICE)) ??
-			trialFault(estimateTrialMessage(this.#chain, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
+			trialFault(this.#estimate(sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
 		);
 	}
 
-	async #actor({ sender, at }: SenderQuery): Promise<ActorState | undefined> {
-		try {
-			return await this.#chain.actor(sender, at);
-		} catch (error) {
-			if (isPosterError(error, 'chain-rpc') && error.message.includes('actor not found')) return undefined;
-			throw error;
-		}
+	#estimate(sender: string, maxFee: AttoFil, at: TipSetKey): Promise<void> {
+		const own = (): Promise<void> => estimateTrialMessage(this.#trials, sender, maxFee, at);
+		this.#trial = { at, estimate: this.#trial?.at === at ? this.#trial.estimate.catch(own) : own() };
+		return this.#trial.estimate;
+	}
+
+	async #actor({ miner, sender, at, isResting }: SenderQuery): Promise<ActorState | undefined> {
+		const last = this.#accounts.get(miner);
+		const known = last?.sender === sender ? last : undefined;
+		if (isResting && known !== undefined) return known.actor;
+		const actor = await this.#chain.actor(sender, at).catch((error: unknown): undefined => {
+			if (!isPosterError(error, 'chain-rpc') || !error.message.includes('actor not found')) throw error;
+		});
+		setBounded(this.#accounts, miner, actor ? { ...known, sender, actor } : { sender }, limits.rosterMiners);
+		return actor;
 	}
 
 	/** Returns a wallet error as a fault instead of throwing, so the miner's deadlines are still announced. */
@@ -121,8 +138,10 @@ export class SenderCheck {
 	 * SubmitWindowedPoSt accepts the owner, the worker or a control address (builtin-actors miner
 	 * `submit_windowed_post`).
 	 */
-	async #addressFault({ miner, sender, at }: SenderQuery): Promise<{ fault: SenderFault; isPending: boolean } | null> {
-		const [id, info] = await Promise.all([this.#chain.lookupId(sender, at), this.#chain.minerInfo(miner, at)]);
+	async #addressFault(query: SenderQuery): Promise<{ fault: SenderFault; isPending: boolean } | null> {
+		const { miner, sender, at } = query;
+		const info = await this.#chain.minerInfo(miner, at);
+		const id = await this.#idOf(query, [info.owner, info.worker, ...info.controlAddresses]);
 		if ([info.owner, ...info.controlAddresses].includes(id)) return null;
 		const { worker, workerChange } = info;
 		if (id === worker && (workerChange === undefined || workerChange.to === id)) return null;
@@ -134,6 +153,15 @@ export class SenderCheck {
 			? `${sender} (${id}) stops being the worker of ${minerAddress(miner)} at epoch ${workerChange?.epoch}, and is not a control address`
 			: `${sender} (${id}) is not the owner, the worker or a control address of ${minerAddress(miner)}`;
 		return { fault: { reason, advice }, isPending };
+	}
+
+	/** A reorg can give a new account another ID, so one that the miner does not know is looked up again. */
+	async #idOf({ miner, sender, at, isResting }: SenderQuery, allowed: readonly string[]): Promise<string> {
+		const account = this.#accounts.get(miner);
+		if (account?.id !== undefined && (isResting || allowed.includes(account.id))) return account.id;
+		const id = await this.#chain.lookupId(sender, at);
+		if (account !== undefined) account.id = id;
+		return id;
 	}
 
 	/** Every deadline needs at least a plain proof. `low-fee-limit` and `low-balance` warn of dearer ones. */

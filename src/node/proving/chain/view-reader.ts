@@ -19,6 +19,8 @@ export interface ViewQuery {
 	/** Key address that sends for the miner. */
 	readonly sender: string;
 	readonly head: TipSet;
+	/** The sender's last balance and nonce stand. */
+	readonly isResting?: boolean;
 	/** The mpool for all senders. It is empty on a node that does not submit, and null if the read failed. */
 	readonly pool: Promise<PoolRead | null>;
 }
@@ -33,11 +35,16 @@ export interface PoolRead {
 export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
 
 /** Reads nonces before messages, so a message that arrives between the reads counts as pending and never as landed. */
-export async function readPool(chain: Chain, senders: readonly string[], at: TipSetKey): Promise<PoolRead> {
+export async function readPool(
+	chain: Chain,
+	senders: readonly string[],
+	at: TipSetKey,
+	busy = senders,
+): Promise<PoolRead> {
 	const nextNonces = new Map<string, number>();
 	const [premium] = await Promise.all([
 		chain.marketPremium(senders[0] ?? '', at).catch(expected),
-		...senders.map(async (sender) => {
+		...busy.map(async (sender) => {
 			const nonce = await nextNonceOf(chain, sender);
 			if (nonce !== null) nextNonces.set(sender, nonce);
 		}),
@@ -72,13 +79,13 @@ export class ViewReader {
 		return { ...view, sender: { ...view.sender, nonce, pool }, ...(marketPremium !== undefined && { marketPremium }) };
 	}
 
-	async #state({ miner, sender, head }: ViewQuery): Promise<ChainView> {
+	async #state({ miner, sender, head, isResting = false }: ViewQuery): Promise<ChainView> {
 		const at = head.key;
 		const info = await this.#chain.provingDeadline(miner, at);
 		const windows = dueDeadlines(info);
 		const { periodStart } = info;
 		const [{ fault, ...actor }, proofType, deadlines] = await Promise.all([
-			this.#senders.read({ miner, sender, periodStart, at, baseFee: head.parentBaseFee }),
+			this.#senders.read({ miner, sender, periodStart, at, baseFee: head.parentBaseFee, isResting }),
 			this.#proofType(miner, periodStart, at),
 			windows.length === 0 ? [] : this.#chain.deadlines(miner, at),
 		]);

@@ -1,0 +1,46 @@
+/** Shares one full node connection between proving and monitoring. Features see only the chain port. */
+import { isPosterError } from '../../domain/errors.ts';
+import type { Chain } from '../../ports/chain.ts';
+import type { Clock } from '../../ports/clock.ts';
+import { CallPriority } from './call-priority.ts';
+import { isUnreachable } from './errors.ts';
+import { StateCache, type StateSource } from './state-cache.ts';
+
+export interface SharedChain {
+	/** Goes first, and reads everything anew. */
+	readonly submitting: Chain;
+	/** Goes first. The cache serves the tipsets that its `heads` has yielded. */
+	readonly following: Chain;
+	/** Waits for the other two, and shares the cache. */
+	readonly monitoring: Chain;
+}
+
+export function shareChain(source: StateSource, clock: Clock): SharedChain {
+	const [priority, cache] = [new CallPriority(clock), new StateCache()];
+	const noteOutage = (error: unknown): never => {
+		if (isUnreachable(error) || isPosterError(error, 'chain-network')) cache.forgetHeadAnswers();
+		throw error;
+	};
+	const first = intercept(source, (call) => priority.proving(call).catch(noteOutage));
+	const later = intercept(source, (call) => priority.monitoring(call));
+	const heads: Chain['heads'] = async function* (signal) {
+		for await (const changes of source.heads(signal)) {
+			for (const { type, tipSet } of changes) if (type !== 'revert') cache.follow(tipSet);
+			yield changes;
+		}
+	};
+	return {
+		submitting: first,
+		following: { ...first, ...cache.reads({ source: first, isMonitoring: false }), heads },
+		monitoring: { ...later, ...cache.reads({ source: later, isMonitoring: true }) },
+	};
+}
+
+/** Copies the methods of a class instance, and passes each call through `run`. */
+function intercept(source: StateSource, run: (call: () => Promise<unknown>) => Promise<unknown>): StateSource {
+	const properties = Object.entries(Object.getOwnPropertyDescriptors(Object.getPrototypeOf(source) as object));
+	const methods = properties
+		.filter(([name, { value }]) => name !== 'constructor' && typeof value === 'function')
+		.map(([name, { value }]) => [name, (...args: unknown[]) => run(() => Reflect.apply(value, source, args))]);
+	return { ...Object.fromEntries(methods), heads: (signal) => source.heads(signal) };
+}

@@ -1,0 +1,209 @@
+/**
+ * Reads a part of a miner's state again only when its CID has changed. One StateGetActor per miner and head shows
+ * whether anything has. Equal CIDs mean equal content on any fork and any full node, so no answer is stale.
+ */
+import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/miner-state.ts';
+import { setBounded } from '../../domain/bounded-map.ts';
+import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain.ts';
+import { isPosterError } from '../../domain/errors.ts';
+import type { ActorId, AttoFil, Epoch } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { Chain } from '../../ports/chain.ts';
+
+export interface StateSource extends Chain {
+	/** The CID of the miner actor's state, and its balance. */
+	minerHead(miner: ActorId, at: TipSetKey): Promise<{ readonly head: string; readonly balance: AttoFil }>;
+	readBlock(cid: string): Promise<Uint8Array>;
+}
+
+export type CachedReads = Pick<
+	Chain,
+	'provingDeadline' | 'deadlines' | 'partitions' | 'minerInfo' | 'availableBalance' | 'actor' | 'postRandomness'
+>;
+
+/** A prime, so that the challenges of neighbouring deadlines get different entries. */
+const RANDOMNESS_SLOTS = 17;
+
+interface Entry {
+	readonly version: string;
+	readonly height: Epoch;
+	readonly value: Promise<unknown>;
+	/** Proving does not wait for a call of monitoring, which may be queued. */
+	isQueued: boolean;
+}
+
+/** A recent head. Tipsets with the same parents and height show the same state, so they share one. */
+interface Head {
+	readonly height: Epoch;
+	readonly parents: string;
+	/** Changes with each reorg. */
+	readonly branch: number;
+	/** The answers that hold only for this head. */
+	readonly entries: Map<string, Entry>;
+}
+
+interface Versions extends MinerRoots {
+	readonly funds: string;
+	readonly byDeadline: readonly string[];
+}
+
+/** One caller's access to the cache. */
+interface Reader {
+	readonly source: StateSource;
+	readonly isMonitoring: boolean;
+}
+
+export class StateCache {
+	/** By tipset key. Reads at any other tipset go to the full node. */
+	readonly #heads = new Map<string, Head>();
+	/** The newest answer for each miner and part. */
+	readonly #entries = new Map<string, Entry>();
+	#last: { readonly key: string; readonly head: Head } | undefined;
+
+	/** Call this with each new head, in order. */
+	follow(tipSet: TipSet): void {
+		const [key, parents, { height }] = [tipSet.key.join(), tipSet.parents.join(), tipSet];
+		const last = this.#last;
+		const branch = (last?.head.branch ?? 0) + (last?.key === parents ? 0 : 1);
+		const isSibling = last?.head.parents === parents && last.head.height === height;
+		const head = isSibling ? last.head : { height, parents, branch, entries: new Map() };
+		setBounded(this.#heads, key, head, limits.cachedHeads);
+		this.#last = { key, head };
+	}
+
+	/** After an outage, the next read must show that the full node answers again. */
+	forgetHeadAnswers(): void {
+		for (const { entries } of this.#heads.values()) entries.clear();
+	}
+
+	reads(reader: Reader): CachedReads {
+		const { source } = reader;
+		const part = this.#part.bind(this, reader) as <T>(...args: PartArguments<T>) => Promise<T>;
+		return {
+			provingDeadline: async (miner, at) => {
+				const load = () => source.provingDeadline(miner, at);
+				const info = await part(miner, at, 'schedule', ({ schedule }) => schedule, load);
+				const height = this.#heads.get(at.join())?.height ?? info.currentEpoch;
+				if (info.currentEpoch <= height && height < info.close) return { ...info, currentEpoch: height };
+				// Null rounds can delay the cron that ends a deadline, and a miner without sectors has none.
+				this.#entries.delete(`${miner}/schedule`);
+				return load();
+			},
+			deadlines: (miner, at) =>
+				part(
+					miner,
+					at,
+					'deadlines',
+					({ deadlines }) => deadlines,
+					() => source.deadlines(miner, at),
+				),
+			partitions: (miner, deadline, at) =>
+				part(
+					miner,
+					at,
+					deadline,
+					({ byDeadline, deadlines }) => byDeadline[deadline] ?? deadlines,
+					() => source.partitions(miner, deadline, at),
+					isSamePartitions,
+				),
+			minerInfo: (miner, at) =>
+				part(
+					miner,
+					at,
+					'info',
+					({ info }) => info,
+					() => source.minerInfo(miner, at),
+				),
+			// Funds that vest in between count from the next cron on.
+			availableBalance: (miner, at) =>
+				part(
+					miner,
+					at,
+					'funds',
+					({ funds }) => funds,
+					() => source.availableBalance(miner, at),
+				),
+			actor: (address, at) => {
+				const [head, load] = [this.#heads.get(at.join()), () => source.actor(address, at)];
+				return head === undefined ? load() : cached(reader, head.entries, address, '', head, load);
+			},
+			postRandomness: (miner, challenge, at) => {
+				const [head, load] = [this.#heads.get(at.join()), () => source.postRandomness(miner, challenge, at)];
+				if (head === undefined || head.height < challenge) return load();
+				return cached(
+					reader,
+					this.#entries,
+					`${miner}/randomness/${challenge % RANDOMNESS_SLOTS}`,
+					`${head.branch}/${challenge}`,
+					head,
+					load,
+				);
+			},
+		};
+	}
+
+	async #part<T>(reader: Reader, ...[miner, at, name, versionOf, load, isSame]: PartArguments<T>): Promise<T> {
+		const head = this.#heads.get(at.join());
+		const versions =
+			head && (await cached(reader, head.entries, `${miner}`, '', head, () => this.#versions(reader, miner, at, head)));
+		if (head === undefined || versions === undefined) return load();
+		return cached(reader, this.#entries, `${miner}/${name}`, versionOf(versions), head, load, isSame);
+	}
+
+	/** Returns undefined if the full node does not show the actor. The caller's own call then gets the fitting error. */
+	async #versions(reader: Reader, miner: ActorId, at: TipSetKey, head: Head): Promise<Versions | undefined> {
+		const actor = await reader.source.minerHead(miner, at).catch(unsupported);
+		if (actor === undefined) return undefined;
+		const block = <T>(name: string, cid: string, decode: (bytes: Uint8Array) => T): Promise<T | undefined> =>
+			cached(reader, this.#entries, `${miner}/${name}`, cid, head, () =>
+				reader.source.readBlock(cid).then(decode).catch(unsupported),
+			);
+		const roots = await block('roots', actor.head, decodeMinerRoots);
+		const byDeadline = roots && (await block('deadline-roots', roots.deadlines, decodeDeadlineRoots));
+		// Without ChainReadObj, or with an unknown layout, any change of the actor counts as a change of every part.
+		const whole = { info: actor.head, schedule: actor.head, deadlines: actor.head, byDeadline: [] };
+		return { ...(roots && byDeadline ? { ...roots, byDeadline } : whole), funds: `${actor.head}/${actor.balance}` };
+	}
+}
+
+type PartArguments<T> = [
+	miner: ActorId,
+	at: TipSetKey,
+	name: string | number,
+	versionOf: (versions: Versions) => string,
+	load: () => Promise<T>,
+	isSame?: (a: T, b: T) => boolean,
+];
+
+/** Keeps no failure. With `isSame`, an equal answer is replaced by the previous one, which callers still hold. */
+function cached<T>(
+	{ isMonitoring }: Reader,
+	entries: Map<string, Entry>,
+	key: string,
+	version: string,
+	{ height }: Head,
+	load: () => Promise<T>,
+	isSame?: (a: T, b: T) => boolean,
+): Promise<T> {
+	const known = entries.get(key);
+	if (known?.version === version && (isMonitoring || !known.isQueued)) return known.value as Promise<T>;
+	// A look at the past must not displace the present.
+	if (known !== undefined && known.height > height) return load();
+	let before: { readonly value: T } | undefined;
+	if (isSame !== undefined) known?.value.then((value) => (before = { value: value as T }), ignore);
+	const value = load().then((loaded) => {
+		const kept = before !== undefined && isSame?.(before.value, loaded) ? before.value : loaded;
+		entry.isQueued = false;
+		return kept;
+	});
+	const entry: Entry = { version, height, value, isQueued: isMonitoring };
+	value.catch(() => entries.get(key) === entry && entries.delete(key));
+	setBounded(entries, key, entry, limits.cachedAnswers);
+	return value;
+}
+
+function ignore(): void {}
+
+function unsupported(error: unknown): undefined {
+	if (!isPosterError(error, 'chain-rpc', 'chain-bad-answer', 'chain-permission', 'bad-cbor')) throw error;
+}

@@ -1,0 +1,56 @@
+/** Decides whose account is read at a head. A sender with nothing to send rests, and is read only in its turn. */
+import type { ChainView } from '../../../core/api.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+
+export interface Followed {
+	readonly miner: ActorId;
+	readonly sender: string;
+}
+
+export interface Turn {
+	/** Senders whose nonce in the mpool matters. */
+	readonly busy: ReadonlySet<string>;
+	/** Senders whose last balance and nonce stand. */
+	readonly resting: ReadonlySet<string>;
+}
+
+export class SenderTurns {
+	readonly #hasMessages: (miner: ActorId) => boolean;
+	/** The sender of each miner whose last view was idle. */
+	readonly #idle = new Map<ActorId, string>();
+	#next = 0;
+
+	constructor(hasMessages: (miner: ActorId) => boolean) {
+		this.#hasMessages = hasMessages;
+	}
+
+	/** Call this once per head. */
+	take(miners: readonly Followed[]): Turn {
+		const all = [...new Set(miners.map(({ sender }) => sender))];
+		const busy = new Set(miners.filter((one) => this.isBusy(one)).map(({ sender }) => sender));
+		const inTurn = [...all.slice(this.#next), ...all].slice(0, limits.idleSendersPerHead);
+		this.#next = (this.#next + limits.idleSendersPerHead) % (all.length || 1);
+		return { busy, resting: new Set(all.filter((sender) => !busy.has(sender) && !inTurn.includes(sender))) };
+	}
+
+	isBusy({ miner, sender }: Followed): boolean {
+		return this.#idle.get(miner) !== sender || this.#hasMessages(miner);
+	}
+
+	/** Returns true if the miner has nothing to prove and its sender has no message on its way. */
+	note({ miner, challenges, sender }: ChainView): boolean {
+		const isIdle =
+			challenges.every(({ due, posted }) => due.every(({ partition }) => posted?.has(partition) === true)) &&
+			!sender.pool?.length &&
+			sender.nonce === sender.actor?.nonce;
+		if (isIdle) this.#idle.set(miner, sender.address);
+		else this.#idle.delete(miner);
+		return isIdle;
+	}
+
+	/** Every sender is read at the next head. */
+	wakeAll(): void {
+		this.#idle.clear();
+	}
+}
