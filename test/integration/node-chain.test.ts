@@ -24,7 +24,7 @@ async function setup(t: { after(run: () => Promise<void>): void }) {
 	const enqueue = (event: Event): void => void events.push(event);
 	const miners = [{ miner: MINER, sender }];
 	const follower = new ChainFollower(
-		{ ...ports, chain },
+		{ ...ports, chain: bench.following },
 		{ views: bench.newReader(enqueue), miners: () => miners, readsPool: true, enqueue },
 	);
 	const submitter = bench.newSubmitter(enqueue);

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { KeyFileWallet } from '../../src/adapters/chain/key-file-wallet.ts';
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
+import { shareChain } from '../../src/adapters/chain/share-chain.ts';
 import type { Event } from '../../src/core/api.ts';
 import { type DevnetOptions, startDevnet } from '../../src/devnet/devnet.ts';
 import type { GenesisMiner } from '../../src/devnet/genesis.ts';
@@ -29,6 +30,7 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 	const ports = { clock: systemClock, log: memoryLog(), metrics: memoryMetrics(), verifier: new TagVerifier() };
 	const devnet = await startDevnet({ ...options, miners: [miner], running: false }, ports);
 	const chain = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
+	const { following } = shareChain(chain, systemClock);
 	const id = actorId(miner.id);
 	const worker = devnet.workers.get(id);
 	assert.ok(worker);
@@ -42,14 +44,15 @@ export async function startChain(miner: GenesisMiner, options: Pick<DevnetOption
 		ports,
 		devnet,
 		chain,
+		following,
 		sender,
 		book,
 		/** A reader with empty caches, as after a restart. */
 		newReader(enqueue: Enqueue): ViewReader {
-			const partitions = new DuePartitions(chain, book, (root, sectors) =>
+			const partitions = new DuePartitions(following, book, (root, sectors) =>
 				enqueue({ type: 'manifest-held', root, sectors }),
 			);
-			return new ViewReader(chain, partitions, new SenderCheck(chain, () => maxFee));
+			return new ViewReader(following, partitions, new SenderCheck(following, () => maxFee));
 		},
 		newSubmitter: (enqueue: Enqueue): Submitter =>
 			new Submitter(

@@ -20,6 +20,7 @@ const BENCHMARKS = new Map<string, readonly [string, string, ...string[]]>([
 	['requests', ['requested proofs through the Curio adapter', 'requests.ts']],
 	['recovery', ['checking and declaring 100,000 faulty sectors', 'recovery.ts']],
 	['rehearsal', ['the continuous rehearsal with 50 members', 'rehearsal.ts']],
+	['fleet', ['the full node calls and CPU time of 40 miners, compared with release 0.5', 'fleet.ts']],
 	['recorder', ['the flight recorder', 'recorder.ts']],
 	['dashboard', ['the dashboard', 'dashboard.ts']],
 	['commands', ['the report commands', 'commands.ts']],

@@ -51,8 +51,8 @@ export class SenderCheck {
 	/** Each miner's sender as it was last read. */
 	readonly #accounts = new Map<ActorId, { readonly sender: string; readonly actor?: ActorState; id?: string }>();
 	readonly #trials: Chain;
-	/** A gas estimate executes the head's messages, so one that succeeds counts for all senders. */
-	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void> } | undefined;
+	/** A gas estimate executes the head's messages, so one that succeeds counts once for each miner. */
+	#trial: { readonly at: TipSetKey; readonly estimate: Promise<void>; readonly miners: Set<ActorId> } | undefined;
 
 	/** `maxFee` returns the fee limit per message, or undefined if this node has no wallet for the miner. `trials` serves `rehearse`. */
 	constructor(chain: Chain, maxFee: (miner: ActorId) => AttoFil | undefined, wallet?: Signer, trials = chain) {
@@ -97,13 +97,14 @@ export class SenderCheck {
 		});
 		return (
 			(await trialFault(signed, `${sender} cannot sign`, WALLET_ADVICE)) ??
-			trialFault(this.#estimate(sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
+			trialFault(this.#estimate(miner, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
 		);
 	}
 
-	#estimate(sender: string, maxFee: AttoFil, at: TipSetKey): Promise<void> {
+	#estimate(miner: ActorId, sender: string, maxFee: AttoFil, at: TipSetKey): Promise<void> {
 		const own = (): Promise<void> => estimateTrialMessage(this.#trials, sender, maxFee, at);
-		this.#trial = { at, estimate: this.#trial?.at === at ? this.#trial.estimate.catch(own) : own() };
+		const shared = this.#trial?.at === at && !this.#trial.miners.has(miner) ? this.#trial : undefined;
+		this.#trial = { at, estimate: shared?.estimate.catch(own) ?? own(), miners: new Set(shared?.miners).add(miner) };
 		return this.#trial.estimate;
 	}
 

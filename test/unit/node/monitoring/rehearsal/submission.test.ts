@@ -13,7 +13,8 @@ function setup() {
 		signs: (miner) => miner !== 1001,
 	};
 	const wallet = { sendersInFiles: () => [] };
-	const steps = submissionSteps({ settings: { current: {} }, roster: () => ({ miners }), core, wallet }, chain);
+	const settings = { current: { rehearsal: { intervalEpochs: 6 } } };
+	const steps = submissionSteps({ settings, roster: () => ({ miners }), core, wallet }, chain);
 	return { view, chain, wallet, steps, run: () => steps()[0].run() };
 }
 

@@ -50,7 +50,7 @@ function watching(t: TestContext, miners: readonly number[], read: (miner: numbe
 	const reader: Partial<ViewReader> = {
 		read: async ({ miner, head }) => {
 			await read(miner, head.height);
-			return { miner, epoch: head.height } as ChainView;
+			return { miner, epoch: head.height, challenges: [], sender: {} } as ChainView;
 		},
 	};
 	const follower = new ChainFollower(
@@ -137,7 +137,7 @@ test('a failed mpool read shows in the view, and a successful one is reused', as
 			pools.push(await pool);
 			// On the second attempt the miner read fails and the mpool read succeeds.
 			if (pools.length === 2) throw new PosterError('chain-rpc', 'no');
-			return {} as ChainView;
+			return { challenges: [], sender: {} } as ChainView;
 		},
 	};
 	const events: Event[] = [];
