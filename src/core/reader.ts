@@ -26,6 +26,15 @@ import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './view
 
 export type { MemberGiveUp, Outcome, RequestOutcome };
 
+interface ExtensionStatement {
+	readonly from: NodeId;
+	readonly epoch: Epoch;
+	readonly body: Extension;
+}
+
+/** The results of `extensions` for one author, until that author's statements change. */
+const byKeyPrefix = (): Map<string, readonly ExtensionStatement[]> => new Map();
+
 export interface HeldProof {
 	readonly item: WorkItem;
 	readonly sectors: Bitfield;
@@ -143,11 +152,18 @@ export class CoreReader {
 	}
 
 	/** The extension statements of all members. A body keeps its identity until its author replaces it. */
-	extensions(keyPrefix: string): readonly { readonly from: NodeId; readonly epoch: Epoch; readonly body: Extension }[] {
-		return this.#state.extensions
-			.values()
-			.flatMap((statements) => statements.values().filter(({ envelope }) => envelope.body.key.startsWith(keyPrefix)))
-			.map(({ envelope }) => envelope);
+	extensions(keyPrefix: string): readonly ExtensionStatement[] {
+		return this.#state.extensions.values().flatMap((statements) => {
+			const found = statements.derive(byKeyPrefix);
+			if (!found.has(keyPrefix)) {
+				const envelopes = statements.values().map(({ envelope }) => envelope);
+				found.set(
+					keyPrefix,
+					envelopes.filter(({ body }) => body.key.startsWith(keyPrefix)),
+				);
+			}
+			return found.get(keyPrefix) ?? [];
+		});
 	}
 
 	partitions(): readonly PartitionView[] {

@@ -65,6 +65,8 @@ export const operationLimits = {
 	/** The shortest and longest pause between two verdicts. Within these, it is a quarter of an epoch. */
 	verdictMinMs: 500,
 	verdictMaxMs: 2_000,
+	/** While nothing is wrong, verdicts and the rehearsal pause this long per miner, up to a quarter of an epoch. */
+	calmMsPerMiner: 200,
 	/** A miner is not called safe if its state on chain was last read this long ago. */
 	verdictStaleEpochs: 20,
 	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */
@@ -75,7 +77,7 @@ export const operationLimits = {
 	/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
 	planAlarmEpochs: 6,
 	planAlarmMs: 6_000,
-	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. At least one epoch. */
+	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. If all fits, this is per two miners. At least one epoch. */
 	planReuseMs: 10_000,
 	/** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
 	planGatherMs: 60_000,

@@ -121,7 +121,7 @@ async function measure({ name, chain, pid, metrics }: Awaited<ReturnType<typeof 
 	return cpuMsPerEpoch;
 }
 
-const profile = values.profile === undefined ? [] : ['--cpu-prof', '--cpu-prof-dir', values.profile];
+const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
 const released = () => start('release-05', join(releasedSource('0.5').extract(join(folder, 'source')), 'cli/main.ts'));
 const nodes = await Promise.all([start('checkout', ...profile, CLI_MAIN), ...(values.alone ? [] : [released()])]);
 // The first heads and the first rehearsal round are not typical.

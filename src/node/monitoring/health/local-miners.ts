@@ -40,12 +40,12 @@ export class LocalMiners {
 	}
 
 	fullNodeAlarms(): readonly HealthAlarm[] {
+		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
 		return this.fullNode.alarms([...this.#watches.keys()].flatMap((miner) => this.report(miner)?.summary ?? []));
 	}
 
 	/** While the full node is unreachable, storage is compared with the last known state. */
 	async poll(miner: ActorId): Promise<void> {
-		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
 		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
 		if (head !== undefined && this.follows(miner)) await this.#watch(miner).refresh(head, false);
 	}

@@ -109,9 +109,10 @@ export class HealthMonitor implements Health {
 				? own
 				: await this.ask(MINER, { miner, fresh: false }, { signal, timeoutMs: limits.healthAskMs });
 		if (report !== undefined) {
+			const before = this.#reports.get(miner);
 			this.#reports.set(miner, report);
 			this.#setGauges(report.summary.miner, report.summary);
-			this.raiseAlarms();
+			if (report.alarms.length > 0 || before?.alarms.length !== 0) this.raiseAlarms();
 		}
 		if (failure) throw failure;
 	}

@@ -61,7 +61,12 @@ export class Precheck {
 
 	/** Miners take turns, because the one whose deadlines come slightly later would otherwise get no share of the rate. */
 	#choose(states: readonly MinerState[]): Due | undefined {
-		const firsts = states.flatMap((state) => this.#due(state).toSorted((a, b) => a.rank - b.rank)[0] ?? []);
+		// Each pass costs a call to the full node, so spare passes are limited to one per epoch for all miners together.
+		const minAge = states.reduce(
+			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
+			0,
+		);
+		const firsts = states.flatMap((state) => this.#due(state, minAge).toSorted((a, b) => a.rank - b.rank)[0] ?? []);
 		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
 		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
 		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
@@ -79,7 +84,7 @@ export class Precheck {
 	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then unfinished passes, and then the
 	 * least recently checked deadlines.
 	 */
-	#due(state: MinerState): readonly Due[] {
+	#due(state: MinerState, minAge: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
 		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
 		return state.deadlines.flatMap((deadline) => {
@@ -88,7 +93,7 @@ export class Precheck {
 			const pass = cursors.get(deadline.index)?.pass;
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
 			if (left <= lead && age + left > lead) return [{ state, deadline, rank: left }];
-			if (age < sectors * limits.precheckEpochsPerSector) return [];
+			if (age < Math.max(minAge, sectors * limits.precheckEpochsPerSector)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});
 	}

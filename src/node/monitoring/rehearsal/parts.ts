@@ -36,8 +36,9 @@ export function proofTypeOfMiner({ health }: Pick<LocalParts, 'health'>, miner: 
 
 /** The miners of this node that have, or may have, sectors of this type's size. */
 export function minersOfSize(parts: LocalParts, proofType: PoStProofType): readonly ActorId[] {
+	const types = new Map(parts.health.summaries().map((summary) => [summary.minerId, summary.proofType]));
 	return servedMinerIds(parts.roster(), parts.core.self).filter(
-		(miner) => sectorSizeOf(proofTypeOfMiner(parts, miner) ?? proofType) === sectorSizeOf(proofType),
+		(miner) => sectorSizeOf(types.get(miner) ?? proofType) === sectorSizeOf(proofType),
 	);
 }
 

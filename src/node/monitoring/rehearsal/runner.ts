@@ -37,6 +37,8 @@ export class RehearsalRunner {
 	readonly #sources: readonly StepSource[];
 	readonly #steps = new Map<string, Progress>();
 	#raised = new Map<string, Problem>();
+	/** Every step has passed, and none waits for its start. */
+	#isCalm = false;
 	readonly #published = new Map<ActorId, { readonly summary: string; readonly atMs: number }>();
 
 	constructor(ports: RunnerPorts, config: () => Config['rehearsal'], sources: readonly StepSource[]) {
@@ -47,8 +49,11 @@ export class RehearsalRunner {
 
 	start(): void {
 		const { tasks, core } = this.#ports;
-		const pauseMs = (): number =>
-			Math.max(limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, limits.rehearsalTickMaxMs));
+		const pauseMs = (): number => {
+			const calmMs = this.#isCalm ? this.#ports.miners().length * limits.calmMsPerMiner : 0;
+			const maxMs = Math.max(limits.rehearsalTickMaxMs, calmMs);
+			return Math.max(limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, maxMs));
+		};
 		tasks.every('rehearsal', pauseMs, () => this.tick());
 	}
 
@@ -57,9 +62,11 @@ export class RehearsalRunner {
 		const now = this.#ports.clock.now();
 		const due = [...this.#steps]
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
-			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1))
-			.slice(0, Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1);
-		for (const [key, progress] of due) void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
+			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
+		const room = Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1;
+		this.#isCalm = due.length <= room && this.#steps.values().every(({ passed, failures }) => passed && !failures);
+		for (const [key, progress] of due.slice(0, room))
+			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
 		this.#raiseAlarms();
 		this.#publish();
 	}

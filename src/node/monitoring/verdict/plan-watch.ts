@@ -82,7 +82,8 @@ export class PlanWatch {
 			const onReserve = new Set(
 				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
 			);
-			this.#planned = { key, untilMs: now + Math.max(limits.planReuseMs, situation.epochMs), misfits, onReserve };
+			const reuseMs = limits.planReuseMs * (misfits.size === 0 ? Math.max(1, miners.length / 2) : 1);
+			this.#planned = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
 		}
 		return this.#planned.misfits;
 	}

@@ -25,7 +25,13 @@ export function startVerdicts(
 	});
 	monitors.alerts.follow(judge);
 	const pauseMs = (): number => Math.max(limits.verdictMinMs, Math.min(core.shortEpochMs() / 4, limits.verdictMaxMs));
-	node.tasks.every('verdict', pauseMs, () => void judge.decide());
+	let calmUntilMs = 0;
+	node.tasks.every('verdict', pauseMs, () => {
+		if (clock.now() < calmUntilMs && monitors.alerts.report().incidents.length === 0) return;
+		const verdicts = judge.decide();
+		const calmMs = Math.min(core.shortEpochMs() / 4, verdicts.length * limits.calmMsPerMiner);
+		calmUntilMs = verdicts.some(({ state }) => state === 'unknown') ? 0 : clock.now() + calmMs;
+	});
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
 	return judge;
 }
