@@ -34,6 +34,7 @@ const WorkerConfig = z.object({
 	sealing_thread: z.array(Thread).default([]),
 });
 
+const PLANS = [undefined, 'sealer', 'snapup', 'rebuild', 'unseal', 'wdpost', 'niporep'];
 const NOT_TAKEN =
 	/^processors\.(limit.*\.window_post$|window_post\.(numa_preferred|locks|auto_restart|inherit_envs|cgroup\.group_name))/;
 
@@ -55,6 +56,8 @@ export async function readDamoclesWorker(
 	const threads = await Promise.all(sealing_thread.map((thread) => effectiveThread(thread, sealing, folder)));
 	const all = threads.length === 0 ? [sealing] : threads;
 	const provers = threads.filter(({ plan }) => plan === 'wdpost');
+	for (const { plan } of threads.filter((thread) => !PLANS.includes(thread.plan)))
+		findings.notes.push(`${file} has the unknown plan "${plan}". Only threads with "wdpost" restrict the slots.`);
 	const filter = compact({
 		miners: allowedByAny(provers.map((thread) => thread.allowed_miners))?.map(minerAddress),
 		proof_types: allowedByAny(provers.map((thread) => thread.allowed_sizes))?.map((size) => `window-${size}`),

@@ -27,6 +27,8 @@ export async function addFleet(
 	for (const path of new Set(paths.map((typed) => (typed === STDIN ? typed : resolve(typed))))) {
 		const { sources: found, layer } = await readPath(path, findings, env);
 		if (found.length === 0 && layer === undefined) throw unknownPath(path);
+		if (layer === undefined && found.every((source) => Object.keys(source).length === 1))
+			findings.notes.push(`Nothing is taken from ${path}. Commented-out lines do not count.`);
 		sources.push(...found);
 		if (layer !== undefined) layers.push(layer);
 	}

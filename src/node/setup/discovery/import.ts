@@ -29,7 +29,7 @@ export async function readImport(paths: readonly string[], env: NodeJS.ProcessEn
 
 /** Returns notes for the operator. Rejects `config-miner` for a new miner that is not on chain, and `chain-…`. */
 export async function checkImport(findings: Findings, added: readonly ActorId[], mesh: Mesh): Promise<string[]> {
-	const notes = [...findings.notes, ...configNotes(findings, mesh.config)];
+	const notes = [...new Set(findings.notes), ...configNotes(findings, mesh.config)];
 	if (added.length === 0) return notes;
 	const listing = mesh.roster.peers.filter(({ miners }) => miners.length > 0).map(({ name }) => name);
 	if (listing.length > 0) {

@@ -37,7 +37,8 @@ export async function readPath(path: string, findings: Findings, env: NodeJS.Pro
 	const file = path === STDIN ? 'standard input' : path;
 	const text = await readWhole(path, file);
 	if (/"storagepaths"/i.test(text)) return { sources: [await readStorageFile(path, findings)] };
-	if (!/\.(toml|cfg)$/.test(path) && !TOML_LINE.test(text)) return { sources: [readList(text, file)] };
+	const isToml = /\.(toml|cfg)$/.test(path) || (!/\.[ct]sv$/.test(path) && TOML_LINE.test(text));
+	if (!isToml) return { sources: [readList(text, file)] };
 	const foreign = { file, table: parseToml(text, file) };
 	if (isCurioLayer(foreign)) {
 		const beside = join(dirname(path), 'storage.json');

@@ -48,6 +48,8 @@ for (const [path, text] of Object.entries({
 	'hot/config.toml': '[sealing]\nallowed_miners = [4002]',
 	'open.toml': `[sealing]\nallowed_miners = [4000]\n${thread('wdpost', 'sealing.allowed_miners = []')}${thread('wdpost', 'sealing.Allowed_Miners = [9]')}[[processors.window_post]]\ncgroup.cpuset = "2"`,
 	'list.txt': '\uFEFFMiner\r\nf05000, t05001\r\n5002\r\nf05000\r\n',
+	'typo.toml': thread('WdPost'),
+	'empty/sector-manager.cfg': '#[[Miners]]',
 	'bad.txt': 'f05000\nf05oo1\n',
 })) {
 	await mkdir(dirname(at(path)), { recursive: true });
@@ -119,6 +121,11 @@ test("a worker's WindowPoSt threads and cpusets restrict the slots", async () =>
 test("an empty list allows every miner, and the case of a worker's keys matters", async () => {
 	const { miners, config } = await draft('open.toml');
 	assert.deepEqual([miners, config.prover.slots], [[4000], [{ kind: 'cpu', cpus: '2' }]]);
+});
+
+test('a file that has no effect is named', async () => {
+	const { notes } = await read('two', 'typo.toml', 'empty');
+	assert.match(notes.join(), /typo.toml has the unknown plan "WdPost".*Nothing is taken from \S+empty/);
 });
 
 test('one bad path among good ones stops both commands and is named', async () => {
