@@ -8,13 +8,13 @@ import { PosterError } from '../../domain/errors.ts';
 import { shellCommand } from '../../domain/shell.ts';
 import { type Config, loadConfig } from '../../node/base/config/config.ts';
 import { makeFolder, unlessMissing, writeFileAtomic } from '../../node/base/home/files.ts';
-import { openHome } from '../../node/base/home/home.ts';
+import { isHome, openHome } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';
-import { findUnit, installCommand, UNIT_FOLDER } from '../service/installed.ts';
-import { type Account, findAccount, needsOf, ownerOf, PROGRAM, requiredVariables } from '../service/plan.ts';
+import { findUnit, type InstalledUnit, installCommand, PROGRAM, UNIT_FOLDER } from '../service/installed.ts';
+import { type Account, findAccount, needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
 import { DEFAULT_UNIT, environmentFile, ownFolders, type UnitPlan, unitText } from '../service/unit.ts';
 import { carriedVariables, withVariables } from '../service/variables.ts';
 
@@ -27,11 +27,8 @@ export interface ServiceOptions extends CommonOptions {
 const HEADER = '# Written by `poster-node service`. Put your own settings into a drop-in: `systemctl edit`.\n';
 const run = promisify(execFile);
 
-/** Under sudo, the default home is that of the user who called it. */
 export async function service(options: ServiceOptions, isDefaultHome: boolean): Promise<void> {
-	const { SUDO_USER } = process.env;
-	const caller = isDefaultHome && SUDO_USER && process.getuid?.() === 0 ? await findAccount(SUDO_USER) : undefined;
-	const { paths } = await openHome(caller ? join(caller.folder, '.poster-node') : options.home);
+	const { paths } = await openHome(isDefaultHome ? await callersHome(options.home) : options.home);
 	const [home, owner, installed] = [paths.root, await ownerOf(paths.root), await findUnit(paths.root)];
 	const name = options.name ?? installed?.name ?? DEFAULT_UNIT;
 	const ownConfig = options.config === undefined ? installed?.path('--config') : resolve(options.config);
@@ -46,8 +43,9 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 	if (options.install) requireInstallable(name, installed?.name, command);
 
 	const saved = options.install ? await readText(environmentFile(name)) : '';
+	const variables = { ...carriedVariables(required, installed?.variables() ?? {}), ...parseEnv(saved), ...carried };
 	// Read the config as the service will.
-	Object.assign(process.env, parseEnv(saved), carried);
+	Object.assign(process.env, variables);
 	const unset = required.filter((variable) => !process.env[variable]);
 	if (options.install && unset.length > 0) {
 		throw new PosterError('config-invalid', `the config needs ${unset.join(' and ')}, and the service has no value`, {
@@ -58,18 +56,18 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 	const plan = { name, user: owner.name, program: [PROGRAM], home, config: ownConfig, ...needsOf(config, home, owner) };
 	const unit = HEADER + unitText(plan);
 	const file = join(UNIT_FOLDER, `${name}.service`);
-	const report = { name, file, user: owner.name, unit, variables: Object.keys({ ...parseEnv(saved), ...carried }) };
-	const notes = workerNotes(config, plan);
+	const report = { name, file, user: owner.name, unit, variables: Object.keys(variables) };
+	const notes = [...flagNotes(installed), ...workerNotes(config, plan)];
 	if (!options.install) {
 		printResult(options.json, { ...report, installed: false, notes, next: [command] }, () => unit.trimEnd());
 		if (!options.json) printRemark(['', ...notes, `To install this unit, run:\n  ${command}`].join('\n'));
 		return;
 	}
-	notes.unshift(...(await install(plan, owner, { file, unit, environment: withVariables(saved, carried) })));
+	notes.unshift(...(await install(plan, owner, { file, unit, environment: withVariables(saved, variables) })));
 	const isActive = await succeeds(run('systemctl', ['is-active', name]));
 	const isInTerminal = !isActive && (await lockHolder(paths.lock)) !== undefined;
 	const next = [
-		...(isInTerminal ? [shellCommand(['sudo', 'poster-node', 'stop', '--home', home])] : []),
+		...(isInTerminal ? [shellCommand(['sudo', PROGRAM, 'stop', '--drain', '--home', home])] : []),
 		...(isActive && installed?.isEnabled ? [] : [`sudo systemctl enable ${isActive ? '' : '--now '}${name}`]),
 		...(isActive ? [`sudo systemctl restart ${name}`] : []),
 	];
@@ -81,6 +79,13 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 			`That waits until the node is ready, including any download of parameters. \`sudo journalctl -fu ${name}\` shows the log.`,
 		].join('\n'),
 	);
+}
+
+/** Under sudo, and if root has no node, the default home is that of the user who called it. */
+async function callersHome(own: string): Promise<string> {
+	const { SUDO_USER } = process.env;
+	const caller = SUDO_USER && process.getuid?.() === 0 && !(await isHome(own)) && (await findAccount(SUDO_USER));
+	return caller ? join(caller.folder, '.poster-node') : own;
 }
 
 function requireInstallable(name: string, installedName: string | undefined, command: string): void {
@@ -133,9 +138,7 @@ async function install(
 	const previous = await readText(file);
 	if (previous !== '' && previous !== unit) {
 		await writeFileAtomic(`${file}.old`, previous, 0o600);
-		notes.push(
-			`The previous unit is now ${file}.old. Move any flag or setting of your own to the config or a drop-in.`,
-		);
+		notes.push(`The previous unit is now ${file}.old. Move any setting of your own into a drop-in.`);
 	}
 	await writeFileAtomic(file, unit, 0o644);
 	await run('systemctl', ['daemon-reload']).catch((cause: Error) => {
@@ -144,6 +147,15 @@ async function install(
 		});
 	});
 	return notes;
+}
+
+/** Names only, because a value can be a secret. */
+function flagNotes(installed: InstalledUnit | undefined): string[] {
+	const flags = installed?.words('ExecStart').flatMap((word) => /^--(?!home|config)[\w-]+/.exec(word)?.[0] ?? []) ?? [];
+	if (flags.length === 0) return [];
+	return [
+		`The new unit does not pass ${[...new Set(flags)].join(', ')}. Before you restart, check that the config has these values.`,
+	];
 }
 
 function workerNotes(config: Config, { user, home }: UnitPlan): string[] {

@@ -2,8 +2,8 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { missingParameters } from '../../node/proving/params/required.ts';
-import { findUnit, installCommand, isWithin, reinstallAdvice } from '../service/installed.ts';
-import { needsOf, ownerOf, PROGRAM, requiredVariables } from '../service/plan.ts';
+import { findUnit, installCommand, isWithin, PROGRAM, reinstallAdvice } from '../service/installed.ts';
+import { needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';
 import { type ExaminedNode, type Finding, fail, ok, warn } from './finding.ts';
 
@@ -42,7 +42,7 @@ export async function* checkService(
 	// Only root can read an environment file.
 	const hasFile = unit.words('EnvironmentFile').some((path) => existsSync(path.replace(/^-/, '')));
 	for (const name of hasFile ? [] : await requiredVariables(file)) {
-		if (unit.words('Environment').some((word) => word.startsWith(`${name}=`))) continue;
+		if (name in unit.variables()) continue;
 		add(fail, `does not set ${name}, which the config needs`, `Run \`${installCommand(root, [name])}\`.`);
 	}
 	if (!unit.isEnabled) add(warn, 'does not start at boot', `Run \`sudo systemctl enable ${unit.name}\`.`);

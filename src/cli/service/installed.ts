@@ -6,6 +6,8 @@ import { shellCommand } from '../../domain/shell.ts';
 import { wordsOf } from './unit.ts';
 
 export const UNIT_FOLDER = '/etc/systemd/system';
+/** Node resolves links, so this is the real path. */
+export const PROGRAM = resolve(import.meta.dirname, '../../../bin/poster-node');
 
 /** A unit file together with its drop-ins. */
 export class InstalledUnit {
@@ -32,6 +34,10 @@ export class InstalledUnit {
 		const words = this.words('ExecStart').flatMap((word) => word.split(/(?<=^--\w+)=/));
 		const value = words.includes('start') && words.includes(flag) && words[words.indexOf(flag) + 1];
 		return value ? resolve('/', value) : undefined;
+	}
+
+	variables(): Record<string, string> {
+		return Object.fromEntries(this.words('Environment').map((word) => word.split(/=(.*)/, 2)));
 	}
 
 	writable(): readonly string[] {
@@ -62,10 +68,10 @@ export function isWithin(path: string, folder: string): boolean {
 	return !/^\.\.(\/|$)/.test(relative(folder, path));
 }
 
-/** sudo drops the variables that it is not told to keep. */
+/** sudo has a PATH of its own, and drops the variables that it is not told to keep. */
 export function installCommand(home: string, variables: readonly string[] = [], flags: readonly string[] = []): string {
 	const keep = variables.length === 0 ? [] : [`--preserve-env=${variables.join()}`];
-	return shellCommand(['sudo', ...keep, 'poster-node', 'service', '--install', '--home', home, ...flags]);
+	return shellCommand(['sudo', ...keep, PROGRAM, 'service', '--install', '--home', home, ...flags]);
 }
 
 export function reinstallAdvice(home: string, { name }: InstalledUnit): string {

@@ -1,7 +1,7 @@
 /** Works out what a home needs from its service. */
 import { execFile } from 'node:child_process';
 import { stat } from 'node:fs/promises';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
 import { shellCommand } from '../../domain/shell.ts';
@@ -11,9 +11,6 @@ import { readLayer, withBases } from '../../node/base/config/layers.ts';
 import { isTable } from '../../node/base/config/normalize.ts';
 import { isWithin } from './installed.ts';
 import type { UnitPlan, WritableFolder } from './unit.ts';
-
-/** Node resolves links, so this is the real path. */
-export const PROGRAM = resolve(import.meta.dirname, '../../../bin/poster-node');
 
 export interface Account {
 	readonly name: string;

@@ -2,8 +2,7 @@
 import { dirname } from 'node:path';
 import { parseEnv } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
-import { isWithin } from './installed.ts';
-import { PROGRAM } from './plan.ts';
+import { isWithin, PROGRAM } from './installed.ts';
 
 /** The node reads these if they are set. */
 const OPTIONAL = [
@@ -23,10 +22,10 @@ export function carriedVariables(required: readonly string[], env: NodeJS.Proces
 }
 
 /** Sets the variables in the file's text, and keeps its other lines. Throws `config-invalid`. */
-export function withVariables(text: string, variables: Readonly<Record<string, string>>): string {
+export function withVariables(text: string, variables: NodeJS.Dict<string>): string {
 	const saved = parseEnv(text);
 	let lines = text.split('\n').filter((line, index, all) => line !== '' || index < all.length - 1);
-	for (const [name, value] of Object.entries(variables)) {
+	for (const [name, value = ''] of Object.entries(variables)) {
 		if (saved[name] === value) continue;
 		if (/['\n]/.test(value)) {
 			throw new PosterError('config-invalid', `${name} contains a quote or a line break`, {

@@ -173,7 +173,9 @@ async function uninstall() {
 
 async function outdateUnit() {
 	await joinMesh(PROVER, 'prover', '--listen 4104');
-	await install(PROVER);
+	const own = `[Service]\nEnvironment=IPFS_GATEWAY=http://127.0.0.1:1/\nExecStart=poster-node start --home ${PROVER.home} --slots 1`;
+	await sh(`echo ${quote(own)} >/etc/systemd/system/prover.service`);
+	assert.match(await install(PROVER), /sets IPFS_GATEWAY.*prover\.service\.old.*does not pass --slots/s);
 	await sh(`install -d -o prover /srv/params; printf '[spool]\\npath = "/run/spool"\\n' >>${PROVER.home}/config.toml`);
 	await editConfig(PROVER, 's|^test_parameters = .*|test_parameters = "/srv/params"|');
 	assert.match(await serviceFindings(PROVER), /^fail: .* parameters to \/srv\/params\nfail: .* spool to \/run\/spool/);
@@ -191,10 +193,11 @@ async function proveWithGeneratedUnit() {
 	assert.match(await serviceFindings(PROVER), /^ok/);
 }
 
+/** The devnet does not return, and readiness does not wait for it. */
 async function reboot() {
 	await machine('stop');
 	await machine('start');
-	for (const node of [STORAGE, PROVER]) {
+	for (const node of [CHAIN, STORAGE, PROVER]) {
 		await wait(`${node.unit} is ready`, async () => (await show(node, 'ActiveState')) === 'active');
 	}
 	assert.equal(await sh('stat -c %U /run/spool'), 'prover');

@@ -5,8 +5,8 @@ import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { checkService } from '../../../src/cli/doctor/service.ts';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
-import { InstalledUnit } from '../../../src/cli/service/installed.ts';
-import { needsOf, PROGRAM, requiredVariables } from '../../../src/cli/service/plan.ts';
+import { InstalledUnit, PROGRAM } from '../../../src/cli/service/installed.ts';
+import { needsOf, requiredVariables } from '../../../src/cli/service/plan.ts';
 import { blockedByUnit } from '../../../src/cli/service/supervisor.ts';
 import { unitText } from '../../../src/cli/service/unit.ts';
 import { carriedVariables, withVariables } from '../../../src/cli/service/variables.ts';
@@ -129,7 +129,7 @@ test('a directory that the unit keeps read-only ends the restarts, but one that 
 	assert.equal(exitCodeOf(error), EXIT.home);
 	assert.match(
 		error.advice,
-		/sudo poster-node service --install --home \/srv\/node`, then `sudo systemctl restart node`/,
+		/sudo \S+poster-node service --install --home \/srv\/node`, then `sudo systemctl restart node`/,
 	);
 	for (const other of [failure('/mnt/fast'), failure('/srv/node/store'), failure('/srv/params', 'ENOSPC')]) {
 		assert.equal(blockedByUnit(other, '/srv/node', unit), undefined);
@@ -147,7 +147,7 @@ test('`service` prints a unit without the token, and the command that installs i
 	assert.deepEqual(read(stdout).words('User'), [OWNER.name]);
 	assert.match(
 		stderr,
-		/sudo --preserve-env=FULLNODE_API_INFO\S* poster-node service --install --home \S+ --name second/,
+		/sudo --preserve-env=FULLNODE_API_INFO\S* \S+poster-node service --install --home \S+ --name second/,
 	);
 	assert.doesNotMatch(stdout + stderr, /bbbb/);
 });

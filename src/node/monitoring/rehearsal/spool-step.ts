@@ -143,5 +143,6 @@ function accessFacts(folder: string, error: Error): AlarmFacts {
 	const reason = hasCode(error, 'EROFS')
 		? `${folder} is on a read-only file system`
 		: `cannot write to ${folder}: ${error.message}`;
-	return { reason, advice: `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors.` };
+	const advice = `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors. For a service, \`poster-node doctor\` checks that the unit lists this directory.`;
+	return { reason, advice };
 }
