@@ -52,6 +52,11 @@ export async function findControl(home: string): Promise<ControlClient | undefin
 	return (await client.isAlive()) ? client : undefined;
 }
 
+/** For `catch`: a node of an older release, which lacks the route, gives undefined. */
+export function unlessOlder(error: unknown): undefined {
+	if (!isPosterError(error, 'control-not-found')) throw error;
+}
+
 class HttpClient implements ControlClient {
 	readonly #file: z.infer<typeof ControlFileShape>;
 	readonly #home: string;

@@ -1,6 +1,6 @@
 /** Removes secrets and control characters from text. Every error and log line passes through here. */
 
-const HIDDEN = '[hidden]';
+export const HIDDEN = '[hidden]';
 /** A shorter secret would also match ordinary words. */
 const SHORTEST_SECRET = 8;
 /** Secrets come from the config and from reloaded token files. The oldest is dropped first. */

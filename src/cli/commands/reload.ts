@@ -1,6 +1,7 @@
 /** `reload` makes the running node apply its config file. */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { overrideText } from '../../node/base/config/origins.ts';
 import { PATH_KEYS } from '../../node/base/config/reloadable.ts';
 import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
 import { connectControl } from '../control-client.ts';
@@ -19,12 +20,16 @@ function explain(error: unknown): never {
 	});
 }
 
-function reloadText({ file, applied, needsRestart }: ReloadReport): string {
+function reloadText({ file, applied, needsRestart, overrides = [] }: ReloadReport): string {
 	const list = (title: string, keys: readonly string[]): string[] =>
 		keys.length === 0 ? [] : [title, ...keys.map((key) => `  ${key}`)];
 	const lines = [...list('Applied:', applied), ...list('Not applied until the node restarts:', needsRestart)];
 	if (PATH_KEYS.some((key) => applied.includes(key))) {
 		lines.push('The node switches to the new storage paths once it has listed them. `poster-node sectors` shows them.');
 	}
-	return [`Reloaded ${file}.${lines.length === 0 ? ' Nothing has changed.' : ''}`, ...lines].join('\n');
+	const head = `Reloaded ${file}.${lines.length === 0 ? ' Nothing has changed.' : ''}`;
+	const advice = overrides.some((one) => one.overrides)
+		? ['To use the config, restart the node without that flag.']
+		: [];
+	return [head, ...lines, ...overrides.map((one) => `${overrideText(one)}.`), ...advice].join('\n');
 }

@@ -6,7 +6,9 @@ import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
-import { type Config, checkNetwork, configuredRoles, loadConfig } from '../../node/base/config/config.ts';
+import { type Config, checkNetwork, configuredRoles, loadWithOrigins } from '../../node/base/config/config.ts';
+import type { Table } from '../../node/base/config/normalize.ts';
+import { flagOf, type LoadedConfig, optionsOf, overridesOf, overrideText } from '../../node/base/config/origins.ts';
 import { parsePeerAddress } from '../../node/base/config/peer-address.ts';
 import { servedMiners } from '../../node/base/config/served-miners.ts';
 import type { ConfigSource, StartOptions } from '../../node/base/config/start-options.ts';
@@ -16,21 +18,29 @@ import { loadRoster, ownEntry } from '../../node/base/membership/roster-file.ts'
 import { programVersion } from '../../node/base/runtime/version.ts';
 import { missingParameters } from '../../node/proving/params/required.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';
+import { gpuSlots } from '../../node/setup/discovery/gpus.ts';
 import { flagLayer, type MachineFlags } from '../../node/setup/discovery/machine-flags.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
 import { homeFlag } from '../home-flag.ts';
-import { hostName } from '../new-home.ts';
+import { hasOwnConfig, hostName } from '../new-home.ts';
 import { ignoreClosedStdout, printRemark } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
+import { rememberFlags, withoutSavedFlags } from '../saved-flags.ts';
 import { notify, reportFailure } from '../service/supervisor.ts';
+
 import { watchTransfer } from '../transfer-watch.ts';
 
 export interface StartCommandOptions extends MachineFlags, CommonOptions {
 	readonly invite?: string;
 	readonly config?: string;
 	readonly bootstrap?: readonly string[];
+}
+
+interface Loaded extends LoadedConfig {
+	/** The keys whose flags are ignored, because they only created the home. */
+	readonly released: readonly string[];
 }
 
 export async function start(options: StartCommandOptions): Promise<void> {
@@ -56,11 +66,16 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 
 async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
 	const { invite, bootstrap: [address] = [] } = options;
-	const { root } = homePaths(options.home);
+	const { root, config } = homePaths(options.home);
 	const exists = await isHome(root);
 	if (invite !== undefined) {
 		const { joinMesh, rejoinMesh } = await import('./join.ts');
-		return exists ? rejoinMesh(options, invite, signal) : printRemark((await joinMesh(options, invite, signal)).text);
+		if (exists) return rejoinMesh(options, invite, signal);
+		const writesConfig = options.config === undefined && !hasOwnConfig(config);
+		printRemark((await joinMesh(options, invite, signal)).text);
+		if (!writesConfig) return;
+		const home = await openHome(root);
+		return rememberFlags(home.paths, await flagsOf(options, home, (await loadRoster(home)).roster, process.env));
 	}
 	if (exists || address === undefined) return;
 	throw new PosterError('home-missing', `${root} is not initialized, and a new machine needs an invitation to join`, {
@@ -80,12 +95,11 @@ export async function startConfig(
 	home: Home,
 	roster: Roster,
 	env: NodeJS.ProcessEnv,
-): Promise<{ readonly config: Config; readonly flags: StartCommandOptions }> {
-	const load = async (flags: StartCommandOptions) => ({ config: await configOf(flags, home, roster, env), flags });
+): Promise<Loaded & { readonly flags: StartCommandOptions }> {
+	const load = async (flags: StartCommandOptions) => ({ ...(await configOf(flags, home, roster, env)), flags });
 	try {
-		const { config } = await load(options);
-		const found = config.prover?.slots.flatMap(({ kind, device }) => (kind === 'gpu' ? (device ?? 0) : [])) ?? [];
-		return { config, flags: options.gpus === 'all' ? { ...options, gpus: found } : options };
+		if (options.gpus !== 'all') return await load(options);
+		return await load({ ...options, gpus: (await gpuSlots('all', env)).map(({ device }) => Number(device)) });
 	} catch (error) {
 		if (!isPosterError(error, 'prover-no-gpu')) throw error;
 		const { gpus: _gpus, slots: _slots, ...others } = options;
@@ -99,21 +113,44 @@ export async function startConfig(
 	}
 }
 
-async function configOf(
+async function flagsOf(
 	options: StartCommandOptions,
-	{ paths, identity }: Home,
+	home: Home,
 	roster: Roster,
 	env: NodeJS.ProcessEnv,
-): Promise<Config> {
-	const overrides = { ...(await flagLayer(options, servedMiners(roster, identity.id), env)) };
+): Promise<Table> {
 	// An invitation decides the roles, so that one command line suits a whole fleet.
-	const granted = (options.invite && roster.peers.find(({ id }) => id === identity.id)?.roles) || ROLES;
-	for (const role of ROLES) if (!granted.includes(role)) delete overrides[role];
-	const config = await loadConfig(options.config ?? paths.config, overrides);
+	const granted = (options.invite && roster.peers.find(({ id }) => id === home.identity.id)?.roles) || ROLES;
+	const used = granted.includes('prover') ? options : { ...options, gpus: [] };
+	const layer = { ...(await flagLayer(used, servedMiners(roster, home.identity.id), env)) };
+	for (const role of ROLES) if (!granted.includes(role)) delete layer[role];
+	return layer;
+}
+
+async function configOf(
+	options: StartCommandOptions,
+	home: Home,
+	roster: Roster,
+	env: NodeJS.ProcessEnv,
+): Promise<Loaded> {
+	const file = resolve(options.config ?? home.paths.config);
+	const given = await flagsOf(options, home, roster, env);
+	const mayRepeat = options.invite !== undefined && file === home.paths.config;
+	const overrides = mayRepeat ? await withoutSavedFlags(home.paths, given) : given;
+	const kept = optionsOf(overrides);
+	const released = [...optionsOf(given).keys()].filter((key) => !kept.has(key));
+	const { config, origins } = await loadWithOrigins(file, overrides);
 	const { chain } = config;
+	const hasToken = chain && kept.has('chain.url') && options.tokenFile === undefined && parseApiInfo(chain.url).token;
 	// A token in --full-node overrides the config's token file.
-	const hasToken = chain && options.fullNode && options.tokenFile === undefined && parseApiInfo(chain.url).token;
-	return hasToken ? { ...config, chain: { ...chain, tokenFile: undefined } } : config;
+	return { config: hasToken ? { ...config, chain: { ...chain, tokenFile: undefined } } : config, origins, released };
+}
+
+function remarkOnSources({ origins, released }: Loaded, { paths }: Home): void {
+	for (const override of overridesOf(origins)) printRemark(`${overrideText(override)}.`);
+	if (released.length === 0) return;
+	const flags = [...new Set(released.map(flagOf))].join(', ');
+	printRemark(`These flags only created the home, so ${paths.config} decides their settings: ${flags}.`);
 }
 
 function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void {
@@ -156,7 +193,9 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 async function prepare(options: StartCommandOptions, signal: AbortSignal): Promise<StartOptions> {
 	const home = await openHome(options.home);
 	const roster = await loadRoster(home);
-	const { config, flags } = await startConfig(options, home, roster.roster, process.env);
+	const { flags, ...loaded } = await startConfig(options, home, roster.roster, process.env);
+	const { config, origins } = loaded;
+	remarkOnSources(loaded, home);
 	checkNetwork(config, roster.roster.network);
 	try {
 		remarkOnRoles(ownEntry(roster.roster, home.identity.id), config);
@@ -170,16 +209,16 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 		...config.network.bootstrap,
 		...(await savedAddresses(home.paths.addresses)),
 	];
-	const configSource = sourceOf(flags, home);
+	const configSource = { ...sourceOf(flags, home), origins };
 	return { home, config, configSource, bootstrap: [...new Set(bootstrap)], version: programVersion(), signal };
 }
 
-function sourceOf(flags: StartCommandOptions, home: Home): ConfigSource {
-	const load = async (): Promise<Config> => {
+function sourceOf(flags: StartCommandOptions, home: Home): Omit<ConfigSource, 'origins'> {
+	const load = async (): Promise<LoadedConfig> => {
 		const { roster } = await loadRoster(home);
-		const config = await configOf(flags, home, roster, process.env);
-		checkNetwork(config, roster.network);
-		return config;
+		const loaded = await configOf(flags, home, roster, process.env);
+		checkNetwork(loaded.config, roster.network);
+		return loaded;
 	};
 	return { file: resolve(flags.config ?? home.paths.config), load, onHangup };
 }

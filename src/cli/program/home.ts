@@ -35,7 +35,8 @@ Examples:
   poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
 
 const START_HELP = `
-When --invite creates the home, the machine flags are saved in its config. Otherwise they apply to this run.
+When --invite creates the home, the machine flags are saved in its config, and repeating that command does not undo
+later edits. Other machine flags override the config for this run. \`poster-node config show\` prints the result.
 
 Examples:
   poster-node start
@@ -82,6 +83,15 @@ export function addHomeCommands(root: Command): void {
 		.addHelpText('after', START_HELP)
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
 	[init, start].forEach(addMachineFlags);
+	root
+		.command('config')
+		.description("show this node's settings")
+		.command('show', { isDefault: true })
+		.description('print the effective settings and where each one comes from, without secrets')
+		.addOption(homeOption())
+		.option('--config <file>', "config file (default: the running node's, or config.toml in the home)", pathText)
+		.addOption(jsonOption())
+		.action(async (options) => (await import('../commands/config.ts')).configShow(options));
 }
 
 function addMachineFlags(command: Command): void {

@@ -12,6 +12,7 @@ import { PUBLIC_GATEWAY } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
+import { type LoadedConfig, originsOf } from './origins.ts';
 import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
 import { walletsOf } from './served-miners.ts';
@@ -39,17 +40,27 @@ export type ExternalProverConfig = NonNullable<Config['prover']>['external'][num
  * `config-syntax`, `config-invalid`, `config-path`.
  */
 export async function loadConfig(file: string, overrides: Table = {}): Promise<Config> {
-	return resolveConfig(await readLayer(file), file, overrides);
+	return (await loadWithOrigins(file, overrides)).config;
+}
+
+/** Like `loadConfig`, and tells where each setting comes from. */
+export async function loadWithOrigins(file: string, overrides: Table = {}): Promise<LoadedConfig> {
+	return resolveLayers(await readLayer(file), file, overrides);
 }
 
 /** Like `loadConfig`, for a layer that is not saved in `file` yet. */
-export async function resolveConfig(layer: Table, file: string, overrides: Table = {}): Promise<Config> {
+export async function resolveConfig(layer: Table, file: string): Promise<Config> {
+	return (await resolveLayers(layer, file, {})).config;
+}
+
+async function resolveLayers(layer: Table, file: string, overrides: Table): Promise<LoadedConfig> {
 	const { extends: base = layer['extends'] } = overrides;
-	const { table, files } = await withBases({ ...layer, extends: base }, file);
-	const config = validate(overlay(table, overrides), file, files.join(' on top of '));
+	const { table, layers } = await withBases({ ...layer, extends: base }, file);
+	const config = validate(overlay(table, overrides), file, layers.map((one) => one.file).join(' on top of '));
 	await checkFiles(config, file);
-	const { storage } = config;
-	return storage === undefined ? config : { ...config, storage: { ...storage, paths: await storagePaths(storage) } };
+	const origins = originsOf(config, layers.with(0, { file: resolve(file), table: layer }), overrides, process.env);
+	const storage = config.storage && { ...config.storage, paths: await storagePaths(config.storage) };
+	return { config: { ...config, ...(storage && { storage }) }, origins };
 }
 
 /** Adds the paths that the files of Lotus and Damocles list now. Rejects `config-path`. */

@@ -31,12 +31,17 @@ export function parseLayer(text: string, file: string): Table {
 	return splitFullNodes(normalize(configSchema, parseToml(text, file), dirname(resolve(file))) as Table);
 }
 
-/** Follows `extends`. Returns the merged table and the files, topmost first. */
-export async function withBases(layer: Table, file: string): Promise<{ table: Table; files: readonly string[] }> {
-	const files = [file];
+export interface Layer {
+	readonly file: string;
+	readonly table: Table;
+}
+
+/** Follows `extends`. Returns the merged table and the layers, topmost first. */
+export async function withBases(layer: Table, file: string): Promise<{ table: Table; layers: readonly Layer[] }> {
+	const layers = [{ file, table: layer }];
 	let table = layer;
 	for (let next = baseOf(layer); next !== undefined; ) {
-		if (files.includes(next)) {
+		if (layers.some((one) => one.file === next)) {
 			throw new PosterError('config-invalid', `${next} extends itself`, {
 				advice: 'Remove `extends` from the shared file.',
 			});
@@ -44,15 +49,15 @@ export async function withBases(layer: Table, file: string): Promise<{ table: Ta
 		const bytes = await readSmallFile(next, limits.configFileBytes, mounts);
 		if (bytes === undefined) {
 			throw new PosterError('config-path', `the shared config ${next} does not exist`, {
-				advice: `Check that it is mounted, and check --conf-dir or \`extends\` in ${files.at(-1)}.`,
+				advice: `Check that it is mounted, and check --conf-dir or \`extends\` in ${layers.at(-1)?.file}.`,
 			});
 		}
 		const base = parseLayer(decodeText(bytes), next);
-		files.push(next);
+		layers.push({ file: next, table: base });
 		table = overlay(base, table);
 		next = baseOf(base);
 	}
-	return { table, files };
+	return { table, layers };
 }
 
 function baseOf(layer: Table): string | undefined {

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Config } from './config.ts';
 import { isTable, type Table } from './normalize.ts';
+import { tomlKey } from './origins.ts';
 import { covers, type ReloadableKey, reloadCondition } from './reloadable.ts';
 
 /**
@@ -82,8 +83,4 @@ export class LiveConfig {
 		const next = mergeTables('', this.#current, wanted) as Config;
 		return { next, changes: { applied: applied.sort(), needsRestart: needsRestart.sort() } };
 	}
-}
-
-function tomlKey(camelKey: string): string {
-	return camelKey.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
 }

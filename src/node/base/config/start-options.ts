@@ -2,12 +2,15 @@
 
 import type { Home } from '../home/home.ts';
 import type { Config } from './config.ts';
+import type { LoadedConfig, Origin } from './origins.ts';
 
 /** Where a reload gets the config. */
 export interface ConfigSource {
 	readonly file: string;
+	/** Of the config at the start. */
+	readonly origins: readonly Origin[];
 	/** Reads the files again, under the flags and the environment of the start. */
-	readonly load: () => Promise<Config>;
+	readonly load: () => Promise<LoadedConfig>;
 	readonly onHangup: (reload: () => void) => void;
 }
 

@@ -67,7 +67,7 @@ function changeText(key: string): string {
 	return `[a reload](setup.md#reload)${condition === null ? '' : `, ${condition.text}`}`;
 }
 
-function optionLine(key: string, value: unknown): string {
+export function optionLine(key: string, value: unknown): string {
 	const line = `${key} = ${toml(value)}`;
 	if (line.length <= LINE_CHARS || !Array.isArray(value) || value.length < 2) return line;
 	return [`${key} = [`, ...value.map((item) => `  ${toml(item)},`), ']'].join('\n');

@@ -38,6 +38,8 @@ export interface HomePaths {
 	readonly pendingKey: string;
 	/** Digest of the invitation that this node used. */
 	readonly joined: string;
+	/** Digests of the flags that `start --invite` saved in the config. */
+	readonly savedFlags: string;
 	/** Test parameters from the mesh. */
 	readonly testParameters: string;
 	readonly config: string;
@@ -87,6 +89,7 @@ export function homePaths(folder: string): HomePaths {
 		invitations: join(root, 'invitations'),
 		pendingKey: join(root, 'pending.key'),
 		joined: join(root, 'joined'),
+		savedFlags: join(root, 'saved-flags'),
 		testParameters: join(root, 'test-params'),
 		config: join(root, 'config.toml'),
 		store: join(root, 'store'),

@@ -3,13 +3,20 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Changes } from '../../base/config/live-config.ts';
+import { type Origin, overridesOf } from '../../base/config/origins.ts';
+import { covers } from '../../base/config/reloadable.ts';
+import { listSettings, type SettingsReport } from '../../base/config/settings.ts';
 import type { ConfigSource } from '../../base/config/start-options.ts';
 import type { Needs } from '../../base/node-base.ts';
 
 export interface ReloadReport extends Changes {
 	/** The file that the node was started with. */
 	readonly file: string;
+	/** The settings that a flag or a variable decides. Releases before 0.6 omit it. */
+	readonly overrides?: readonly Origin[];
 }
+
+type Outcome = Omit<ReloadReport, 'file'>;
 
 export interface ReloaderPorts extends Needs<'settings' | 'clock' | 'alarms' | 'tasks'> {
 	/** Writes at every `log_level`. */
@@ -20,18 +27,29 @@ export interface ReloaderPorts extends Needs<'settings' | 'clock' | 'alarms' | '
 export class Reloader {
 	readonly #ports: ReloaderPorts;
 	readonly #source: Pick<ConfigSource, 'file' | 'load'>;
+	/** Of the settings in force. */
+	#origins: readonly Origin[];
 	#last: Promise<unknown> = Promise.resolve();
 	/** Requests share the run that has not begun yet, so at most one of each kind waits. */
-	readonly #waiting = new Map<string, Promise<Changes>>();
+	readonly #waiting = new Map<string, Promise<Outcome>>();
 
-	constructor(ports: ReloaderPorts, source: Pick<ConfigSource, 'file' | 'load'>) {
+	constructor(ports: ReloaderPorts, source: Omit<ConfigSource, 'onHangup'>) {
 		this.#ports = ports;
 		this.#source = source;
+		this.#origins = source.origins;
+	}
+
+	settings(): SettingsReport {
+		const loaded = { config: this.#ports.settings.current, origins: this.#origins };
+		return { file: this.#source.file, settings: listSettings(loaded) };
 	}
 
 	/** What a reload would do now. Rejects like `loadConfig`. */
 	preview(): Promise<ReloadReport> {
-		return this.#inTurn('preview', async () => this.#ports.settings.compare(await this.#source.load()));
+		return this.#inTurn('preview', async () => {
+			const { config, origins } = await this.#source.load();
+			return { ...this.#ports.settings.compare(config), overrides: overridesOf(origins) };
+		});
 	}
 
 	/** Rejects with the error that a start would give, and then nothing has changed. */
@@ -57,11 +75,13 @@ export class Reloader {
 		}
 	}
 
-	async #apply(): Promise<Changes> {
+	async #apply(): Promise<Outcome> {
 		const { settings, log, alarms, tasks } = this.#ports;
-		const wanted = await this.#source.load();
+		const { config, origins } = await this.#source.load();
 		tasks.signal.throwIfAborted();
-		const changes = await settings.apply(wanted);
+		const changes = { ...(await settings.apply(config)), overrides: overridesOf(origins) };
+		const isWaiting = ({ key }: Origin): boolean => covers(changes.needsRestart, key);
+		this.#origins = [...this.#origins.filter(isWaiting), ...origins.filter((origin) => !isWaiting(origin))];
 		alarms.clear('reload-failed', 'config');
 		if (changes.needsRestart.length === 0) log.info({ ...changes }, 'reloaded the config');
 		else log.warn({ ...changes }, 'reloaded the config; some options need a restart');
@@ -69,7 +89,7 @@ export class Reloader {
 	}
 
 	/** A run that hangs is not abandoned: each further read of a hung mount would block another I/O thread. */
-	async #inTurn(kind: string, run: () => Promise<Changes>): Promise<ReloadReport> {
+	async #inTurn(kind: string, run: () => Promise<Outcome>): Promise<ReloadReport> {
 		const { file } = this.#source;
 		let turn = this.#waiting.get(kind);
 		if (turn === undefined) {

@@ -1,6 +1,6 @@
-/** Serves `reload`, answers SIGHUP, and applies the log level. */
+/** Serves `reload` and `config show`, answers SIGHUP, and applies the log level. */
 import type { NodeLog } from '../../../adapters/observe/log.ts';
-import { loadConfig } from '../../base/config/config.ts';
+import { loadWithOrigins } from '../../base/config/config.ts';
 import type { ConfigSource } from '../../base/config/start-options.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { Reloader } from './reloader.ts';
@@ -14,10 +14,11 @@ export function startReload(node: ReloadParts, source: ConfigSource | undefined)
 	const { settings, log, core, tasks, control } = node;
 	const file = node.home.paths.config;
 	const ports = { ...node, log: log.unfiltered, name: () => core.nameOf(core.self) };
-	const reloader = new Reloader(ports, source ?? { file, load: () => loadConfig(file) });
+	const reloader = new Reloader(ports, source ?? { file, origins: [], load: () => loadWithOrigins(file) });
 	settings.follow(['log_level'], (next) => () => log.setLevel(next.logLevel));
 	// The options of a shared file are compared one by one.
 	settings.follow(['extends']);
+	control.routes.get('/config', (context) => context.json(reloader.settings()));
 	control.routes.get('/reload', async (context) => context.json(await reloader.preview()));
 	control.routes.post('/reload', async (context) => context.json(await reloader.reload('command')));
 	source?.onHangup(() => {

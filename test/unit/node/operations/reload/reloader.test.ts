@@ -16,9 +16,9 @@ function setUp() {
 	const [settings, clock, reads] = [new LiveConfig(level('info')), new ManualClock(), []];
 	settings.follow(['log_level']);
 	const { alarms, changes } = recordedAlarms();
-	const load = () => reads[reads.push(Promise.withResolvers()) - 1].promise;
+	const load = async () => ({ config: await reads[reads.push(Promise.withResolvers()) - 1].promise, origins: [] });
 	const ports = { settings, clock, alarms, log: silentLog, tasks: new AbortController(), name: () => 'node' };
-	return { reloader: new Reloader(ports, { file, load }), settings, clock, reads, changes };
+	return { reloader: new Reloader(ports, { file, origins: [], load }), settings, clock, reads, changes };
 }
 
 test('reloads run one at a time, and all that arrive meanwhile share one later read of the file', async () => {

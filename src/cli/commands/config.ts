@@ -1,0 +1,66 @@
+/** `config show` prints the effective settings with their sources. */
+import { resolve } from 'node:path';
+import { expected } from '../../domain/errors.ts';
+import { loadWithOrigins } from '../../node/base/config/config.ts';
+import type { Redaction } from '../../node/base/config/redaction.ts';
+import { listSettings, type Setting, type SettingsReport } from '../../node/base/config/settings.ts';
+import { optionLine } from '../../node/base/config/template.ts';
+import { homePaths } from '../../node/base/home/home.ts';
+import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
+import { findControl, unlessOlder } from '../control-client.ts';
+import { type CommonOptions, printResult } from '../output.ts';
+
+interface ConfigOptions extends CommonOptions {
+	readonly config?: string;
+}
+
+interface ShownSettings extends SettingsReport {
+	/** False if the settings are those of the file and of this command's environment. */
+	readonly running: boolean;
+	readonly notes: readonly string[];
+}
+
+/** Sources are aligned after values of up to this width. */
+const SOURCE_COLUMN = 56;
+
+export async function configShow(options: ConfigOptions): Promise<void> {
+	const shown = await readSettings(options);
+	printResult(options.json, shown, () => settingsText(shown));
+}
+
+/** Asks the running node, unless `config` names a file other than the node's. */
+export async function readSettings({ home, config }: ConfigOptions, redaction?: Redaction): Promise<ShownSettings> {
+	const control = await findControl(home);
+	const report = await control?.get<SettingsReport>('/config').catch(unlessOlder);
+	if (control !== undefined && report !== undefined && resolve(config ?? report.file) === report.file) {
+		const edits = await control.get<ReloadReport>('/reload').catch(expected);
+		return { ...report, running: true, notes: editNotes(edits) };
+	}
+	const file = resolve(config ?? homePaths(home).config);
+	const settings = listSettings(await loadWithOrigins(file), redaction);
+	const notes = ['The flags and variables that the node is started with can change these settings.'];
+	return { file, settings, running: false, notes };
+}
+
+function editNotes(edits: ReloadReport | Error): string[] {
+	if (edits instanceof Error) return [`The node cannot reload its config: ${edits.message}`];
+	return [
+		edits.applied.length > 0 ? `Edits that wait for \`poster-node reload\`: ${edits.applied.join(', ')}` : [],
+		edits.needsRestart.length > 0 ? `Edits that wait for a restart: ${edits.needsRestart.join(', ')}` : [],
+	].flat();
+}
+
+function settingsText({ file, running, settings, notes }: ShownSettings): string {
+	const sourceText = ({ source, origin, overrides }: Setting): string => {
+		if (origin === null || origin === file) return source;
+		return `${source} ${origin}${overrides === null ? '' : `, which overrides ${overrides}`}`;
+	};
+	const lines = settings.map((setting) =>
+		optionLine(setting.key, setting.value).replace(
+			/.*/,
+			(line) => `${line.padEnd(SOURCE_COLUMN)} # ${sourceText(setting)}`,
+		),
+	);
+	const title = running ? `The settings of the running node. Its file is ${file}.` : `The settings of ${file}.`;
+	return [[title, ...notes].join('\n').replace(/^/gm, '# '), ...lines].join('\n');
+}

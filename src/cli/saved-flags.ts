@@ -1,0 +1,35 @@
+/**
+ * Remembers the machine flags that `start --invite` saved in a new config. A service or a container repeats its command
+ * line at every start, and those flags must not undo later edits of the config.
+ */
+import { hash } from 'node:crypto';
+import { limits } from '../domain/limits.ts';
+import { readLayer } from '../node/base/config/layers.ts';
+import { isTable, type Table } from '../node/base/config/normalize.ts';
+import { optionsOf } from '../node/base/config/origins.ts';
+import { readSmallFile, writeFileAtomic } from '../node/base/home/files.ts';
+import type { HomePaths } from '../node/base/home/home.ts';
+import { compact } from '../node/setup/discovery/machine-flags.ts';
+
+/** A value can contain a token, so only its digest is kept. */
+const lineOf = (key: string, value: unknown): string => `${key} ${hash('sha256', JSON.stringify(value))}`;
+
+/** `flags` is the layer of the command line that has just written the home's config. */
+export async function rememberFlags(paths: HomePaths, flags: Table): Promise<void> {
+	const written = optionsOf(await readLayer(paths.config));
+	const lines = [...optionsOf(flags)].flatMap(([key, value]) => (written.has(key) ? `${lineOf(key, value)}\n` : []));
+	await writeFileAtomic(paths.savedFlags, lines.join(''), 0o600);
+}
+
+/** Drops each value that created the home. A flag whose value has changed since then still overrides the config. */
+export async function withoutSavedFlags(paths: HomePaths, flags: Table): Promise<Table> {
+	const saved = (await readSmallFile(paths.savedFlags, limits.keyFileBytes))?.toString().split('\n') ?? [];
+	const unsaved = (table: Table, prefix: string): Table =>
+		Object.fromEntries(
+			Object.entries(table).flatMap(([key, value]) => {
+				if (isTable(value)) return [[key, unsaved(value, `${key}.`)]];
+				return saved.includes(lineOf(prefix + key, value)) ? [] : [[key, value]];
+			}),
+		);
+	return compact(unsaved(flags, ''));
+}

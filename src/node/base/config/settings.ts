@@ -1,0 +1,54 @@
+/** Lists the effective settings with their sources, without secrets. */
+import { binaryVariable } from '../../../adapters/native/build.ts';
+import { filText } from '../../../domain/fees.ts';
+import { attoFil } from '../../../domain/ids.ts';
+import type { Config } from './config.ts';
+import { fromEnv } from './environment.ts';
+import { isTable } from './normalize.ts';
+import { type LoadedConfig, type Origin, optionsOf, tomlKey } from './origins.ts';
+import { Redaction } from './redaction.ts';
+
+export interface Setting extends Pick<Origin, 'key' | 'overrides'> {
+	readonly value: unknown;
+	readonly source: Origin['source'] | 'default';
+	readonly origin: string | null;
+}
+
+/** The response of `GET /config`. */
+export interface SettingsReport {
+	readonly file: string;
+	readonly settings: readonly Setting[];
+}
+
+/** Omits the options that have no value. `redaction` learns the secrets of the config. */
+export function listSettings({ config, origins }: LoadedConfig, redaction = new Redaction()): Setting[] {
+	const settings = [...optionsOf(config)].map(([name, value]): Setting => {
+		const key = tomlKey(name);
+		const { source = 'default', origin = null, overrides = null } = origins.find((one) => one.key === key) ?? {};
+		const shown = asWritten(redaction.option(name.split('.').at(-1) ?? name, value));
+		return { key, value: shown, source, origin, overrides };
+	});
+	return [...settings, ...workerVariables(config)];
+}
+
+/** These variables are part of the installation, and apply only if the config names no worker. */
+function workerVariables({ native }: Config): Setting[] {
+	const workers = [
+		['native.worker', native.worker, binaryVariable(undefined)],
+		['native.gpu_worker', native.gpuWorker, binaryVariable(native.gpuBackend)],
+	] as const;
+	return workers.flatMap(([key, configured, origin]) => {
+		const path = configured === undefined ? fromEnv(process.env, origin, String) : undefined;
+		return path === undefined ? [] : { key, value: [path], source: 'variable', origin, overrides: null };
+	});
+}
+
+/** Restores the spelling of config.toml. The only `bigint` is an amount of FIL. */
+function asWritten(value: unknown): unknown {
+	if (typeof value === 'bigint') return `${filText(attoFil(value))} FIL`;
+	if (Array.isArray(value)) return value.map(asWritten);
+	if (!isTable(value)) return value;
+	return Object.fromEntries(
+		Object.entries(value).map(([key, item]) => [tomlKey(key), key === 'env' ? item : asWritten(item)]),
+	);
+}
