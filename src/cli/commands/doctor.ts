@@ -1,36 +1,54 @@
 /** `doctor` checks what a deadline needs and prints the fix for each problem. */
 
-import { safeText } from '../../domain/safe-text.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
+import { resolve } from 'node:path';
+import { minerAddress } from '../../codec/address.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { minersText } from '../../domain/miner-list.ts';
+import { openHome } from '../../node/base/home/home.ts';
+import { loadRoster } from '../../node/base/membership/roster-file.ts';
 import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
 import { examine, type Target } from '../doctor/examine.ts';
-import type { CheckResult } from '../doctor/finding.ts';
-import { EXIT } from '../exit.ts';
-import { printRemark, printResult, printText } from '../output.ts';
+import { EXIT, usageError } from '../exit.ts';
+import { printRemark, printResult } from '../output.ts';
+import { renderDoctor } from '../render/doctor.ts';
 
-const STATUS_WIDTH = 6;
-const CHECK_WIDTH = 12;
-const INDENT = ' '.repeat(STATUS_WIDTH + CHECK_WIDTH);
-
-export async function doctor({ json, ...target }: Target & { readonly json?: boolean }): Promise<void> {
-	const checks: CheckResult[] = [];
-	const verdicts: Verdict[] = [];
-	for await (const { verdict, ...result } of examine(target, buildNotice())) {
-		if (verdict !== undefined) verdicts.push(verdict);
-		checks.push(result);
-		if (!json) printText(resultText(result));
-	}
-	const count = (wanted: CheckResult['status']): number => checks.filter(({ status }) => status === wanted).length;
-	const ok = count('fail') === 0;
-	printResult(json, { ok, checks, verdicts }, () => `\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`);
-	if (!ok) process.exitCode = EXIT.failed;
+interface DoctorOptions extends Target {
+	readonly miner?: readonly ActorId[];
+	readonly all?: boolean;
+	readonly report?: string;
+	readonly json?: boolean;
 }
 
-function resultText({ status, check, message, fix }: CheckResult): string {
-	const label = status === 'fail' || status === 'warn' ? status.toUpperCase() : status;
-	const lines = (fix === null ? message : `${message}\nFix: ${fix}`).split('\n').map((line) => safeText(line));
-	return label.padEnd(STATUS_WIDTH) + check.padEnd(CHECK_WIDTH) + lines.join(`\n${INDENT}`);
+export async function doctor({
+	json,
+	miner,
+	all = miner?.length === 0,
+	report,
+	...target
+}: DoctorOptions): Promise<void> {
+	if (miner?.length) await requireMiners(target.home, miner);
+	const log = buildNotice();
+	const reporter = report === undefined ? undefined : await import('../doctor/report.ts');
+	if (report !== undefined) await reporter?.requireReportFile(report);
+	const results = await Array.fromAsync(examine(target, log));
+	const findings = {
+		ok: results.every(({ status }) => status !== 'fail'),
+		checks: results.map(({ verdict: _verdict, ...result }) => result),
+		verdicts: results.flatMap(({ verdict }) => verdict ?? []),
+	};
+	printResult(json, findings, () => renderDoctor(results, { miners: miner?.map(minerAddress) ?? [], all }));
+	if (!findings.ok) process.exitCode = EXIT.failed;
+	if (report === undefined) return;
+	await reporter?.writeReport(report, target, findings, log);
+	printRemark(`Wrote ${resolve(report)}. It names your miners, machines and paths, so read it before you share it.`);
+}
+
+async function requireMiners(home: string, wanted: readonly ActorId[]): Promise<void> {
+	const { roster } = await loadRoster(await openHome(home));
+	const unknown = wanted.filter((id) => !roster.miners.some(({ miner }) => miner === id)).map(minerAddress);
+	if (unknown.length > 0)
+		throw usageError(`the roster does not list ${minersText(unknown)}`, '`poster-node roster show` lists the miners.');
 }
 
 /** The findings replace the log. Only a build of the worker is announced, because it takes minutes. */

@@ -1,143 +1,101 @@
-/** Runs the checks of `doctor` in order. They change nothing in the home, so the node may be running. */
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createMetrics } from '../../adapters/observe/metrics.ts';
+/** Runs the checks of `doctor`. They change nothing in the home. A running node checks its own settings. */
+import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
-import { actorId } from '../../domain/ids.ts';
-import { checkNetwork, loadConfig } from '../../node/base/config/config.ts';
-import { servedMiners } from '../../node/base/config/served-miners.ts';
-import { homePaths, openHome } from '../../node/base/home/home.ts';
+import { limits } from '../../domain/limits.ts';
+import type { SettingsReport } from '../../node/base/config/settings.ts';
+import { openHome } from '../../node/base/home/home.ts';
 import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
 import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
-import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
+import { attempt, type CheckResult, run } from '../../node/operations/doctor/finding.ts';
+import type { DoctorReport } from '../../node/operations/doctor/start.ts';
+import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
 import type { Log } from '../../ports/log.ts';
-import { findControl } from '../control-client.ts';
-import { openScratch } from '../scratch.ts';
-import { ChainChecks } from './chain.ts';
-import { type CheckResult, type ExaminedNode, type Findings, failure, ok } from './finding.ts';
-import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkProcess, checkRoles } from './mesh.ts';
-import { checkMemory, checkParameters, checkSlots } from './proving.ts';
-import { checkService } from './service.ts';
-import { checkSteps } from './steps.ts';
-import { checkCoverage, checkStorage } from './storage.ts';
-import { checkEdits, checkVerdicts } from './verdict.ts';
+import { findControl, unlessOlder } from '../control-client.ts';
+import { withCause } from './causes.ts';
+import { checkConfig } from './config.ts';
+import { checkMeshCoverage } from './coverage.ts';
+import type { Member, Running } from './member.ts';
+import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkVersion } from './mesh.ts';
+import { checkSlots } from './proving.ts';
+import { askForSteps, stepResults } from './steps.ts';
+import { checkVerdicts } from './verdict.ts';
 
 export interface Target {
 	readonly home: string;
 	readonly config?: string;
 }
 
-/** The check that reports an error of the start, by the error's code. The first match counts. */
-const START_CHECKS = [
-	[/open-files/, 'open-files'],
-	[/^prover-memory/, 'memory'],
-	[/params|no-key|^verifier/, 'parameters'],
-	[/^(prover|native)-|locks/, 'slots'],
-] as const;
+/** Returns the chain's head, if a full node answered. */
+type Examination = AsyncGenerator<CheckResult, DoctorReport['head']>;
 
 export async function* examine(target: Target, log: Log): AsyncGenerator<CheckResult> {
-	const node = yield* attempt('config', openNode(target));
-	if (node !== undefined) yield* examineNode(target, node, log);
-	// The node keeps running while its config file is broken. Its verdict may have changed during the checks.
-	const running = await findRunning(target).catch(expected);
+	const member = yield* attempt('config', openMember(target.home));
+	if (member !== undefined) {
+		for await (const result of examineMember(target, member, log)) yield withCause(result, member.running?.status);
+	}
+	// The node keeps running while its home is broken. Its verdict may have changed during the checks.
+	const running = await findRunning(target.home).catch(expected);
 	const status = running instanceof Error ? undefined : running?.status;
-	if (node !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
+	if (member !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
 }
 
-async function* examineNode(target: Target, node: ExaminedNode, log: Log): AsyncGenerator<CheckResult> {
-	const { running } = node;
-	const file = target.config ?? node.home.paths.config;
-	yield { check: 'config', ...ok(`${file} is valid`) };
-	yield* run('config', checkEdits(file, running));
-	yield* run('node', checkProcess(node));
-	yield* run('service', checkService(node, file));
-	yield* run('roles', checkRoles(node));
-	yield* run('keys', checkOperatorKeys(node));
-
-	await using stack = new AsyncDisposableStack();
-	const ports = { clock: createClock(), log, metrics: createMetrics() };
-	const chain = stack.use(new ChainChecks(node, ports));
-	yield* run('full-node', chain.fullNodes());
-	yield* run('token', chain.tokens());
-	yield* run('miner', chain.miners());
-	yield* run('sender', chain.senders());
-	yield* run('storage', checkStorage(node));
-
-	const opened = yield* startInScratch(node, ports, stack);
-	const reported = (running?.status.miners ?? []).map(
-		({ minerId, proofType }) => [actorId(minerId), proofType] as const,
-	);
-	const served = reported.filter(([id]) => node.miners.some(({ miner }) => miner === id));
-	const needed = new Map([...served, ...chain.proofTypes]);
-	yield* run('coverage', checkCoverage(node, chain, opened?.workers.source));
-	yield* run('slots', checkSlots(node, opened));
-	if (opened !== undefined) {
-		yield* run('parameters', checkParameters(node, opened, needed));
-		yield* run('memory', checkMemory(node, opened));
-		yield { check: 'open-files', ...ok('the limit is high enough') };
-	}
-	const health = { summaries: () => [...needed].map(([minerId, proofType]) => ({ minerId, proofType })) };
-	yield* (yield* attempt('node', checkSteps(node, opened && { ...ports, ...opened, health }))) ?? [];
+async function* examineMember(target: Target, member: Member, log: Log): AsyncGenerator<CheckResult> {
+	const { running, home, roster } = member;
 	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
-	const control = running?.status.meshAlarms && running.control;
-	const { nodes = [] } = (control && (yield* attempt('peers', control.get<NodesReport>('/nodes?clocks')))) ?? {};
+	const peers = running?.status.meshAlarms && running.control.get<NodesReport>('/nodes?clocks');
+	peers?.catch(expected);
+	const own = running && (yield* attempt('node', running.control.get<SettingsReport>('/config').catch(unlessOlder)));
+	const head =
+		running !== undefined && own !== undefined && resolve(target.config ?? own.file) === own.file
+			? yield* examineRunning(member, running, own.file, log)
+			: yield* examineFile(member, target.config ?? home.paths.config, log);
+	yield* run('keys', checkOperatorKeys(member));
+	const { nodes = [] } = (peers && (yield* attempt('peers', peers))) ?? {};
+	if (running !== undefined) {
+		yield* run('node', [checkVersion(running.status)]);
+		yield* run('coverage', checkMeshCoverage(roster, running.status));
+		yield* run('slots', checkSlots(running.status, nodes));
+	}
 	yield* run('peers', checkPeers(nodes, running?.status.meshAlarms));
-	yield* run('clock', checkClock(node.roster.network, chain.head, nodes));
-	yield* run('alarms', checkAlarms(node));
+	yield* run('clock', checkClock(roster.network, head, nodes));
+	yield* run('alarms', checkAlarms(member));
 }
 
-/** Opens the workers as a start does, and so ends at the first error that would stop the node. */
-async function* startInScratch(
-	{ home, config, roster, running }: ExaminedNode,
-	ports: Parameters<typeof openWorkers>[2],
-	stack: AsyncDisposableStack,
-): AsyncGenerator<CheckResult, OpenedWorkers | undefined> {
-	const { signal } = new AbortController();
-	if (!(yield* attempt('worker', nativeCommand(config, ports.log, signal)))) return undefined;
-	if (
-		!running &&
-		!(yield* attempt(
-			'gpu',
-			gpuCommand(config, ports.log, signal).then(() => true),
-		))
-	)
-		return undefined;
-	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
-	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: running !== undefined };
-	const opened = await openWorkers(options, roster, ports, stack).catch(expected);
-	if (!(opened instanceof Error)) return opened;
-	yield { check: START_CHECKS.find(([codes]) => codes.test(opened.code))?.[1] ?? 'storage', ...failure(opened) };
-	return undefined;
+async function* examineRunning(member: Member, running: Running, file: string, log: Log): Examination {
+	const { control, status } = running;
+	const asked = control.post<DoctorReport>('/doctor', {}, limits.doctorAnswerMs);
+	const steps = askForSteps(control);
+	const [edits] = await Promise.all([
+		control.get<ReloadReport>('/reload').catch(expected),
+		Promise.allSettled([asked, steps]),
+	]);
+	yield* run('config', checkConfig(file, edits));
+	const { checks = [], head } = (yield* attempt('node', asked)) ?? {};
+	yield* checks;
+	yield* stepResults((yield* attempt('node', steps)) ?? [], status);
+	// This process can try an edit only if the file alone decides the node's settings.
+	if (edits instanceof Error || edits.overrides?.length || edits.applied.length + edits.needsRestart.length === 0)
+		return head;
+	const { examineSettings } = await import('./file.ts');
+	for await (const result of examineSettings(member, file, log)) {
+		const isNew = result.status === 'fail' && !checks.some(({ message }) => message === result.message);
+		if (isNew) yield { ...result, message: `with the edited config, ${result.message}` };
+	}
+	return head;
 }
 
-async function openNode(target: Target): Promise<ExaminedNode> {
-	const home = await openHome(target.home);
-	const { roster } = await loadRoster(home);
-	const config = await loadConfig(target.config ?? home.paths.config);
-	checkNetwork(config, roster.network);
-	return { home, config, roster, miners: servedMiners(roster, home.identity.id), running: await findRunning(target) };
+/** Loaded on demand, because it needs most of a node. */
+async function* examineFile(member: Member, file: string, log: Log): Examination {
+	return yield* (await import('./file.ts')).examineFile(member, file, log);
 }
 
-async function findRunning(target: Target): Promise<ExaminedNode['running']> {
-	const control = await findControl(target.home);
+async function openMember(root: string): Promise<Member> {
+	const home = await openHome(root);
+	return { home, roster: (await loadRoster(home)).roster, running: await findRunning(root) };
+}
+
+async function findRunning(home: string): Promise<Running | undefined> {
+	const control = await findControl(home);
 	return control && { control, status: await control.get<StatusReport>('/status') };
-}
-
-async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {
-	try {
-		for await (const finding of findings) yield { check, ...finding };
-	} catch (error) {
-		yield { check, ...failure(error) };
-	}
-}
-
-/** Returns the step's value, or yields its failure and returns undefined. */
-async function* attempt<T>(check: string, step: Promise<T>): AsyncGenerator<CheckResult, T | undefined> {
-	try {
-		return await step;
-	} catch (error) {
-		yield { check, ...failure(error) };
-		return undefined;
-	}
 }

@@ -19,6 +19,16 @@ export const rehearsalLimits = {
 	/** In `doctor`, a step waits this long for a peer, a disk or a worker, and all steps together may take this long. */
 	checksStepMs: 15_000,
 	checksWaitMs: 60_000,
+	/** How long `doctor` waits for a running node to check its full nodes and storage paths, which may hang. */
+	doctorAnswerMs: 180_000,
+	/** The miners that `doctor` reads from the full node at once. */
+	doctorMiners: 8,
+	/** The storage paths of a running node in which `doctor` opens files. It only looks for sealed/ in the others. */
+	doctorOpenedPaths: 16,
+	/** `doctor --report` holds this many decisions from the last segments of the flight recorder, and rows of the history. */
+	reportDecisions: 500,
+	reportSegments: 3,
+	reportHistoryRows: 100,
 	/** Outcomes in the evidence for one miner, so that it fits one statement. */
 	rehearsalOutcomes: 400,
 	/** The sectors that all provers together fetch from one storage node in a round, unless that is under one each. */

@@ -28,6 +28,7 @@ import { startClaims } from '../operations/control/claims.ts';
 import { startStatus } from '../operations/control/status.ts';
 import { startStop } from '../operations/control/stop.ts';
 import { startDashboard } from '../operations/dashboard/start.ts';
+import { startDoctor } from '../operations/doctor/start.ts';
 import { startGiveUp } from '../operations/give-up/start.ts';
 import { startRecovery } from '../operations/recovery/start.ts';
 import { startReload } from '../operations/reload/start.ts';
@@ -149,6 +150,7 @@ export async function runNode(
 	await startDashboard(node, { ...monitors, blocks }, claims);
 	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
 	const finishAndStop = startStop(node, requests, stop);
+	startDoctor(node, health);
 	startReload(node, options.configSource);
 	membershipRoutes(node);
 	eventRoute(node.control, node.hub);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkSlots } from '../../../src/cli/doctor/proving.ts';
-import { parseConfig } from '../../../src/node/base/config/config.ts';
 
 test("doctor shows a WinningPoSt's time, unless it has an alarm, and each slot's engine", async () => {
 	const times = (proof, p50Ms) => ({ proof, engine: 'own', whole: { p50Ms } });
@@ -14,9 +13,7 @@ test("doctor shows a WinningPoSt's time, unless it has an alarm, and each slot's
 	const row = { slot: 'gpu-0', proof: 'window 32GiB', engine: 'own', kernels: 'bellperson', reason: 'why', fix: 'how' };
 	const onCpu = { ...row, slot: 'cpu-1', kernels: null, arithmetic: 'avx2', fix: null };
 	const nodes = [{ engines: [{ ...row, slot: 'of a peer' }] }, { self: true, engines: [row, onCpu] }];
-	const control = { get: async () => ({ nodes }) };
-	const node = { config: parseConfig('[prover]', 'config.toml'), roster: { peers: [] }, running: { status, control } };
-	const [finding, ...rest] = await Array.fromAsync(checkSlots(node, undefined));
+	const [finding, ...rest] = await Array.fromAsync(checkSlots(status, nodes));
 	assert.match(finding.message, /^winning 32GiB takes 4.* own engine$/);
 	assert.deepEqual(rest, [
 		{ status: 'warn', message: 'gpu-0, window 32GiB: built-in prover (bellperson): why', fix: 'how' },

@@ -19,7 +19,7 @@ import {
 import { type Chooser, EngineSlot } from './engine-slot.ts';
 import type { ProofTimes } from './proof-times.ts';
 
-const PREFIX = 'engine/';
+export const ENGINE_PREFIX = 'engine/';
 const SPPARK_SUFFIX = ' (sppark)';
 /** The GPU workers of these releases hold the whole witness, and share no resident parameters. */
 const BEFORE_STREAMING = /^0\.[1-4]\./;
@@ -67,7 +67,7 @@ export class Engines {
 
 	static async load(ports: EnginesPorts): Promise<Engines> {
 		const stored = new Map<string, Stored>();
-		for await (const [key, value] of ports.store.entries(PREFIX)) {
+		for await (const [key, value] of ports.store.entries(ENGINE_PREFIX)) {
 			// The trials replace an unreadable entry.
 			const { data } = Stored.safeParse(parseJson(Buffer.from(value).toString('utf8')));
 			if (data !== undefined) stored.set(key, data);
@@ -131,7 +131,7 @@ export class Engines {
 	#chooser({ name, spareOf }: ProverSlot, worker: BuiltInWorker, proofType: PoStProofType): Chooser | undefined {
 		if (worker.identity === undefined) return undefined;
 		const slot = spareOf ?? name;
-		const key = `${PREFIX}${encodeURIComponent(slot)}/${proofType}`;
+		const key = `${ENGINE_PREFIX}${encodeURIComponent(slot)}/${proofType}`;
 		const { version, device } = worker.identity;
 		const { arithmetic } = worker;
 		const onCpu: readonly EngineName[] = (arithmetic ?? 'blst') === 'blst' ? ['own'] : ['own', 'blst'];

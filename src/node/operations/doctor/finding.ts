@@ -1,19 +1,23 @@
 /** The input and output of the checks behind `doctor`. */
-import type { Severity } from '../../domain/alarms.ts';
-import { isPosterError } from '../../domain/errors.ts';
-import type { ActorId } from '../../domain/ids.ts';
-import type { Roster } from '../../domain/roster.ts';
-import type { Config } from '../../node/base/config/config.ts';
-import type { Home } from '../../node/base/home/home.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import type { ControlClient } from '../control-client.ts';
+import type { Severity } from '../../../domain/alarms.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Roster } from '../../../domain/roster.ts';
+import type { Config } from '../../base/config/config.ts';
+import type { OwnRoles } from '../../base/config/roles.ts';
+import type { Home } from '../../base/home/home.ts';
+import type { Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Finding {
 	/** `fail` puts a deadline at risk. `skip` means that the check could not run. */
 	readonly status: 'ok' | 'warn' | 'fail' | 'skip';
 	readonly message: string;
 	readonly fix: string | null;
+	/** The one miner or storage path that it concerns. */
+	readonly miner?: string;
+	readonly path?: string;
+	/** The id of the incident that is its cause. */
+	readonly incident?: string;
 }
 
 export interface CheckResult extends Finding {
@@ -31,7 +35,7 @@ export interface ExaminedNode {
 	/** The miners that this node serves. */
 	readonly miners: readonly { readonly miner: ActorId; readonly sender: string }[];
 	/** Undefined while the node is stopped. */
-	readonly running: { readonly control: ControlClient; readonly status: StatusReport } | undefined;
+	readonly running: { readonly status: Partial<OwnRoles> } | undefined;
 }
 
 export const ok = (message: string): Finding => ({ status: 'ok', message, fix: null });
@@ -44,4 +48,22 @@ export const bySeverity = (severity: Severity | undefined): typeof fail => (seve
 export function failure(error: unknown, fix = 'Remove that cause, then run `poster-node doctor` again.'): Finding {
 	if (!isPosterError(error)) throw error;
 	return fail(error.message, error.advice || fix);
+}
+
+export async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {
+	try {
+		for await (const finding of findings) yield { check, ...finding };
+	} catch (error) {
+		yield { check, ...failure(error) };
+	}
+}
+
+/** Returns the step's value, or yields its failure and returns undefined. */
+export async function* attempt<T>(check: string, step: Promise<T>): AsyncGenerator<CheckResult, T | undefined> {
+	try {
+		return await step;
+	} catch (error) {
+		yield { check, ...failure(error) };
+		return undefined;
+	}
 }

@@ -1,0 +1,40 @@
+/** Compares a running node's settings with its config file. Only the node knows the flags and variables of its start. */
+import { stat } from 'node:fs/promises';
+import { expected, type PosterError } from '../../domain/errors.ts';
+import { type Origin, overrideText } from '../../node/base/config/origins.ts';
+import { type Finding, failure, ok, warn } from '../../node/operations/doctor/finding.ts';
+import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
+import type { Running } from './member.ts';
+
+const RELOAD = 'Run `poster-node reload`.';
+
+export function overrideFinding(override: Origin): Finding {
+	const fix = `To use the config, restart the node without ${override.origin}. To keep the flag, delete ${override.key} there.`;
+	return override.overrides === null ? ok(overrideText(override)) : warn(overrideText(override), fix);
+}
+
+/** `edits` is the node's answer to `GET /reload`. The next start would fail with the same error. */
+export function checkConfig(file: string, edits: ReloadReport | PosterError): readonly Finding[] {
+	return edits instanceof Error ? [failure(edits)] : [ok(`${file} is valid`), ...editFindings(edits)];
+}
+
+/** For a node that does not check its own settings. One before release 0.5 cannot reload. */
+export async function* checkEdits(file: string, { control, status }: Running): AsyncGenerator<Finding> {
+	const edits = await control.get<ReloadReport>('/reload').catch(expected);
+	if (!(edits instanceof Error)) return yield* editFindings(edits);
+	if (edits.code !== 'control-not-found')
+		return yield warn(`the running node cannot reload its config: ${edits.message}`, edits.advice ?? RELOAD);
+	const changedMs = (await stat(file).catch(() => undefined))?.mtimeMs ?? 0;
+	if (changedMs > status.startedWallMs)
+		yield warn(`${file} changed after the node started`, 'Restart the node to apply the change.');
+}
+
+function editFindings({ file, applied, needsRestart, overrides = [] }: ReloadReport): readonly Finding[] {
+	const waiting = (keys: readonly string[], fix: string): Finding[] =>
+		keys.length === 0 ? [] : [warn(`the running node does not use ${keys.join(', ')} from ${file} yet`, fix)];
+	return [
+		...waiting(applied, RELOAD),
+		...waiting(needsRestart, 'Restart the node. A reload is not enough.'),
+		...overrides.map(overrideFinding),
+	];
+}

@@ -1,0 +1,57 @@
+/** Checks that the miners' live sectors are stored. */
+import { minerAddress } from '../../codec/address.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { Roster } from '../../domain/roster.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
+import type { ChainChecks } from '../../node/operations/doctor/chain.ts';
+import {
+	type ExaminedNode,
+	type Finding,
+	type Findings,
+	fail,
+	ok,
+	skip,
+	warn,
+} from '../../node/operations/doctor/finding.ts';
+import type { VanillaSource } from '../../ports/vanilla.ts';
+
+const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
+
+/** A running node knows the whole mesh. */
+export function checkMeshCoverage(roster: Roster, { miners = [] }: StatusReport): readonly Finding[] {
+	return storageNodes(roster) === 0 ? [] : miners.map(({ miner, live, noHolder }) => coverage(miner, live, noHolder));
+}
+
+/** A stopped node can only compare its own storage with the chain. */
+export async function* checkOwnCoverage(
+	{ roster, miners }: ExaminedNode,
+	chain: ChainChecks,
+	source: VanillaSource | undefined,
+): Findings {
+	if (source === undefined) return;
+	const reported = new Set<string>();
+	for (const { miner } of miners) {
+		const address = minerAddress(miner);
+		const [{ pages, problems }, live] = await Promise.all([
+			source.holdings(miner),
+			storageNodes(roster) === 1 ? chain.liveSectors(miner) : undefined,
+		]);
+		const held = pages.values().reduce((sum, page) => sum.union(page), Bitfield.empty);
+		// Each miner's holdings repeat the problems of the paths.
+		for (const { reason } of problems.filter(({ reason }) => !reported.has(reason))) {
+			reported.add(reason);
+			yield warn(reason, 'Repair that storage.');
+		}
+		const own = `this node stores ${held.size} sectors of ${address}; start it to compare the mesh with the chain`;
+		yield live === undefined
+			? { ...skip(own), miner: address }
+			: coverage(address, live.size, live.subtract(held).size);
+	}
+}
+
+function coverage(miner: string, live: number, missing: number): Finding {
+	if (missing === 0) return { ...ok(`all ${live} live sectors of ${miner} are stored`), miner };
+	const fix =
+		'Add the missing paths to [storage], or start their node. On a running node, `poster-node sectors` lists them.';
+	return { ...fail(`${missing} of ${live} live sectors of ${miner} are on no storage node`, fix), miner };
+}

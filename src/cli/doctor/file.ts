@@ -1,0 +1,178 @@
+/** Checks a config file in this process: for a stopped node, for an older one, and for a file that the node does not use. */
+import { once } from 'node:events';
+import { createServer } from 'node:net';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { createMetrics } from '../../adapters/observe/metrics.ts';
+import { expected } from '../../domain/errors.ts';
+import { type Config, checkNetwork, loadWithOrigins } from '../../node/base/config/config.ts';
+import { type LoadedConfig, overridesOf } from '../../node/base/config/origins.ts';
+import { ownRoles } from '../../node/base/config/roles.ts';
+import { servedMiners } from '../../node/base/config/served-miners.ts';
+import { homePaths } from '../../node/base/home/home.ts';
+import { ownEntry } from '../../node/base/membership/roster-file.ts';
+import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
+import { listChecks } from '../../node/monitoring/rehearsal/checks.ts';
+import type { LocalParts } from '../../node/monitoring/rehearsal/parts.ts';
+import { type CheckReport, runChecks } from '../../node/monitoring/rehearsal/run-checks.ts';
+import { ChainChecks } from '../../node/operations/doctor/chain.ts';
+import {
+	attempt,
+	type CheckResult,
+	type ExaminedNode,
+	type Findings,
+	fail,
+	failure,
+	ok,
+	run,
+	skip,
+	warn,
+} from '../../node/operations/doctor/finding.ts';
+import { checkPaths } from '../../node/operations/doctor/paths.ts';
+import { checkRoles } from '../../node/operations/doctor/roles.ts';
+import type { DoctorReport } from '../../node/operations/doctor/start.ts';
+import { checkWorkers } from '../../node/operations/doctor/workers.ts';
+import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
+import type { Log } from '../../ports/log.ts';
+import { openScratch } from '../scratch.ts';
+import { checkEdits, overrideFinding } from './config.ts';
+import { checkOwnCoverage } from './coverage.ts';
+import type { Member } from './member.ts';
+import { askForSteps, stepResults } from './steps.ts';
+
+/** The check that reports an error of the start, by the error's code. The first match counts. */
+const START_CHECKS = [
+	[/open-files/, 'open-files'],
+	[/^prover-memory/, 'memory'],
+	[/params|no-key|^verifier/, 'parameters'],
+	[/^(prover|native)-|locks/, 'slots'],
+] as const;
+
+type Started = Omit<LocalParts, 'home' | 'config' | 'settings' | 'roster' | 'core'>;
+
+/** Returns the chain's head, if a full node answered. */
+export async function* examineFile(
+	member: Member,
+	file: string,
+	log: Log,
+): AsyncGenerator<CheckResult, DoctorReport['head']> {
+	const { running } = member;
+	await using stack = new AsyncDisposableStack();
+	const { node, head, started } = (yield* examineWith(stack, member, file, log)) ?? {};
+	if (node === undefined) return undefined;
+	if (running !== undefined) yield* run('config', checkEdits(file, running));
+	const steps = async (): Promise<readonly CheckReport[] | undefined> =>
+		(running && (await askForSteps(running.control))) ?? (started && runStepsHere(node, started));
+	const reports = yield* attempt('node', steps());
+	if (reports === undefined) yield { check: 'disk', ...skip('needs a node that can start') };
+	else yield* stepResults(reports, running?.status);
+	return head;
+}
+
+/** Like `examineFile`, without the steps of the rehearsal. */
+export async function* examineSettings(member: Member, file: string, log: Log): AsyncGenerator<CheckResult> {
+	await using stack = new AsyncDisposableStack();
+	yield* examineWith(stack, member, file, log);
+}
+
+async function* examineWith(
+	stack: AsyncDisposableStack,
+	member: Member,
+	file: string,
+	log: Log,
+): AsyncGenerator<
+	CheckResult,
+	{ node: ExaminedNode; head: DoctorReport['head']; started: Started | undefined } | undefined
+> {
+	const { home, roster, running } = member;
+	const loaded = yield* attempt('config', load(file, roster.network));
+	if (loaded === undefined) return undefined;
+	const { config, origins } = loaded;
+	const node = { ...member, config, miners: servedMiners(roster, home.identity.id) };
+	yield* run('config', [ok(`${file} is valid`), ...overridesOf(origins).map(overrideFinding)]);
+	if (running === undefined) yield* run('node', checkPorts(config));
+	yield* run('roles', checkRoles(node));
+	const ports = { clock: createClock(), log, metrics: createMetrics() };
+	const chain = stack.use(new ChainChecks(node, ports));
+	yield* chain.all();
+	yield* run('storage', checkPaths(config.storage?.paths ?? [], running !== undefined));
+	const opened = yield* startInScratch(node, ports, stack);
+	const needed = chain.neededTypes(running?.status.miners ?? []);
+	if (opened === undefined) return { node, head: chain.head, started: undefined };
+	if (running === undefined) {
+		yield* run('coverage', checkOwnCoverage(node, chain, opened.workers.source));
+		yield* run('slots', probeSlots(config, opened));
+	}
+	yield* checkWorkers(config, opened, needed);
+	const health = { summaries: () => [...needed].map(([minerId, proofType]) => ({ minerId, proofType })) };
+	return { node, head: chain.head, started: { ...ports, ...opened, health } };
+}
+
+async function load(file: string, network: string): Promise<LoadedConfig> {
+	const loaded = await loadWithOrigins(file);
+	checkNetwork(loaded.config, network);
+	return loaded;
+}
+
+/** A stopped node must be able to bind its ports. */
+async function* checkPorts(config: Config): Findings {
+	yield warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
+	for (const address of config.network.listen) {
+		const [, , host, , port] = address.split('/');
+		const server = createServer().listen(Number(port), host);
+		try {
+			await once(server, 'listening');
+			await once(server.close(), 'close');
+		} catch (error) {
+			yield fail(
+				`cannot listen on ${address}: ${(error as Error).message}`,
+				'Change [network] listen, or free the port.',
+			);
+		}
+	}
+}
+
+/** Opens the workers as a start does, and so ends at the first error that would stop the node. */
+async function* startInScratch(
+	{ home, config, roster, running }: ExaminedNode,
+	ports: Parameters<typeof openWorkers>[2],
+	stack: AsyncDisposableStack,
+): AsyncGenerator<CheckResult, OpenedWorkers | undefined> {
+	const { signal } = new AbortController();
+	if (!(yield* attempt('worker', nativeCommand(config, ports.log, signal)))) return undefined;
+	if (
+		!running &&
+		!(yield* attempt(
+			'gpu',
+			gpuCommand(config, ports.log, signal).then(() => true),
+		))
+	)
+		return undefined;
+	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
+	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: running !== undefined };
+	const opened = await openWorkers(options, roster, ports, stack).catch(expected);
+	if (!(opened instanceof Error)) return opened;
+	yield { check: START_CHECKS.find(([codes]) => codes.test(opened.code))?.[1] ?? 'storage', ...failure(opened) };
+	return undefined;
+}
+
+/** Only for a stopped node, because a second worker could disturb the GPUs of a running one. */
+async function* probeSlots(config: Config, { workers }: OpenedWorkers): Findings {
+	if (config.prover === undefined) return;
+	for (const [name, probe] of workers.probes) yield await probe().then(() => ok(`${name} starts`), failure);
+	const { engine } = config.proofs;
+	const first = engine === 'stock' ? 'rust-fil-proofs' : 'the built-in prover, unless it fails';
+	if (workers.builtIn.size > 0) yield ok(`[proofs] engine is "${engine}", so the node will use ${first}`);
+}
+
+function runStepsHere(
+	{ home, config, roster, running }: ExaminedNode,
+	started: Started,
+): Promise<readonly CheckReport[]> {
+	const self = home.identity.id;
+	const [entry, { roles }] = [ownEntry(roster, self), ownRoles(config, roster, self)];
+	const core: LocalParts['core'] = { self, nameOf: () => entry.name, hasRole: (role) => roles.includes(role) };
+	const checks = listChecks({ ...started, home, config, settings: { current: config }, roster: () => roster, core });
+	// From here, the memory of a running node's workers would look like that of other programs.
+	const wanted = checks.filter(({ name }) => running === undefined || name !== 'memory');
+	return runChecks(started.clock, wanted, new AbortController());
+}

@@ -1,0 +1,137 @@
+/** Writes the file of `doctor --report`. A part that cannot be read holds its error, and the others are still written. */
+import { execFile } from 'node:child_process';
+import { createReadStream } from 'node:fs';
+import { cp, readdir, readFile } from 'node:fs/promises';
+import { arch, cpus, freemem, loadavg, release, type } from 'node:os';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { openStore } from '../../adapters/level/store.ts';
+import { parseJson } from '../../codec/json-read.ts';
+import { limits } from '../../domain/limits.ts';
+import { loadWithOrigins } from '../../node/base/config/config.ts';
+import { Redaction } from '../../node/base/config/redaction.ts';
+import { listSettings } from '../../node/base/config/settings.ts';
+import { readSmallFile, unlessMissing, writeFileAtomic } from '../../node/base/home/files.ts';
+import { type HomePaths, homePaths, openHome } from '../../node/base/home/home.ts';
+import { findRecordings, openReplay } from '../../node/base/recorder/replay.ts';
+import { programVersion } from '../../node/base/runtime/version.ts';
+import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { StatusReport } from '../../node/operations/control/api.ts';
+import { ENGINE_PREFIX } from '../../node/proving/prover/engines.ts';
+import { ProofTimes } from '../../node/proving/prover/proof-times.ts';
+import { thisMachine } from '../../node/proving/workers/resources.ts';
+import type { Log } from '../../ports/log.ts';
+import { readSettings } from '../commands/config.ts';
+import { type ControlClient, findControl } from '../control-client.ts';
+import { usageError } from '../exit.ts';
+import { renderReplayed } from '../render/replay.ts';
+import { openScratch } from '../scratch.ts';
+import type { Target } from './examine.ts';
+
+const START = '{\n\t"written"';
+const CPU_FEATURES = ['adx', 'avx2', 'avx512f', 'avx512ifma', 'sha_ni', 'sha2'];
+const GPU_QUERY = ['--query-gpu=index,name,driver_version,memory.total,memory.used', '--format=csv,noheader'];
+
+/** A report replaces only an earlier report, so that a mistyped name cannot destroy a key or a config. */
+export async function requireReportFile(file: string): Promise<void> {
+	const [start] = (await unlessMissing(createReadStream(file, { end: START.length - 1 }).toArray(), file)) ?? [];
+	if (start !== undefined && String(start) !== START)
+		throw usageError(`${file} exists and is not a report`, 'Choose another file for --report.');
+}
+
+/** `findings` is the JSON output of `doctor`. Rejects `file-io`. */
+export async function writeReport(file: string, target: Target, findings: object, log: Log): Promise<void> {
+	const paths = homePaths(target.home);
+	const redaction = new Redaction();
+	const control = await findControl(target.home).catch(() => undefined);
+	const [settings, hardware, node, decisions] = await Promise.all([
+		part(readSettings(target, redaction)),
+		part(readHardware()),
+		part(control === undefined ? readStore(paths, log) : askNode(control)),
+		part(recentDecisions(paths.recorder)),
+		learnSecrets(redaction, paths, target.config ?? paths.config),
+	]);
+	const versions = { program: programVersion(), nodejs: process.version, system: `${type()} ${release()} ${arch()}` };
+	const head = { written: new Date().toISOString(), versions, hardware, running: control !== undefined };
+	const report = redaction.json({ ...head, ...findings, node, config: settings, decisions });
+	await writeFileAtomic(file, `${JSON.stringify(report, null, '\t')}\n`, 0o600);
+}
+
+function part<T>(reading: Promise<T>): Promise<T | { readonly error: string }> {
+	return reading.catch((error: unknown) => ({ error: error instanceof Error ? error.message : String(error) }));
+}
+
+/** No part holds a secret by design, but the text of an error or of a server's answer could quote one. */
+async function learnSecrets(redaction: Redaction, paths: HomePaths, configFile: string): Promise<void> {
+	const loaded = await loadWithOrigins(configFile).catch(() => undefined);
+	if (loaded !== undefined) listSettings(loaded, redaction);
+	const { chain, storage } = loaded?.config ?? {};
+	const named = [chain, ...(chain?.fallback ?? []), storage?.lotusMiner].map((entry) => entry?.tokenFile);
+	const names = await readdir(paths.root).catch(() => []);
+	const own = names.filter((name) => /\.key$|\.keyring$|-token|^control\.json$/.test(name));
+	for (const file of [...named, storage?.curioSecretFile, ...own.map((name) => join(paths.root, name))]) {
+		const bytes = file && (await readSmallFile(file, limits.configFileBytes).catch(() => undefined));
+		for (const secret of String(bytes ?? '').match(/[\w+/=.~-]{12,}/g) ?? [])
+			if (!secret.startsWith('/')) redaction.add(secret);
+	}
+	for (const [name, value = ''] of Object.entries(process.env)) {
+		if (/^(https?|all)_proxy$|^IPFS_GATEWAY$/i.test(name) && value !== '') redaction.addUrl(value);
+		if (name.endsWith('_API_INFO'))
+			for (const token of value.match(/(?<=^|[,=])[^:,=]{8,}(?=:\D)/g) ?? []) redaction.add(token);
+	}
+}
+
+async function readHardware(): Promise<object> {
+	const { memoryBytes } = await thisMachine();
+	const info = new Set((await readFile('/proc/cpuinfo', 'utf8').catch(() => '')).split(/\s/));
+	const gpus = await promisify(execFile)('nvidia-smi', GPU_QUERY, { timeout: limits.discoveryMs }).then(
+		({ stdout }) => stdout.trim().split('\n'),
+		(error: Error & { stdout?: string }) => ({ error: `${error.message} ${error.stdout ?? ''}`.trim() }),
+	);
+	const features = CPU_FEATURES.filter((name) => info.has(name));
+	const cpu = { model: cpus()[0]?.model, cores: cpus().length, features, load: loadavg() };
+	return { cpu, memoryBytes, freeBytes: freemem(), gpus };
+}
+
+async function askNode(control: ControlClient): Promise<object> {
+	const [{ verdicts: _verdicts, meshAlarms, ...status }, members, history] = await Promise.all([
+		control.get<StatusReport>('/status'),
+		part(control.get<NodesReport>('/nodes')),
+		part(control.get(`/history?limit=${limits.reportHistoryRows}`)),
+	]);
+	const engines = 'nodes' in members ? members.nodes.find(({ self }) => self)?.engines : undefined;
+	return { ...status, engines, meshAlarms, members, history };
+}
+
+/** Opening a store writes to it and would lock out a starting node, so this reads a copy. */
+async function readStore(paths: HomePaths, log: Log): Promise<object> {
+	const { identity } = await openHome(paths.root);
+	await using stack = new AsyncDisposableStack();
+	const { path } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
+	await cp(paths.store, join(path, 'store'), { recursive: true });
+	const store = stack.adopt(await openStore(join(path, 'store'), identity.id), (opened) => opened.close());
+	const engines = await Array.fromAsync(store.entries(ENGINE_PREFIX), ([key, value]) => ({
+		key,
+		trials: parseJson(Buffer.from(value).toString()),
+	}));
+	return { engines, proofTimes: (await ProofTimes.load(store, log)).all() };
+}
+
+/** The core's last decisions and alarms, oldest first. */
+async function recentDecisions(folder: string): Promise<string[]> {
+	let lines: string[] = [];
+	for (const file of (await findRecordings(folder)).slice(-limits.reportSegments)) {
+		try {
+			await using stack = new AsyncDisposableStack();
+			const segment = stack.adopt(await openReplay(file, { compare: true }), (opened) => opened.close());
+			for await (const { wallMs, step, decisions, failure } of segment.steps()) {
+				for (const one of decisions) lines.push(renderReplayed({ wallMs, step, node: segment.header.name, ...one }));
+				if (failure !== null) lines.push(`the core fails at step ${step}: ${failure}`);
+			}
+		} catch (error) {
+			lines.push(`cannot replay ${file}: ${(error as Error).message}`);
+		}
+		lines = lines.slice(-limits.reportDecisions);
+	}
+	return lines;
+}

@@ -1,0 +1,212 @@
+/** Checks the full nodes, their tokens, the miners and their senders. */
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+import { minerAddress } from '../../../codec/address.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { expected } from '../../../domain/errors.ts';
+import { filText } from '../../../domain/fees.ts';
+import { type ActorId, actorId, attoFil, deadlineIndex } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { isPublicNetwork } from '../../../domain/network.ts';
+import { sectorSizeOf } from '../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import { hasSender } from '../../../domain/roster.ts';
+import { duration } from '../../../domain/text.ts';
+import { Semaphore } from '../../../ports/semaphore.ts';
+import { configuredEpochMs } from '../../base/config/config.ts';
+import { walletsOf } from '../../base/config/served-miners.ts';
+import type { MinerSummary } from '../../monitoring/health/api.ts';
+import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
+import { SenderCheck } from '../../proving/chain/sender-check.ts';
+import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving/chain/wallets.ts';
+import {
+	type CheckResult,
+	type ExaminedNode,
+	type Finding,
+	type Findings,
+	fail,
+	failure,
+	ok,
+	run,
+	skip,
+} from './finding.ts';
+
+const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
+/** The longest wait for a new head. */
+const HEAD_WAIT_MS = 15_000;
+
+/** Call `all` first. The other methods use the full nodes that answered it. */
+export class ChainChecks implements AsyncDisposable {
+	/** The WindowPoSt type of each miner that `miners` found. */
+	readonly #proofTypes = new Map<ActorId, PoStProofType>();
+	readonly #node: ExaminedNode;
+	readonly #ports: Omit<FullNodePorts, 'verifier'>;
+	readonly #turns = new Semaphore(limits.doctorMiners);
+	readonly #stack = new AsyncDisposableStack();
+	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet }[] = [];
+
+	constructor(node: ExaminedNode, ports: Omit<FullNodePorts, 'verifier'>) {
+		this.#node = node;
+		this.#ports = ports;
+	}
+
+	get head(): TipSet | undefined {
+		return this.#reachable[0]?.head;
+	}
+
+	async *all(): AsyncGenerator<CheckResult> {
+		yield* run('full-node', this.#fullNodes());
+		yield* run('token', this.#tokens());
+		yield* run('miner', this.#miners());
+		yield* run('sender', this.#senders());
+	}
+
+	/** The WindowPoSt type of each served miner, from the full node or else from what the mesh has `reported`. */
+	neededTypes(reported: readonly Pick<MinerSummary, 'minerId' | 'proofType'>[]): Map<ActorId, PoStProofType> {
+		const served = reported.filter(({ minerId }) => this.#node.miners.some(({ miner }) => miner === minerId));
+		return new Map([
+			...served.map(({ minerId, proofType }) => [actorId(minerId), proofType] as const),
+			...this.#proofTypes,
+		]);
+	}
+
+	/** Each full node gets its own client, because failover would hide a broken one. */
+	async *#fullNodes(): Findings {
+		const { config, roster } = this.#node;
+		const reached = await Promise.all(
+			(config.chain === undefined ? [] : [config.chain, ...config.chain.fallback]).map(async (entry) => {
+				try {
+					const endpoints = [await endpointOptions(entry)];
+					const chain = new LotusChain(this.#ports, { endpoints, network: roster.network });
+					this.#stack.defer(() => chain.close());
+					await chain.admit();
+					const head = await chain.head();
+					return { node: { chain, head }, finding: await this.#sync(chain, head, parseApiInfo(entry.url).label) };
+				} catch (error) {
+					return { finding: failure(error, 'Start the full node, or correct its URL in [chain].') };
+				}
+			}),
+		);
+		this.#reachable.push(...reached.flatMap(({ node }) => node ?? []));
+		yield* reached.map(({ finding }) => finding);
+	}
+
+	async *#tokens(): Findings {
+		const permission = requiredPermission(this.#node.config);
+		// The sender check covers the key in a single full node.
+		const senders = this.#reachable.length > 1 ? await this.#sendersInFullNode() : [];
+		const checks = this.#reachable.flatMap(({ chain }) => [...chain.checks(permission, senders)]);
+		yield* await Promise.all(
+			checks.map(([url, check]) => check().then(() => ok(`${url} grants ${permission}`), failure)),
+		);
+	}
+
+	async *#miners(): Findings {
+		const [first] = this.#reachable;
+		if (first === undefined) return;
+		yield* await this.#each(this.#node.miners, async ({ miner }) => {
+			const address = minerAddress(miner);
+			try {
+				const { windowPoStProofType } = await first.chain.minerInfo(miner, first.head.key);
+				this.#proofTypes.set(miner, windowPoStProofType);
+				const available = await first.chain.availableBalance(miner, first.head.key);
+				const finding =
+					available >= 0n
+						? ok(`${address} has ${sectorSizeOf(windowPoStProofType)} sectors and no fee debt`)
+						: fail(`${address} has ${filText(attoFil(-available))} FIL of fee debt`, `Send that amount to ${address}.`);
+				return { ...finding, miner: address };
+			} catch (error) {
+				const { message } = failure(error);
+				const fix = 'Correct the miner with `poster-node roster miner`.';
+				return { ...fail(`cannot read ${address}: ${message}`, fix), miner: address };
+			}
+		});
+	}
+
+	async *#senders(): Findings {
+		const { submitter } = this.#node.config;
+		const [first] = this.#reachable;
+		if (submitter === undefined) return;
+		if (first === undefined) return yield skip('needs a working full node');
+		const { chain, head } = first;
+		const wallet = await this.#wallets(submitter, chain);
+		const check = new SenderCheck(chain, () => submitter.maxFeeFil, wallet);
+		const sending = this.#node.miners.filter(
+			(entry) => hasSender(entry) && this.#proofTypes.has(entry.miner) && walletsOf(submitter, entry.miner).length > 0,
+		);
+		yield* await this.#each(sending, async ({ miner: id, sender }) => {
+			const miner = minerAddress(id);
+			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
+			const { fault, balance } = await check.read(query);
+			if (fault !== null) return { ...fail(fault.reason, fault.advice), miner };
+			if (!wallet.signs(id))
+				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
+			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };
+		});
+	}
+
+	/** Reads several miners at once, but leaves the full node room for a deadline's reads. */
+	#each<Item, Result>(items: readonly Item[], read: (item: Item) => Promise<Result>): Promise<Result[]> {
+		return Promise.all(
+			items.map(async (item) => {
+				const release = await this.#turns.acquire(new AbortController().signal);
+				return read(item).finally(release);
+			}),
+		);
+	}
+
+	/** Undefined if the miner could not be read. */
+	async liveSectors(miner: ActorId): Promise<Bitfield | undefined> {
+		const [first] = this.#reachable;
+		if (first === undefined || !this.#proofTypes.has(miner)) return undefined;
+		const { chain, head } = first;
+		const indexes = [...(await chain.deadlines(miner, head.key)).keys()];
+		const deadlines = await this.#each(indexes, (index) => chain.partitions(miner, deadlineIndex(index), head.key));
+		return deadlines.flat().reduce((live, partition) => live.union(partition.live), Bitfield.empty);
+	}
+
+	[Symbol.asyncDispose](): Promise<void> {
+		return this.#stack.disposeAsync();
+	}
+
+	/** Looks the keys up, so that the wallets know which miners they sign for. */
+	async #wallets(config: SubmitterConfig, chain: LotusChain): Promise<Wallets> {
+		const { roster, home } = this.#node;
+		const verifier = { verifySignature: () => Promise.reject(new Error('these wallets only look up keys')) };
+		const wallet = await Wallets.open(config, roster, home.identity.id, { ...this.#ports, chain, verifier });
+		await this.#each(wallet.miners(), (miner) => wallet.checkKey(miner).catch(expected));
+		return wallet;
+	}
+
+	/** The senders whose key one full node has, or should have. The sender check reports an unusable key file. */
+	async #sendersInFullNode(): Promise<readonly string[]> {
+		const { submitter } = this.#node.config;
+		const senders = new Set<string>();
+		for (const { chain } of this.#reachable) {
+			const wallet = submitter && (await this.#wallets(submitter, chain).catch(expected));
+			if (wallet instanceof Wallets) for (const sender of wallet.sendersInFullNode()) senders.add(sender);
+		}
+		return [...senders];
+	}
+
+	/** Block timestamps follow the wall clock only on public networks. Elsewhere the head must be seen to advance. */
+	async #sync(chain: LotusChain, head: TipSet, label: string): Promise<Finding> {
+		const { clock } = this.#ports;
+		const { config, roster } = this.#node;
+		const epochMs = configuredEpochMs(config, roster.network) ?? (await chain.version()).blockDelaySeconds * 1000;
+		const stallMs = limits.chainStallEpochs * epochMs;
+		const synced = ok(`${label} follows ${roster.network} at epoch ${head.height}`);
+		if (isPublicNetwork(roster.network)) {
+			const ageMs = clock.wallMs() - head.timestamp * 1000;
+			return ageMs < stallMs ? synced : fail(`the head of ${label} is ${duration(ageMs)} old`, SYNC_FIX);
+		}
+		// A running node has an alarm for a stalled head.
+		if (stallMs > HEAD_WAIT_MS || this.#node.running) return ok(`${label} answers at epoch ${head.height}`);
+		for (let epochs = 0; epochs < limits.chainStallEpochs; epochs++) {
+			await clock.sleep(epochMs);
+			if ((await chain.head()).height > head.height) return synced;
+		}
+		return fail(`the head of ${label} is stalled at epoch ${head.height}`, 'Resync the full node.');
+	}
+}

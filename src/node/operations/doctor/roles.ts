@@ -1,0 +1,39 @@
+/** Compares the roles in the config with those that the roster grants. */
+import { minerAddress } from '../../../codec/address.ts';
+import { missingRoles, ownRoles } from '../../base/config/roles.ts';
+import { unnamedMiners } from '../../base/config/served-miners.ts';
+import { ownEntry } from '../../base/membership/roster-file.ts';
+import { type ExaminedNode, type Findings, fail, ok, warn } from './finding.ts';
+
+export function* checkRoles({ home, config, roster, running }: ExaminedNode): Findings {
+	const { id } = home.identity;
+	const { name, roles: granted, slots } = ownEntry(roster, id);
+	// Flags of `start` may have added roles that the config file lacks. Release 0.1 reports no inactive roles.
+	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...running?.status };
+	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
+	yield inactiveRoles.length === 0
+		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)
+		: fail(
+				`the roster does not grant ${inactiveRoles.join(', ')} to ${name}`,
+				set(`--roles ${[...granted, ...inactiveRoles].join()}`),
+			);
+	for (const role of granted.filter((one) => one !== 'bootstrap' && !roles.includes(one))) {
+		yield warn(
+			`the roster grants ${role}, but the config does not enable it`,
+			`Add [${role}] to the config, or revoke the role.`,
+		);
+	}
+	const configured = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
+	if (roles.includes('prover') && configured > slots) {
+		yield warn(`the roster allows only ${slots} of ${configured} slots`, set(`--slots ${configured}`));
+	}
+	for (const miner of unnamedMiners(config.submitter?.miners ?? [], roster)) {
+		yield fail(
+			`submitter.miners lists ${minerAddress(miner)}, but the roster does not`,
+			'Correct the config, or run `poster-node roster miner add`.',
+		);
+	}
+	// A running node reports these as alarms.
+	if (running !== undefined) return;
+	for (const { reason, advice } of missingRoles(config, roster, id).values()) yield fail(reason, advice);
+}
