@@ -67,7 +67,7 @@ test('a reload', async (t) => {
 		const restart = ['Not applied until the node restarts:', 'spool.max_bytes'];
 		const lines = (await run('reload')).stdout.trim().split(/\n */);
 		assert.deepEqual(lines, [`Reloaded ${file}.`, 'Applied:', ...applied, ...restart]);
-		assert.deepEqual(await reload(), { file, applied: [], needsRestart: ['spool.max_bytes'] });
+		assert.deepEqual(await reload(), { file, applied: [], needsRestart: ['spool.max_bytes'], overrides: [] });
 		await bench.waitFor('the new token', async () => !(await hasAlarm('storage-unavailable')));
 		delete config.spool;
 	});
@@ -139,5 +139,6 @@ test('SIGHUP during the start reloads afterwards, and flags keep their precedenc
 	await writeFile(config, `epoch_ms = 5000\nlog_level = "warn"\n${await readFile(config, 'utf8')}`);
 	child.stderr.destroy();
 	const report = JSON.parse((await cli('reload', '--home', home, '--json')).stdout);
-	assert.deepEqual(report, { file: config, applied: ['log_level'], needsRestart: [] });
+	const overrides = [{ key: 'epoch_ms', source: 'flag', origin: '--epoch', overrides: config }];
+	assert.deepEqual(report, { file: config, applied: ['log_level'], needsRestart: [], overrides });
 });

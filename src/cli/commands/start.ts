@@ -6,9 +6,15 @@ import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
-import { type Config, checkNetwork, configuredRoles, loadWithOrigins } from '../../node/base/config/config.ts';
+import {
+	type Config,
+	checkNetwork,
+	configuredRoles,
+	type LoadedConfig,
+	loadWithOrigins,
+} from '../../node/base/config/config.ts';
 import type { Table } from '../../node/base/config/normalize.ts';
-import { flagOf, type LoadedConfig, optionsOf, overridesOf, overrideText } from '../../node/base/config/origins.ts';
+import { flagOf, optionsOf, overridesOf, overrideText } from '../../node/base/config/origins.ts';
 import { parsePeerAddress } from '../../node/base/config/peer-address.ts';
 import { servedMiners } from '../../node/base/config/served-miners.ts';
 import type { ConfigSource, StartOptions } from '../../node/base/config/start-options.ts';

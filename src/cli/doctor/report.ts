@@ -29,6 +29,8 @@ import { openScratch } from '../scratch.ts';
 import type { Target } from './examine.ts';
 
 const START = '{\n\t"written"';
+/** The part of an API info string before its address. */
+const API_TOKEN = /(?<![\w.+-])[\w.+-]+=*(?=:(\/(ip|dns)|\w+:\/\/|[\w.-]+:\d))/g;
 const CPU_FEATURES = ['adx', 'avx2', 'avx512f', 'avx512ifma', 'sha_ni', 'sha2'];
 const GPU_QUERY = ['--query-gpu=index,name,driver_version,memory.total,memory.used', '--format=csv,noheader'];
 
@@ -65,6 +67,9 @@ function part<T>(reading: Promise<T>): Promise<T | { readonly error: string }> {
 async function learnSecrets(redaction: Redaction, paths: HomePaths, configFile: string): Promise<void> {
 	const loaded = await loadWithOrigins(configFile).catch(() => undefined);
 	if (loaded !== undefined) listSettings(loaded, redaction);
+	// An invalid config still holds secrets, which earlier errors may have quoted.
+	const text = String((await readSmallFile(configFile, limits.configFileBytes).catch(() => undefined)) ?? '');
+	for (const url of text.match(/\b\w+:\/\/[^\s"']+/g) ?? []) redaction.addUrl(url);
 	const { chain, storage } = loaded?.config ?? {};
 	const named = [chain, ...(chain?.fallback ?? []), storage?.lotusMiner].map((entry) => entry?.tokenFile);
 	const names = await readdir(paths.root).catch(() => []);
@@ -76,9 +81,12 @@ async function learnSecrets(redaction: Redaction, paths: HomePaths, configFile: 
 	}
 	for (const [name, value = ''] of Object.entries(process.env)) {
 		if (/^(https?|all)_proxy$|^IPFS_GATEWAY$/i.test(name) && value !== '') redaction.addUrl(value);
-		if (name.endsWith('_API_INFO'))
-			for (const token of value.match(/(?<=^|[,=])[^:,=]{8,}(?=:\D)/g) ?? []) redaction.add(token);
 	}
+	const apiInfos = [
+		text,
+		...Object.entries(process.env).flatMap(([name, value]) => (/_API_INFO$/.test(name) && value) || []),
+	];
+	for (const token of apiInfos.join(' ').match(API_TOKEN) ?? []) redaction.add(token);
 }
 
 async function readHardware(): Promise<object> {

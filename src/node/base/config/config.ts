@@ -12,7 +12,7 @@ import { PUBLIC_GATEWAY } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
-import { type LoadedConfig, originsOf } from './origins.ts';
+import { type Origin, originsOf } from './origins.ts';
 import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
 import { walletsOf } from './served-miners.ts';
@@ -34,6 +34,12 @@ export type Config = Omit<Parsed, 'proofs' | 'chain'> & {
 type Parsed = Camel<z.output<typeof configSchema>>;
 export type ProverSlotConfig = NonNullable<Config['prover']>['slots'][number];
 export type ExternalProverConfig = NonNullable<Config['prover']>['external'][number];
+
+export interface LoadedConfig {
+	readonly config: Config;
+	/** A key without an origin has its default. */
+	readonly origins: readonly Origin[];
+}
 
 /**
  * Loads a file on top of the files that it extends. `overrides` come from flags. Rejects `config-missing`,

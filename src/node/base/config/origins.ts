@@ -1,6 +1,5 @@
 /** Where each setting comes from. A flag wins over the files, and the files win over a variable or a default. */
 import { ENV_REFERENCE } from './compat-schema.ts';
-import type { Config } from './config.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
 import { PUBLIC_GATEWAY } from './fields.ts';
 import type { Layer } from './layers.ts';
@@ -14,12 +13,6 @@ export interface Origin {
 	readonly origin: string;
 	/** The file whose different value has no effect. */
 	readonly overrides: string | null;
-}
-
-export interface LoadedConfig {
-	readonly config: Config;
-	/** A key without an origin has its default. */
-	readonly origins: readonly Origin[];
 }
 
 /** The keys that the machine flags set. */
@@ -57,7 +50,7 @@ export function tomlKey(camelKey: string): string {
 }
 
 /** `layers` are the files, topmost first. `config` is the result of the layers, the flags and `env`. */
-export function originsOf(config: Config, layers: readonly Layer[], flags: Table, env: NodeJS.ProcessEnv): Origin[] {
+export function originsOf(config: Table, layers: readonly Layer[], flags: Table, env: NodeJS.ProcessEnv): Origin[] {
 	const origins = new Map<string, Origin>();
 	const values = new Map<string, unknown>();
 	for (const { file, table } of layers.toReversed()) {
@@ -79,12 +72,12 @@ export function originsOf(config: Config, layers: readonly Layer[], flags: Table
 
 /** The keys whose value comes from the environment, wholly or in part. `given` has the values of the files and flags. */
 function* variablesOf(
-	config: Config,
+	config: Table,
 	given: ReadonlyMap<string, unknown>,
 	env: NodeJS.ProcessEnv,
 ): Generator<[key: string, variables: string]> {
 	const isSet = (name: string): boolean => fromEnv(env, name, String) !== undefined;
-	if (config.chain !== undefined && !given.has('chain.url')) {
+	if (config['chain'] !== undefined && !given.has('chain.url')) {
 		yield ['chain.url', 'FULLNODE_API_INFO'];
 		if (endpointsFromEnv(env, 'FULLNODE_API_INFO')?.[1]) yield ['chain.fallback', 'FULLNODE_API_INFO'];
 	}
@@ -92,15 +85,10 @@ function* variablesOf(
 		yield ['proofs.params', 'FIL_PROOFS_PARAMETER_CACHE'];
 	if ([given.get('proofs.sources') ?? PUBLIC_GATEWAY].flat().includes(PUBLIC_GATEWAY) && isSet('IPFS_GATEWAY'))
 		yield ['proofs.sources', 'IPFS_GATEWAY'];
-	const endpoints = {
-		'storage.proxy': config.storage?.proxy,
-		'lotus_worker.api_info': config.lotusWorker?.apiInfo,
-		'damocles_worker.managers': config.damoclesWorker?.managers,
-		'remote_vanilla.api_info': config.remoteVanilla?.apiInfo,
-	};
-	for (const [key, entries = []] of Object.entries(endpoints)) {
+	for (const [key, entries] of optionsOf(config)) {
+		if (!/\.(proxy|apiInfo|managers)$/.test(key) || !Array.isArray(entries)) continue;
 		const names = entries.flatMap((entry) => ENV_REFERENCE.exec(entry)?.[1] ?? []);
-		if (names.length > 0) yield [key, names.join(', ')];
+		if (names.length > 0) yield [tomlKey(key), names.join(', ')];
 	}
 }
 

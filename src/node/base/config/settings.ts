@@ -2,10 +2,10 @@
 import { binaryVariable } from '../../../adapters/native/build.ts';
 import { filText } from '../../../domain/fees.ts';
 import { attoFil } from '../../../domain/ids.ts';
-import type { Config } from './config.ts';
+import type { Config, LoadedConfig } from './config.ts';
 import { fromEnv } from './environment.ts';
 import { isTable } from './normalize.ts';
-import { type LoadedConfig, type Origin, optionsOf, tomlKey } from './origins.ts';
+import { type Origin, optionsOf, tomlKey } from './origins.ts';
 import { Redaction } from './redaction.ts';
 
 export interface Setting extends Pick<Origin, 'key' | 'overrides'> {

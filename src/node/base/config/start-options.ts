@@ -1,8 +1,8 @@
 /** The interface between the `start` command and a node. */
 
 import type { Home } from '../home/home.ts';
-import type { Config } from './config.ts';
-import type { LoadedConfig, Origin } from './origins.ts';
+import type { Config, LoadedConfig } from './config.ts';
+import type { Origin } from './origins.ts';
 
 /** Where a reload gets the config. */
 export interface ConfigSource {

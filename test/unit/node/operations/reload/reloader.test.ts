@@ -48,3 +48,23 @@ test('a read that hangs is reported, blocks no further thread, and is applied wh
 	await settle();
 	assert.deepEqual([settings.current.logLevel, changes.at(-1)], ['warn', '-reload-failed config']);
 });
+
+test('a setting that waits for a restart keeps its value and its source', async () => {
+	const settings = new LiveConfig(level('info'));
+	settings.follow(['log_level']);
+	const config = parseConfig('log_level = "warn"\nspool.max_bytes = "1 GiB"', file);
+	const origins = ['log_level', 'spool.max_bytes'].map((key) => ({ key, source: 'file', origin: file }));
+	const ports = {
+		settings,
+		clock: new ManualClock(),
+		...recordedAlarms(),
+		log: silentLog,
+		tasks: new AbortController(),
+	};
+	const reloader = new Reloader(ports, { file, origins: [], load: async () => ({ config, origins }) });
+	await reloader.reload('command');
+	assert.partialDeepStrictEqual(reloader.settings().settings, [
+		{ key: 'log_level', value: 'warn', source: 'file' },
+		{ key: 'spool.max_bytes', value: 2 ** 31, source: 'default' },
+	]);
+});
