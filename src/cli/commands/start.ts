@@ -35,7 +35,6 @@ import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { rememberFlags, withoutSavedFlags } from '../saved-flags.ts';
 import { notify, reportFailure } from '../service/supervisor.ts';
-
 import { watchTransfer } from '../transfer-watch.ts';
 
 export interface StartCommandOptions extends MachineFlags, CommonOptions {

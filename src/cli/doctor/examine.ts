@@ -18,6 +18,7 @@ import { checkMeshCoverage } from './coverage.ts';
 import type { Member, Running } from './member.ts';
 import { checkAlarms, checkClock, checkOperatorKeys, checkPeers, checkVersion } from './mesh.ts';
 import { checkSlots } from './proving.ts';
+import { checkRunningService } from './service.ts';
 import { askForSteps, stepResults } from './steps.ts';
 import { checkVerdicts } from './verdict.ts';
 
@@ -71,6 +72,7 @@ async function* examineRunning(member: Member, running: Running, file: string, l
 		Promise.allSettled([asked, steps]),
 	]);
 	yield* run('config', checkConfig(file, edits));
+	yield* run('service', checkRunningService(member.home, file));
 	const { checks = [], head } = (yield* attempt('node', asked)) ?? {};
 	yield* checks;
 	yield* stepResults((yield* attempt('node', steps)) ?? [], status);
@@ -79,7 +81,10 @@ async function* examineRunning(member: Member, running: Running, file: string, l
 		return head;
 	const { examineSettings } = await import('./file.ts');
 	for await (const result of examineSettings(member, file, log)) {
-		const isNew = result.status === 'fail' && !checks.some(({ message }) => message === result.message);
+		const isNew =
+			result.status === 'fail' &&
+			result.check !== 'service' &&
+			!checks.some(({ message }) => message === result.message);
 		if (isNew) yield { ...result, message: `with the edited config, ${result.message}` };
 	}
 	return head;

@@ -37,6 +37,7 @@ import { openScratch } from '../scratch.ts';
 import { checkEdits, overrideFinding } from './config.ts';
 import { checkOwnCoverage } from './coverage.ts';
 import type { Member } from './member.ts';
+import { checkService } from './service.ts';
 import { askForSteps, stepResults } from './steps.ts';
 
 /** The check that reports an error of the start, by the error's code. The first match counts. */
@@ -90,6 +91,7 @@ async function* examineWith(
 	const node = { ...member, config, miners: servedMiners(roster, home.identity.id) };
 	yield* run('config', [ok(`${file} is valid`), ...overridesOf(origins).map(overrideFinding)]);
 	if (running === undefined) yield* run('node', checkPorts(config));
+	yield* run('service', checkService(node, file));
 	yield* run('roles', checkRoles(node));
 	const ports = { clock: createClock(), log, metrics: createMetrics() };
 	const chain = stack.use(new ChainChecks(node, ports));

@@ -1,11 +1,22 @@
 /** Compares the installed unit with the config file. A running node would show the difference only at its next start. */
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { expected } from '../../domain/errors.ts';
+import { loadConfig } from '../../node/base/config/config.ts';
+import type { Home } from '../../node/base/home/home.ts';
+import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/operations/doctor/finding.ts';
 import { missingParameters } from '../../node/proving/params/required.ts';
 import { findUnit, installCommand, isWithin, PROGRAM, reinstallAdvice } from '../service/installed.ts';
 import { needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';
-import { type ExaminedNode, type Finding, fail, ok, warn } from './finding.ts';
+
+/** The unit may set FULLNODE_API_INFO, which this process lacks. The check of the config reports any other error. */
+export async function* checkRunningService(home: Home, file: string): AsyncGenerator<Finding> {
+	const config = await loadConfig(file)
+		.catch(() => loadConfig(file, { chain: { url: 'http://unused.invalid' } }))
+		.catch(expected);
+	if (!(config instanceof Error)) yield* checkService({ home, config }, file);
+}
 
 export async function* checkService(
 	{ home, config }: Pick<ExaminedNode, 'home' | 'config'>,

@@ -88,7 +88,7 @@ const chain = z
 
 const storage = z
 	.strictObject({
-		paths: z.array(path).max(1024).default([]).register(optionDocs, {
+		paths: z.array(path).max(4096).default([]).register(optionDocs, {
 			what: 'Storage paths that contain sealed/ and cache/, or update/ and update-cache/.',
 			unit: 'paths',
 			trade: 'The node reports a missing or empty path and keeps using the others.',

@@ -195,9 +195,9 @@ test('a new config holds only the given values, and points to the reference', ()
 });
 
 test('a new config has a long list on one line per entry', () => {
-	const paths = Array.from({ length: 20 }, (_, i) => `/mnt/disk "${i}"`);
+	const paths = Array.from({ length: 2000 }, (_, i) => `/mnt/disk "${i}"`);
 	const text = configText({ storage: { paths } });
-	assert.equal(text.match(/^ {2}"/gm).length, 20);
+	assert.equal(text.match(/^ {2}"/gm).length, 2000);
 	assert.deepEqual(parse(text).storage.paths, paths);
 });
 
