@@ -2,32 +2,29 @@
 
 import { resolve } from 'node:path';
 import { minerAddress } from '../../codec/address.ts';
-import type { ActorId } from '../../domain/ids.ts';
-import { minersText } from '../../domain/miner-list.ts';
 import { openHome } from '../../node/base/home/home.ts';
 import { loadRoster } from '../../node/base/membership/roster-file.ts';
 import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
 import { examine, type Target } from '../doctor/examine.ts';
-import { EXIT, usageError } from '../exit.ts';
+import { EXIT } from '../exit.ts';
 import { printRemark, printResult } from '../output.ts';
 import { renderDoctor } from '../render/doctor.ts';
+import { requireMiners, type Scope } from '../render/fleet.ts';
 
-interface DoctorOptions extends Target {
-	readonly miner?: readonly ActorId[];
-	readonly all?: boolean;
+interface DoctorOptions extends Target, Scope {
 	readonly report?: string;
 	readonly json?: boolean;
 }
 
-export async function doctor({
-	json,
-	miner,
-	all = miner?.length === 0,
-	report,
-	...target
-}: DoctorOptions): Promise<void> {
-	if (miner?.length) await requireMiners(target.home, miner);
+export async function doctor({ json, report, ...target }: DoctorOptions): Promise<void> {
+	if (target.miner?.length) {
+		const { roster } = await loadRoster(await openHome(target.home));
+		requireMiners(
+			roster.miners.map(({ miner }) => ({ miner: minerAddress(miner) })),
+			target,
+		);
+	}
 	const log = buildNotice();
 	const reporter = report === undefined ? undefined : await import('../doctor/report.ts');
 	if (report !== undefined) await reporter?.requireReportFile(report);
@@ -37,18 +34,11 @@ export async function doctor({
 		checks: results.map(({ verdict: _verdict, ...result }) => result),
 		verdicts: results.flatMap(({ verdict }) => verdict ?? []),
 	};
-	printResult(json, findings, () => renderDoctor(results, { miners: miner?.map(minerAddress) ?? [], all }));
+	printResult(json, findings, () => renderDoctor(results, target));
 	if (!findings.ok) process.exitCode = EXIT.failed;
 	if (report === undefined) return;
 	await reporter?.writeReport(report, target, findings, log);
 	printRemark(`Wrote ${resolve(report)}. It names your miners, machines and paths, so read it before you share it.`);
-}
-
-async function requireMiners(home: string, wanted: readonly ActorId[]): Promise<void> {
-	const { roster } = await loadRoster(await openHome(home));
-	const unknown = wanted.filter((id) => !roster.miners.some(({ miner }) => miner === id)).map(minerAddress);
-	if (unknown.length > 0)
-		throw usageError(`the roster does not list ${minersText(unknown)}`, '`poster-node roster show` lists the miners.');
 }
 
 /** The findings replace the log. Only a build of the worker is announced, because it takes minutes. */

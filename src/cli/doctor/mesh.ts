@@ -6,12 +6,14 @@ import { duration } from '../../domain/text.ts';
 import { operatorKeys } from '../../node/base/home/operator-keys.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
 import { minersOf } from '../../node/monitoring/alerts/faults.ts';
+import { fixOf, groupsOf } from '../../node/monitoring/alerts/group.ts';
 import { headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
 import type { NodeRow } from '../../node/monitoring/inventory/report.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { bySeverity, type Finding, type Findings, ok, skip, warn } from '../../node/operations/doctor/finding.ts';
 import type { Member } from './member.ts';
 
+const EVERY_MINER = '';
 const CLOCK_FIX = 'Run `timedatectl set-ntp true` on the machine whose clock is wrong.';
 
 /** A single key puts no deadline at risk, so the finding is never a warning. */
@@ -68,15 +70,14 @@ export function* checkClock(
 }
 
 export function* checkAlarms({ running }: Member): Findings {
-	const all = running?.status.meshAlarms;
-	// `checkPeers` reports members that are down, and a consequence has the fix of its cause.
-	const alarms = all?.filter(({ code, causedBy }) => code !== 'member-down' && !causedBy);
-	if (alarms?.length === 0) yield ok('no other alarm is active in the mesh');
-	for (const alarm of alarms ?? []) {
-		const [miner, ...others] = minersOf(alarm) ?? [];
-		const isShared =
-			others.length > 0 || all?.some((one) => one.causedBy === alarm.id && minersOf(one)?.join() !== miner);
-		const finding = bySeverity(alarm.severity)(`${alarm.code}: ${headline(alarm)}`, alarm.fix);
-		yield { ...finding, ...(miner !== undefined && !isShared && { miner }), incident: alarm.id };
+	const alarms = running?.status.meshAlarms;
+	// `checkPeers` reports members that are down.
+	const groups = groupsOf(alarms ?? []).filter(({ cause }) => cause.code !== 'member-down');
+	if (alarms !== undefined && groups.length === 0) yield ok('no other alarm is active in the mesh');
+	for (const group of groups) {
+		const { cause, consequences } = group;
+		const [miner, ...others] = new Set([cause, ...consequences].flatMap((one) => minersOf(one) ?? EVERY_MINER));
+		const finding = bySeverity(cause.severity)(`${cause.code}: ${headline(cause)}`, fixOf(group));
+		yield { ...finding, ...(miner && others.length === 0 && { miner }), incident: cause.id };
 	}
 }

@@ -1,15 +1,12 @@
 /** Commands that find the cause of a problem on one node. */
 import type { Command } from 'commander';
-import { count, homeOption, jsonOption, minerList, pathText } from '../options.ts';
+import { count, homeOption, jsonOption, pathText, withScope } from '../options.ts';
 
 export function addTroubleshootingCommands(root: Command): void {
-	root
-		.command('doctor')
+	withScope(root.command('doctor'))
 		.description('check everything that a deadline needs, and print the fix for each problem')
 		.addOption(homeOption())
 		.option('--config <file>', "config file (default: the running node's, or config.toml in the home)", pathText)
-		.option('--miner <id>', 'show these miners in full, and omit the others (repeatable)', minerList)
-		.option('--all', 'show every finding, also for each healthy miner and path')
 		.option('--report <file>', 'also write a file without secrets for a bug report', pathText)
 		.addOption(jsonOption())
 		.addHelpText(

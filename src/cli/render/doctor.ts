@@ -1,15 +1,10 @@
 /** The text of `doctor`: failures first, each fault once, and the healthy miners and paths of a check in one line. */
+import { minerAddress } from '../../codec/address.ts';
 import { minersText } from '../../domain/miner-list.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import { countOf } from '../../domain/text.ts';
 import type { CheckResult } from '../../node/operations/doctor/finding.ts';
-
-export interface DoctorView {
-	/** Shows these miners in full, and omits the findings about other miners. */
-	readonly miners?: readonly string[];
-	/** One statement for each finding. */
-	readonly all?: boolean;
-}
+import { DETAIL_HINT, firstLines, type Scope } from './fleet.ts';
+import { shownVerdicts, verdictText } from './verdict.ts';
 
 interface Statement extends Pick<CheckResult, 'status' | 'check' | 'fix'> {
 	readonly lines: readonly string[];
@@ -30,18 +25,17 @@ const SUMMARIES: Readonly<Record<string, (count: number) => string>> = {
 	'ok storage': (count) => `${count} paths are readable`,
 	'ok coverage': (count) => `all live sectors of ${count} miners are stored`,
 	'skip coverage': (count) => `start this node to compare the sectors of ${count} miners with the chain`,
-	'ok verdict': (count) => `${count} miners are safe`,
-	'ready verdict': (count) => `the mesh is ready to prove on request for ${count} miners`,
-	'skip verdict': (count) => `${count} miners have no sectors`,
 };
 
-export function renderDoctor(results: readonly CheckResult[], { miners = [], all = false }: DoctorView = {}): string {
-	const shown = results.filter(({ miner }) => miner === undefined || miners.length === 0 || miners.includes(miner));
-	const groups = Map.groupBy(shown, (result, index) => {
-		const { status, check, fix, incident, miner, verdict } = result;
-		if (all || (miner !== undefined && miners.length > 0)) return index;
-		if (fix !== null || incident !== undefined) return incident ?? `${status} ${check} ${fix} ${verdict?.reason}`;
-		return `${status === 'ok' && verdict?.requestsOnly ? 'ready' : status} ${check}${(miner ?? result.path) ? '' : ' other'}`;
+/** With `--miner`, it shows those miners in full, and omits the findings about other miners. */
+export function renderDoctor(results: readonly CheckResult[], scope: Scope = {}): string {
+	const miners = scope.miner?.map(minerAddress);
+	const shown = results.filter(({ miner }) => miner === undefined || !miners?.length || miners.includes(miner));
+	const groups = Map.groupBy(shown, ({ status, check, fix, incident, miner, path, verdict }, index) => {
+		if (scope.all || (miner !== undefined && miners !== undefined)) return index;
+		if (incident !== undefined) return incident;
+		if (verdict !== undefined) return `${status} ${check} ${verdict.cause}`;
+		return fix === null && (miner ?? path) ? `${status} ${check}` : `${status} ${check} ${fix}`;
 	});
 	const statements = [...groups]
 		.map(([key, group]) => ({ ...statementOf(group, SUMMARIES[key]), onlyMiner: onlyMinerOf(key, group) }))
@@ -52,7 +46,7 @@ export function renderDoctor(results: readonly CheckResult[], { miners = [], all
 		...capped(statements).map(statementText),
 		`\nFailures: ${count('fail')}. Warnings: ${count('warn')}.`,
 		...(omitted.size > 0 ? [`Checks also fail for ${minersText([...omitted])}.`] : []),
-		...(groups.values().some((group) => group.length > SHOWN) ? ['For every finding, add --all or --miner.'] : []),
+		...(groups.values().some((group) => minersIn(group).length > 1) ? [DETAIL_HINT] : []),
 	].join('\n');
 }
 
@@ -84,28 +78,22 @@ function capped(statements: readonly (Statement & { readonly onlyMiner: string |
 
 function statementOf(group: readonly CheckResult[], summary: ((count: number) => string) | undefined): Statement {
 	// An alarm or an absent member is the cause of the other findings of its incident.
-	const lead =
-		group.find(({ check }) => check === 'alarms') ?? group.find(({ check }) => check === 'peers') ?? group[0];
-	const { check, fix } = lead as CheckResult;
-	const status = ORDER.find((wanted) => group.some((one) => one.status === wanted)) ?? 'ok';
-	if (summary !== undefined && group.length > 1) return { status, check, fix, lines: [summary(group.length)] };
-	const verdicts = group.filter(({ verdict }) => verdict !== undefined);
-	const others = group.filter((one) => one !== lead && !verdicts.includes(one));
-	const ordered = [
-		...(lead?.verdict ? [] : [lead as CheckResult]),
-		...others.sort((a, b) => Number('miner' in a) - Number('miner' in b)),
-	];
-	const messages = [...new Set(ordered.map(({ message }) => message))];
-	const more = messages.length - SHOWN;
-	const lines = more > 1 ? [...messages.slice(0, SHOWN), `and ${countOf(more, 'more finding')}`] : messages;
-	return { status, check, fix, lines: [...lines, ...verdictLines(verdicts, lines.length === 0)] };
-}
-
-function verdictLines(results: readonly CheckResult[], needsReason: boolean): string[] {
-	const verdict = results[0]?.verdict;
-	if (verdict === undefined || results.length === 1) return results.map(({ message }) => message);
-	const state = verdict.state === 'at-risk' ? 'AT RISK' : verdict.state;
-	return [`${minersText(minersIn(results))}: ${state}.${needsReason ? ` ${verdict.reason}` : ''}`];
+	const cause = group.find(({ check }) => check === 'alarms') ?? group.find(({ check }) => check === 'peers');
+	const lead = cause ?? (group[0] as CheckResult);
+	const verdicts = shownVerdicts(
+		group.flatMap(({ verdict }) => verdict ?? []),
+		{},
+	);
+	const fix = (lead.verdict && verdicts[0]?.advice) || lead.fix;
+	const statement = {
+		status: ORDER.find((one) => group.some(({ status }) => status === one)) ?? 'ok',
+		check: lead.check,
+		fix,
+	};
+	if (summary !== undefined && group.length > 1) return { ...statement, lines: [summary(group.length)] };
+	const ordered = [lead, ...group.toSorted((a, b) => Number('miner' in a) - Number('miner' in b))];
+	const messages = [...new Set(ordered.flatMap(({ message, verdict }) => (verdict ? [] : message)))];
+	return { ...statement, lines: [...firstLines(messages, SHOWN + 1), ...verdicts.map(verdictText)] };
 }
 
 function statementText({ status, check, lines, fix }: Statement): string {

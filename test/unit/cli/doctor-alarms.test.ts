@@ -5,7 +5,7 @@ import { checkVerdicts } from '../../../src/cli/doctor/verdict.ts';
 
 test('doctor names the subject and the node of an alarm', () => {
 	const alarm = { code: 'storage-slow', summary: 'Slow', subject: '/mnt/a', scope: 'node', nodes: ['disks'] };
-	const [{ message }] = checkAlarms({ running: { status: { meshAlarms: [alarm] } } });
+	const [{ message }] = checkAlarms({ running: { status: { meshAlarms: [{ ...alarm, id: 'a', fix: 'Fix it.' }] } } });
 	assert.equal(message, 'storage-slow: Slow: /mnt/a on disks');
 });
 

@@ -51,9 +51,9 @@ test('healthy miners and paths take one line for each check, and --all shows eac
 		'ok storage 2000 paths are readable',
 		'ok coverage all live sectors of 40 miners are stored',
 		'ok alarms no other alarm is active in the mesh',
-		'ok verdict 40 miners are safe',
+		'ok verdict f01000, f01001, f01002 and 37 more miners: safe. Why.',
 		'Failures: 0. Warnings: 0.',
-		'For every finding, add --all or --miner.',
+		'Add --miner ID for the details of a miner, or --all for everything.',
 	]);
 	assert.equal(lines(findings({}), { all: true }).length, 2000 + 3 * 40 + 2);
 });
@@ -63,7 +63,7 @@ test('a lost shared disk comes first, as one statement with one fix', () => {
 	const meshAlarms = [alarm('disk', 'storage-unavailable', '/mnt/7'), ...effects];
 	const text = lines(findings({ meshAlarms, lostPath: '/mnt/7' }));
 	assert.deepEqual(text.slice(0, 2), ['FAIL alarms storage-unavailable: Broken: /mnt/7 on one', 'cannot read /mnt/7']);
-	assert.ok(text.includes('f01000, f01001, f01002 and 37 more miners: AT RISK.'));
+	assert.ok(text.includes('f01000, f01001, f01002 and 37 more miners: AT RISK. Why.'));
 	assert.deepEqual(
 		text.filter((line) => /^Fix|^Failures/.test(line)),
 		['Fix: Fix disk.', 'Failures: 1. Warnings: 0.'],
@@ -73,7 +73,7 @@ test('a lost shared disk comes first, as one statement with one fix', () => {
 
 test('without an alarm, findings with the same fix share a statement', () => {
 	const text = lines(findings({ lostPath: '/mnt/7' }));
-	assert.ok(text.includes('and 36 more findings') && text.includes('Failures: 2. Warnings: 0.'), text.join('\n'));
+	assert.ok(text.includes('36 more, which --all lists') && text.includes('Failures: 2. Warnings: 0.'), text.join('\n'));
 });
 
 test('many faults of single miners are counted, and --miner shows one in full', () => {
@@ -81,7 +81,7 @@ test('many faults of single miners are counted, and --miner shows one in full', 
 	const text = lines(results);
 	assert.ok(text.includes('FAIL sender 26 more for f01014, f01015, f01016 and 23 more miners'), text.join('\n'));
 	assert.ok(text.includes('Failures: 30. Warnings: 0.'));
-	const one = lines(results, { miners: ['f01039'] });
+	const one = lines(results, { miner: [1039] });
 	assert.deepEqual(one.slice(0, 2), ['FAIL sender f01039 is poor', 'Fix: Fund f01039.']);
 	assert.ok(one.includes('ok coverage all 9 live sectors of f01039 are stored'));
 	assert.ok(one.includes('Checks also fail for f01010, f01011, f01012 and 26 more miners.'));
