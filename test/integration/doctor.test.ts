@@ -171,7 +171,7 @@ test("a running node runs its own checks, with its alarms' severity, and doctor 
 	const problem = { code: 'spool-unusable', subject: '/spool', facts: { reason: 'it is full', advice: 'Free space.' } };
 	answers['/checks'] = { checks: [{ name: 'disk', shows: '', problems: [problem], isComplete: true }] };
 	assert.equal(await disk(), 'fail it is full');
-	status.meshAlarms.push({ ...problem, nodes: ['one'], severity: 'warning' });
+	status.meshAlarms.push({ ...problem, id: 'a', fix: 'Free space.', nodes: ['one'], severity: 'warning' });
 	assert.equal(await disk(), 'warn it is full');
 });
 
