@@ -40,6 +40,8 @@ export const SMALL_FLEET = {
 	rowsToDiscard: 2,
 	/** Minimum time of a proof. */
 	delayMs: 0,
+	/** Of the workers. At the default priority, other programs on the machine would starve them. */
+	nice: 0,
 	epochMs: 30_000,
 	challengeWindow: REAL_POLICY.challengeWindow,
 	/** The start of a proving period: 40 epochs before the challenge of deadline 1, and 100 before that of deadline 2. */
@@ -173,8 +175,7 @@ function meshPlan({ folder, chain }: Cluster, paths: readonly string[], layout: 
 		miners: miners.map(({ id, key }) => (key === undefined ? withoutSender(id) : { miner: id, sender: key.sender })),
 		config: {
 			epoch_ms: layout.epochMs,
-			// At the default priority, other programs on the machine would starve the workers.
-			native: { nice: 0 },
+			native: { nice: layout.nice },
 			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
 			proofs: { test_parameters: testParameters },
 		},

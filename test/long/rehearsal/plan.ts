@@ -110,6 +110,8 @@ export function fleetLayout(options: Options): FleetLayout {
 		...options,
 		storageNodes: Math.min(STORAGE_NODES.length, Math.ceil(options.paths / 100)),
 		provers: proverNames(options).length,
+		// A scan runs a thread per path, and together they would starve an event loop.
+		nice: 19,
 		epochMs: EPOCH_MS,
 		challengeWindow: WINDOW,
 		startEpoch: FIRST_PERIOD.challenge - 360,
