@@ -84,7 +84,7 @@ function publishHold(state: Uses<'identity' | 'extensions' | 'holdings'>, miner:
 		sectors.size <= limits.bitfieldMembers &&
 		sectors.runCount <= limits.bitfieldRuns &&
 		totalRunsWith(state, self, { miner, sectors }) <= limits.holdingsRuns &&
-		encodeMeshBitfield(sectors).length <= limits.bitfieldBytes;
+		encodedBytes(sectors) <= limits.bitfieldBytes;
 	if (!fits) return false;
 	const statement = { envelope: publish(state, { kind: 'hold', body: { miner, sectors } }), raw: null };
 	state.holdings.statements.set(key, statement);
@@ -123,6 +123,15 @@ function publishPages(
 		});
 	}
 	return true;
+}
+
+const encodedLengths = new WeakMap<Bitfield, number>();
+
+/** Cached like `pagesOf`. */
+function encodedBytes(sectors: Bitfield): number {
+	const length = encodedLengths.get(sectors) ?? encodeMeshBitfield(sectors).length;
+	encodedLengths.set(sectors, length);
+	return length;
 }
 
 const encodedPages = new WeakMap<Bitfield, ReadonlyMap<number, Uint8Array> | null>();

@@ -182,3 +182,12 @@ test('unchanged holdings are not encoded again in later epochs', () => {
 	assert.ok(initial > 0);
 	assert.equal(reads, initial);
 });
+
+test('scattered holdings that exceed a HOLD are not encoded again in every epoch', (t) => {
+	const store = member('store');
+	const scattered = Bitfield.of(Array.from({ length: 40_000 }, (_, i) => 4 * i));
+	assert.equal(pageKeys(hold(store, scattered)).length, 3);
+	const runs = t.mock.getter(Bitfield.prototype, 'runs');
+	advance(store, NOW + 1);
+	assert.equal(runs.mock.calls.filter((call) => call.this === scattered).length, 0);
+});
