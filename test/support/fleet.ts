@@ -16,12 +16,11 @@ import type { GenesisFile } from '../../src/cli/demo/genesis-file.ts';
 import type { MemberPlan, MeshPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { prepareNative } from '../../src/cli/demo/preparation.ts';
 import { onEnd } from '../../src/cli/end-signals.ts';
-import { sendOperatorCommand } from '../../src/cli/operator.ts';
 import { REAL_POLICY } from '../../src/devnet/policy.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { sendsNothing } from '../../src/domain/mode.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
-import { MODE } from '../../src/node/proving/modes/miner-modes.ts';
+import { cli } from './cli.ts';
 import { sharedFarm } from './sector-farm.ts';
 import { until } from './until.ts';
 import { ZERO_SECTORS } from './zero-sectors.ts';
@@ -113,12 +112,14 @@ export async function createFleet(folder: string, tools: Tools, layout: FleetLay
 	return { cluster, paths };
 }
 
-/** Needs a running chain node. Its home has the operator key. */
+/** Call it when all nodes are connected. The chain node's home has the operator key. */
 export async function setModes(cluster: Cluster, layout: FleetLayout) {
 	const home = cluster.node(CHAIN_NODE).home.paths.root;
-	for (const { id, mode } of fleetMiners(layout)) {
-		const setting = mode === 'standby' ? { mode, beforeCloseEpochs: STANDBY_EPOCHS } : { mode };
-		if (mode !== 'active') await sendOperatorCommand({ home }, MODE, `f0${id}`, setting);
+	for (const [mode, miners] of Map.groupBy(fleetMiners(layout), (miner) => miner.mode)) {
+		if (mode === 'active') continue;
+		const options = mode === 'standby' ? ['--before-close', String(STANDBY_EPOCHS)] : [];
+		const { code, stderr } = await cli('mode', miners.map(({ id }) => id).join(), mode, ...options, '--home', home);
+		if (code !== 0) throw new Error(`Cannot set ${mode} mode: ${stderr}`);
 	}
 }
 

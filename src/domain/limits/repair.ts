@@ -20,8 +20,8 @@ export const repairLimits = {
 	pAuxRoundMs: 60_000,
 	/** The pause between two looks for sectors without a copy. A look that finds none reads no file. */
 	pAuxPollMs: 1_000,
-	/** Pause between batches, each of which starts a process. */
-	pAuxPauseMs: 250,
+	/** Pause between batches, each of which starts up to `repairPathsAtOnce` processes. */
+	pAuxPauseMs: 1_000,
 	/** A `p_aux` that could not be read is tried again after this many epochs. */
 	pAuxRetryEpochs: 20,
 	/** Copies from vanilla proofs that wait to be written, per miner. The sector's next proof replaces a dropped one. */

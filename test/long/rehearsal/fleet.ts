@@ -36,12 +36,12 @@ export interface TimedReport {
 	readonly error: string | null;
 }
 
-/** Sets the modes, starts the provers, and waits until the chain node knows a holder for every sector. */
+/** Starts the provers, sets the modes, and waits until the chain node knows a holder for every sector. */
 export async function settleFleet(mesh: Mesh) {
 	const { cluster, options } = mesh;
-	await mesh.until('the modes', () => setModes(cluster, fleetLayout(options)));
 	await mesh.start(proverNames(options));
 	await mesh.untilConnected();
+	await mesh.until('the modes', () => setModes(cluster, fleetLayout(options)));
 	await mesh.until('a holder for every sector', async () => {
 		const { miners } = await cluster.node(CHAIN_NODE).status();
 		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
