@@ -28,6 +28,7 @@ export interface Disk {
 	readonly sectors: readonly number[];
 	readonly id?: string;
 	readonly problem?: string;
+	readonly kind?: string;
 	readonly speed?: PathSpeed;
 }
 
@@ -44,7 +45,9 @@ function holdingsOf(disks: readonly Disk[]): Holdings {
 		pages: new Map(pages.map((page) => [page, Bitfield.of(byPage.flatMap((disk) => disk.get(page) ?? []))])),
 		copies: new Map(pages.map((page) => [page, Uint16Array.from(runs(page))])),
 		paths: disks.map(({ path, id = null, speed }) => ({ path, id, ...(speed && { speed }) })),
-		problems: disks.flatMap(({ path, problem }) => (problem ? [{ path, kind: 'unavailable', reason: problem }] : [])),
+		problems: disks.flatMap(({ path, problem, kind = 'unavailable' }) =>
+			problem ? [{ path, kind, reason: problem }] : [],
+		),
 	};
 }
 
@@ -148,6 +151,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 		onChain,
 		onProver,
 		storage(name: string, ...disks: readonly Disk[]) {
+			const scanOther = (...now: readonly Disk[]) => sectors.scanned(actorId(1001), holdingsOf(now));
 			const scan = (...now: readonly Disk[]) => {
 				stores.set(name, { reachable: true, listed: Bitfield.of(now.flatMap((disk) => disk.sectors)) });
 				sectors.scanned(MINER, holdingsOf(now));
@@ -165,7 +169,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 				member(name).queries,
 			);
 			scan(...disks);
-			return { scan, disk, sectors };
+			return { scan, scanOther, disk, sectors };
 		},
 		/** Lets epochs pass, and returns the alarms of the node without a full node. */
 		async pass(epochs: number, headsPerEpoch = 1) {

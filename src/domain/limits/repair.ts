@@ -12,6 +12,8 @@ export const repairLimits = {
 	repairPlanSectors: 128,
 	/** Storage paths that are read at once for `p_aux` files or replica names. Each has one read in flight. */
 	repairPathsAtOnce: 8,
+	/** The processes that list replica names for one repair. Further paths share them. */
+	repairListings: 64,
 	/** A node with a prover leaves most cores to it, because a nice value does not count across cgroups. */
 	repairCoreShare: 0.25,
 	/** `p_aux` files per round. A new sector waits for at most one round, however many old ones lack a copy. */

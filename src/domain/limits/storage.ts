@@ -1,6 +1,8 @@
 /** Limits of reads from storage paths. */
 export const storageLimits = {
-	/** When a reload replaces paths, the old ones stay in service for at most this long while the new ones are listed. */
+	/** The storage paths of one node. They must fit a worker's command line and one `inventory` response. */
+	storagePaths: 4096,
+	/** How long a first listing may keep replaced paths in service, and delay the alarm for sectors that nobody has listed. */
 	pathListingMs: 600_000,
 	pathListingPollMs: 1_000,
 	/** A new vanilla worker notices a hung path within 60 s. Until then, the alarms of the previous worker hold. */

@@ -77,7 +77,16 @@ export async function storagePaths({
 }: NonNullable<Config['storage']>): Promise<string[]> {
 	const lotus = await Promise.all(lotusStorage.map(lotusPaths));
 	const damocles = damoclesConfig === undefined ? [] : await damoclesPaths(damoclesConfig);
-	return [...new Set([...paths, ...lotus.flat(), ...damocles])];
+	const all = [...new Set([...paths, ...lotus.flat(), ...damocles])];
+	if (all.length <= limits.storagePaths) return all;
+	throw new PosterError(
+		'config-path',
+		`[storage] has ${all.length} paths, and a node takes at most ${limits.storagePaths}`,
+		{
+			advice: 'Divide the paths between two storage nodes. They can run on one machine, each with its own home.',
+			meta: { option: 'storage.paths' },
+		},
+	);
 }
 
 /** `file` appears in errors, and relative paths resolve against its directory. It ignores `extends`. */

@@ -56,13 +56,16 @@ export class Copies {
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedIn(inventory, page);
-			const paths = copiesOf(inventory).map((copy) => {
-				const key = storageKey(copy);
-				if (!storages.has(key)) storages.set(key, storages.size + 1);
-				return { place: this.#numberOf(copy), storage: copy.problem === null ? (storages.get(key) as number) : NONE };
-			});
+			const paths = new Map<number, { place: number; storage: number }>();
 			forEachRun(inventory.runs(page), (first, last, index) => {
-				const path = paths[index];
+				const copy = paths.has(index) ? undefined : copyAt(inventory, index);
+				if (copy !== undefined) {
+					const key = storageKey(copy);
+					if (!storages.has(key)) storages.set(key, storages.size + 1);
+					const storage = copy.problem === null ? (storages.get(key) as number) : NONE;
+					paths.set(index, { place: this.#numberOf(copy), storage });
+				}
+				const path = paths.get(index);
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
 					const wasLast = before[offset] === path.place && node[offset] === NONE;
@@ -87,7 +90,7 @@ export class Copies {
 		const found: Copy[] = [];
 		for (const inventory of this.inventories) {
 			forEachRun(inventory.runs(pageOf(sector)), (first, last, index) => {
-				const copy = first <= offset && offset <= last ? copiesOf(inventory)[index] : undefined;
+				const copy = first <= offset && offset <= last ? copyAt(inventory, index) : undefined;
 				if (copy !== undefined) found.push({ ...copy, problem: copy.problem ?? failureOf(inventory, sector) });
 			});
 		}
@@ -114,8 +117,10 @@ export class Copies {
 
 export const FILES_GONE = 'the replica or the cache is no longer there';
 
-export function copiesOf({ member, paths, outage }: Inventory): readonly Copy[] {
-	return paths.map(({ path, id, problem }) => ({ node: member.name, path, id, problem: outage ?? problem }));
+/** `index` is a position in the inventory's paths. */
+export function copyAt({ member, paths, outage }: Inventory, index: number): Copy | undefined {
+	const one = paths[index];
+	return one && { node: member.name, path: one.path, id: one.id, problem: outage ?? one.problem };
 }
 
 /** Equal for paths that are the same storage, such as one NFS export on two nodes. */

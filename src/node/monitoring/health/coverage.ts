@@ -6,7 +6,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
 import type { Coverage, MinerState, PathSummary } from './api.ts';
-import { type Copies, copiesOf, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
+import { type Copies, type Copy, copyAt, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
 import type { LOCATE, SELECT } from './wire.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
@@ -66,16 +66,21 @@ export async function measureCoverage(state: MinerState, copies: Copies): Promis
 	return { deadlines, paths: await countPaths(copies, pages), risks: [...risks.values()] };
 }
 
+/** The paths that have sectors of the miner, and the broken ones that have nobody's and so may have its own. */
 async function countPaths({ inventories }: Copies, pages: readonly number[]): Promise<readonly PathSummary[]> {
 	const all: PathSummary[] = [];
 	for (const inventory of inventories) {
-		const paths = copiesOf(inventory).map((copy) => ({ ...copy, sectors: 0 }));
+		const counts = new Uint32Array(inventory.paths.length);
 		for (const page of pages) {
 			forEachRun(inventory.runs(page), (first, last, index) => {
-				if (paths[index] !== undefined) paths[index].sectors += last - first + 1;
+				counts[index] = (counts[index] ?? 0) + last - first + 1;
 			});
 		}
-		all.push(...paths.filter(({ path, sectors }) => path !== null || sectors > 0 || paths.length === 1));
+		inventory.paths.forEach(({ path, problem, inUse }, index) => {
+			const sectors = counts[index] as number;
+			const isShown = sectors > 0 || (problem !== null && !inUse) || (path === null && counts.length === 1);
+			if (isShown) all.push({ ...(copyAt(inventory, index) as Copy), sectors });
+		});
 		await nextTurn();
 	}
 	return all;

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { expected } from '../../../domain/errors.ts';
-import type { ActorId } from '../../../domain/ids.ts';
+import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PathSpeed } from '../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../base/messaging/fields.ts';
@@ -14,6 +14,9 @@ import type { StorageMember } from './members.ts';
 
 type Report = ResponseOf<typeof INVENTORY>;
 
+/** The latest list of each storage node. The inventories of its miners share the memory. */
+const LISTS = new Map<NodeId, Report['paths']>();
+
 export class Inventory {
 	member: StorageMember;
 	paths: Report['paths'] = [{ path: null, id: null, problem: null }];
@@ -22,9 +25,11 @@ export class Inventory {
 	failed: Report['failed'] = [];
 	/** Why the node serves no sectors at all. */
 	outage: string | null = null;
+	/** The node may have sectors that it has not listed yet. */
+	isListing = false;
 	readonly #pages = new Map<number, Uint16Array>();
 	/** `run` is empty until the node has answered. Until then, and for release 0.1, its published holdings apply. */
-	#cursor = { run: '', since: 0 };
+	#cursor = { run: '', since: 0, digest: '' };
 
 	constructor(member: StorageMember) {
 		this.member = member;
@@ -44,6 +49,7 @@ export class Inventory {
 		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
 		if (isRelisted) this.#pages.clear();
 		this.member = member;
+		this.isListing &&= member.reachable;
 		this.outage = member.reachable ? await this.#fetch(queries, miner, signal) : 'the node is not connected';
 		return isRelisted || !isDeepStrictEqual(before, facts());
 	}
@@ -53,6 +59,7 @@ export class Inventory {
 		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs };
 			const report = await queries.ask(this.member.id, INVENTORY, { miner, ...this.#cursor }, options).catch(expected);
+			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
 			if (report instanceof Error) {
 				if (report.code === 'query-unknown') return 'the node has no [storage] section';
 				return report.code === 'stream-timeout' ? 'the node does not respond' : null;
@@ -61,12 +68,19 @@ export class Inventory {
 			for (const [page, bytes] of report.pages) {
 				setBounded(this.#pages, page, new Uint16Array(new Uint8Array(bytes).buffer), limits.queryItems);
 			}
-			this.#cursor = { run: report.run, since: report.revision };
-			this.paths = report.paths.map(({ path, id, problem }) => ({ path, id, problem }));
-			this.speeds = new Map(report.paths.map(({ path, speed }) => [path, speed]));
+			if (report.digest !== this.#cursor.digest) this.#setPaths(report.paths);
+			this.#cursor = { run: report.run, since: report.revision, digest: report.digest ?? '' };
+			const speeds = report.speeds ?? report.paths.map(({ speed }, position) => ({ position, speed }));
+			this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
 			this.failed = report.failed;
 			if (!report.more) break;
 		}
 		return null;
+	}
+
+	#setPaths(listed: Report['paths']): void {
+		const [paths, shared] = [listed.map(({ speed: _speed, ...path }) => path), LISTS.get(this.member.id)];
+		this.paths = shared !== undefined && isDeepStrictEqual(shared, paths) ? shared : paths;
+		setBounded(LISTS, this.member.id, this.paths, limits.rosterPeers);
 	}
 }

@@ -22,14 +22,23 @@ const LOTUS_PATHS: ValueType<string[]> = {
 /** Only a node with [lotus_worker] can ask a miner. Returns the paths that any member has learned. */
 export function shareLotusPaths({
 	settings,
+	log,
 	tasks,
 	values,
-}: Needs<'settings' | 'tasks' | 'values'>): (miner: ActorId) => readonly string[] {
+}: Needs<'settings' | 'log' | 'tasks' | 'values'>): (miner: ActorId) => readonly string[] {
 	for (const target of lotusWorkerMiners(settings)) {
 		const rpc = new RpcClient(target);
+		let omitted = 0;
 		const publish = async (signal: AbortSignal): Promise<void> => {
 			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));
-			values.publish(LOTUS_PATHS, String(miner), fitStatement(await minerPaths(rpc, signal)));
+			const paths = await minerPaths(rpc, signal);
+			// Only the paths that the mesh does not read are ever named.
+			const own = new Set(settings.current.storage?.paths);
+			const shared = fitStatement(paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
+			values.publish(LOTUS_PATHS, String(miner), shared);
+			if (paths.length - shared.length <= omitted) return;
+			omitted = paths.length - shared.length;
+			log.info({ miner, omitted }, 'lotus-miner has more storage paths than alarms can name');
 		};
 		// The Lotus worker reports a miner that does not answer.
 		tasks.every(

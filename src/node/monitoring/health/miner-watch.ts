@@ -39,6 +39,7 @@ export class MinerWatch {
 	#coverage: CoverageReport | undefined;
 	/** When each risk was first seen, by alarm subject. */
 	#riskSince = new Map<string, number>();
+	#listingSince: number | undefined;
 
 	constructor(ports: WatchPorts, miner: ActorId) {
 		this.#ports = ports;
@@ -89,7 +90,13 @@ export class MinerWatch {
 		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
 		// Curio sends its own vanilla proofs, so a mesh that watches its miner may have no storage node.
 		const isBlind = situation.mode === 'watch' && members.storage(state.miner).length === 0;
-		const largest = (isBlind ? [] : risks).toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
+		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.
+		this.#listingSince = this.copies.inventories.some(({ isListing }) => isListing)
+			? (this.#listingSince ?? now)
+			: undefined;
+		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
+		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
+		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
 		const all = largest.map((risk) => riskAlarm(situation, risk));
 		this.#riskSince = new Map(
 			all.map(({ subject, isCertain }) => [

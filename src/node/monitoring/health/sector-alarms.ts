@@ -5,7 +5,7 @@ import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { isDenied, permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
-import { type Copies, FILES_GONE, type Place } from './copies.ts';
+import { type Copies, type Copy, copyAt, FILES_GONE, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import { placeText, rangesText } from './text.ts';
 
@@ -141,7 +141,10 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	const sector = Math.min(...sectors);
 	const copy = copies.of(sector).at(-1);
 	if (copy === undefined) {
-		const { node, path } = explainUnseen(summary, situation.lotusPaths);
+		const listing = copies.inventories.find(({ isListing }) => isListing)?.member.name;
+		if (listing !== undefined)
+			return `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
+		const { node, path } = explainUnseen(situation);
 		const suspect = node === null ? '' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or `;
 		return `${suspect}${suspect ? 'add' : 'Add'} the sectors' directory to storage.paths of a storage node.`;
 	}
@@ -179,26 +182,34 @@ function repairAdvice(
 	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;
 }
 
-function explain(
-	{ summary, copies, lotusPaths }: Situation,
-	sector: number,
-): { node: string; path: string; cause: string } {
-	const copy = copies.of(sector).at(-1);
-	const { node, path, detail } =
-		copy === undefined ? explainUnseen(summary, lotusPaths) : { ...copy, detail: copy.problem };
+function explain(situation: Situation, sector: number): { node: string; path: string; cause: string } {
+	const copy = situation.copies.of(sector).at(-1);
+	const { node, path, detail } = copy === undefined ? explainUnseen(situation) : { ...copy, detail: copy.problem };
 	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
 }
 
 /** For a sector that was never seen, the likely places are paths that are unavailable, empty or known only to Lotus. */
-export function explainUnseen(
-	summary: MinerSummary,
-	lotusPaths: readonly string[],
-): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
-	const empty = summary.paths.filter(({ sectors }) => sectors === 0);
+export function explainUnseen({
+	summary,
+	copies: { inventories },
+	lotusPaths,
+}: Pick<Situation, 'summary' | 'copies' | 'lotusPaths'>): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
+	const node = inventories.find(({ isListing }) => isListing)?.member.name;
+	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
+	// Releases up to 0.5 do not report `inUse`.
+	const own = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
+	const empty = inventories
+		.flatMap((inventory) =>
+			inventory.paths.flatMap(({ path, inUse }, index, all) =>
+				inUse || (path === null && all.length > 1) ? [] : (copyAt(inventory, index) as Copy),
+			),
+		)
+		.filter((copy) => !own.has(placeText(copy)));
 	const broken = empty.filter(({ problem }) => problem !== null);
 	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
 	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
-	const unread = new Set(lotusPaths).difference(new Set(summary.paths.map(({ path }) => path)));
+	const unread = new Set<string | null>(lotusPaths);
+	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
 	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
 	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no node lists in storage.paths`);
 	const names = (key: keyof Place): string | null =>

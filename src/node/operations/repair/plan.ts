@@ -57,16 +57,25 @@ export async function findSuspects(
 	const { queries, members } = health.ports;
 	const held = Bitfield.concat([...holdings.pages].sort(([a], [b]) => a - b).map(([, sectors]) => sectors));
 	const { failed } = await queries.ask(members.self, INVENTORY, { miner, run: '', since: 0 }, { signal });
-	let bad = failed.reduce((all, { sectors }) => all.union(sectors), Bitfield.empty);
+	const bad = failed.map(({ sectors }) => sectors);
 	const unsearched: Suspects['unsearched'][number][] = [];
 	// The index omits a replica that has no cache.
-	await forEachPath(paths, async (path) => {
-		const outage = outageOf(holdings, path);
-		const search = { worker, storage: [path], minerId: miner, timeoutMs: limits.repairLookupMs };
-		const replicas = outage === undefined ? await listReplicas(search, signal) : { reason: outage };
-		if (replicas instanceof Bitfield) bad = bad.union(replicas.subtract(held));
-		else unsearched.push({ path, reason: replicas.reason });
-	});
+	const list = async (storage: readonly string[]): Promise<void> => {
+		const replicas = await listReplicas({ worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs }, signal);
+		if (replicas instanceof Bitfield) return void bad.push(replicas.subtract(held));
+		const path = storage.find((one) => `${replicas.path}/`.startsWith(`${one}/`)) ?? (storage[0] as string);
+		unsearched.push({ path, reason: replicas.reason });
+		// The worker stops at the first path that fails.
+		if (storage.length > 1) await list(storage.filter((other) => other !== path));
+	};
+	const working: string[] = [];
+	for (const path of paths) {
+		const reason = outageOf(holdings, path);
+		if (reason === undefined) working.push(path);
+		else unsearched.push({ path, reason });
+	}
+	await forEachPath(Map.groupBy(working, (_, i) => i % limits.repairListings).values(), list);
+	const suspects = bad.reduce((all, some) => all.union(some), Bitfield.empty);
 	const found: Bitfield[] = [];
 	for (const { index } of (await health.refresh(miner)).deadlines) {
 		for (const { live, faulty } of await health.ask(
@@ -74,7 +83,7 @@ export async function findSuspects(
 			{ miner, deadline: deadlineIndex(index) },
 			{ signal },
 		)) {
-			found.push(live.intersect(bad).union(faulty.intersect(held)));
+			found.push(live.intersect(suspects).union(faulty.intersect(held)));
 		}
 	}
 	return { sectors: found.flatMap((some) => [...some]).sort((a, b) => a - b), unsearched };

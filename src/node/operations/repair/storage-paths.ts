@@ -13,7 +13,7 @@ export function outageOf({ problems }: Holdings, path: string): string | undefin
 }
 
 /** Runs `read` for a few paths at a time. */
-export async function forEachPath(paths: Iterable<string>, read: (path: string) => Promise<void>): Promise<void> {
+export async function forEachPath<Path>(paths: Iterable<Path>, read: (path: Path) => Promise<void>): Promise<void> {
 	const left = [...paths].values();
 	const lane = async (): Promise<void> => {
 		for (const path of left) await read(path);

@@ -14,7 +14,8 @@ import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import type { DamageStore } from './damage-store.ts';
-import { forEachRun, pageOf, runsOf } from './pages.ts';
+import { forEachRun, pageOf, runsOf, sectorsByPath } from './pages.ts';
+import { listPaths, type PathList } from './path-list.ts';
 import { challengeGroup, sectorKey } from './prefetch-plan.ts';
 import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
@@ -48,6 +49,8 @@ export class SectorHealth {
 	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
 	readonly #unanswered = new Map<string, Promise<Failure | null>>();
 	#revision = 0;
+	/** By a scan's problems, which the miners share. Emptied when paths or sectors change. */
+	#lists = new WeakMap<object, PathList>();
 
 	constructor(ports: LocalPorts, queries: Queries) {
 		this.#ports = ports;
@@ -62,9 +65,11 @@ export class SectorHealth {
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
 			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
 			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
+			this.#lists = new WeakMap();
 			stored.revisions.delete(page);
 			stored.revisions.set(page, ++this.#revision);
 		}
+		if (holdings.paths !== stored.holdings.paths) this.#lists = new WeakMap();
 		stored.holdings = holdings;
 		this.#miners.set(miner, stored);
 	}
@@ -104,7 +109,7 @@ export class SectorHealth {
 		return { holdings: { pages: new Map(), problems: [] }, revisions: new Map(), failed, restored };
 	}
 
-	async #inventory({ miner, run, since }: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
+	async #inventory({ miner, run, since, digest }: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
 		const stored = this.#miners.get(miner);
 		if (stored === undefined) {
 			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
@@ -123,23 +128,34 @@ export class SectorHealth {
 			bytes += runs.byteLength;
 			revision = changedAt;
 		}
-		const problemOf = (path: string | null): string | null =>
-			holdings.problems.find((problem) => problem.path === path && problem.kind !== 'slow')?.reason ?? null;
 		const ascending = [...failed.values()].sort((a, b) => a.sector.number - b.sector.number);
 		return {
 			run: this.#run,
 			revision,
 			more: bytes >= limits.inventoryBytes,
-			paths: [...(holdings.paths ?? []), { path: null, id: null }].map((one) => ({
-				...one,
-				problem: problemOf(one.path),
-			})),
+			...this.#paths(holdings, digest),
 			pages,
 			failed: [...Map.groupBy(ascending, ({ failure }) => failure.path).values()].map((group) => ({
 				...(group[0]?.failure as Failure),
 				sectors: Bitfield.of(group.map(({ sector }) => sector.number)),
 			})),
 		};
+	}
+
+	/** `known` is undefined for releases up to 0.5, which need the whole list every time. */
+	#paths(
+		holdings: Holdings,
+		known: string | undefined,
+	): Pick<ResponseOf<typeof INVENTORY>, 'paths' | 'digest' | 'speeds' | 'listing'> {
+		const scans = this.#miners.values().map((stored) => stored.holdings);
+		const list = this.#lists.get(holdings.problems) ?? listPaths(holdings, scans);
+		this.#lists.set(holdings.problems, list);
+		if (known === undefined) return { paths: list.paths.map((row, at) => ({ ...holdings.paths?.[at], ...row })) };
+		const speeds = [...sectorsByPath(holdings).keys()].flatMap((position) => {
+			const speed = holdings.paths?.[position]?.speed;
+			return speed === undefined ? [] : [{ position, speed }];
+		});
+		return { ...list, speeds, ...(known === list.digest && { paths: [] }) };
 	}
 
 	async #check({ sectors, ...challenge }: RequestOf<typeof CHECK>): Promise<ResponseOf<typeof CHECK>> {

@@ -13,12 +13,21 @@ export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.n
 export const INVENTORY = query(
 	'inventory',
 	MINER_NODES,
-	z.object({ miner, run: text, since: count }),
+	z.object({ miner, run: text, since: count, digest: text.exactOptional() }),
 	z.object({
 		run: text,
 		revision: count,
 		more: z.boolean(),
-		paths: list(z.object({ path: optional, id: optional, problem: optional, speed }), limits.queryItems),
+		/** Empty if the request has their `digest`. A path is `inUse` if it has sectors of any miner. */
+		paths: list(
+			z.object({ path: optional, id: optional, problem: optional, speed, inUse: z.boolean().exactOptional() }),
+			limits.queryItems,
+		),
+		digest: text.exactOptional(),
+		/** Replaces `speed` if the request has a digest. Only for the paths that have sectors of the miner. */
+		speeds: list(z.object({ position: count, speed }), limits.queryItems).exactOptional(),
+		/** A path may have sectors that the node has not listed yet. */
+		listing: z.boolean().exactOptional(),
 		/** A page number and its runs: little-endian u16 first offset, last offset and position in `paths`. */
 		pages: list(z.tuple([u53, bytes.refine(({ length }) => length % 6 === 0)]), Math.ceil(limits.inventoryBytes / 6)),
 		/** By path. The cause and detail are those of one of the sectors. */

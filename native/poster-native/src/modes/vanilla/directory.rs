@@ -30,6 +30,9 @@ const FUSE_RELIST_INTERVAL: Duration = Duration::from_secs(30);
 const NEW_CHECKS_MAX: usize = 1024;
 /// Old entries audited per refresh, shared by the miners, round robin.
 const AUDITS: usize = 32;
+/// The pause between a directory's audits, for every [`AUDITED_PATHS`] storage paths. It bounds the load of an idle node.
+const AUDIT_PAUSE: Duration = Duration::from_secs(10);
+const AUDITED_PATHS: usize = 32;
 /// Unfinished copies remembered per listing.
 const TEMPORARIES_MAX: usize = 1024;
 
@@ -59,6 +62,8 @@ pub struct Directory {
     seen: Option<(Stamp, Instant)>,
     #[serde(skip)]
     listed_at: Option<Instant>,
+    #[serde(skip)]
+    audited_at: Option<Instant>,
     /// Set when there is something new to publish and save. The owner resets it.
     #[serde(skip)]
     pub changed: bool,
@@ -171,7 +176,12 @@ impl Directory {
 
     /// Leaves the files of other miners alone. They may belong to another user, or link to another machine's mounts.
     fn check_entries(&mut self, reader: &Reader, path: &Path) -> io::Result<()> {
-        let audits = AUDITS.div_ceil(self.miners.len().max(1));
+        let pause = AUDIT_PAUSE * (reader.storage.roots.len() / AUDITED_PATHS) as u32;
+        let mut audits = 0;
+        if self.audited_at.is_none_or(|at| at.elapsed() >= pause) {
+            self.audited_at = Some(Instant::now());
+            audits = AUDITS.div_ceil(self.miners.len().max(1));
+        }
         let mut due = BTreeSet::new();
         for (&miner, entries) in &mut self.miners {
             if !reader.storage.serves(miner) {

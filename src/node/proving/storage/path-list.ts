@@ -1,0 +1,35 @@
+/** A storage node's paths as `inventory` lists them. The list is the same for all miners, and seldom changes. */
+import { hash } from 'node:crypto';
+import type { Holdings } from '../../../ports/vanilla.ts';
+import type { ResponseOf } from '../../base/messaging/fields.ts';
+import { sectorsByPath } from './pages.ts';
+import type { INVENTORY } from './sector-queries.ts';
+
+export interface PathList {
+	/** Ends with a path without a name, for the sectors that the source does not place. */
+	readonly paths: ResponseOf<typeof INVENTORY>['paths'];
+	readonly digest: string;
+	readonly listing: boolean;
+}
+
+/** How the worker reports a listing that outlasts the scan. */
+const STILL_LISTING = 'a scan takes more than';
+
+/** `scans` are the latest of all miners. */
+export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Holdings>): PathList {
+	const outages = problems.filter(({ kind }) => kind !== 'slow');
+	const reasons = new Map<string | null, string>(outages.toReversed().map(({ path, reason }) => [path, reason]));
+	const used = new Set<string | null | undefined>();
+	for (const scan of scans) for (const at of sectorsByPath(scan).keys()) used.add(scan.paths?.[at]?.path);
+	const rows = [...paths, { path: null, id: null }].map(({ path, id }) => ({
+		path,
+		id,
+		problem: reasons.get(path) ?? null,
+		inUse: used.has(path),
+	}));
+	return {
+		paths: rows,
+		digest: hash('sha256', JSON.stringify(rows)),
+		listing: problems.some(({ reason }) => reason.startsWith(STILL_LISTING)),
+	};
+}
