@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { NativeChild } from '../../src/adapters/native/native-child.ts';
-import { probeStorage } from '../../src/adapters/native/probe-storage.ts';
+import { existingPaths } from '../../src/adapters/native/probe-storage.ts';
 import { openSource } from '../../src/node/proving/storage/open-source.ts';
 import { pathAlarms } from '../../src/node/proving/storage/path-alarms.ts';
 import { ensureNative } from '../support/native-fixtures.ts';
@@ -58,9 +58,5 @@ test('2,000 paths are all reported, and so is each one of a lost enclosure', asy
 	assert.partialDeepStrictEqual(unavailable.get(paths[1999]), { miner: 'f01039', count: 1 });
 	assert.equal(source.queueOf(1000, 1000), source.queueOf(1000, 1040), 'the lost paths share one queue');
 	assert.notEqual(source.queueOf(1000, 0), source.queueOf(1000, 40));
-	const listings = await probeStorage('inspect', [paths], 100_000);
-	assert.deepEqual(
-		listings.map(({ failure }) => failure?.code),
-		paths.map((_, i) => (i < 1000 ? undefined : 'ENOENT')),
-	);
+	assert.deepEqual(await existingPaths(paths), paths.slice(0, 1000));
 });

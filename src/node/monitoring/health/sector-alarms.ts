@@ -137,7 +137,7 @@ export function precheckAlarms({
 
 /** The fix for the first of `count` sectors without a usable copy. */
 function fixFor(situation: Situation, sectors: readonly number[], count: number): string {
-	const { summary, copies } = situation;
+	const { copies } = situation;
 	const sector = Math.min(...sectors);
 	const copy = copies.of(sector).at(-1);
 	if (copy === undefined) {
