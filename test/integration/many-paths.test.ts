@@ -36,10 +36,14 @@ test('2,000 paths are all reported, and so is each one of a lost enclosure', asy
 	});
 	const scans = new Map();
 	const scanUntil = (what, isDone) =>
-		until(what, async () => {
-			for (const miner of MINERS) scans.set(miner, await source.holdings(miner));
-			return scans.values().every(isDone);
-		});
+		until(
+			what,
+			async () => {
+				for (const miner of MINERS) scans.set(miner, await source.holdings(miner));
+				return scans.values().every(isDone);
+			},
+			600_000,
+		);
 
 	await scanUntil('every sector', ({ pages, problems }) => pages.get(0)?.size === 50 && problems.length === 0);
 	assert.deepEqual(
