@@ -8,7 +8,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { listReplicas, readPAuxFiles } from '../../src/adapters/native/repair.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import { limits } from '../../src/domain/limits.ts';
 import { repairPlanned } from '../../src/node/operations/repair/outcome.ts';
+import { findSuspects } from '../../src/node/operations/repair/plan.ts';
 import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -61,6 +64,21 @@ test('the worker lists replicas without a cache, and reads only usable p_aux fil
 	assert.deepEqual([...(await listReplicas(search))], [0, 1, 2, 3, 4]);
 	const expected = [3, 4].map((sector) => [sector, original(sector, 'p_aux')]);
 	assert.deepEqual([...(await readPAuxFiles(search, [0, 1, 2, 3, 4])).files], expected);
+});
+
+test('the search for suspects goes on after a failed path among many', async (t) => {
+	const [root, broken, empty] = [storage(t), temporary(t), temporary(t)];
+	fs.symlinkSync('sealed', join(broken, 'sealed'));
+	// The first and the last path share a process.
+	const paths = [broken, ...Array(limits.repairListings - 1).fill(empty), root];
+	const health = {
+		ports: { queries: { ask: async () => ({ failed: [] }) }, members: {} },
+		refresh: async () => ({ deadlines: [{ index: 0 }] }),
+		ask: async () => [{ live: Bitfield.of([1, 4, 9]), faulty: Bitfield.empty }],
+	};
+	const holdings = { pages: new Map([[0, Bitfield.of([1])]]), problems: [] };
+	const { sectors, unsearched } = await findSuspects(health, MINER, { worker, paths, holdings }, t.signal);
+	assert.deepEqual([sectors, unsearched.map(({ path }) => path)], [[4], [broken]]);
 });
 
 test('a healthy cache gets another layout only with force', async (t) => {

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../../../src/domain/ids.ts';
+import { storagePaths } from '../../../../../src/node/base/config/config.ts';
 import { INVENTORY } from '../../../../../src/node/proving/storage/sector-queries.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 
@@ -43,4 +44,10 @@ test('sectors that a node has yet to list raise an alarm only after ten minutes,
 	const [{ facts }] = await world.pass(6);
 	assert.match(facts.reason, /s1 is still listing its storage paths/);
 	assert.match(facts.advice, /^Wait until s1 has listed/);
+});
+
+test('a node takes 4,096 paths, and says so when it gets more', async () => {
+	const paths = Array.from({ length: 4097 }, (_, i) => `/disk-${i}`);
+	assert.equal((await storagePaths({ paths: paths.slice(1) })).length, 4096);
+	await assert.rejects(storagePaths({ paths }), { code: 'config-path', message: /has 4097 paths.* at most 4096/ });
 });
