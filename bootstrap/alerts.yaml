@@ -26,7 +26,7 @@ groups:
   - name: poster-deadlines
     rules:
       - alert: PosterDeadlineNear
-        # Release 0.1 nodes export only the last metric.
+        # The oldest nodes export only the last metric.
         expr: ((poster_miner_unposted_left_seconds or on (instance) poster_unposted_left_seconds or on (instance) poster_unproven_left_seconds) < 900) and on (instance) (poster_chain_following == 1)
         for: 1m
         labels: { severity: critical }

@@ -1,6 +1,6 @@
 /** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
 
-import { Command } from 'commander';
+import { Command, Help } from 'commander';
 import { safeLines } from '../domain/safe-text.ts';
 import { programVersion } from '../node/base/runtime/version.ts';
 import { jsonOption, relaxChoices } from './options.ts';
@@ -33,6 +33,9 @@ const HELP_GROUPS = [
 	['Run by Damocles:', addExtProverCommands],
 ] as const;
 
+/** Subcommands that the top-level help lists too, after their parent. */
+const PROMOTED = ['roster invite', 'roster miner import', 'sectors repair', 'sectors give-up'];
+
 /** Parse errors reject with `CommanderError`. */
 export function program(): Command {
 	const root = new Command('poster-node')
@@ -50,12 +53,26 @@ export function program(): Command {
 	root
 		.commandsGroup('Other:')
 		.helpCommand(true)
-		.command('version')
+		.command('version', { hidden: true })
 		.description('print the version')
 		.addOption(jsonOption())
 		.action(({ json }) => (json ? printJson({ version: programVersion() }) : printText(programVersion())));
 	relaxChoices(root);
+	root.configureHelp({ visibleCommands: listedCommands, subcommandTerm: wordsOf });
 	return root;
+}
+
+function listedCommands(root: Command): Command[] {
+	const promoted = (parent: Command, group: string): Command[] =>
+		parent.commands.flatMap((child) => [
+			...(PROMOTED.includes(wordsOf(child)) ? [child.helpGroup(group)] : []),
+			...promoted(child, group),
+		]);
+	return new Help().visibleCommands(root).flatMap((command) => [command, ...promoted(command, command.helpGroup())]);
+}
+
+function wordsOf(command: Command): string {
+	return command.parent?.parent ? `${wordsOf(command.parent)} ${command.name()}` : command.name();
 }
 
 export const HELP_ADVICE = 'add --help for the options';

@@ -1,4 +1,4 @@
-/** Runs the guides' commands through a shell, in an empty home directory, on the devnet mesh of getting-started.md. */
+/** Runs the guides' commands through a shell, in an empty home directory, on the mesh of devnet.md. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -87,7 +87,7 @@ test("the guides' commands work as written", async (t) => {
 	const parameters = await prepareParameters(native, () => undefined);
 	const { home, waiting, examples, run, next, json } = await openShell(t, native);
 	const receiver = await openReceiver(t);
-	const section = page('getting-started').split('## Try three nodes on the devnet')[1].split('\n## ')[0];
+	const section = page('devnet').split('## Three nodes on one machine')[1].split('\n## ')[0];
 	const [devnet, init, ...steps] = commandsOf(section).filter((command) => !command.includes('--watch'));
 	assert.ok(steps.length <= 5);
 
@@ -102,6 +102,7 @@ test("the guides' commands work as written", async (t) => {
 		await mine(2);
 	};
 	const port = await freePort();
+	examples.set('poster-node init --full-node … --attach curio', started.attach).set('f02000', 'f01000');
 	examples.set('poster-node init --full-node …', started.init).set('/tcp/4101', `/tcp/${port}`);
 	examples.set('f3NEW…', started.faucet).set('f3…', started.faucet).set('/mnt/sectors', `${started.dir}/sectors-1000`);
 	await run(init, `--listen 127.0.0.1:${port}`);
@@ -157,6 +158,7 @@ test("the guides' commands work as written", async (t) => {
 	});
 
 	await t.test('new machines get a home', async () => {
+		assert.match((await run(next('init --full-node'), '--home ~/watching')).stdout, /mode +watch/);
 		await run(next('init --miner'), '--home ~/attached');
 		await run(next('roster invite --out'));
 		assert.match((await run(next('init --join invite.json'), '--home ~/by-hand')).stdout, /roster add/);

@@ -1,19 +1,23 @@
 /** Finds the commands and config snippets in the manual, and applies a snippet as an operator would. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { page } from './pages.ts';
 
-const readme = readFileSync(new URL('../../README.md', import.meta.url), 'utf8');
-const table = readme.split('| Guides |')[1].split('\n\n')[0];
+/** What a newcomer reads, in order. */
+export const PATH = ['getting-started', 'attach', 'take-over', 'operations'];
 
-/** The README's guides, and the setup reference, which has steps too. */
-export const GUIDES = [...[...table.matchAll(/\(docs\/([\w-]+)\.md\)/g)].map(([, name]) => name), 'setup'];
+/** The path, and the reference pages that have steps too. */
+export const GUIDES = [
+	...PATH,
+	...['adapters', 'modes', 'proving', 'reports', 'readiness', 'monitoring', 'sectors', 'troubleshooting', 'setup'],
+];
 
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
 const NEEDS = {
 	Lotus: /^(lotus|lotus-miner|export \$\(lotus-miner) |^poster-node init --name chain-1 --sender /,
 	'the system to attach to': /^(curio|poster-node init --attach) /,
-	'systemd or root': /^(sudo|journalctl|pn|pn\(\)) /,
+	'systemd or root': /^sudo /,
+	'its own chain, which demo.test.ts starts': /^poster-node demo$/,
+	'the end of the trial': /^rm -r /,
 	'a GPU': /^poster-node .*--gpus all/,
 	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,
 	'a release build, which test:install makes': /^npm ci && npm run release$/,

@@ -110,14 +110,16 @@ function announce(
 		keyFile: join(dir, `key-f0${miner}`),
 	}));
 	const tokenFile = join(dir, 'token-sign');
-	const init = shellCommand([
-		...['poster-node', 'init', '--full-node', url, '--token-file', tokenFile, '--epoch', `${epochMs}ms`],
-		...miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]),
-		...(genesis === undefined ? ['--storage', storagePath(dir)] : []),
-		...['--test-parameters', testParameters],
-	]);
+	const initWith = (flags: readonly string[]): string =>
+		shellCommand([
+			...['poster-node', 'init', '--full-node', url, '--token-file', tokenFile, '--epoch', `${epochMs}ms`],
+			...(genesis === undefined ? ['--storage', storagePath(dir)] : []),
+			...['--test-parameters', testParameters, ...flags],
+		]);
+	const init = initWith(miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]));
+	const attach = initWith([...miners.flatMap(({ miner }) => ['--miner', miner]), '--attach', 'curio']);
 	if (json) {
-		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners, init });
+		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners, init, attach });
 		return;
 	}
 	printText(`Embedded chain at ${url}, token in ${tokenFile}.`);
@@ -129,7 +131,8 @@ function announce(
 		const window = duration(REAL_POLICY.challengeWindow * epochMs);
 		printText(`Deadline 0 opens in ${first}. Each deadline lasts ${window} and takes the next two sectors, if any.`);
 	}
-	printText(`\nCreate a node for this chain:\n  ${init}`);
+	printText(`\nCreate an attached node that watches:\n  ${attach}`);
+	printText(`\nOr create a node that sends the proofs at once:\n  ${init}`);
 }
 
 function showProgress(progress: PreparationProgress): void {

@@ -121,10 +121,10 @@ function blindSpots(attach: Caller, roles: readonly Role[]): string[] {
 	return [
 		hasChain
 			? []
-			: 'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/migrating.md#watch-mode.',
-		hasStorage ? [] : `${noSectors}, see docs/migrating.md#sectors.`,
+			: 'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/adapters.md#without-a-full-node.',
+		hasStorage ? [] : `${noSectors}, see docs/adapters.md#sectors.`,
 		hasChain && hasStorage
-			? 'Sectors on other machines count as at risk until a node can read them. See docs/migrating.md#sectors.'
+			? 'Sectors on other machines count as at risk until a node can read them. See docs/adapters.md#sectors.'
 			: [],
 	].flat();
 }

@@ -6,7 +6,7 @@ const EXAMPLE = `
 Example:
   poster-node ext-prover window_post --home /var/lib/poster-node
 
-In ext-prover.cfg, use window_post under [[WdPost]] and winning_post under [[WinPost]]. See docs/migrating.md.`;
+In ext-prover.cfg, use window_post under [[WdPost]] and winning_post under [[WinPost]]. See docs/adapters.md#ext-prover.`;
 
 export function addExtProverCommands(root: Command): void {
 	const stage = new Argument('[stage]', 'the proof to serve').choices(['window_post', 'winning_post']);
@@ -19,7 +19,7 @@ export function addExtProverCommands(root: Command): void {
 		.addHelpText('after', EXAMPLE)
 		.action(async (name, options) => (await import('../commands/ext-prover.ts')).extProver(name, options));
 	root
-		.command('winning-prover')
+		.command('winning-prover', { hidden: true })
 		.description('act as a Damocles ext-prover for WinningPoSt (JSON lines on stdin and stdout)')
 		.addOption(homeOption())
 		.action(async (options) => (await import('../commands/winning-prover.ts')).winningProver(options));

@@ -105,7 +105,7 @@ Example:
   poster-node roster rotate-key --grace 48h`;
 
 const INVITE_HELP = `
-With only --out, it writes a file that admits nobody until you run \`roster add\`. Release 0.1 needs that form.
+With only --out, it writes a file that admits nobody until you run \`roster add\`.
 
 Examples:
   poster-node roster invite --name gpu-1 --roles prover

@@ -155,7 +155,7 @@ export const networkLimits = {
 	queryTextChars: 4096,
 	/** Items in a query's list that has no limit of its own, such as storage paths. */
 	queryItems: 16 * KIB,
-	/** DHT provider records per member: one per miner, and the rest for the sector blocks that release 0.1 looks up. */
+	/** DHT provider records per member: one per miner, and the rest for the sector blocks that older members look up. */
 	directoryKeys: 4 * KIB,
 	/** Provider records stored for all members, about 300 bytes each. */
 	directoryRecords: 128 * KIB,

@@ -8,7 +8,7 @@ export const operationLimits = {
 	operatorKeyChanges: 256,
 	/** Predecessors that a roster names. They show a node whether its own edit survived. */
 	rosterAncestors: 64,
-	/** A running member that has another roster for this long is in conflict. Release 0.4 needs a few sync rounds. */
+	/** A running member that has another roster for this long is in conflict. It allows for a few sync rounds. */
 	rosterSpreadMs: 120_000,
 	/** How long a roster command waits for the running members to take its edit, and how often it looks. */
 	rosterConfirmMs: 5_000,

@@ -1,6 +1,6 @@
 /** The real CLI parses the guides' commands, and the real loader their snippets. test/e2e/guides.test.ts runs them. */
 import assert from 'node:assert/strict';
-import { globSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { parse } from 'smol-toml';
 import { loadConfig } from '../../../src/node/base/config/config.ts';
 import { cli } from '../../support/cli.ts';
-import { applySnippet, blocksOf, GUIDES, guideCommands, needOf } from '../../support/guides.ts';
+import { applySnippet, blocksOf, GUIDES, guideCommands, needOf, PATH } from '../../support/guides.ts';
 import { page } from '../../support/pages.ts';
 import { parseOnly } from '../../support/parse-only.ts';
 
@@ -18,6 +18,24 @@ const snippets = pages.flatMap((name) => blocksOf(page(name), 'toml').map((text)
 /** Curio and Damocles capitalize their sections. */
 const isForeign = (text: string) => /^\[+[A-Z]/.test(text);
 
+test('the README leads through the guides in order, and they have under 6,000 words', () => {
+	const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
+	const path = readme.split('## Use it')[1].split('\n## ')[0];
+	assert.deepEqual(
+		[...path.matchAll(/\(docs\/([\w-]+)\.md/g)].map(([, name]) => name),
+		PATH,
+	);
+	assert.ok(PATH.map(page).join(' ').split(/\s+/).length < 6000);
+});
+
+test('only the compatibility page and the protocol reference name a release', () => {
+	const naming = pages.filter((name) => /\b(releases?|before|older than) 0\.\d\b(?! ?(s|FIL|GB)\b)/i.test(page(name)));
+	assert.deepEqual(
+		naming.filter((name) => !['compatibility', 'protocol'].includes(name)),
+		[],
+	);
+});
+
 test('the CLI accepts every poster-node command in the guides, and each other command has a stated need', () => {
 	const commands = guideCommands();
 	assert.ok(commands.length > 60);
@@ -26,7 +44,7 @@ test('the CLI accepts every poster-node command in the guides, and each other co
 			.replace(/f3\w*…/, SENDER)
 			.replace('--full-node …', '--full-node ws://127.0.0.1:1234/rpc/v1')
 			.split(/\s+/);
-		if (name === 'poster-node' || name === 'pn') parseOnly(words);
+		if (name === 'poster-node') parseOnly(words);
 		else assert.ok(needOf(command), `no test runs or parses: ${command}`);
 	}
 });

@@ -90,7 +90,7 @@ const lotusWorker = z
 			example: 'false',
 		}),
 	})
-	.register(sectionDocs, { what: 'Serves lotus-miner as a PoSt worker. See docs/migrating.md.' });
+	.register(sectionDocs, { what: 'Serves lotus-miner as a PoSt worker. See docs/adapters.md#lotus-worker.' });
 
 const damoclesWorker = z
 	.strictObject({
@@ -100,7 +100,7 @@ const damoclesWorker = z
 			trade: 'A manager must run with --poster --worker-prover. The node takes jobs only for miners in the roster.',
 		}),
 	})
-	.register(sectionDocs, { what: 'Serves Damocles in worker-prover mode. See docs/migrating.md.' });
+	.register(sectionDocs, { what: 'Serves Damocles in worker-prover mode. See docs/adapters.md#worker-prover.' });
 
 const remoteVanilla = z
 	.strictObject({

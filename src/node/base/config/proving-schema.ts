@@ -218,9 +218,9 @@ export const proofs = z
 				'auto takes the fastest that the CPU supports. Name a slower one if `own-prover` blames the arithmetic. A worker does not start with one that its CPU lacks.',
 		}),
 		decoded: path.optional().register(optionDocs, {
-			what: 'Directory for the self-test records of a worker before release 0.5.',
+			what: 'Directory for the self-test records of an older worker (docs/compatibility.md).',
 			unit: 'path (default: decoded/ in the home)',
-			trade: 'Later workers do not use it, and its files can be deleted.',
+			trade: 'The current worker does not use it, and its files can be deleted.',
 			example: '"/var/lib/poster-node/decoded"',
 		}),
 		multiples_bytes: byteSize(0, 64 * 1024 * GIB)

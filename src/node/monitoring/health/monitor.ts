@@ -94,7 +94,7 @@ export class HealthMonitor implements Health {
 				cause: errors[0],
 				advice: members.hasChain(miner)
 					? 'Check with `poster-node nodes` that a chain node is up and runs a release after 0.1.'
-					: 'The roster has no chain node for this miner. To add a full node in watch mode, see docs/migrating.md#watch-mode.',
+					: 'The roster has no chain node for this miner. To add a full node in watch mode, see docs/adapters.md#without-a-full-node.',
 			})
 		);
 	}

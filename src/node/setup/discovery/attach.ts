@@ -91,7 +91,7 @@ function damocles(findings: Findings, home: string): Attachment {
 			sections: { damocles_worker: { managers: ['/ip4/127.0.0.1/tcp/1789'] } },
 			steps: [
 				"If the manager is not at 127.0.0.1:1789, correct damocles_worker.managers in this node's config.toml and restart the node.",
-				'Restart the manager with `damocles-manager daemon run --poster --worker-prover` and your other flags. In this mode it computes WinningPoSt itself. To move that to the mesh too, see docs/migrating.md#damocles.',
+				'Restart the manager with `damocles-manager daemon run --poster --worker-prover` and your other flags. In this mode it computes WinningPoSt itself. To move that to the mesh too, see docs/adapters.md#damocles.',
 			],
 		};
 	}

@@ -25,7 +25,7 @@ export function Deadlines({ miners, verdicts, epoch, epochMs }: Snapshot): VNode
 	if (miners.length === 0) {
 		const text = 'Deadlines and storage coverage appear when a chain node has read a miner.';
 		const advice = verdicts.some(({ requestsOnly }) => requestsOnly)
-			? ' To add one, see docs/migrating.md#watch-mode.'
+			? ' To add one, see docs/adapters.md#without-a-full-node.'
 			: '';
 		return card('Deadlines', null, empty(text + advice));
 	}
