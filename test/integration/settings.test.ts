@@ -153,4 +153,5 @@ test('a report never replaces another file', async () => {
 	const before = await readFile(paths.identityKey);
 	assert.equal((await run('doctor', '--report', paths.identityKey)).code, 2);
 	assert.deepEqual(await readFile(paths.identityKey), before);
+	assert.equal((await run('doctor', '--report', at('a'))).code, 2);
 });

@@ -1,7 +1,7 @@
 /** Writes the file of `doctor --report`. A part that cannot be read holds its error, and the others are still written. */
 import { execFile } from 'node:child_process';
 import { createReadStream } from 'node:fs';
-import { cp, readdir, readFile } from 'node:fs/promises';
+import { cp, lstat, readdir, readFile } from 'node:fs/promises';
 import { arch, cpus, freemem, loadavg, release, type } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -31,13 +31,18 @@ import type { Target } from './examine.ts';
 const START = '{\n\t"written"';
 /** The part of an API info string before its address. */
 const API_TOKEN = /(?<![\w.+-])[\w.+-]+=*(?=:(\/(ip|dns)|\w+:\/\/|[\w.-]+:\d))/g;
+/** The header of mesh.key, and the address in control.json. */
+const NOT_SECRET = /^\/(key\/swarm|\/(127\.|localhost))/;
 const CPU_FEATURES = ['adx', 'avx2', 'avx512f', 'avx512ifma', 'sha_ni', 'sha2'];
 const GPU_QUERY = ['--query-gpu=index,name,driver_version,memory.total,memory.used', '--format=csv,noheader'];
 
 /** A report replaces only an earlier report, so that a mistyped name cannot destroy a key or a config. */
 export async function requireReportFile(file: string): Promise<void> {
-	const [start] = (await unlessMissing(createReadStream(file, { end: START.length - 1 }).toArray(), file)) ?? [];
-	if (start !== undefined && String(start) !== START)
+	const found = await unlessMissing(lstat(file), file);
+	if (found === undefined) return;
+	const start =
+		found.isFile() && (await unlessMissing(createReadStream(file, { end: START.length - 1 }).toArray(), file));
+	if (!start || (found.size > 0 && start.join('') !== START))
 		throw usageError(`${file} exists and is not a report`, 'Choose another file for --report.');
 }
 
@@ -77,7 +82,7 @@ async function learnSecrets(redaction: Redaction, paths: HomePaths, configFile: 
 	for (const file of [...named, storage?.curioSecretFile, ...own.map((name) => join(paths.root, name))]) {
 		const bytes = file && (await readSmallFile(file, limits.configFileBytes).catch(() => undefined));
 		for (const secret of String(bytes ?? '').match(/[\w+/=.~-]{12,}/g) ?? [])
-			if (!secret.startsWith('/')) redaction.add(secret);
+			if (!NOT_SECRET.test(secret)) redaction.add(secret);
 	}
 	for (const [name, value = ''] of Object.entries(process.env)) {
 		if (/^(https?|all)_proxy$|^IPFS_GATEWAY$/i.test(name) && value !== '') redaction.addUrl(value);
