@@ -15,7 +15,7 @@ const alarm = (id, code, subject, more) => ({
 	...{ severity: 'critical', scope: 'node', nodes: ['one'], ...more },
 });
 
-function findings({ meshAlarms = [], lostPath = undefined, poor = [] }) {
+function findings({ meshAlarms = [], lostPath = '', poor = [] }) {
 	const causesOf = (miner) =>
 		meshAlarms.filter((one) => one.miners?.includes(miner)).map((one) => one.causedBy ?? one.id);
 	const figures = { reason: 'Why.', powerBytes: null, leftMs: null, evidenceAgeMs: null, warnings: [] };
