@@ -91,7 +91,7 @@ test('senders creates the keys once, and enters those that are ready without cha
 	await chain.call('Devnet.Mine', [2, 0]);
 	const first = await senders();
 	assert.match(first.steps.join(), /cannot send.*--perm write/);
-	const kept = await chain.call('Filecoin.StateLookupID', [other, []]);
+	const kept = String(await chain.call('Filecoin.StateLookupID', [other, []]));
 	assert.equal(
 		first.miners[0].control,
 		`sptool --actor f01000 actor control set --really-do-it ${kept} ${first.miners[0].sender}`,

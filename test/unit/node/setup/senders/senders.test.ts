@@ -30,7 +30,7 @@ test("the key directory joins the config's wallets, and the comments stay", asyn
 		['[submitter]\n# wallets = ["old"]\nwallets = [\n"node", # first\n]', [keys, 'node']],
 		['[submitter]\nminers = [{ miner = "f01000", wallet = "node" }]', undefined],
 	]) {
-		const text = `# why\n[chain]\nurl = "http://127.0.0.1:1/rpc/v1"\n${submitter}`;
+		const text = `# why\n[chain]\nurl = "http://127.0.0.1:1/rpc/v1"\n${String(submitter)}`;
 		await writeFile(file, text);
 		assert.equal(await addKeyFolder(file, await loadConfig(file), keys), wallets !== undefined);
 		const written = await readFile(file, 'utf8');
