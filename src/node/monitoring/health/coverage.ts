@@ -26,6 +26,14 @@ export interface CoverageReport {
 /** `node` and `storage` are as in `PageCopies`. */
 type Visit = (sector: number, deadline: number, node: number, storage: number, partition: PartitionState) => void;
 
+let lastTurn: Promise<void> = Promise.resolve();
+
+/** A storage node's outage has every miner measured again. In shared turns, a fleet would block the event loop for seconds. */
+function ownTurn(): Promise<void> {
+	lastTurn = lastTurn.then(() => nextTurn());
+	return lastTurn;
+}
+
 export async function measureCoverage(state: MinerState, copies: Copies): Promise<CoverageReport> {
 	const { inventories } = copies;
 	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, atRisk: 0, sole: inventories.map(() => 0) }));
@@ -81,7 +89,7 @@ async function countPaths({ inventories }: Copies, pages: readonly number[]): Pr
 			const isShown = sectors > 0 || (problem !== null && !inUse) || (path === null && counts.length === 1);
 			if (isShown) all.push({ ...(copyAt(inventory, index) as Copy), sectors });
 		});
-		await nextTurn();
+		await ownTurn();
 	}
 	return all;
 }
@@ -136,7 +144,7 @@ async function forEachLive({ deadlines }: MinerState, copies: Copies, visit: Vis
 		}
 	}
 	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
-		await nextTurn();
+		await ownTurn();
 		const { node, storage } = copies.page(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {
