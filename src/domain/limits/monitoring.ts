@@ -86,4 +86,6 @@ export const monitoringLimits = {
 	dashboardMsPerRow: 0.5,
 	/** Points per series in a dashboard plot. */
 	dashboardPoints: 400,
+	/** Storage paths in a snapshot. The page loads the others when you ask for them. */
+	dashboardPaths: 8,
 } as const;

@@ -1,4 +1,5 @@
 /** Sums up the miners' verdicts for the top of the page. */
+import { minersText } from '../../../domain/miner-list.ts';
 import { countOf } from '../../../domain/text.ts';
 import type { Incident } from '../../monitoring/alerts/incident.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
@@ -32,7 +33,10 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	});
 	// A miner without sectors has no power that could be in doubt.
 	const verdicts = all.filter(({ cause }) => cause !== 'no-sectors');
-	const reasonOf = ({ miner, reason }: Verdict): string => (all.length > 1 ? `${miner}: ${reason}` : reason);
+	const reasonOf = ({ reason }: Verdict): string => {
+		const miners = verdicts.filter((one) => one.reason === reason).map(({ miner }) => miner);
+		return all.length > 1 ? `${minersText(miners)}: ${reason}` : reason;
+	};
 	const atRisk = verdicts.find(({ state }) => state === 'at-risk');
 	if (atRisk !== undefined) return banner('critical', reasonOf(atRisk));
 	const unknown = verdicts.find(({ state }) => state === 'unknown');

@@ -15,6 +15,8 @@ import { type ActorId, actorId, type DeadlineIndex, deadlineIndex } from '../../
 import { limits } from '../../../domain/limits.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { MinerSummary } from '../../monitoring/health/api.ts';
+import { fleetPaths } from '../../monitoring/health/fleet-paths.ts';
 import type { DeadlineReport } from '../../monitoring/health/reports.ts';
 import type { HistoryReport } from '../../monitoring/history/row.ts';
 import type { Blocks } from '../blocks/start.ts';
@@ -29,6 +31,7 @@ export interface DashboardOptions extends Needs<'clock' | 'log'> {
 	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
 	readonly file: string;
 	readonly reports: () => Reports;
+	readonly summaries: () => readonly MinerSummary[];
 	/** Rejects if no chain node answers. */
 	readonly deadline: (miner: ActorId, index: DeadlineIndex) => Promise<DeadlineReport>;
 	readonly history: (sinceWallMs: number) => HistoryReport;
@@ -69,7 +72,10 @@ export async function serveDashboard(options: DashboardOptions): Promise<Dashboa
 	return { ...listener, url: `http://${hostPort(reachable, port)}/#${token}` };
 }
 
-function dashboardApp({ clock, log, reports, deadline, history, blocks }: DashboardOptions, token: string): Hono {
+function dashboardApp(
+	{ clock, log, reports, summaries, deadline, history, blocks }: DashboardOptions,
+	token: string,
+): Hono {
 	let assets: Awaited<ReturnType<typeof loadAssets>> | undefined;
 	const app = new Hono();
 	app.onError((error, context) => {
@@ -98,6 +104,15 @@ function dashboardApp({ clock, log, reports, deadline, history, blocks }: Dashbo
 		() => snapshotOf(reports(), clock.wallMs()),
 		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * limits.dashboardMsPerPartition),
 	);
+	serveCached(
+		'/api/paths',
+		() => fleetPaths(summaries()),
+		() => limits.dashboardSnapshotMs,
+	);
+	app.get('/api/miner/:miner{[0-9]{1,15}}', (context) => {
+		const summary = summaries().find(({ minerId }) => minerId === Number(context.req.param('miner')));
+		return summary === undefined ? context.notFound() : context.json({ ...summary, paths: fleetPaths([summary]) });
+	});
 	for (const days of [1, 7, 90]) {
 		serveCached(
 			`/api/trend/${days}`,

@@ -1,7 +1,11 @@
 /** The data behind the dashboard. */
 import { limits } from '../../../domain/limits.ts';
 import type { AlertsReport } from '../../monitoring/alerts/alerts.ts';
+import { fixOf, groupsOf, severityOf } from '../../monitoring/alerts/group.ts';
+import type { Incident } from '../../monitoring/alerts/incident.ts';
+import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/alerts/notification.ts';
 import type { MinerSummary } from '../../monitoring/health/api.ts';
+import { type FleetPath, fleetPaths } from '../../monitoring/health/fleet-paths.ts';
 import type { Member } from '../../monitoring/inventory/members.ts';
 import type { NodeRow } from '../../monitoring/inventory/report.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
@@ -36,13 +40,35 @@ export interface PartitionBar
 	readonly skipped: number;
 }
 
+/** A cause, with the severity and the fix of its whole group. */
+export interface Fault extends Incident {
+	readonly consequences: number;
+	readonly consequenceLines: readonly string[];
+}
+
+/** The deadline of a miner that needs a proof next. */
+export interface NextProof {
+	readonly deadline: number;
+	readonly close: number;
+}
+
+/** Its size does not grow with the number of paths or consequences, because every open page reads it each second. */
 export interface Snapshot
 	extends Pick<ClaimsReport, 'node' | 'network' | 'epoch' | 'epochMs'>,
 		Connections,
-		Pick<AlertsReport, 'incidents' | 'notifiers'>,
-		Pick<Reports, 'verdicts' | 'funds' | 'miners' | 'nodes' | 'modes'> {
+		Pick<AlertsReport, 'notifiers'>,
+		Pick<Reports, 'funds' | 'nodes' | 'modes'> {
 	readonly wallMs: number;
 	readonly verdict: Banner;
+	readonly verdicts: readonly (Omit<Verdict, 'causes' | 'warnings'> & { readonly alarms: number })[];
+	readonly incidents: readonly Fault[];
+	/** Says which alarms exceed the limits. */
+	readonly omitted: readonly string[];
+	/** Without paths, and with deadlines only if there is one miner. `api/miner/ID` has both. */
+	readonly miners: readonly (MinerSummary & { readonly next: NextProof | null })[];
+	/** The first paths. `api/paths` has all of them. */
+	readonly paths: readonly FleetPath[];
+	readonly pathCount: number;
 	readonly partitions: readonly PartitionBar[];
 }
 
@@ -50,25 +76,56 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 	const { claims, alerts, verdicts, funds, miners, nodes, members, modes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers } = alerts;
-	const partitions = claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null));
-	const verdict = bannerOf(verdicts, incidents);
+	const groups = groupsOf(incidents);
+	const paths = fleetPaths(miners);
 	return {
 		node,
 		network,
 		epoch,
 		epochMs,
 		wallMs,
-		verdict,
-		verdicts,
+		verdict: bannerOf(verdicts, incidents),
+		verdicts: verdicts.map(({ causes, warnings, ...verdict }) => {
+			const ids = new Set([...causes, ...warnings]);
+			const concerns = ({ id }: Incident): boolean => ids.has(id);
+			return {
+				...verdict,
+				alarms: groups.filter((one) => concerns(one.cause) || one.consequences.some(concerns)).length,
+			};
+		}),
 		funds,
-		incidents,
+		incidents: groups.map((group) => ({
+			...group.cause,
+			severity: severityOf(group),
+			fix: fixOf(group),
+			consequences: group.consequences.length,
+			consequenceLines: consequenceGroups(group.consequences).map(consequenceText),
+		})),
+		omitted: omittedLines(incidents),
 		notifiers,
-		miners,
+		miners: miners.map((miner) => ({
+			...miner,
+			paths: [],
+			deadlines: verdicts.length > 1 ? [] : miner.deadlines,
+			next: nextProof(miner, epoch),
+		})),
+		paths: paths.slice(0, limits.dashboardPaths),
+		pathCount: paths.length,
 		nodes,
 		modes,
 		...connectionsOf(members, incidents),
-		partitions,
+		partitions: claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null)),
 	};
+}
+
+function nextProof({ deadlines, provingPeriod }: MinerSummary, epoch: number): NextProof | null {
+	const coming = deadlines
+		.filter(({ duePartitions }) => duePartitions > 0)
+		.map(({ index, close, duePartitions, provenPartitions }) => ({
+			deadline: index,
+			close: duePartitions > provenPartitions && close > epoch ? close : close + provingPeriod,
+		}));
+	return coming.filter(({ close }) => close > epoch).sort((a, b) => a.close - b.close)[0] ?? null;
 }
 
 function barOf(row: ClaimRow, takenFrom: string | null): PartitionBar {

@@ -49,6 +49,7 @@ export async function startDashboard(
 			funds: latestFunds(node.values),
 			takeovers,
 		}),
+		summaries: () => health.summaries(),
 		deadline: (miner, index) => readDeadline(health, chooseMiner(minerIds(node.roster()), miner), index),
 		history: (sinceWallMs) => history.report({ sinceWallMs }),
 		blocks: monitors.blocks,

@@ -3,7 +3,7 @@ import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import type { Connection } from '../../control/connections.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { duration } from './format.ts';
+import { count, duration } from './format.ts';
 import { card, table, tag, useFirst } from './parts.ts';
 
 const CALLERS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
@@ -16,7 +16,8 @@ export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
 		State: stateTag,
 		Caller: ({ caller }) => CALLERS[caller],
 		Adapter: ({ name }) => name,
-		Miners: ({ miners }) => miners?.join(', ') ?? 'any',
+		Miners: ({ miners }) =>
+			miners === null ? 'any' : miners.length > 3 ? count(miners.length, 'miner') : miners.join(', '),
 		Proofs: ({ window, winning }) => [window ? 'WindowPoSt' : [], winning ? 'WinningPoSt' : []].flat().join(', '),
 		'Last request': ({ lastRequestWallMs: last }) =>
 			last === null ? 'none since the start' : `${duration(wallMs - last)} ago`,

@@ -1,12 +1,12 @@
-/** One timeline per miner. It starts at the open deadline, and a bar's height shows the number of sectors. */
+/** A miner's timeline. It starts at the open deadline, and a bar's height shows the number of sectors. */
 import { html } from 'htm/preact';
-import type { VNode } from 'preact';
+import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
 import type { DeadlineSummary, MinerSummary } from '../../../monitoring/health/api.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { DeadlineDetail } from './deadline-detail.ts';
 import { count, duration, number, size } from './format.ts';
-import { card, empty, useFirst } from './parts.ts';
+import { card, empty } from './parts.ts';
 
 const LEGEND = {
 	ok: 'proven',
@@ -16,25 +16,26 @@ const LEGEND = {
 	critical: 'faulty or at risk',
 };
 
-export function Deadlines({ miners, verdicts, epoch, epochMs }: Snapshot): VNode {
-	const hasTrouble = ({ atRisk, faulty }: MinerSummary): number => Math.sign(atRisk + faulty);
-	const [shown, more] = useFirst(
-		miners.toSorted((a, b) => hasTrouble(b) - hasTrouble(a)),
-		4,
-	);
-	if (miners.length === 0) {
+/** With several miners, the fleet table leads to the timelines. */
+export function Deadlines({ miners, verdicts, epoch, epochMs }: Snapshot): VNode | null {
+	const [miner] = miners;
+	if (miner === undefined) {
 		const text = 'Deadlines and storage coverage appear when a chain node has read a miner.';
 		const advice = verdicts.some(({ requestsOnly }) => requestsOnly)
 			? ' To add one, see docs/adapters.md#without-a-full-node.'
 			: '';
 		return card('Deadlines', null, empty(text + advice));
 	}
-	const legend = Object.entries(LEGEND).map(([tone, text]) => html`<span class="key ${tone}">${text}</span>`);
-	const rows = shown.map((miner) => html`<${Timeline} key=${miner.miner} ...${{ miner, epoch, epochMs }} />`);
-	return card('Deadlines', ['Click a deadline for its partitions', legend], [rows, more]);
+	if (verdicts.length > 1) return null;
+	return card('Deadlines', legend(), html`<${Timeline} ...${{ miner, epoch, epochMs }} />`);
 }
 
-function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: number; epochMs: number }): VNode {
+export function legend(): ComponentChildren {
+	const keys = Object.entries(LEGEND).map(([tone, text]) => html`<span class="key ${tone}">${text}</span>`);
+	return ['Click a deadline for its partitions', keys];
+}
+
+export function Timeline({ miner, epoch, epochMs }: { miner: MinerSummary; epoch: number; epochMs: number }): VNode {
 	const [chosen, choose] = useState<number | null>(null);
 	const [opened, open] = useState<number | null>(null);
 	const deadlines = miner.deadlines.toSorted((a, b) => a.open - b.open);

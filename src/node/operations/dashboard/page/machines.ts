@@ -1,11 +1,15 @@
 /** The members, and the copies of each miner's sectors that they store. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
 import type { MinerSummary } from '../../../monitoring/health/api.ts';
+import type { FleetPath } from '../../../monitoring/health/fleet-paths.ts';
 import type { Snapshot } from '../snapshot.ts';
-import { count, duration, number, size } from './format.ts';
-import { card, empty, table, tag, useFirst } from './parts.ts';
+import { count, duration, number, size, sum } from './format.ts';
+import { card, empty, moreButton, table, tag, useFirst } from './parts.ts';
+import { usePoll } from './poll.ts';
 
+const PATHS_REFRESH_MS = 10_000;
 const TONES = { up: 'ok', draining: 'warning', down: 'critical' };
 
 export function Nodes({ nodes, notifiers }: Snapshot): VNode {
@@ -37,37 +41,45 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 	return card('Nodes', alerts, [rows, more]);
 }
 
-export function Storage({ miners }: Snapshot): VNode | null {
-	const paths = miners.flatMap(({ miner, paths, lostWith }) => paths.map((path) => ({ ...path, miner, lostWith })));
-	const [shown, more] = useFirst(
-		paths.sort((a, b) => Number(a.problem === null) - Number(b.problem === null)),
-		8,
-	);
+export function Storage({ miners, paths, pathCount }: Snapshot): VNode | null {
+	const [isOpen, setOpen] = useState(false);
 	if (miners.length === 0) return null;
-	const rows = table('Storage paths', shown, {
-		Node: ({ node }) => html`<b>${node}</b>`,
-		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', 'unavailable')),
-		Miner: ({ miner }) => miner,
-		Path: ({ path }) => path,
-		Sectors: ({ sectors }) => number(sectors),
-		'Read time': ({ speed }) => speed && `${number(speed.readMs)} ms`,
-		'Lost if the node fails': ({ node, lostWith }) => number(Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0),
-	});
+	const rows = isOpen ? html`<${AllPaths} first=${paths} miners=${miners} />` : pathTable(paths, miners);
 	return card('Storage coverage', null, [
-		miners.map(copies),
-		paths.length === 0 ? empty('No storage node reports a path.') : rows,
-		more,
+		copies(miners),
+		pathCount === 0 ? empty('No storage node reports a path with sectors.') : rows,
+		pathCount > paths.length && moreButton(pathCount, isOpen, setOpen),
 	]);
 }
 
-function copies({ miner, live, oneHolder, noHolder }: MinerSummary): VNode {
+function AllPaths({ first, miners }: { first: readonly FleetPath[]; miners: readonly MinerSummary[] }): VNode {
+	return pathTable(usePoll<FleetPath[]>('api/paths', PATHS_REFRESH_MS).data ?? first, miners);
+}
+
+export function pathTable(paths: readonly FleetPath[], miners: readonly MinerSummary[]): VNode {
+	return table('Storage paths', paths, {
+		Node: ({ node }) => html`<b>${node}</b>`,
+		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', 'unavailable')),
+		Miners: (path) => (path.miners.length > 2 ? count(path.miners.length, 'miner') : path.miners.join(', ') || null),
+		Path: ({ path }) => path,
+		Sectors: ({ sectors }) => number(sectors),
+		'Read time': ({ speed }) => speed && `${number(speed.readMs)} ms`,
+		'Lost if the node fails': ({ node }) =>
+			number(sum(miners, ({ lostWith }) => (Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0))),
+	});
+}
+
+/** One bar for the sectors of all these miners. */
+export function copies(miners: readonly MinerSummary[]): VNode {
+	const total = (key: 'live' | 'oneHolder' | 'noHolder'): number => sum(miners, (miner) => miner[key]);
+	const name = miners.length === 1 ? miners[0]?.miner : count(miners.length, 'miner');
 	const shares = [
-		{ tone: 'ok', sectors: live - oneHolder - noHolder, label: 'several copies' },
-		{ tone: 'upcoming', sectors: oneHolder, label: 'one copy' },
-		{ tone: 'critical', sectors: noHolder, label: 'no readable copy' },
+		{ tone: 'ok', sectors: total('live') - total('oneHolder') - total('noHolder'), label: 'several copies' },
+		{ tone: 'upcoming', sectors: total('oneHolder'), label: 'one copy' },
+		{ tone: 'critical', sectors: total('noHolder'), label: 'no readable copy' },
 	].filter(({ sectors }) => sectors > 0);
 	return html`<div class="heading">
-			<h3>${miner} <small>${count(live, 'sector')}</small></h3>
+			<h3>${name} <small>${count(total('live'), 'sector')}</small></h3>
 			<div class="aside">${shares.map(({ tone, sectors, label }) => html`<span class="key ${tone}">${number(sectors)} with ${label}</span>`)}</div>
 		</div>
 		<div class="track copies">${shares.map(({ tone, sectors }) => html`<i class=${tone} style=${{ flexGrow: sectors }} />`)}</div>`;

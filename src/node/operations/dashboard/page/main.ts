@@ -8,6 +8,7 @@ import { Alarms } from './alarms.ts';
 import { Blocks } from './blocks.ts';
 import { Adapters, FullNodes } from './connections.ts';
 import { Deadlines } from './deadlines.ts';
+import { Fleet } from './fleet.ts';
 import { number } from './format.ts';
 import { Nodes, Storage } from './machines.ts';
 import { Miners } from './miners.ts';
@@ -36,7 +37,7 @@ function Page(): VNode {
 		</header>
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
-			${data && [Miners, Alarms, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
+			${data && [Miners, Alarms, Fleet, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
 			${data && html`<${Plots} theme=${theme} /><${Blocks} theme=${theme} />`}
 		</main>`;
 }

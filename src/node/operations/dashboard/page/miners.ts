@@ -1,12 +1,12 @@
-/** Each miner's verdict, mode, power and funds. */
+/** A miner's verdict, mode, power and funds. */
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
-import type { Verdict } from '../../../monitoring/verdict/api.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { count, duration, number, size } from './format.ts';
-import { card, tag, useFirst, withCode } from './parts.ts';
+import { card, tag, withCode } from './parts.ts';
 
-/** Worst first. */
+export type ShownVerdict = Snapshot['verdicts'][number];
+
 const TONES = { 'at-risk': 'critical', unknown: 'unknown', safe: 'ok' };
 const MODES = {
 	watch: 'proves on request',
@@ -16,17 +16,17 @@ const MODES = {
 };
 const YEAR_DAYS = 365;
 
+/** With several miners, the fleet table replaces this card. */
 export function Miners(snapshot: Snapshot): VNode | null {
-	const rank = ({ state }: Verdict): number => Object.keys(TONES).indexOf(state);
-	const [shown, more] = useFirst(
-		snapshot.verdicts.toSorted((a, b) => rank(a) - rank(b)),
-		4,
-	);
-	if (shown.length === 0) return null;
-	return card('Miners', null, html`<ul>${shown.map((verdict) => row(verdict, snapshot))}</ul>${more}`);
+	const [only, ...others] = snapshot.verdicts;
+	return only === undefined || others.length > 0 ? null : card('Miners', null, minerFacts(only, snapshot));
 }
 
-function row(verdict: Verdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
+export function verdictTag({ state, requestsOnly }: ShownVerdict): VNode {
+	return tag(TONES[state], state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' '));
+}
+
+export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
 	const { miner, state, reason, advice, powerBytes, leftMs, evidenceAgeMs, requestsOnly } = verdict;
 	const summary = miners.find((one) => one.miner === miner);
 	const sender = funds.find((one) => one.miner === miner);
@@ -36,8 +36,8 @@ function row(verdict: Verdict, { miners, funds, modes, verdict: banner }: Snapsh
 		leftMs === null ? [] : `${duration(leftMs)} left`,
 	].flat();
 	const adjusted = summary?.qualityAdjustedBytes;
-	return html`<li key=${miner} class="miner" aria-label=${miner}>
-		<h3>${miner} ${tag(TONES[state], state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' '))}</h3>
+	return html`<div class="miner">
+		<h3>${miner} ${verdictTag(verdict)}</h3>
 		<div>
 			${stakes.length > 0 && html`<p><b>${stakes.join(', ')}</b></p>`}
 			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
@@ -49,10 +49,10 @@ function row(verdict: Verdict, { miners, funds, modes, verdict: banner }: Snapsh
 			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
 			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
 		</dl>
-	</li>`;
+	</div>`;
 }
 
-function daysText(days: number | null): string | null {
+export function daysText(days: number | null): string | null {
 	if (days === null) return null;
 	return days > YEAR_DAYS ? 'over a year' : count(days < 10 ? days : Math.floor(days), 'day');
 }

@@ -20,15 +20,7 @@ export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Sna
 
 function figures({ miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
 	const [next] = miners
-		.flatMap(({ miner, deadlines, provingPeriod }) =>
-			deadlines.map(({ index, close, duePartitions, provenPartitions }) => ({
-				miner,
-				index,
-				duePartitions,
-				close: duePartitions > provenPartitions && close > epoch ? close : close + provingPeriod,
-			})),
-		)
-		.filter(({ duePartitions, close }) => duePartitions > 0 && close > epoch)
+		.flatMap(({ miner, next }) => (next === null ? [] : { miner, ...next }))
 		.sort((a, b) => a.close - b.close);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const power = size(sum(miners, ({ active, sectorSize }) => active * sectorSize));
@@ -49,7 +41,7 @@ function figures({ miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: 
 		figure(
 			'Next proof due in',
 			next && duration((next.close - epoch) * epochMs),
-			next && `${next.miner} deadline ${next.index}`,
+			next && `${next.miner} deadline ${next.deadline}`,
 		),
 	];
 	return html`<dl>

@@ -34,8 +34,11 @@ export function table<T>(
 export function useFirst<T>(items: readonly T[], first: number): readonly [readonly T[], VNode | null] {
 	const [isOpen, setOpen] = useState(false);
 	if (items.length <= first) return [items, null];
-	const button = html`<button class="more" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>
-		${isOpen ? 'Show fewer' : `Show all ${items.length}`}
+	return [isOpen ? items : items.slice(0, first), moreButton(items.length, isOpen, setOpen)];
+}
+
+export function moreButton(total: number, isOpen: boolean, setOpen: (isOpen: boolean) => void): VNode {
+	return html`<button class="more" aria-expanded=${isOpen} onClick=${() => setOpen(!isOpen)}>
+		${isOpen ? 'Show fewer' : `Show all ${total}`}
 	</button>`;
-	return [isOpen ? items : items.slice(0, first), button];
 }

@@ -1,0 +1,127 @@
+/** A sortable table of all miners. A row opens the miner's verdict, deadlines and storage. */
+import { html } from 'htm/preact';
+import type { ComponentChildren, VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { MinerSummary } from '../../../monitoring/health/api.ts';
+import type { FleetPath } from '../../../monitoring/health/fleet-paths.ts';
+import type { Snapshot } from '../snapshot.ts';
+import { legend, Timeline } from './deadlines.ts';
+import { duration, number, size } from './format.ts';
+import { copies, pathTable } from './machines.ts';
+import { daysText, minerFacts, type ShownVerdict, verdictTag } from './miners.ts';
+import { card, empty, tag, useFirst } from './parts.ts';
+import { usePoll } from './poll.ts';
+
+interface Row {
+	readonly verdict: ShownVerdict;
+	readonly summary: Snapshot['miners'][number] | undefined;
+	readonly mode: string | undefined;
+	readonly daysLeft: number | undefined;
+	readonly nextMs: number | undefined;
+}
+
+interface Column {
+	/** A row without a value comes last in both directions. */
+	readonly value: (row: Row) => number | string | undefined;
+	readonly cell: (row: Row) => ComponentChildren;
+	/** The first click puts the largest value first. */
+	readonly isDescending?: true;
+}
+
+const REFRESH_MS = 3_000;
+const STATES = ['at-risk', 'unknown', 'safe'];
+
+function figure(value: (row: Row) => number | undefined, show: (value: number) => ComponentChildren): Column {
+	return { value, cell: (row) => (value(row) === undefined ? null : show(value(row) as number)) };
+}
+
+function trouble(tone: string, value: (row: Row) => number | undefined): Column {
+	return { ...figure(value, (count) => (count === 0 ? '0' : tag(tone, number(count)))), isDescending: true };
+}
+
+const COLUMNS = {
+	Miner: { value: ({ verdict }) => Number(verdict.miner.slice(2)), cell: ({ verdict }) => verdict.miner },
+	// A miner without sectors needs no attention. Of equal states, one with an alarm comes first.
+	Verdict: {
+		value: ({ verdict: { state, cause, alarms } }) =>
+			2 * STATES.indexOf(cause === 'no-sectors' ? 'safe' : state) + Number(alarms === 0),
+		cell: ({ verdict }) => verdictTag(verdict),
+	},
+	'Time left': figure(({ verdict }) => verdict.leftMs ?? undefined, duration),
+	Alarms: trouble('warning', ({ verdict }) => verdict.alarms),
+	Mode: { value: ({ mode }) => mode, cell: ({ mode }) => mode },
+	'Raw power': { ...figure(({ summary }) => summary && summary.active * summary.sectorSize, size), isDescending: true },
+	'At risk': trouble('critical', ({ summary }) => summary?.atRisk),
+	Faulty: trouble('critical', ({ summary }) => summary?.faulty),
+	'Next proof due': figure(({ nextMs }) => nextMs, duration),
+	'Sender pays for': figure(({ daysLeft }) => daysLeft, daysText),
+} satisfies Record<string, Column>;
+type Title = keyof typeof COLUMNS;
+
+export function Fleet(snapshot: Snapshot): VNode | null {
+	const [order, setOrder] = useState<{ by: Title; sign: number }>({ by: 'Verdict', sign: 1 });
+	const [opened, open] = useState<string | null>(null);
+	const sorted = rowsOf(snapshot).sort(
+		(a, b) => compare(order.by, order.sign, a, b) || compare('Time left', 1, a, b) || compare('Miner', 1, a, b),
+	);
+	const [shown, more] = useFirst(sorted, 50);
+	if (sorted.length < 2) return null;
+	const columns = Object.entries(COLUMNS) as [Title, Column][];
+	const heads = columns.map(([by, { isDescending }]) => {
+		const direction = by !== order.by ? undefined : order.sign > 0 ? 'ascending' : 'descending';
+		const sign = by === order.by ? -order.sign : isDescending ? -1 : 1;
+		return html`<th scope="col" aria-sort=${direction}><button onClick=${() => setOrder({ by, sign })}>${by}</button></th>`;
+	});
+	const rows = shown.flatMap((row) => {
+		const { miner } = row.verdict;
+		const isOpen = miner === opened;
+		const line = html`<tr key=${miner}>
+			<td><button aria-expanded=${isOpen} onClick=${() => open(isOpen ? null : miner)}>${miner}</button></td>
+			${columns.slice(1).map(([, { cell }]) => html`<td>${cell(row) ?? '–'}</td>`)}
+		</tr>`;
+		return isOpen
+			? [line, html`<tr key="detail"><td colspan=${columns.length}>${detail(row, snapshot)}</td></tr>`]
+			: line;
+	});
+	const table = html`<div class="scroll fleet" tabindex="0" role="group" aria-label="Fleet table"><table>
+		<thead><tr>${heads}</tr></thead><tbody>${rows}</tbody>
+	</table></div>`;
+	return card('Miners', 'Click a title to sort, or a miner for its deadlines and storage', [table, more]);
+}
+
+function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): Row[] {
+	return verdicts.map((verdict) => {
+		const isOwn = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
+		const [summary, mode] = [miners.find(isOwn), modes.find(isOwn)];
+		return {
+			verdict,
+			summary,
+			mode: verdict.requestsOnly ? 'on request' : mode?.known ? mode.mode : undefined,
+			daysLeft: funds.find(isOwn)?.daysLeft ?? undefined,
+			nextMs: summary?.next ? (summary.next.close - epoch) * epochMs : undefined,
+		};
+	});
+}
+
+function compare(title: Title, sign: number, a: Row, b: Row): number {
+	const [first, second] = [COLUMNS[title].value(a), COLUMNS[title].value(b)];
+	if (first === undefined || second === undefined) return Number(first === undefined) - Number(second === undefined);
+	return sign * (Number(first > second) - Number(first < second));
+}
+
+function detail({ verdict, summary }: Row, snapshot: Snapshot): VNode {
+	const { epoch, epochMs } = snapshot;
+	return html`<section class="opened" aria-label=${verdict.miner}>
+		${minerFacts(verdict, snapshot)}
+		${summary && html`<${Sectors} key=${summary.minerId} ...${{ id: summary.minerId, epoch, epochMs }} />`}
+	</section>`;
+}
+
+function Sectors({ id, epoch, epochMs }: { id: number; epoch: number; epochMs: number }): VNode {
+	const { state, data: miner } = usePoll<MinerSummary & { paths: readonly FleetPath[] }>(`api/miner/${id}`, REFRESH_MS);
+	const [paths, more] = useFirst<FleetPath>(miner?.paths ?? [], 4);
+	if (miner === undefined) return empty(state === 'loading' ? 'Loading.' : 'The node does not answer.');
+	return html`<${Timeline} ...${{ miner, epoch, epochMs }} />
+		<div class="aside">${legend()}</div>
+		${copies([miner])}${paths.length > 0 && pathTable(paths, [miner])}${more}`;
+}
