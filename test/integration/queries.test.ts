@@ -134,6 +134,7 @@ const TABLE = {
 	miner: [MEMBERS, () => ({ miner, fresh: false })],
 	operator: [MEMBERS, () => signCommand(operatorKey, RESET_CLAIMS, { subject: '', value: [], version: ++version })],
 	'parameter-list': [MEMBERS, () => null],
+	faults: [MEMBERS, () => ({ miner })],
 	partitions: [MEMBERS, () => ({ miner, deadline: 0 })],
 	'store-stalled': [MEMBERS, () => incident],
 	prechecks: [['chain'], () => miner],
@@ -243,6 +244,7 @@ test('a malformed response causes no internal error in the command or poll that 
 	});
 	const commands = Object.entries({
 		'/miners': {},
+		'/faults': {},
 		'/partitions': { deadline: 0 },
 		'/sectors/locate': { sectors: [1] },
 		'/sectors/select': { filter: 'one-holder' },

@@ -1,14 +1,15 @@
 /** `deadlines` and `faults`. */
 
+import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
+import type { MinerSummary } from '../../node/monitoring/health/api.ts';
+import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
 import { mapAtMost } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';
 import {
-	type FaultRow,
 	renderDeadline,
 	renderDeadlines,
 	renderFaults,
@@ -67,15 +68,8 @@ export async function faults(options: ReportOptions): Promise<void> {
 	if (!options.json && isBrief(options, report.miners.length)) {
 		return printText(renderFleetFaults(report.miners, report.epochMs));
 	}
-	const affected = report.miners.flatMap((summary) =>
-		summary.deadlines.filter(({ faulty }) => faulty > 0).map(({ index }) => ({ summary, deadline: index })),
-	);
-	const found = await mapAtMost(limits.reportRequests, affected, async ({ summary: { miner, minerId }, deadline }) =>
-		(await partitionsOf(node, minerId, deadline)).flatMap(({ partition, faulty, recovering }): FaultRow[] =>
-			faulty.length === 0 ? [] : [{ miner, deadline, partition, sectors: faulty, recovering }],
-		),
-	);
-	const rows = found.flat();
+	const affected = report.miners.filter(({ faulty }) => faulty > 0);
+	const rows = (await mapAtMost(limits.reportRequests, affected, (summary) => faultsOf(node, summary))).flat();
 	const miners = report.miners.map(({ miner, epoch, live, faulty, recovering, sectorSize }) => ({
 		miner,
 		epoch,
@@ -87,6 +81,25 @@ export async function faults(options: ReportOptions): Promise<void> {
 	printResult(options.json, { ...report, miners, faults: rows }, () =>
 		report.miners.map((miner) => renderFaults(miner, rows, report.epochMs)).join('\n\n'),
 	);
+}
+
+async function faultsOf(
+	node: ControlClient,
+	{ miner, minerId, deadlines }: MinerSummary,
+): Promise<readonly FaultRow[]> {
+	try {
+		return (await node.post<{ faults: FaultRow[] }>('/faults', { miner: minerId }, limits.computeStartMs)).faults;
+	} catch (error) {
+		if (!isPosterError(error, 'control-not-found', 'chain-no-node')) throw error;
+	}
+	// A node before release 0.6 answers only for one deadline at a time.
+	const rows: FaultRow[] = [];
+	for (const { index: deadline } of deadlines.filter(({ faulty }) => faulty > 0)) {
+		for (const { partition, faulty, recovering } of await partitionsOf(node, minerId, deadline)) {
+			if (faulty.length > 0) rows.push({ miner, deadline, partition, sectors: faulty, recovering });
+		}
+	}
+	return rows;
 }
 
 async function partitionsOf(node: ControlClient, miner: number, deadline: number): Promise<readonly PartitionRow[]> {

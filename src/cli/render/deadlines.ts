@@ -1,18 +1,10 @@
 /** The tables of `deadlines` and `faults`. */
 import { countOf, duration, powerText } from '../../domain/text.ts';
 import type { DeadlineSummary, MinerSummary } from '../../node/monitoring/health/api.ts';
-import type { PartitionRow } from '../../node/monitoring/health/reports.ts';
+import type { FaultRow, PartitionRow } from '../../node/monitoring/health/reports.ts';
 import { rangesText } from '../../node/monitoring/health/text.ts';
 import { DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
-
-export interface FaultRow {
-	readonly miner: string;
-	readonly deadline: number;
-	readonly partition: number;
-	readonly sectors: readonly number[];
-	readonly recovering: readonly number[];
-}
 
 export function numberColumn<Row>(title: string, value: (row: Row) => number | null): Column<Row> {
 	return { title, align: 'right', cell: (row) => String(value(row) ?? '-') };

@@ -7,6 +7,7 @@ import type { Alarm, AlarmCode, ItemFilter, View } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import type { Code } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import { inTurns } from '../../../domain/turns.ts';
 
 /** Both raise `deadline-missed`, for different partitions. */
 export type NodeAlarmCode = Exclude<Code, AlarmCode> | 'deadline-missed';
@@ -54,13 +55,17 @@ export class NodeAlarms {
 		this.#listener.alarmCleared(code, subject);
 	}
 
-	/** Raises `code` for the given subjects and clears it for all others. */
+	/** Raises `code` for the given subjects and clears it for all others. Beyond the limit, the miners take turns. */
 	replace(code: NodeAlarmCode, bySubject: ReadonlyMap<string, AlarmFacts>): void {
+		const kept =
+			bySubject.size <= limits.alarms
+				? bySubject
+				: new Map(inTurns([...bySubject], ([, facts]) => facts['miner']).slice(0, limits.alarms));
 		for (const subject of this.#active.get(code)?.keys() ?? []) {
-			if (!bySubject.has(subject)) this.clear(code, subject);
+			if (!kept.has(subject)) this.clear(code, subject);
 		}
-		for (const [subject, facts] of bySubject) this.raise(code, subject, facts);
-		this.#omitted.set(code, Math.max(0, bySubject.size - limits.alarms));
+		for (const [subject, facts] of kept) this.raise(code, subject, facts);
+		this.#omitted.set(code, bySubject.size - kept.size);
 	}
 
 	/** The first alarm of a code that exceeds the limit has the fact `omitted`. */

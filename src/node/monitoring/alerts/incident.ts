@@ -6,6 +6,7 @@ import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import { coarseDuration, countOf } from '../../../domain/text.ts';
+import { inTurns } from '../../../domain/turns.ts';
 import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 
 const clean = (text: string): string => safeText(text).slice(0, limits.incidentTextChars).toWellFormed();
@@ -169,13 +170,13 @@ export function mergeIncidents(reports: readonly Incident[]): Incident[] {
 }
 
 /**
- * Shortens a list with `cut`, which keeps a prefix. The codes take turns, so that a flood of one alarm hides no other.
+ * Shortens a list with `cut`, which keeps a prefix. The codes and the miners take turns, so that a flood hides no other fault.
  * The first incident of each code counts those that are left out.
  */
 export function fairShare(incidents: readonly Incident[], cut: (all: Incident[]) => readonly Incident[]): Incident[] {
 	const byCode = Map.groupBy(incidents, ({ code }) => code);
-	const turns = [...byCode.values()].flatMap((all) => all.map((incident, turn) => ({ incident, turn })));
-	const kept = new Set(cut(turns.sort((a, b) => a.turn - b.turn).map(({ incident }) => incident)));
+	const byMiner = [...byCode.values()].flatMap((all) => inTurns(all, ({ miners }) => miners?.join()));
+	const kept = new Set(cut(inTurns(byMiner, ({ code }) => code)));
 	return incidents.flatMap((incident) => {
 		if (!kept.has(incident)) return [];
 		const all = byCode.get(incident.code) ?? [];

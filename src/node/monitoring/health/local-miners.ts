@@ -7,7 +7,7 @@ import { locateSector, selectSectors } from './coverage.ts';
 import type { FullNodeWatch } from './full-node-watch.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
 import { explainUnseen, type HealthAlarm } from './sector-alarms.ts';
-import { COMMITMENTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
+import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export class LocalMiners {
 	readonly fullNode: FullNodeWatch;
@@ -25,6 +25,13 @@ export class LocalMiners {
 			return { summary, epochMs: ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
 		});
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
+		queries.handle(FAULTS, async ({ miner }) =>
+			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>
+				partitions.flatMap(({ faulty, recovering }, partition) =>
+					faulty.size === 0 ? [] : { deadline, partition, faulty, recovering },
+				),
+			),
+		);
 		queries.handle(COMMITMENTS, (request) => this.commitments(request));
 		queries.handle(LOCATE, async ({ miner, sectors }) => {
 			const { state } = await this.#latest(miner);

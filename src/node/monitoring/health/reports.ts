@@ -10,7 +10,7 @@ import { mapAtMost } from '../../../ports/semaphore.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
-import { LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
+import { FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export interface MinersReport {
 	/** As the chain node measures it. */
@@ -25,6 +25,14 @@ export interface MinersReport {
 export interface PartitionRow extends Readonly<Record<keyof PartitionState, readonly number[]>> {
 	readonly partition: number;
 	readonly proven: boolean;
+}
+
+export interface FaultRow {
+	readonly miner: string;
+	readonly deadline: number;
+	readonly partition: number;
+	readonly sectors: readonly number[];
+	readonly recovering: readonly number[];
 }
 
 type PartitionCounts = Readonly<Record<'partition' | 'live' | 'active' | 'faulty' | 'recovering' | 'bad', number>>;
@@ -126,6 +134,16 @@ export async function readPartitions(
 			recovering: [...recovering],
 		}),
 	);
+}
+
+export async function readFaults(health: HealthMonitor, miner: ActorId): Promise<readonly FaultRow[]> {
+	return (await health.ask(FAULTS, { miner })).map(({ deadline, partition, faulty, recovering }) => ({
+		miner: minerAddress(miner),
+		deadline,
+		partition,
+		sectors: [...faulty],
+		recovering: [...recovering],
+	}));
 }
 
 /** A deadline's partitions and its bad sectors, from the chain node's last report. It reads no disk. */

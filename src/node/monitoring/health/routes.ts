@@ -17,6 +17,7 @@ import {
 	type CheckReport,
 	checkDeadline,
 	chooseMiner,
+	readFaults,
 	readMiners,
 	readPartitions,
 	type SectorFilter,
@@ -52,6 +53,9 @@ export function healthRoutes(
 			partitions: await readPartitions(health, miner, body.deadline),
 		});
 	});
+	routes.post('/faults', async (context) =>
+		context.json({ faults: await readFaults(health, minerOf((await readJson(context, MinerBody)).miner)) }),
+	);
 	routes.post('/sectors/locate', async (context) => {
 		const { miner, sectors } = await readJson(context, LocateBody);
 		return context.json({ sectors: await health.ask(LOCATE, { miner: minerOf(miner), sectors }) });

@@ -89,6 +89,17 @@ export const PARTITIONS = query(
 	),
 );
 
+/** The partitions that have faulty sectors. Releases before 0.6 do not answer it. */
+export const FAULTS = query(
+	'faults',
+	'members',
+	z.object({ miner }),
+	list(
+		z.object({ deadline: count, partition: count, faulty: partitionSet, recovering: partitionSet }),
+		limits.queryItems,
+	),
+);
+
 /** The commitments of at most one partition's sectors, and where each sector was last seen. */
 export const COMMITMENTS = query(
 	'commitments',

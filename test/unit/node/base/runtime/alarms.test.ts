@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 
 const facts = { reason: 'broken', advice: 'Fix it.' };
@@ -31,4 +32,19 @@ test('a flood of one code is bounded and does not hide another code', () => {
 	alarms.raise('chain-permission', 'a', facts);
 	assert.equal(alarms.list().length, limits.alarms + 1);
 	assert.equal(changes.at(-1), '+chain-permission a');
+});
+
+test('beyond the limit every miner keeps an alarm, and the first one counts the rest', () => {
+	const alarms = new NodeAlarms({ alarm() {}, alarmCleared() {} });
+	const risks = (length) =>
+		new Map(Array.from({ length }, (_, i) => [`path-${i}`, { miner: `f0${Math.floor(i / 32)}` }]));
+	alarms.replace('sectors-at-risk', risks(limits.alarms));
+	alarms.replace('sectors-at-risk', risks(40 * 32));
+	assert.equal(new Set(alarms.list().map(({ facts }) => facts.miner)).size, 40);
+	assert.deepEqual(
+		alarms.list().flatMap(({ facts }) => facts.omitted ?? []),
+		[40 * 32 - limits.alarms],
+	);
+	alarms.replace('sectors-at-risk', risks(3));
+	assert.ok(alarms.list().every(({ facts }) => facts.omitted === undefined));
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { FullNodeWatch } from '../../../../../src/node/monitoring/health/full-node-watch.ts';
-import { readDeadline } from '../../../../../src/node/monitoring/health/reports.ts';
+import { readDeadline, readFaults } from '../../../../../src/node/monitoring/health/reports.ts';
 import { LOCATE, SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 
@@ -93,6 +93,14 @@ test('faults from before the start are reported, and are not at risk a second ti
 	const alarms = await world.pass(10);
 	assert.equal(alarms.length, 1);
 	assert.partialDeepStrictEqual(alarms, [{ code: 'sectors-faulty', facts: { sectors: '2-3', epochsLeft: 2860 } }]);
+});
+
+test('one query returns the faulty sectors of all deadlines', async () => {
+	const world = healthWorld({ 1: [partition([1]), partition([2, 3], [3])], 5: [partition([4], [4])] });
+	assert.deepEqual(await readFaults(world.onProver, MINER), [
+		{ miner: `f0${MINER}`, deadline: 1, partition: 1, sectors: [3], recovering: [] },
+		{ miner: `f0${MINER}`, deadline: 5, partition: 0, sectors: [4], recovering: [] },
+	]);
 });
 
 test('in watch mode the other system declares recoveries, and a mesh without storage misses no copy', async () => {
