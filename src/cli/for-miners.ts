@@ -1,10 +1,12 @@
 /** Runs a command for one, several or all miners. */
+
 import { actorIdOfAddress, minerAddress } from '../codec/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { minersText } from '../domain/miner-list.ts';
 import { chooseMiner } from '../node/monitoring/health/reports.ts';
 import type { ModeRow } from '../node/proving/modes/miner-modes.ts';
+import { mapAtOnce } from '../ports/semaphore.ts';
 import type { ControlClient } from './control-client.ts';
 import { EXIT, errorJson, usageError } from './exit.ts';
 import { type CommonOptions, printResult } from './output.ts';
@@ -78,17 +80,6 @@ export async function forMiners<T>(
 		].join('\n'),
 	);
 	if (failed.length > 0 || results.length === 0) process.exitCode = EXIT.failed;
-	return results;
-}
-
-/** Keeps the order of `items`. */
-export async function mapAtOnce<T, R>(items: readonly T[], atOnce: number, run: (item: T) => Promise<R>): Promise<R[]> {
-	const results: R[] = [];
-	const queue = items.entries();
-	const work = async (): Promise<void> => {
-		for (const [index, item] of queue) results[index] = await run(item);
-	};
-	await Promise.all(Array.from({ length: atOnce }, work));
 	return results;
 }
 

@@ -40,20 +40,13 @@ export class Semaphore {
 	}
 }
 
-/** As `Promise.all` over `items.map(run)`, with at most `count` calls running. No call starts after a failure. */
-export async function mapAtMost<Item, Result>(
-	count: number,
-	items: readonly Item[],
-	run: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-	const results: Result[] = [];
-	// The workers share one generator, which ends for all of them when one throws.
-	const queue = (function* () {
-		yield* items.entries();
-	})();
+/** Runs at most `atOnce` calls at a time, and keeps the order of `items`. */
+export async function mapAtOnce<T, R>(items: readonly T[], atOnce: number, run: (item: T) => Promise<R>): Promise<R[]> {
+	const results: R[] = [];
+	const queue = items.entries();
 	const work = async (): Promise<void> => {
 		for (const [index, item] of queue) results[index] = await run(item);
 	};
-	await Promise.all(Array.from({ length: count }, work));
+	await Promise.all(Array.from({ length: atOnce }, work));
 	return results;
 }

@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
-import { mapAtMost } from '../../ports/semaphore.ts';
+import { mapAtOnce } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';
@@ -48,7 +48,7 @@ export async function deadlines(options: ReportOptions, index: number | undefine
 		printResult(options.json, report, () => report.miners.map((miner) => renderDeadlines(miner, epochMs)).join('\n\n'));
 		return;
 	}
-	const found = await mapAtMost(limits.reportRequests, report.miners, async (summary) => ({
+	const found = await mapAtOnce(report.miners, limits.reportRequests, async (summary) => ({
 		summary,
 		partitions: await partitionsOf(node, summary.minerId, index),
 	}));
@@ -69,7 +69,7 @@ export async function faults(options: ReportOptions): Promise<void> {
 		return printText(renderFleetFaults(report.miners, report.epochMs));
 	}
 	const affected = report.miners.filter(({ faulty }) => faulty > 0);
-	const rows = (await mapAtMost(limits.reportRequests, affected, (summary) => faultsOf(node, summary))).flat();
+	const rows = (await mapAtOnce(affected, limits.reportRequests, (summary) => faultsOf(node, summary))).flat();
 	const miners = report.miners.map(({ miner, epoch, live, faulty, recovering, sectorSize }) => ({
 		miner,
 		epoch,

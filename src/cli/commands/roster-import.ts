@@ -1,4 +1,5 @@
 /** `roster miner import` adds the new miners of other systems' files or of a list, in one roster change. */
+
 import { minerAddress } from '../../codec/address.ts';
 import { expected } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -11,8 +12,8 @@ import { loadConfig } from '../../node/base/config/config.ts';
 import { inOneVersion, withMiner } from '../../node/base/membership/roster-changes.ts';
 import { addModes } from '../../node/proving/modes/first-modes.ts';
 import { checkImport, readImport } from '../../node/setup/discovery/import.ts';
+import { mapAtOnce } from '../../ports/semaphore.ts';
 import { usageError } from '../exit.ts';
-import { mapAtOnce } from '../for-miners.ts';
 import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';
 import { type Edit, editRoster, known } from '../roster-edit.ts';

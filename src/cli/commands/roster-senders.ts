@@ -2,6 +2,7 @@
  * `roster miner senders` gives miners their senders. Each run does what is possible and prints the rest: it creates key
  * files, makes this node their submitter, and puts the addresses that the owners have authorized into the roster.
  */
+
 import { join, resolve } from 'node:path';
 import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -19,9 +20,9 @@ import { connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/p
 import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
 import { ownerSteps, type Tool } from '../../node/setup/senders/owner-steps.ts';
 import { addKeyFolder, keyFolders } from '../../node/setup/senders/submitter-config.ts';
+import { mapAtOnce } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
-import { mapAtOnce } from '../for-miners.ts';
 import { homeFlag } from '../home-flag.ts';
 import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';

@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import type { MinerSummary } from '../../node/monitoring/health/api.ts';
 import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
 import { rangesText } from '../../node/monitoring/health/text.ts';
-import { mapAtMost } from '../../ports/semaphore.ts';
+import { mapAtOnce } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printRemark, printResult } from '../output.ts';
 import { isBrief } from '../render/fleet.ts';
@@ -59,7 +59,7 @@ async function askEach<Answer>(
 	miners: readonly MinerSummary[],
 	ask: (summary: MinerSummary) => Promise<Answer>,
 ): Promise<readonly Answer[]> {
-	const answers = await mapAtMost(limits.reportRequests, miners, (summary) =>
+	const answers = await mapAtOnce(miners, limits.reportRequests, (summary) =>
 		ask(summary).catch((error: unknown) => {
 			if (isPosterError(error, 'locate-refused', 'select-refused')) return error;
 			throw error;

@@ -73,7 +73,9 @@ export class NodeAlarms {
 		return [...this.#active].flatMap(([code, bySubject]) => {
 			const omitted = this.#omitted.get(code);
 			return [...bySubject.values()].map((alarm, index) =>
-				omitted && index === 0 ? { ...alarm, facts: { ...alarm.facts, omitted } } : alarm,
+				omitted && index === 0
+					? { ...alarm, facts: { ...alarm.facts, omitted: omitted + Number(alarm.facts['omitted'] ?? 0) } }
+					: alarm,
 			);
 		});
 	}

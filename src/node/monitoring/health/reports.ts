@@ -6,7 +6,7 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { mapAtMost } from '../../../ports/semaphore.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
@@ -103,7 +103,7 @@ export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefin
 export async function readMiners(health: HealthMonitor, wanted: ActorId | undefined): Promise<MinersReport> {
 	const { members } = health.ports;
 	const miners = wanted === undefined ? members.miners() : [chooseMiner(members.miners(), wanted)];
-	const answers = await mapAtMost(limits.reportRequests, miners, async (miner) => ({
+	const answers = await mapAtOnce(miners, limits.reportRequests, async (miner) => ({
 		miner,
 		read: await health.ask(MINER, { miner, fresh: true }).catch(expected),
 	}));
