@@ -34,8 +34,8 @@ export function incidentsIn(
 }
 
 /**
- * One entry for each cause, with its consequences. With `all`, each consequence has its own line. The causes after the
- * first `most` get one line for each code.
+ * One entry for each cause, with its consequences. With `all`, each consequence has its own line. Only the `most` widest
+ * causes get an entry, and the others one line for each code.
  */
 export function renderIncidents(
 	incidents: readonly Incident[],
@@ -43,6 +43,9 @@ export function renderIncidents(
 	{ all = false, most = Infinity }: { readonly all?: boolean | undefined; readonly most?: number } = {},
 ): readonly string[] {
 	const groups = groupsOf(incidents);
+	if (groups.length > most) {
+		groups.sort((a, b) => severityOf(a).localeCompare(severityOf(b)) || b.consequences.length - a.consequences.length);
+	}
 	const rest = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
 		titleOf(same[0], consequenceText(same.map(({ cause }) => cause))),
 	);

@@ -4,6 +4,7 @@ import { minersText } from '../../domain/miner-list.ts';
 import type { MinerMode } from '../../domain/mode.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, epochText } from '../../domain/text.ts';
+import { groupsOf, severityOf } from '../../node/monitoring/alerts/group.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
@@ -60,8 +61,10 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 		...(report.storeStalledMs === 0 ? [] : [['Store', storeText(report.storeStalledMs)] as const]),
 		['Addresses', report.addresses.join(brief ? ' ' : '\n           ')],
 	];
+	const critical = groupsOf(meshAlarms ?? []).filter((group) => severityOf(group) === 'critical');
+	const most = !brief ? Infinity : critical.length > 1 ? 2 : 1;
 	const alarms = meshAlarms
-		? renderIncidents(incidentsIn(meshAlarms, verdicts, scope), wallMs, { all: scope.all, most: brief ? 1 : Infinity })
+		? renderIncidents(incidentsIn(meshAlarms, verdicts, scope), wallMs, { all: scope.all, most })
 		: renderAlarms(report.alarms);
 	const texts = (lines: readonly Line[]): string[] => lines.map(([name, value]) => `${name.padEnd(11)}${value}`);
 	const rest = brief ? [...alarms, ...texts(facts), DETAIL_HINT] : [...texts(facts), ...alarms];

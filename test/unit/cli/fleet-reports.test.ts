@@ -88,8 +88,10 @@ test("one miner's fault leads the report, and many separate faults do not length
 		fleet.raise(`prover-${i % 36}`, 'sender-blocked', miner, { reason: 'A foreign message waits.' });
 		fleet.raise(`prover-${i % 36}`, 'task-failed', `task-${i}`, { reason: 'It throws.' });
 	}
+	fleet.loseDisk(7);
 	const status = renderStatus(fleet.status(), 0);
 	atMost(40, status);
+	assert.match(status, /Fix: .*give-up/);
 	for (const code of ['fee-debt', 'sender-blocked', 'task-failed'])
 		assert.match(status, new RegExp(`^alarm ${code}`, 'm'));
 });
