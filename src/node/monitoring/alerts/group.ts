@@ -30,7 +30,7 @@ export function severityOf({ cause, consequences }: Group): Severity {
 export function fixOf({ cause, consequences }: Group): string {
 	const fixes = [...new Set([cause, ...consequences].flatMap(({ code, fix }) => (code === cause.code ? fix : [])))];
 	const others = countOf(fixes.length - 1, 'similar alarm');
-	return fixFor(fixes) ?? `${cause.fix} Do the same for ${others}: \`poster-node alerts --all\` prints each fix.`;
+	return fixFor(fixes) ?? `${cause.fix} Do the same for ${others}: \`poster-node alerts show --all\` prints each fix.`;
 }
 
 /** One text that replaces all the fixes. Undefined if they differ in more than the miner of their commands. */
