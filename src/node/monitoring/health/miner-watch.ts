@@ -97,7 +97,10 @@ export class MinerWatch {
 		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
 		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
 		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
-		const all = largest.map((risk) => riskAlarm(situation, risk));
+		const omitted = shown.length - largest.length;
+		const all = largest
+			.map((risk) => riskAlarm(situation, risk))
+			.map((alarm, index) => (index === 0 && omitted > 0 ? { ...alarm, facts: { ...alarm.facts, omitted } } : alarm));
 		this.#riskSince = new Map(
 			all.map(({ subject, isCertain }) => [
 				subject,
