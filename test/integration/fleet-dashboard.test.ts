@@ -50,7 +50,10 @@ test('the fleet table puts attention first, sorts, and leads to each miner', nee
 		['descending', ['f01039', 'f01038', 'f01037']],
 	]) {
 		await page.getByRole('button', { name: 'Miner', exact: true }).click();
-		await page.locator(`[aria-sort=${direction}]`).getByText('Miner').waitFor();
+		await page
+			.locator(`[aria-sort=${String(direction)}]`)
+			.getByText('Miner')
+			.waitFor();
 		assert.deepEqual(await first(), expected);
 	}
 

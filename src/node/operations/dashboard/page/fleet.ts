@@ -70,13 +70,13 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	const heads = columns.map(([by, { isDescending }]) => {
 		const direction = by !== order.by ? undefined : order.sign > 0 ? 'ascending' : 'descending';
 		const sign = by === order.by ? -order.sign : isDescending ? -1 : 1;
-		return html`<th scope="col" aria-sort=${direction}><button onClick=${() => setOrder({ by, sign })}>${by}</button></th>`;
+		return html`<th scope="col" aria-sort=${direction}><button class="plain" onClick=${() => setOrder({ by, sign })}>${by}</button></th>`;
 	});
 	const rows = shown.flatMap((row) => {
 		const { miner } = row.verdict;
 		const isOpen = miner === opened;
 		const line = html`<tr key=${miner}>
-			<td><button aria-expanded=${isOpen} onClick=${() => open(isOpen ? null : miner)}>${miner}</button></td>
+			<td><button class="plain" aria-expanded=${isOpen} onClick=${() => open(isOpen ? null : miner)}>${miner}</button></td>
 			${columns.slice(1).map(([, { cell }]) => html`<td>${cell(row) ?? '–'}</td>`)}
 		</tr>`;
 		return isOpen
