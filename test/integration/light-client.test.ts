@@ -217,3 +217,17 @@ test('slow monitoring leaves room for proving, and a hung call of proving only s
 	assert.equal(started, limits.monitoringCalls);
 	assert.equal(await priority.proving(async () => 'answer'), 'answer');
 });
+
+test("the check of a full node looks up a fleet's keys in turn, and a lost key until it returns", async (t) => {
+	const { devnet, direct, miners, calls } = await fleet(t, 8);
+	const senders = miners.map(({ sender }) => sender);
+	const [check] = direct.checks('write', senders).values();
+	await check();
+	calls.length = 0;
+	devnet.node.setKeyHeld(senders[7], false);
+	for (let i = 0; i < 3; i++) await check();
+	assert.equal(calls.filter((method) => method === 'WalletHas').length, 3 * limits.keysPerCheck);
+	for (let i = 0; i < 2; i++) await assert.rejects(check(), { code: 'wallet-no-key' });
+	devnet.node.setKeyHeld(senders[7], true);
+	await check();
+});

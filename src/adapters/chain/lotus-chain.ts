@@ -97,6 +97,8 @@ export class LotusChain implements StateSource {
 	readonly #methods: MethodCheck;
 	/** Endpoints on the wrong network. They are logged once, although every failover checks them again. */
 	readonly #refused = new Set<RpcEndpoint>();
+	/** The senders whose keys each full node's wallet held at the last look. */
+	readonly #foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
 	readonly #reader = new BulkDecoder();
 	readonly #closing = new AbortController();
 	readonly #open: (options: EndpointOptions) => RpcEndpoint;
@@ -201,8 +203,16 @@ export class LotusChain implements StateSource {
 			// A fork has its own alarm.
 			const lag = this.#failover.forks.has(endpoint) ? 0 : (this.#forkChoice.lags.get(endpoint) ?? 0);
 			if (lag >= limits.chainStallEpochs) throw behind(endpoint.url, lag);
-			for (const sender of senders) {
-				if (await endpoint.call(walletHas(sender), this.#closing.signal)) continue;
+			// Keys that were found take turns, longest ago first. A missing one is looked for in every check.
+			const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
+			this.#foundKeys.set(endpoint, found);
+			const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, limits.keysPerCheck);
+			for (const sender of [...senders.filter((one) => !found.has(one)), ...inTurn]) {
+				found.delete(sender);
+				if (await endpoint.call(walletHas(sender), this.#closing.signal)) {
+					found.add(sender);
+					continue;
+				}
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
 					advice:
 						'Import the key into every full node with `lotus wallet import`, or name a key file under [submitter].',

@@ -24,6 +24,8 @@ export const fullNodeLimits = {
 	pushedMessages: 4096,
 	/** Interval between checks of each full node's API token. Two epochs if that is less. */
 	tokenCheckMs: 30_000,
+	/** Keys that such a check looks up again in the wallet of each full node, if there are several. */
+	keysPerCheck: 2,
 	/** Interval at which a full node is asked for each method that a deadline needs. Lotus logs an error for each probe. */
 	methodCheckMs: 6 * 3_600_000,
 	/** Maximum size of an ordinary response. Parsing it blocks the event loop for at most 20 ms. */
