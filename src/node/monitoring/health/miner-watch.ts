@@ -108,6 +108,8 @@ export class MinerWatch {
 			]),
 		);
 		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
+		const omitted = risks.length - limits.riskAlarms;
+		if (raised[0] && omitted > 0) raised[0] = { ...raised[0], facts: { ...raised[0].facts, omitted } };
 		return [...raised, ...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []), ...precheckAlarms(situation)];
 	}
 }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
 import { FullNodeWatch } from '../../../../../src/node/monitoring/health/full-node-watch.ts';
 import { readDeadline, readFaults } from '../../../../../src/node/monitoring/health/reports.ts';
 import { LOCATE, SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
@@ -240,4 +241,18 @@ test('the report of a deadline counts and locates its faulty sectors and those w
 		],
 		badCount: 2,
 	});
+});
+
+test('risks beyond the limit are counted in the first alarm', async () => {
+	const sectors = Array.from({ length: limits.riskAlarms + 3 }, (_, sector) => sector);
+	const world = healthWorld({ 20: [partition(sectors)] });
+	const disks = sectors.map((sector) => ({ path: `/${sector}`, sectors: [sector] }));
+	const { scan } = world.storage('disks', ...disks);
+	await world.pass(1);
+	scan(...disks.map((disk) => ({ ...disk, problem: 'not mounted' })));
+	const alarms = await world.pass(limits.riskDelayEpochs + 2);
+	assert.deepEqual(
+		alarms.flatMap(({ facts }) => facts.omitted ?? []),
+		[3],
+	);
 });
