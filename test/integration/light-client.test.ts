@@ -43,9 +43,9 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 	}));
 	const devnet = await startDevnet({ miners: genesis, policy, startEpoch: START, running: false }, ports);
 	const direct = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
-	const { following, monitoring } = shareChain(direct, systemClock);
+	const { following, monitoring } = shareChain(direct, new ManualClock());
 	const miners = [...devnet.workers].map(([miner, { address }]) => ({ miner, sender: address }));
-	const [views, pending, events] = [new Map(), new Set(), []];
+	const [views, pending] = [new Map(), new Set()];
 	const senders = new SenderCheck(following, () => 10n ** 18n, { checkKey() {}, sign() {} }, monitoring);
 	const partitions = new DuePartitions(following, new ManifestStore(new MemoryStore()), () => undefined);
 	const follower = new ChainFollower(
@@ -56,7 +56,7 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 			miners: () => miners,
 			readsPool: true,
 			hasMessages: (miner) => pending.has(miner),
-			enqueue: (event) => (event.type === 'chain-view' ? views.set(event.view.miner, event.view) : events.push(event)),
+			enqueue: (event) => event.type === 'chain-view' && views.set(event.view.miner, event.view),
 		},
 	);
 	t.after(async () => {
@@ -80,7 +80,21 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 	};
 	await settle();
 	const amend = (amendment) => devnet.node.chain.amend(amendment);
-	return { devnet, direct, following, follower, senders, miners, views, pending, events, calls, pass, settle, amend };
+	return {
+		devnet,
+		direct,
+		following,
+		monitoring,
+		follower,
+		senders,
+		miners,
+		views,
+		pending,
+		calls,
+		pass,
+		settle,
+		amend,
+	};
 }
 
 test('40 idle miners stay within the budget, and a fault shows as soon as its deadline is read', async (t) => {
@@ -230,4 +244,16 @@ test("the check of a full node looks up a fleet's keys in turn, and a lost key u
 	for (let i = 0; i < 2; i++) await assert.rejects(check(), { code: 'wallet-no-key' });
 	devnet.node.setKeyHeld(senders[7], true);
 	await check();
+});
+
+test('monitoring that starts with a head does not repeat the calls of proving', async (t) => {
+	const { devnet, follower, monitoring, miners, calls, pass, settle } = await fleet(t, 24);
+	await pass(2);
+	calls.length = 0;
+	const before = follower.head;
+	void devnet.node.mine();
+	while (follower.head === before) await new Promise(setImmediate);
+	await Promise.all(miners.map(({ miner }) => monitoring.minerInfo(miner, follower.head.key)));
+	await settle();
+	assert.equal(calls.filter((method) => method === 'StateGetActor').length, 24 + limits.idleSendersPerHead);
 });

@@ -31,8 +31,11 @@ export function shareChain(source: StateSource, clock: Clock): SharedChain {
 	};
 	return {
 		submitting: first,
-		following: { ...first, ...cache.reads({ source: first, isMonitoring: false }), heads },
-		monitoring: { ...later, ...cache.reads({ source: later, isMonitoring: true }) },
+		following: { ...first, ...cache.reads({ source: first }), heads },
+		monitoring: {
+			...later,
+			...cache.reads({ source: later, yieldToProving: () => priority.monitoring(async () => undefined) }),
+		},
 	};
 }
 

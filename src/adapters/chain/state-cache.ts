@@ -50,7 +50,8 @@ interface Versions extends MinerRoots {
 /** One caller's access to the cache. */
 interface Reader {
 	readonly source: StateSource;
-	readonly isMonitoring: boolean;
+	/** Only monitoring has this. It resolves when proving leaves the full node free. */
+	readonly yieldToProving?: () => Promise<void>;
 }
 
 export class StateCache {
@@ -144,6 +145,8 @@ export class StateCache {
 
 	async #part<T>(reader: Reader, ...[miner, at, name, versionOf, load, isSame]: PartArguments<T>): Promise<T> {
 		const head = this.#heads.get(at.join());
+		// Proving is probably about to read this miner, and would not wait for the same call of monitoring.
+		if (reader.yieldToProving && head?.entries.has(`${miner}`) === false) await reader.yieldToProving();
 		const versions =
 			head && (await cached(reader, head.entries, `${miner}`, '', head, () => this.#versions(reader, miner, at, head)));
 		if (head === undefined || versions === undefined) return load();
@@ -177,7 +180,7 @@ type PartArguments<T> = [
 
 /** Keeps no failure. With `isSame`, an equal answer is replaced by the previous one, which callers still hold. */
 function cached<T>(
-	{ isMonitoring }: Reader,
+	{ yieldToProving }: Reader,
 	entries: Map<string, Entry>,
 	key: string,
 	version: string,
@@ -185,7 +188,7 @@ function cached<T>(
 	load: () => Promise<T>,
 	isSame?: (a: T, b: T) => boolean,
 ): Promise<T> {
-	const known = entries.get(key);
+	const [known, isMonitoring] = [entries.get(key), yieldToProving !== undefined];
 	if (known?.version === version && (isMonitoring || !known.isQueued)) return known.value as Promise<T>;
 	// A look at the past must not displace the present.
 	if (known !== undefined && known.height > height) return load();
