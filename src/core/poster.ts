@@ -48,7 +48,7 @@ export interface State
 	housekeepingWakeAt: number;
 }
 
-/** The rules scan every partition, so large tables batch their events: 3,000 partitions allow five runs a second. */
+/** Large tables batch their events: 3,000 partitions allow five runs a second. */
 const PARTITIONS_PER_MS = 16;
 const HOUSEKEEPING_MS = 1_000;
 
@@ -123,15 +123,15 @@ function runRules(state: State): void {
 	membership.probeSilent(state, state.peerLeases.size > 0);
 	updateDeadlines(state, (usage) => deadlines.announceDue(state, usage));
 	updateDeadlines(state, (usage) => deadlines.trackRequests(state, usage));
-	deadlines.fetchManifests(state);
-	submission.validateMessages(state);
 
-	const active = state.partitions.values().filter((partition) => isActive(state, partition));
-	proofs.verifyCandidates(state, active);
+	const active = deadlines.recentPartitions(state).filter((partition) => isActive(state, partition));
+	deadlines.fetchManifests(state, active);
+	submission.validateMessages(state);
+	proofs.verifyCandidates(state);
 	leases.retryOwnVerifications(state);
 	proofs.offerResults(state, active);
 	proofs.planPrefetch(state, active);
-	leases.retryObjectedHolders(state, proofs.objectToSkips(state));
+	leases.retryObjectedHolders(state, proofs.objectToSkips(state, active));
 	proofs.reviewSkips(state, active);
 	submission.checkSkips(state, active);
 	if (leases.scheduleJobs(state, active)) sync.repeatRecord(state);
@@ -142,7 +142,7 @@ function runRules(state: State): void {
 	state.dirty = false;
 }
 
-/** Most partitions in the table are finished, and the rules can pass over them. */
+/** Most recent partitions are finished, and the rules can pass over them. */
 function isActive(state: State, partition: deadlines.Partition): boolean {
 	return (
 		!proofs.isSettled(state, partition) ||
@@ -163,6 +163,7 @@ function runHousekeeping(state: State): void {
 	const isDue = isHousekeepingDue(state, state.now);
 	if (state.now - state.housekeepingAt >= HOUSEKEEPING_MS) state.housekeepingAt = state.now;
 	if (!isDue) return;
+	let isReordered = false;
 	state.housekeepingWakeAt = withOwnTimer(state, () => {
 		updateDeadlines(state, (usage) => deadlines.retireExpired(state, usage));
 		deadlines.pruneManifests(state);
@@ -172,9 +173,9 @@ function runHousekeeping(state: State): void {
 		extensions.pruneExtensions(state);
 		submission.retireRecoveries(state);
 		sectors.renewHoldings(state);
-		leases.checkFeasible(state, leases.currentLoad(state));
+		isReordered = leases.checkOverload(state);
 	});
-	if (outputSize(state) > 0) wakeAtNextTick(state);
+	if (isReordered || outputSize(state) > 0) wakeAtNextTick(state);
 }
 
 function isHousekeepingDue({ housekeepingAt, housekeepingWakeAt, decidedAt }: State, now: number): boolean {

@@ -13,7 +13,7 @@ import type { RecoveryItem } from '../domain/recovery.ts';
 import type { Role, RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { Alarm, ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
-import { isClosed, type Partition } from './deadlines/index.ts';
+import { isClosed, type Partition, recentPartitions } from './deadlines/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
@@ -193,7 +193,7 @@ export class CoreReader {
 	/** The verified proofs that wait for a better one, with the skipped sectors that they wait for. */
 	heldProofs(): readonly HeldProof[] {
 		return this.#read((state) =>
-			state.partitions.values().flatMap((partition) => {
+			recentPartitions(state).flatMap((partition) => {
 				const hold = liveHoldOf(state, partition);
 				if (hold === null) return [];
 				return {

@@ -23,7 +23,7 @@ import { messageFee } from '../../src/node/proving/chain/message-fee.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { AMPLE_BALANCE, RECOVERY_AHEAD } from './fee-plan.ts';
 import { estimatePremium, gasUsed, LEAST_PREMIUM, PREMIUM } from './gas.ts';
-import { challengeEpoch, closeEpoch, openEpoch, type Plan, sectorsOf } from './plan.ts';
+import { challengeEpoch, closeEpoch, firstSector, openEpoch, type Plan, partitionsDue } from './plan.ts';
 import { Pool, reservedBy } from './pool.ts';
 import { max, type Price, pricesOf } from './prices.ts';
 import { Block, type Receipt, type Tipset } from './tipset.ts';
@@ -83,6 +83,8 @@ export class SimChain {
 	readonly laterSenders = new Map<string, string>();
 	/** Senders whose messages no block includes, as if they had no funds. */
 	readonly broke = new Set<string>();
+	/** Senders whose balance is zero. */
+	readonly empty = new Set<string>();
 	epoch = 0;
 	tip: Tipset;
 	baseFee: bigint;
@@ -96,6 +98,7 @@ export class SimChain {
 	/** Sectors that were activated or updated in the last proving period. */
 	newSectors = Bitfield.empty;
 	readonly #plan: Plan;
+	readonly #bySender: ReadonlyMap<string, readonly Slot[]>;
 	#fork: Fork | null = null;
 	#forks = 0;
 	readonly #challenges = new Map<string, Challenge>();
@@ -121,13 +124,14 @@ export class SimChain {
 				challenge: challengeEpoch(plan, m, d),
 				open: openEpoch(plan, m, d),
 				close: closeEpoch(plan, m, d),
-				partitions: Array.from({ length: plan.due?.[m] ?? plan.partitions }, (_, p) =>
-					Bitfield.of(sectorsOf(plan, m, d, p)),
+				partitions: Array.from({ length: partitionsDue(plan, m, d) }, (_, p) =>
+					Bitfield.ofBounds([firstSector(plan, m, d, p), firstSector(plan, m, d, p + 1)]),
 				),
 				due: [],
 				recovering: Bitfield.empty,
 			})),
 		);
+		this.#bySender = Map.groupBy(this.slots, ({ sender }) => sender);
 		for (const slot of this.slots) this.#makeDue(slot, Bitfield.empty);
 		this.tip = {
 			height: 0,
@@ -151,7 +155,11 @@ export class SimChain {
 	}
 
 	addManifest(sectors: Bitfield): { readonly sectorCount: number; readonly sectorRoot: Hex32 } {
-		const manifest = [...sectors].map((number) => ({
+		// A day of full partitions would take half a minute to hash.
+		const listed = this.#plan.isLean
+			? sectors.runs.flatMap(({ start, end }) => [...new Set([start, end - 1])])
+			: [...sectors];
+		const manifest = listed.map((number) => ({
 			number: sectorNumber(number),
 			commR: sha256Hex(new TextEncoder().encode(`comm_r/${number}`)),
 			updated: false,
@@ -272,6 +280,7 @@ export class SimChain {
 	/** The balance after the tipset's messages. */
 	balanceOf(sender: string, { receipts }: Tipset): bigint {
 		const { fees } = this.#plan;
+		if (this.empty.has(sender)) return 0n;
 		if (fees === undefined) return BigInt(AMPLE_BALANCE);
 		const paid = receipts.values().filter(({ message }) => message.signed.message.from === sender);
 		return paid.reduce(
@@ -294,10 +303,7 @@ export class SimChain {
 
 	slotOf({ signed, call }: PoolMessage): Slot | undefined {
 		if (call?.kind !== 'submit-post') return undefined;
-		const { from } = signed.message;
-		return this.slots.find(
-			({ sender, deadline }) => sender === this.firstSender(from) && deadline === call.params.deadline,
-		);
+		return this.#bySender.get(this.firstSender(signed.message.from))?.[call.params.deadline];
 	}
 
 	/** The challenge as a branch has it; null before its epoch. */
@@ -334,7 +340,7 @@ export class SimChain {
 	): ChainView {
 		// A head's state does not include its own messages.
 		const before = head.parent ?? head;
-		const actor = this.#plan.fees && {
+		const actor = (this.#plan.fees || this.empty.has(sender)) && {
 			nonce: before.nonces.get(sender) ?? 0,
 			balance: attoFil(this.balanceOf(sender, before)),
 		};
@@ -355,8 +361,8 @@ export class SimChain {
 		this.#shown.set(tip, bySender);
 		const known = bySender.get(sender);
 		if (known !== undefined) return known;
-		const views = this.slots.flatMap((slot): readonly ChallengeView[] => {
-			const due = slot.sender === sender && slot.challenge < tip.height && tip.height < slot.close;
+		const views = (this.#bySender.get(sender) ?? []).flatMap((slot): readonly ChallengeView[] => {
+			const due = slot.challenge < tip.height && tip.height < slot.close;
 			const challenge = due ? this.challengeOf(slot, tip) : null;
 			if (challenge === null) return [];
 			// A head's state does not include its own messages.

@@ -91,6 +91,10 @@ export type Fault =
 	/** A slot goes out of service. */
 	| ({ readonly kind: 'slot-loss' } & Span & OfNode)
 	| ({ readonly kind: 'storage-slow' | 'storage-refuse' | 'storage-lie' | 'storage-offline' } & Span & OfNode)
+	/** The miner's sender has no funds. */
+	| ({ readonly kind: 'empty-sender'; readonly miner: number } & Span)
+	/** The miner's files on these machines are gone for good, with all their copies. */
+	| { readonly kind: 'lost-sectors'; readonly at: number; readonly miner: number; readonly nodes: readonly number[] }
 	/** The member lies in this way from start to end. */
 	| ({ readonly kind: 'byzantine'; readonly at: 0; readonly lie: Lie } & OfNode);
 

@@ -84,19 +84,20 @@ export class Invariants {
 	}
 
 	/**
-	 * S1, S2, S3: checks store writes. Retention exceeds any run, so results and messages are never deleted. The
+	 * S1, S2, S3: checks store writes. Results and messages are never deleted before the first retention ends. The
 	 * exception is a machine whose only chain node reports far-future epochs; it fetches them again later.
 	 */
 	wrote(node: SimNode, batch: readonly Write[]): void {
 		const { chain } = this.#world;
 		const isMisled = node.state !== null && epochNow(node.state) > chain.epoch + limits.retentionEpochs;
+		const mayDelete = isMisled || chain.epoch > limits.retentionEpochs + chain.slots[0].close;
 		for (const write of batch) {
 			if (write.key.startsWith('r/')) {
 				if (write.type === 'put') this.#keeps(node, write.value);
-				else if (!isMisled && this.#isDue(write.key.slice(2) as WorkId))
+				else if (!mayDelete && this.#isDue(write.key.slice(2) as WorkId))
 					this.#violate(`S3 ${this.#name(node)} deletes a result`);
 				else if (!isMisled) this.#results.get(node)?.delete(write.key.slice(2) as WorkId);
-			} else if (write.type === 'del' && write.key.startsWith('s/') && !isMisled) {
+			} else if (write.type === 'del' && write.key.startsWith('s/') && !mayDelete) {
 				this.#violate(`S3 ${this.#name(node)} deletes a submission`);
 			}
 		}
@@ -194,10 +195,10 @@ export class Invariants {
 				if (!tip.receipts.has(receiptKey(sender, nonce))) this.#violate(`S4 no message at nonce ${nonce}`);
 			}
 		}
+		const accepted = this.#world.chain.landed.filter(({ exitCode }) => exitCode === 0);
+		const bySlot = Map.groupBy(accepted, ({ message }) => this.#world.chain.slotOf(message));
 		for (const slot of slots) {
-			const proven = this.#world.chain.landed.filter(
-				({ message, exitCode }) => exitCode === 0 && this.#world.chain.slotOf(message) === slot,
-			);
+			const proven = bySlot.get(slot) ?? [];
 			if (proven.length !== (tip.posted.get(slot.index)?.size ?? 0)) this.#violate('S4 a partition was proven twice');
 			for (const { message } of proven) {
 				if (message.call?.kind !== 'submit-post') continue;

@@ -167,6 +167,16 @@ export class Nemesis {
 			case 'sender':
 				world.changeSenders(world.nodes);
 				return;
+			case 'empty-sender': {
+				const { sender } = world.chain.miners[fault.miner];
+				world.chain.empty.add(sender);
+				later(fault.until, () => world.chain.empty.delete(sender));
+				return;
+			}
+			case 'lost-sectors':
+				for (const node of fault.nodes)
+					world.lose([...world.heldOf(this.#node({ node }), world.chain.miners[fault.miner].miner)]);
+				return;
 			// These are part of the chain's prices.
 			case 'spike':
 			case 'congestion':

@@ -310,6 +310,8 @@ export const CLASS_OF: Readonly<Record<FaultKind, FaultClass | 'fees'>> = {
 	'late-files': 'fees',
 	limit: 'fees',
 	sender: 'fees',
+	'empty-sender': 'fees',
+	'lost-sectors': 'storage',
 	crash: 'crash',
 	drain: 'crash',
 	signal: 'crash',

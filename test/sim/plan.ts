@@ -60,6 +60,8 @@ export interface Plan {
 	readonly sectors: number;
 	/** Partitions per deadline for each miner, if they differ. At most `partitions`. */
 	readonly due?: readonly number[];
+	/** Single deadlines with another number of partitions. At most `partitions`. */
+	readonly bursts?: readonly { readonly miner: number; readonly deadline: number; readonly partitions: number }[];
 	/** Median time of a proof, ms. */
 	readonly proveMs: number;
 	/** Per mille of proofs that take six times as long. */
@@ -80,6 +82,8 @@ export interface Plan {
 	readonly attached?: readonly Attached[];
 	/** Dry runs that operators request. */
 	readonly dryRuns?: readonly DryRun[];
+	/** The simulator leaves out encoding and hashing that no decision depends on. */
+	readonly isLean?: boolean;
 	/** All faults have ended by this time. */
 	readonly calmMs: number;
 }
@@ -242,15 +246,31 @@ export function windowMs(
 	return [(plan.firstChallenge + 1) * plan.epochMs, close * plan.epochMs];
 }
 
-/** A partition's sector numbers. They are unique across miners. */
-export function sectorsOf(
-	{ sectors, partitions, deadlines }: Pick<Plan, 'sectors' | 'partitions' | 'deadlines'>,
+type Layout = Pick<Plan, 'sectors' | 'partitions' | 'deadlines'>;
+
+export function partitionsDue(
+	{ bursts, due, partitions }: Pick<Plan, 'bursts' | 'due' | 'partitions'>,
 	miner: number,
 	deadline: number,
-	partition: number,
-): readonly number[] {
-	const base = ((miner * deadlines + deadline) * partitions + partition) * sectors;
-	return Array.from({ length: sectors }, (_, i) => base + i);
+): number {
+	return (
+		bursts?.find((one) => one.miner === miner && one.deadline === deadline)?.partitions ?? due?.[miner] ?? partitions
+	);
+}
+
+/** Sector numbers are unique across miners. */
+export function firstSector(
+	{ sectors, partitions, deadlines }: Layout,
+	miner: number,
+	deadline = 0,
+	partition = 0,
+): number {
+	return ((miner * deadlines + deadline) * partitions + partition) * sectors;
+}
+
+export function sectorsOf(plan: Layout, miner: number, deadline: number, partition: number): readonly number[] {
+	const first = firstSector(plan, miner, deadline, partition);
+	return Array.from({ length: plan.sectors }, (_, i) => first + i);
 }
 
 export function allSectors(plan: Pick<Plan, 'sectors' | 'partitions' | 'deadlines' | 'miners'>): readonly number[] {

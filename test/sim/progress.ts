@@ -106,7 +106,8 @@ export class Progress {
 			const from =
 				mode?.mode === 'standby' ? slot.close - mode.beforeCloseEpochs : slot.open + limits.submitDelayEpochs;
 			// With fees, F1 decides which results can be paid for.
-			const isTime = signers.length > 0 && chain.epoch >= from && this.#isCalm && plan.fees === undefined;
+			const isPaid = plan.fees === undefined && !chain.empty.has(slot.sender);
+			const isTime = signers.length > 0 && chain.epoch >= from && this.#isCalm && isPaid;
 			const isLate = this.#during(this.#known, item.id, isTime) > this.#submitEpochs * plan.epochMs;
 			if (isLate) this.#violate('L4 a known result is not submitted');
 			return;

@@ -24,7 +24,7 @@ const { values, positionals } = parseArgs({
 		'first-seed': { type: 'string', default: '1' },
 	},
 });
-const names = positionals.length === 0 ? Object.keys(SCENARIOS) : positionals;
+const names = positionals.length === 0 ? Object.keys(SCENARIOS).filter((name) => !SCENARIOS[name].isLong) : positionals;
 const unknown = names.filter((name) => SCENARIOS[name] === undefined);
 if (values.help || unknown.length > 0) {
 	for (const name of unknown) console.error(`no scenario is called ${name}`);

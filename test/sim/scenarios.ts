@@ -5,6 +5,7 @@
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { Slot } from './chain.ts';
+import { causeOf, DAY_DEADLINES, dayPlan, type Losses, runFleet } from './fleet.ts';
 import { drawMixed } from './mixed.ts';
 import { closeEpoch, dealSectors, LOOKBACK, type Machine, type Plan, WINDOW } from './plan.ts';
 import { STRAGGLER_FACTOR } from './prover.ts';
@@ -26,6 +27,8 @@ export interface Scenario {
 	readonly about: string;
 	/** The default number of seeds. */
 	readonly seeds: number;
+	/** It runs only when it is named. */
+	readonly isLong?: boolean;
 	run(seeds: readonly number[]): Answer;
 }
 
@@ -220,6 +223,27 @@ function worst(longest: number | null, at: number | undefined, since: number): n
 	return longest === null || at === undefined ? null : Math.max(longest, at - since);
 }
 
+/** The only losses allowed are those that no mesh can avoid: the excess of the backlog, and the deadline without funds. */
+function fleet(seeds: readonly number[], deadlines: number): Answer {
+	const runs = seeds.map((seed) => runFleet(dayPlan(seed, deadlines)));
+	const sum = (of: (run: Losses) => number): number => runs.reduce((total, run) => total + of(run), 0);
+	const missedBy = (cause: ReturnType<typeof causeOf>): number =>
+		sum(({ world, missed }) => missed.filter(({ slot }) => causeOf(world, slot) === cause).length);
+	const slotMs = sum(({ world: { plan } }) => slotsOf(plan.machines) * plan.endMs);
+	return {
+		runs: runs.length,
+		items: sum(({ world }) => world.chain.slots.reduce((total, { due }) => total + due.length, 0)),
+		faults: sum(({ world }) => world.plan.faults.length),
+		missed: { value: missedBy(null), most: 0 },
+		healthySectorsSkipped: { value: sum(({ healthySkipped }) => healthySkipped), most: 0 },
+		violations: { value: sum(({ violations }) => violations.length), most: 0 },
+		lostSectorsSkipped: sum(({ world, healthySkipped }) => world.chain.skippedSectors - healthySkipped),
+		missedWithoutFunds: missedBy('empty-sender'),
+		missedOfBacklog: missedBy('backlog'),
+		gpuPercent: Math.round((100 * sum(({ world }) => world.watch.metrics.gpuMs().total)) / slotMs),
+	};
+}
+
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 	split,
 	stragglers,
@@ -234,5 +258,16 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 		about: 'the same with 300 partitions',
 		seeds: 1,
 		run: (seeds) => burst(seeds, BURST_PARTITIONS / 10),
+	},
+	'small-fleet': {
+		about: '40 miners on 50 machines for three deadlines, with kills, a lost disk, an empty sender and a backlog',
+		seeds: 1,
+		run: (seeds) => fleet(seeds, 3),
+	},
+	fleet: {
+		about: 'the same for a whole day of 2,800 full partitions, only when it is named',
+		isLong: true,
+		seeds: 1,
+		run: (seeds) => fleet(seeds, DAY_DEADLINES),
 	},
 };

@@ -13,15 +13,20 @@ export interface Sealed {
 
 /** One in this many envelopes is decoded, to check the round trip. */
 const READ_EVERY = 16;
+const LEAN_READ_EVERY = 256;
+const FULL_RECORD = new Uint8Array(4_096);
 
 const sealed = new WeakMap<Envelope, Sealed>();
 
 /** Seals one of the machine's envelopes. Throws if it does not round-trip. */
-export function sealOwn(node: Pick<SimNode, 'index'>, envelope: Envelope): Sealed {
+export function sealOwn(node: Pick<SimNode, 'index' | 'world'>, envelope: Envelope): Sealed {
 	const known = sealed.get(envelope);
 	if (known !== undefined) return known;
-	const raw = sealEnvelope(envelope, () => envelopeSignature(node.index));
-	if (envelope.sequence % READ_EVERY === 0 && !isDeepStrictEqual(decodeEnvelope(raw).envelope, envelope)) {
+	const isRead = envelope.sequence % (node.world.plan.isLean ? LEAN_READ_EVERY : READ_EVERY) === 0;
+	// Records are never stored, and a receiver uses only the size of their bytes.
+	const isSkipped = node.world.plan.isLean && envelope.kind === 'rec' && !isRead;
+	const raw = isSkipped ? FULL_RECORD : sealEnvelope(envelope, () => envelopeSignature(node.index));
+	if (isRead && !isDeepStrictEqual(decodeEnvelope(raw).envelope, envelope)) {
 		throw new Error(`an envelope of kind ${envelope.kind} does not say what its sender said`);
 	}
 	const made = { envelope: freeze(envelope), raw };

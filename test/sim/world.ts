@@ -18,7 +18,7 @@ import { Heap } from './heap.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
 import { SimNode } from './node.ts';
-import { allSectors, type Plan, sectorsOf } from './plan.ts';
+import { allSectors, firstSector, type Plan } from './plan.ts';
 import { RESERVE } from './prover.ts';
 import { Random } from './random.ts';
 import { sealOwn } from './seal.ts';
@@ -232,11 +232,7 @@ export class World {
 	/** Sectors of the miner on the machine's disks. */
 	heldOf(node: SimNode, miner: ActorId): Bitfield {
 		const index = this.minerIndex(miner);
-		const { deadlines, partitions } = this.plan;
-		const all = Array.from({ length: deadlines * partitions }, (_, i) =>
-			sectorsOf(this.plan, index, Math.floor(i / partitions), i % partitions),
-		);
-		const due = node.held.intersect(Bitfield.of(all.flat()));
+		const due = node.held.slice(firstSector(this.plan, index), firstSector(this.plan, index + 1));
 		// With every fourth seed, every second machine stores too many sectors for a HOLD and publishes pages.
 		return this.plan.seed % 4 === 0 && node.index % 2 === 0 ? due.union(NEVER_DUE) : due;
 	}

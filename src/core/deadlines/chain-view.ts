@@ -8,7 +8,7 @@ import type { ChainView, ChallengeView, EventOf } from '../api.ts';
 import { selfHasRole } from '../membership/index.ts';
 import { clearAlarm, isReached, observeHead, raiseAlarm, SortedMap } from '../runtime/index.ts';
 import { publishTombstones, scheduleAnnouncement } from './announcer.ts';
-import { addPartition, itemsOf, raisePartitionAlarm } from './partitions.ts';
+import { addPartition, itemsOf, partitionsOf, raisePartitionAlarm } from './partitions.ts';
 import { evictFor } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 
@@ -27,7 +27,8 @@ export function onChainLost(state: Uses<'chain'>): void {
 export function applyChainView(state: DeadlinesContext, usage: Usage, view: ChainView): void {
 	state.chain.reachable = true;
 	state.chain.views.set(view.miner, view);
-	state.dirty = true;
+	// Each head brings a view of every miner. Those with nothing due share the next tick's run of the rules.
+	if (view.challenges.length > 0) state.dirty = true;
 	if (view.sender.pool !== null) noteMinerRead(state, view.miner);
 	for (const seen of view.challenges) {
 		const items = itemsOf(state, seen.challenge, seen.due);
@@ -53,18 +54,14 @@ function rejectAbsent(
 	current: ReadonlySet<WorkId>,
 ): void {
 	const gone = new SortedMap<ChallengeKey, Partition[]>();
-	for (const [id, partition] of state.partitions) {
+	for (const partition of partitionsOf(state, view.miner)) {
 		const { item } = partition;
-		const same =
-			item.kind === 'post' &&
-			item.miner === view.miner &&
-			item.periodStart === challenge.periodStart &&
-			item.deadline === challenge.deadline;
-		if (!same || current.has(id)) continue;
+		const same = item.periodStart === challenge.periodStart && item.deadline === challenge.deadline;
+		if (!same || current.has(item.id)) continue;
 		if (partition.localView !== 'differs') {
 			const [announcer] = partition.announcers.keys();
 			if (announcer !== undefined && announcer !== state.config.self) {
-				raisePartitionAlarm(state, 'announcement-differs', announcer, { work: id });
+				raisePartitionAlarm(state, 'announcement-differs', announcer, { work: item.id });
 			}
 			if (partition.announcers.has(state.config.self)) gone.obtain(item.key, () => []).push(partition);
 		}

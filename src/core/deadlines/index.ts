@@ -5,23 +5,30 @@ export { announceDryRun, announceDue, cancelDryRun } from './announcer.ts';
 export { applyChainView, onChainLost, onHead } from './chain-view.ts';
 export { fetchManifests, manifestOf, onManifest, pruneManifests } from './manifests.ts';
 export {
-	byChallenge,
-	byEarliestClose,
+	byClose,
+	byRoot,
 	clearClosedAlarms,
 	closesWithin,
+	compareCloses,
 	isClosed,
 	isReplicated,
 	markPosted,
 	partitionsAt,
+	partitionsIn,
+	partitionsOf,
+	postpone,
 	raisePartitionAlarm,
+	recentPartitions,
 	timeLeftMs,
 } from './partitions.ts';
 export {
 	isConfirmed,
 	isOnlyWatched,
 	isRejected,
+	orderingClose,
 	setWatchedMiners,
 	soleAnnouncer,
+	tierOf,
 	urgency,
 	whyNotDue,
 } from './quorum.ts';

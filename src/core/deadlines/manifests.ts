@@ -5,9 +5,9 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import { connectedPeers, hasRole } from '../membership/index.ts';
-import { derived, emit, isReached, rotate } from '../runtime/index.ts';
-import { isClosed } from './partitions.ts';
-import { isConfirmed, isRejected } from './quorum.ts';
+import { emit, isReached, rotate } from '../runtime/index.ts';
+import { byRoot, isClosed } from './partitions.ts';
+import { isConfirmed, isRejected, orderingClose } from './quorum.ts';
 import type { Partition, Uses } from './state.ts';
 
 export function onManifest(
@@ -31,9 +31,8 @@ export function manifestOf(state: Uses<'manifests'>, partition: Partition): Bitf
  * Requests missing manifests of open partitions, a few at a time: confirmed partitions first, then those with the
  * fewest attempts.
  */
-export function fetchManifests(state: Uses<'roster' | 'peers' | 'partitions' | 'manifests'>): void {
-	if (state.manifests.values().every(({ sectors }) => sectors !== null)) return;
-	const lacking = state.partitions.values().filter((partition) => {
+export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, partitions: readonly Partition[]): void {
+	const lacking = partitions.filter((partition) => {
 		const entry = state.manifests.get(partition.item.sectorRoot);
 		return entry !== undefined && entry.sectors === null && !entry.fetching && isReached(state, entry.retryAt);
 	});
@@ -48,7 +47,7 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'partitions' | '
 			(a, b) =>
 				unconfirmed(a) - unconfirmed(b) ||
 				triesOf(a) - triesOf(b) ||
-				a.item.close - b.item.close ||
+				orderingClose(a) - orderingClose(b) ||
 				(a.item.id < b.item.id ? -1 : 1),
 		);
 	let fetching = state.manifests.values().filter((entry) => entry.fetching).length;
@@ -81,12 +80,12 @@ function manifestRank(state: Uses<'roster'>, partition: Partition, id: NodeId): 
  * partition.
  */
 export function pruneManifests(state: Uses<'partitions' | 'manifests'>): void {
-	const named = rootsOf(state.partitions);
+	const named = byRoot(state.partitions);
+	// Every partition's manifest has an entry.
+	if (named.size === state.manifests.size) return;
 	for (const [root, { fetching, retryAt }] of state.manifests) {
 		if (fetching || named.has(root) || !isReached(state, retryAt)) continue;
 		state.manifests.delete(root);
 		emit(state, { type: 'forget-manifest', root });
 	}
 }
-
-const rootsOf = derived((partitions: readonly Partition[]) => new Set(partitions.map(({ item }) => item.sectorRoot)));

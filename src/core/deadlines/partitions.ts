@@ -3,7 +3,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { challengeKey, workItem } from '../../codec/work-id.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
-import type { NodeId, WorkId } from '../../domain/ids.ts';
+import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';
 import type { AlarmCode } from '../api.ts';
@@ -12,6 +12,7 @@ import {
 	currentEpoch,
 	derived,
 	type Facts,
+	grouped,
 	ignore,
 	isWithin,
 	longEpochMs,
@@ -55,11 +56,16 @@ function createPartition(state: Runtime, item: WorkItem, addedBy: NodeId | null)
 		tombstones: new SortedMap(),
 		localView: 'unknown',
 		posted: false,
+		postponed: null,
 	};
 }
 
 export function markPosted(partition: Partition): void {
 	partition.posted = true;
+}
+
+export function postpone(partition: Partition, epochs: number | null): void {
+	partition.postponed = epochs;
 }
 
 /**
@@ -73,7 +79,8 @@ export function itemsOf(
 ): readonly WorkItem[] {
 	const { network } = state.config;
 	const key = challengeKey(network, challenge);
-	const same = byIndex(state.partitions).get(key);
+	const group = byChallenge(state.partitions).get(key);
+	const same = group && byIndex(group);
 	return due.map((entry) => {
 		const known = same?.get(entry.partition)?.at(-1)?.item;
 		const isSame = known?.sectorRoot === entry.sectorRoot && known.sectorCount === entry.sectorCount;
@@ -81,25 +88,55 @@ export function itemsOf(
 	});
 }
 
-export const byChallenge = derived((partitions: readonly Partition[]) =>
-	Map.groupBy(partitions, ({ item }) => item.key),
-);
+export const byChallenge = grouped(({ item }: Partition) => item.key);
+export const byClose = grouped(({ item }: Partition) => item.close);
+export const byKind = grouped(({ item }: Partition) => item.kind);
+export const byRoot = grouped(({ item }: Partition) => item.sectorRoot);
+const byMiner = grouped(({ item }: Partition) => item.miner);
 
-/** By challenge and partition index. An index has several entries only if announcers disagree about its sectors. */
-const byIndex = derived((partitions: readonly Partition[]) => {
-	const challenges = Map.groupBy(partitions, ({ item }) => item.key);
-	return new Map([...challenges].map(([key, group]) => [key, Map.groupBy(group, ({ item }) => item.partition)]));
-});
+/** An index of a challenge has several entries only if announcers disagree about its sectors. */
+const byIndex = derived((partitions: readonly Partition[]) => Map.groupBy(partitions, ({ item }) => item.partition));
 
-export const byEarliestClose = derived((partitions: readonly Partition[]) =>
-	[...partitions].sort((a, b) => a.item.close - b.item.close || a.item.partition - b.item.partition),
-);
+export function partitionsIn(state: Uses<'partitions'>, key: ChallengeKey): readonly Partition[] {
+	return byChallenge(state.partitions).get(key)?.values() ?? [];
+}
+
+/** The partitions of the miner's deadlines, by close. */
+export function partitionsOf(state: Uses<'partitions'>, miner: ActorId): readonly Partition[] {
+	return byMiner(state.partitions).get(miner)?.derive(postsByClose) ?? [];
+}
+
+function postsByClose(partitions: readonly Partition[]): readonly Partition[] {
+	return partitions.filter(({ item }) => item.kind === 'post').sort(compareCloses);
+}
+
+export function compareCloses({ item: a }: Partition, { item: b }: Partition): number {
+	return a.close - b.close || a.partition - b.partition;
+}
+
+/** Cache of `recentPartitions` by epoch. A change of the table empties it. */
+const recentCache = derived<Partition, Map<number, readonly Partition[]>>(() => new Map());
+
+/** The partitions that are still replicated, by id. The table keeps the others for a day, but no rule acts on them. */
+export function recentPartitions({ partitions, clock, now }: Uses<'partitions'>): readonly Partition[] {
+	const epoch = currentEpoch(clock, now);
+	const cache = recentCache(partitions);
+	const known = cache.get(epoch);
+	if (known !== undefined) return known;
+	const groups = byClose(partitions);
+	const recent = groups
+		.keys()
+		.filter((close) => epoch < 0 || epoch <= close + limits.announcementGraceEpochs)
+		.flatMap((close) => groups.get(close)?.values() ?? [])
+		.sort((a, b) => (a.item.id < b.item.id ? -1 : 1));
+	cache.clear();
+	cache.set(epoch, recent);
+	return recent;
+}
 
 /** The known partitions of a challenge that have the given indexes. */
 export function partitionsAt(state: Uses<'partitions'>, key: ChallengeKey, indexes: Bitfield): readonly Partition[] {
-	const known = byIndex(state.partitions).get(key);
-	if (known === undefined) return [];
-	return [...known].flatMap(([index, partitions]) => (indexes.has(index) ? partitions : []));
+	return partitionsIn(state, key).filter(({ item }) => indexes.has(item.partition));
 }
 
 export function isClosed(state: Runtime, partition: Partition): boolean {
@@ -135,6 +172,8 @@ const CLEARED_AT_CLOSE: readonly AlarmCode[] = [
 	'crashing-partition',
 	'submission-refused',
 	'submission-fails',
+	'unbacked-skip',
+	'many-skips',
 ];
 
 export function clearClosedAlarms(state: Uses<'partitions'>): void {

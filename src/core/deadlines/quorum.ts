@@ -68,9 +68,18 @@ export function whyNotDue(state: Uses<'roster' | 'watchedMiners'>, partition: Pa
 
 /** Sort key, lowest first: confirmed partitions by close, then unconfirmed ones by close, then dry runs. */
 export function urgency(state: Uses<'roster'>, partition: Partition): number {
-	const { kind, close } = partition.item;
-	if (kind === 'dry') return Number.MAX_SAFE_INTEGER;
-	return isConfirmed(state, partition) ? close : close + AFTER_ALL_EPOCHS;
+	if (partition.item.kind === 'dry') return Number.MAX_SAFE_INTEGER;
+	return orderingClose(partition) + (isConfirmed(state, partition) ? 0 : AFTER_ALL_EPOCHS);
+}
+
+/** The close, or the later epoch to which a backlog is postponed. */
+export function orderingClose({ item, postponed }: Partition): number {
+	return item.close + (postponed ?? 0);
+}
+
+/** 0 for an ordinary partition, 1 in a backlog, 2 if unconfirmed. A partition never rushes those of a lower tier. */
+export function tierOf(state: Uses<'roster'>, partition: Partition): number {
+	return isConfirmed(state, partition) ? Number(partition.postponed !== null) : 2;
 }
 
 /** The announcer of an unconfirmed partition. */

@@ -16,8 +16,8 @@ import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import { senderOf, type Version } from '../membership/index.ts';
-import { currentEpoch, derived, isReached, longEpochMs, msUntil } from '../runtime/index.ts';
-import { addPartition } from './partitions.ts';
+import { currentEpoch, isReached, longEpochMs, msUntil } from '../runtime/index.ts';
+import { addPartition, byKind } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 
@@ -31,9 +31,9 @@ interface Listing {
 /** A cache outside the state, because the rules read every list in each run. */
 const listingsCache = new WeakMap<Extension, readonly Listing[]>();
 
-export const requestsIn = derived((partitions: readonly Partition[]) =>
-	partitions.filter(({ item }) => item.kind === 'request'),
-);
+export function requestsIn(partitions: DeadlinesContext['partitions']): readonly Partition[] {
+	return byKind(partitions).get('request')?.values() ?? [];
+}
 
 export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 	const listings = state.extensions.keys().flatMap((author) => listingsOf(state, author));

@@ -15,7 +15,7 @@ import {
 	logDecision,
 	longEpochMs,
 } from '../runtime/index.ts';
-import { byEarliestClose } from './partitions.ts';
+import { byChallenge, byClose, byKind, byRoot, compareCloses, recentPartitions } from './partitions.ts';
 import type { Partition, Usage, Uses } from './state.ts';
 
 /**
@@ -26,7 +26,7 @@ export function announcerQuota(state: Uses<'partitions'>, from: NodeId, miner: A
 	const epoch = currentEpoch(state.clock, state.now);
 	let ofMiner: number = limits.announcerWorks;
 	let overall = limits.works / 2;
-	for (const { item, addedBy, localView } of state.partitions.values()) {
+	for (const { item, addedBy, localView } of recentPartitions(state)) {
 		if (addedBy !== from || localView === 'agrees' || epoch > item.close) continue;
 		overall--;
 		if (item.miner === miner) ofMiner--;
@@ -49,9 +49,10 @@ export function evictFor(
 	const lacking = state.partitions.size + items.filter(({ id }) => !state.partitions.has(id)).length - limits.works;
 	if (lacking <= 0) return;
 	const epoch = currentEpoch(state.clock, state.now);
-	const idle = byEarliestClose(state.partitions).filter(
-		(partition) => !usage.hasJob(partition) && !coming.has(partition.item.id),
-	);
+	const idle = state.partitions
+		.values()
+		.filter((partition) => !usage.hasJob(partition) && !coming.has(partition.item.id))
+		.sort(compareCloses);
 	const evictable = new Set([
 		...idle.filter(({ localView }) => localView === 'differs'),
 		...idle.filter(({ item }) => epoch > item.close + limits.announcementGraceEpochs),
@@ -89,8 +90,13 @@ export function retireExpired(
 			? epoch > item.close + limits.retentionEpochs &&
 				isReached(state, firstSeenAt + (item.close - item.challenge) * longEpochMs(state.clock))
 			: item.kind === 'dry' && epoch > item.close + limits.announcementGraceEpochs;
-	const ended = state.partitions
-		.values()
+	const old: Partition[] = [];
+	for (const close of byClose(state.partitions).keys()) {
+		if (epoch <= close + limits.retentionEpochs) break;
+		old.push(...(byClose(state.partitions).get(close)?.values() ?? []).filter(({ item }) => item.kind === 'post'));
+	}
+	const dry = byKind(state.partitions).get('dry')?.values() ?? [];
+	const ended = [...old, ...dry, ...recentPartitions(state).filter(({ item }) => item.kind !== 'dry')]
 		.filter((partition) => (isOver(partition) || isTooFarAhead(usage, partition, latest)) && !usage.hasJob(partition))
 		// Retiring a whole deadline in one step would delay the other rules.
 		.slice(0, limits.retiredPerSecond);
@@ -142,22 +148,22 @@ export function retire(
 		state.retired.push(item.id);
 		clearAlarmsOf(state, item.id);
 	}
-	const left = state.partitions.values();
-	const keysLeft = new Set(left.map(({ item }) => item.key));
-	for (const key of new Set(partitions.map(({ item }) => item.key)).difference(keysLeft)) {
+	for (const key of new Set(partitions.map(({ item }) => item.key))) {
+		if (byChallenge(state.partitions).has(key)) continue;
 		for (const identity of state.announcements.statements.get(key)?.keys() ?? [])
 			del(state, keys.announcement(key, identity));
 		state.announcements.statements.delete(key);
 	}
-	const rootsLeft = new Set(left.map(({ item }) => item.sectorRoot));
+	const roots = new Set(partitions.map(({ item }) => item.sectorRoot));
 	for (const { item } of partitions) {
 		const manifest = item.kind === 'request' ? state.manifests.get(item.sectorRoot) : undefined;
 		if (manifest?.sectors == null) continue;
 		// Callers retry at once, so leave the manifest to `pruneManifests`.
 		manifest.retryAt = state.now + limits.namelessManifestMs;
-		rootsLeft.add(item.sectorRoot);
+		roots.delete(item.sectorRoot);
 	}
-	for (const root of new Set(partitions.map(({ item }) => item.sectorRoot)).difference(rootsLeft)) {
+	for (const root of roots) {
+		if (byRoot(state.partitions).has(root)) continue;
 		state.manifests.delete(root);
 		emit(state, { type: 'forget-manifest', root });
 	}

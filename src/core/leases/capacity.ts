@@ -3,7 +3,7 @@
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { WaitReason } from '../api.ts';
-import { isConfirmed, manifestOf, type Partition, soleAnnouncer, urgency } from '../deadlines/index.ts';
+import { isConfirmed, manifestOf, orderingClose, type Partition, soleAnnouncer, urgency } from '../deadlines/index.ts';
 import { hasRole } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
@@ -20,7 +20,9 @@ export function hasPriority(state: Uses<'roster' | 'results'>, partition: Partit
 	const confirmed = isConfirmed(state, partition);
 	if (confirmed !== isConfirmed(state, other)) return confirmed;
 	if (bestResult(state, partition) !== null && bestResult(state, other) === null) return false;
-	return (confirmed || soleAnnouncer(partition) === soleAnnouncer(other)) && partition.item.close < other.item.close;
+	return (
+		(confirmed || soleAnnouncer(partition) === soleAnnouncer(other)) && orderingClose(partition) < orderingClose(other)
+	);
 }
 
 /**

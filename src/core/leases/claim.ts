@@ -5,7 +5,14 @@
 
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { isClosed, isConfirmed, type Partition, soleAnnouncer } from '../deadlines/index.ts';
+import {
+	isClosed,
+	isConfirmed,
+	orderingClose,
+	type Partition,
+	recentPartitions,
+	soleAnnouncer,
+} from '../deadlines/index.ts';
 import { isPresent, ranking, scaleByHealth, selfHasRole } from '../membership/index.ts';
 import { isReopened, resultsOf } from '../proofs/index.ts';
 import { isReached, jitter, keys, logDecision, markRecordChanged, put, writeNumbers } from '../runtime/index.ts';
@@ -91,7 +98,7 @@ function inClaimOrder(
 	const key = (partition: Partition): readonly number[] => [
 		partition.item.kind === 'dry' ? 1 : 0,
 		isConfirmed(state, partition) ? 0 : 1 + (unconfirmed?.get(soleAnnouncer(partition)) ?? 0),
-		partition.item.close,
+		orderingClose(partition),
 		served.has(partition.item.miner) ? 1 : 0,
 		order(partition),
 	];
@@ -104,7 +111,7 @@ function inClaimOrder(
 /** Counts proven or leased unconfirmed partitions by announcer, so that one announcer cannot starve another. */
 function unconfirmedServed(state: LeasesContext): ReadonlyMap<NodeId | undefined, number> {
 	const counts = new Map<NodeId | undefined, number>();
-	for (const partition of state.partitions.values()) {
+	for (const partition of recentPartitions(state)) {
 		const { item } = partition;
 		const results = resultsOf(state, partition);
 		const isServed = results.best !== null || state.jobs.has(item.id) || liveLeases(state, partition).length > 0;

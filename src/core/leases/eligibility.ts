@@ -44,7 +44,7 @@ function whyNotProve(state: LeasesContext, partition: Partition, load: Load): Wa
 	if (partition.posted) return 'already-posted';
 	// While a message is live, a better proof could not be submitted.
 	const isImproved =
-		isReopened(state, partition) && liveMessageOf(state, partition) === undefined && !isTight(state, load);
+		isReopened(state, partition) && liveMessageOf(state, partition) === undefined && !isTight(state, partition, load);
 	if (bestResult(state, partition) !== null && !isImproved) return 'result-known';
 	if ((isVerifying(state, partition) || isResultExpected(state, partition)) && !pastNoReturn(state, partition, 0))
 		return 'result-unverified';

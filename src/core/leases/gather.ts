@@ -6,7 +6,7 @@
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { isConfirmed, manifestOf, type Partition, suppliersOf } from '../deadlines/index.ts';
+import { manifestOf, type Partition, suppliersOf, tierOf } from '../deadlines/index.ts';
 import { isReached, isWithin, longEpochMs, type Runtime } from '../runtime/index.ts';
 import { eligibleSlots, proofEstimate } from '../slots/index.ts';
 import { jobsByUrgency } from './capacity.ts';
@@ -37,14 +37,14 @@ export function planGathers(state: LeasesContext, load: Load): void {
 	}
 }
 
-/** True if the partition's job delays that of `other`. An unconfirmed partition never rushes a confirmed one. */
+/** True if the partition's job delays that of `other`. No partition rushes one of a lower tier. */
 function delays(
 	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
 	partition: Partition,
 	other = partition,
 ): boolean {
 	const eligible = eligibleSlots(state, other);
-	if (isConfirmed(state, partition) && !isConfirmed(state, other)) return false;
+	if (tierOf(state, partition) < tierOf(state, other)) return false;
 	return eligibleSlots(state, partition).some((name) => eligible.includes(name));
 }
 

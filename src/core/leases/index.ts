@@ -10,7 +10,8 @@ export { liveLeases } from './expiry.ts';
 export { onHoldersFound, retryHolder, retryObjectedHolders, updateHoldings } from './gather-sources.ts';
 export { onGatherEnded, onGathered, onGatherLost } from './gather-streams.ts';
 export { discardTimings, releaseAll, releaseSlotless } from './jobs.ts';
-export { checkFeasible, currentLoad, type Load } from './load.ts';
+export { currentLoad, type Load } from './load.ts';
+export { checkOverload } from './overload.ts';
 export { indexLeases, pruneProvers } from './peer-leases.ts';
 export {
 	onBestResult,

@@ -6,10 +6,18 @@
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { isClosed, isConfirmed, manifestOf, type Partition, whyNotDue } from '../deadlines/index.ts';
+import {
+	isClosed,
+	isConfirmed,
+	manifestOf,
+	type Partition,
+	recentPartitions,
+	tierOf,
+	whyNotDue,
+} from '../deadlines/index.ts';
 import { hasRole, isPeerPresent } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { clearAlarm, isWithin, longEpochMs, msUntil, raiseAlarm, SortedMap, shortEpochMs } from '../runtime/index.ts';
+import { isWithin, longEpochMs, SortedMap, shortEpochMs } from '../runtime/index.ts';
 import {
 	type Estimate,
 	eligibleReserves,
@@ -29,8 +37,8 @@ import { claimOf, type LeasesContext, type Uses } from './state.ts';
 export interface Load {
 	readonly partitions: readonly Partition[];
 	tally: Tally | null;
-	/** Cache of `isTight`. */
-	tight: boolean | null;
+	/** Cache of `isTight`, by tier. */
+	readonly tight: boolean[];
 }
 
 interface Tally {
@@ -51,25 +59,25 @@ interface Supplier {
 
 /** Partitions that the same slots accept. */
 interface Demand {
-	/** Unconfirmed partitions are counted apart, so that they cannot rush confirmed ones. */
-	readonly unconfirmed: boolean;
+	/** Backlogs and unconfirmed partitions are counted apart, so that they cannot rush the others. */
+	readonly tier: number;
 	/** Local slots are listed one by one, because their speeds may differ. */
 	readonly suppliers: ReadonlySet<string>;
-	/** For each close epoch: the number of unproven partitions, how many are being proven or lack sectors, and one example. */
-	readonly byClose: SortedMap<number, { count: number; started: number; readonly partition: Partition }>;
+	/** For each close epoch: the unproven partitions, and how many of them are being proven or lack sectors. */
+	readonly byClose: SortedMap<number, { readonly partitions: Partition[]; started: number }>;
 }
 
 /** A set of slots and the demands that only they can meet. */
-interface SlotPool {
+export interface SlotPool {
 	readonly suppliers: readonly Supplier[];
 	readonly demands: readonly Demand[];
 }
 
 export function currentLoad(
 	state: Uses<'partitions'>,
-	partitions: readonly Partition[] = state.partitions.values(),
+	partitions: readonly Partition[] = recentPartitions(state),
 ): Load {
-	return { partitions, tally: null, tight: null };
+	return { partitions, tally: null, tight: [] };
 }
 
 function tallyOf(state: LeasesContext, load: Load): Tally {
@@ -85,8 +93,8 @@ function tallyOf(state: LeasesContext, load: Load): Tally {
 	for (const partition of load.partitions) {
 		if (!needsProof(state, partition)) continue;
 		const { byClose } = demandOf(state, tally, partition);
-		const due = byClose.obtain(partition.item.close, () => ({ count: 0, started: 0, partition }));
-		due.count++;
+		const due = byClose.obtain(partition.item.close, () => ({ partitions: [], started: 0 }));
+		due.partitions.push(partition);
 		if (isBeingProven(state, partition) || incomplete.has(partition.item.id)) due.started++;
 	}
 	return tally;
@@ -126,14 +134,15 @@ export function needsProof(state: LeasesContext, partition: Partition): boolean 
 function demandOf(state: LeasesContext, { demands, byKind, suppliers: all }: Tally, partition: Partition): Demand {
 	const { miner, proofType } = partition.item;
 	const differs = state.config.slotFilters.length > 0 ? eligibleSlots(state, partition).join() : '';
-	const unconfirmed = !isConfirmed(state, partition);
-	const kind = `${miner}/${proofType}/${unconfirmed}/${differs}`;
+	const tier = tierOf(state, partition);
+	const kind = `${miner}/${proofType}/${tier}/${differs}`;
 	const known = byKind.get(kind);
 	if (known !== undefined) return known;
 	const suppliers = new Set<string>();
 	for (const [id, peer] of state.peers) {
+		if (!peer.record?.envelope.body.slots) continue;
 		// Count unsynced peers too. They sync within seconds, and a restart must not cause skipped sectors.
-		const body = isPeerPresent(state, peer) ? peer.record?.envelope.body : undefined;
+		const body = isPeerPresent(state, peer) ? peer.record.envelope.body : undefined;
 		const given = body !== undefined && hasRole(state, id, 'prover', miner) && supportsProofType(body, proofType);
 		const count =
 			given && servesMiner(state, id, peer, partition)
@@ -149,8 +158,8 @@ function demandOf(state: LeasesContext, { demands, byKind, suppliers: all }: Tal
 		suppliers.add(`own/${name}`);
 		all.set(`own/${name}`, { slots: 1, own: name });
 	}
-	const key = suppliers.size > 0 ? [unconfirmed, ...suppliers].join() : kind;
-	const demand = demands.obtain(key, () => ({ unconfirmed, suppliers, byClose: new SortedMap() }));
+	const key = suppliers.size > 0 ? [tier, ...suppliers].join() : kind;
+	const demand = demands.obtain(key, () => ({ tier, suppliers, byClose: new SortedMap() }));
 	byKind.set(kind, demand);
 	return demand;
 }
@@ -171,7 +180,7 @@ export function ownSlots(
  * at once.
  */
 function poolsOf({ demands, suppliers: all }: Tally, demand: Demand): readonly SlotPool[] {
-	const rivals = demands.values().filter(({ unconfirmed }) => demand.unconfirmed || !unconfirmed);
+	const rivals = demands.values().filter(({ tier }) => tier <= demand.tier);
 	const sharing = rivals.filter((other) => other === demand || !other.suppliers.isDisjointFrom(demand.suppliers));
 	return sharing.map((other) => {
 		const suppliers = demand.suppliers.union(other.suppliers);
@@ -197,7 +206,9 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load)
 	if (known !== undefined) return known;
 	let ms = 0;
 	for (const { suppliers, demands } of poolsOf(tally, demand)) {
-		const due = demands.flatMap(({ byClose }) => [...byClose].map(([by, { count }]) => ({ by, count })));
+		const due = demands.flatMap(({ byClose }) =>
+			[...byClose].map(([by, { partitions }]) => ({ by, count: partitions.length })),
+		);
 		for (const last of new Set([close, ...due.map(({ by }) => by).filter((by) => by > close)])) {
 			const waiting = due.reduce((sum, { by, count }) => sum + (by <= last ? count : 0), 0);
 			const laterMs = (last - close) * shortEpochMs(state.clock);
@@ -209,7 +220,7 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load)
 }
 
 /** Assumes that peers' slots are as fast as this node's, so that no single peer's report decides. */
-function provingMs(
+export function provingMs(
 	state: Uses<'peers' | 'slots' | 'durations'>,
 	proofType: PoStProofType,
 	suppliers: readonly Supplier[],
@@ -217,12 +228,15 @@ function provingMs(
 	percentile: keyof Estimate,
 ): number {
 	const all = suppliers.length > 0 ? suppliers : [{ slots: 1, own: null }];
-	const estimateOf = (own: string | null): Estimate =>
-		own === null ? proofEstimate(state, proofType) : slotEstimate(state, proofType, own);
-	return makespanMs(
-		all.map(({ slots, own }) => ({ slots, proofMs: estimateOf(own)[percentile] })),
-		proofs,
-	);
+	const groups = [...Map.groupBy(all, ({ own }) => own)].map(([own, alike]) => ({
+		slots: countSlots(alike),
+		proofMs: (own === null ? proofEstimate(state, proofType) : slotEstimate(state, proofType, own))[percentile],
+	}));
+	return makespanMs(groups, proofs);
+}
+
+export function countSlots(suppliers: readonly Supplier[]): number {
+	return suppliers.reduce((sum, { slots }) => sum + slots, 0);
 }
 
 /**
@@ -241,51 +255,25 @@ export function isLatestStart(
 }
 
 /**
- * True if one extra proof would make an unproven partition late that this node could prove and no peer is making
+ * True if one extra proof of `extra` would make an unproven partition late that this node could prove and no peer is making
  * progress on.
  */
-export function isTight(state: LeasesContext, load: Load): boolean {
-	load.tight ??= load.partitions.some(
+export function isTight(state: LeasesContext, extra: Partition, load: Load): boolean {
+	const tier = Number(extra.postponed !== null);
+	load.tight[tier] ??= load.partitions.some(
 		(partition) =>
 			needsProof(state, partition) &&
 			!isBeingProven(state, partition) &&
 			liveLeases(state, partition).every((held) => isSlow(state, partition, held)) &&
-			isConfirmed(state, partition) &&
+			tierOf(state, partition) <= tier &&
 			!claimOf(state, partition).nothingGathered &&
 			ownSlots(state, partition).length > 0 &&
 			isLatestStart(state, partition, load, undefined, proofEstimate(state, partition.item.proofType).p99Ms),
 	);
-	return load.tight;
+	return load.tight[tier];
 }
 
-/** Raises `infeasible` while more is due before a close than the slots can prove. */
-export function checkFeasible(state: LeasesContext, load: Load): void {
-	// A node that cannot verify never learns which partitions are proven.
-	if (state.config.keys === null) return;
+export function slotPools(state: LeasesContext, load: Load): readonly SlotPool[] {
 	const tally = tallyOf(state, load);
-	const pools = tally.demands.values().flatMap((demand) => poolsOf(tally, demand));
-	const feasible = pools.map((pool) => isFeasible(state, pool));
-	if (!feasible.includes(false)) clearAlarm(state, 'infeasible', 'capacity');
-}
-
-function isFeasible(state: Uses<'peers' | 'slots' | 'durations'>, { suppliers, demands }: SlotPool): boolean {
-	const closes = [...new Set(demands.flatMap(({ byClose }) => byClose.keys()))].sort((a, b) => a - b);
-	const epochMs = shortEpochMs(state.clock);
-	let ahead = 0;
-	let feasible = true;
-	for (const close of closes) {
-		const due = demands.flatMap(({ byClose }) => byClose.get(close) ?? []);
-		// Running proofs need less than a full proof time, so leave them out.
-		for (const { count, started } of due) ahead += count - started;
-		if (ahead === 0) continue;
-		const needed = Math.max(
-			...due.map(({ partition: { item } }) => provingMs(state, item.proofType, suppliers, ahead, 'p95Ms')),
-		);
-		const left = msUntil(state.clock, close - limits.marginEpochs, state.now, epochMs);
-		if (left === null || isWithin(state, close - limits.marginEpochs, needed - 1, epochMs) !== true) continue;
-		feasible = false;
-		const slots = suppliers.reduce((sum, supplier) => sum + supplier.slots, 0);
-		raiseAlarm(state, 'infeasible', 'capacity', { close, items: ahead, slots, neededMs: needed, leftMs: left });
-	}
-	return feasible;
+	return tally.demands.values().flatMap((demand) => poolsOf(tally, demand));
 }

@@ -1,7 +1,7 @@
 /** Gives up less important jobs for more urgent partitions. */
 
 import type { WorkId } from '../../domain/ids.ts';
-import { isConfirmed, isRejected, type Partition } from '../deadlines/index.ts';
+import { isRejected, orderingClose, type Partition, tierOf } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { isReached } from '../runtime/index.ts';
 import { halfProofMs, isInTime, isTooLate, ownCapacity, pastNoReturn, timelySlots } from '../slots/index.ts';
@@ -71,7 +71,7 @@ export function releaseImprovements(state: LeasesContext, load: Load): void {
 		const partition = state.partitions.get(job.work);
 		if (partition === undefined || bestResult(state, partition) === null) continue;
 		if (isTooLate(state, partition)) releaseJob(state, job.work, 'withdrawn', 'too-late');
-		else if (isTight(state, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
+		else if (isTight(state, partition, load)) releaseJob(state, job.work, 'withdrawn', 'unproven-first');
 	}
 }
 
@@ -108,8 +108,8 @@ export function preempt(state: LeasesContext, partition: Partition, load: Load):
 		const other = state.partitions.get(job.work);
 		if (other === undefined) continue;
 		if (!hasPriority(state, partition, other) && !mayImproveFirst(state, partition, other, load, slot)) continue;
-		// A proof past its own point of no return is cancelled only if it is unconfirmed and this partition is confirmed.
-		if (isConfirmed(state, other) === isConfirmed(state, partition) && pastNoReturn(state, other, 0)) continue;
+		// A proof past its own point of no return is cancelled only for a partition of a lower tier.
+		if (tierOf(state, other) <= tierOf(state, partition) && pastNoReturn(state, other, 0)) continue;
 		if (!shouldFinishFirst(state, partition, other, job.proveAt, slot)) later.push(job);
 	}
 	const [youngest] = later.sort((a, b) => (b.proveAt ?? state.now) - (a.proveAt ?? state.now));
@@ -127,7 +127,11 @@ function mayImproveFirst(
 	load: Load,
 	slot: string,
 ): boolean {
-	if (bestResult(state, partition) === null || partition.item.close >= other.item.close || isTight(state, load))
+	if (
+		bestResult(state, partition) === null ||
+		orderingClose(partition) >= orderingClose(other) ||
+		isTight(state, partition, load)
+	)
 		return false;
 	return !isLatestStart(state, other, load, undefined, 3 * halfProofMs(state, partition, slot));
 }

@@ -9,11 +9,11 @@ import { decodeUnreadable, encodeUnreadable, UNREADABLE_KEY } from '../../codec/
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { manifestOf, type Partition, requestsIn, suppliersOf } from '../deadlines/index.ts';
+import { byRoot, manifestOf, type Partition, requestsIn, suppliersOf } from '../deadlines/index.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';
 import { isPresent, isReachable, membersWith } from '../membership/index.ts';
 import { backedSkips, bestResult } from '../proofs/index.ts';
-import { derived, isReached, longEpochMs } from '../runtime/index.ts';
+import { isReached, longEpochMs } from '../runtime/index.ts';
 import { holdingsOf } from '../sectors/index.ts';
 import { liveLeases } from './expiry.ts';
 import { currentLoad, type Load, neededMs } from './load.ts';
@@ -107,14 +107,12 @@ export function requestProgress(state: LeasesContext, work: WorkId): 'gathered' 
 	return reportsOn(state, partition).length > 0 ? 'stalled' : null;
 }
 
-const byRoot = derived((partitions: readonly Partition[]) => Map.groupBy(partitions, ({ item }) => item.sectorRoot));
-
 /** Null while the request is open. A verified proof of the same statement also counts, such as a shadow proof. */
 export function requestOutcome(state: LeasesContext, work: WorkId): RequestOutcome | null {
 	const partition = state.partitions.get(work);
 	if (partition === undefined) return null;
 	const { miner, proofType, randomness, sectorRoot } = partition.item;
-	for (const other of byRoot(state.partitions).get(sectorRoot) ?? []) {
+	for (const other of byRoot(state.partitions).get(sectorRoot)?.values() ?? []) {
 		const { item } = other;
 		const result = bestResult(state, other)?.result;
 		const isSame = item.miner === miner && item.proofType === proofType && item.randomness === randomness;

@@ -152,7 +152,7 @@ export type LeasesContext = Runtime &
 	Pick<ExtensionsState, 'extensions'> &
 	Pick<DeadlinesState, 'partitions' | 'manifests' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
-	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
+	Pick<ProofsState, 'results' | 'unverified' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'messages'> &
 	Pick<SlotsState, 'slots' | 'durations'> &
 	LeasesState;

@@ -20,13 +20,14 @@ import { bestResult, type KnownObjection, objectionsOf, type Uses } from './stat
  */
 export function objectToSkips(
 	state: Uses<'roster' | 'partitions' | 'localReads' | 'results' | 'objections'>,
+	partitions: readonly Partition[],
 ): readonly Objection[] {
 	const added: Objection[] = [];
 	const { self } = state.config;
-	for (const [id, reads] of state.localReads) {
-		const partition = state.partitions.get(id);
-		const skipped = partition && bestResult(state, partition)?.result.skipped;
-		if (partition === undefined || skipped === undefined || skipped.size === 0 || isClosed(state, partition)) continue;
+	for (const partition of partitions) {
+		const reads = state.localReads.get(partition.item.id);
+		const skipped = bestResult(state, partition)?.result.skipped;
+		if (reads === undefined || skipped === undefined || skipped.size === 0 || isClosed(state, partition)) continue;
 		if (!selfHasRole(state, 'storage', partition.item.miner)) continue;
 		const here = skipped.intersect(reads.ok);
 		if (here.size > 0 && objectedSectorsAt(state, partition, self).intersect(skipped).size === 0) {
@@ -64,9 +65,9 @@ export function ownObjections(
 	state: Uses<'identity' | 'partitions' | 'localReads' | 'results' | 'objections'>,
 ): readonly Objection[] {
 	const { self } = state.config;
-	const all = state.partitions.values().flatMap((partition) => {
-		if (!state.objections.has(partition.item.id) || isClosed(state, partition)) return [];
-		const { id } = partition.item;
+	const all = state.objections.keys().flatMap((id) => {
+		const partition = state.partitions.get(id);
+		if (partition === undefined || isClosed(state, partition)) return [];
 		const readable = state.localReads.get(id)?.ok;
 		return openObjections(state, partition).flatMap(({ by, holder, sector }) =>
 			by === self || (holder === self && readable?.has(sector)) ? [{ work: id, sector, holder }] : [],

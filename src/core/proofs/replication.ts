@@ -20,15 +20,17 @@ export function onAdvertisedResults(
 	have: NodeRecord['have'],
 ): boolean {
 	if (state.config.keys === null || have.length === 0 || have === before) return false;
-	// Most records repeat the previous list.
-	const isKnown = ({ key, partitions }: NodeRecord['have'][number], i: number): boolean =>
-		before[i]?.key === key && before[i].partitions.equals(partitions);
-	if (have.every(isKnown)) return false;
 	const added = new Map<ChallengeKey, Bitfield>();
+	let at = 0;
 	for (const { key, partitions } of have) {
-		const old = before.find((entry) => entry.key === key)?.partitions ?? Bitfield.empty;
-		if (!partitions.isSubsetOf(old)) added.set(key, partitions.subtract(old));
+		// Both lists are sorted by key, and mostly the same.
+		let entry = before[at];
+		while (entry !== undefined && entry.key !== key && entry.key < key) entry = before[++at];
+		const old = entry?.key === key ? entry.partitions : Bitfield.empty;
+		if (entry?.key === key) at++;
+		if (!partitions.equals(old)) added.set(key, partitions.subtract(old));
 	}
+	if (added.size === 0) return false;
 	const lacking = [...added]
 		.flatMap(([key, partitions]) => partitionsAt(state, key, partitions))
 		.filter((partition) => bestResult(state, partition) === null);

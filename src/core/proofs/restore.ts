@@ -7,7 +7,7 @@ import type { Uses } from './state.ts';
 
 /** Restores results and spent objections. Results are verified again before they are used. */
 export function proofReaders(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'results' | 'objections'>,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'results' | 'unverified' | 'objections'>,
 ): readonly StoreReader[] {
 	return [
 		{

@@ -43,7 +43,7 @@ export function compareResults(
 
 /** Queues a result for verification. `stored` means that it was restored from this node's store. */
 export function onResult(
-	state: Uses<'roster' | 'peers' | 'partitions' | 'results'>,
+	state: Uses<'roster' | 'peers' | 'partitions' | 'results' | 'unverified'>,
 	statement: StatementOf<'res'>,
 	stored = false,
 ): void {
@@ -78,6 +78,7 @@ export function onResult(
 		return;
 	}
 	candidates.set(hash, { statement, result: body, stored, verifying: false, retryAt: state.now });
+	state.unverified.set(body.work, true);
 	state.dirty = true;
 }
 
@@ -93,11 +94,7 @@ function isVouchedFor(state: Uses<'peers' | 'results'>, partition: Partition): b
  * Starts verifications, most urgent first, since a restarted node has a day of results to verify. Each author gets one
  * at a time, so a flood delays only its sender.
  */
-export function verifyCandidates(
-	state: Uses<'peers' | 'partitions' | 'manifests' | 'results'>,
-	partitions: readonly Partition[],
-): void {
-	if (state.config.keys === null) return;
+export function verifyCandidates(state: Uses<'peers' | 'partitions' | 'manifests' | 'results' | 'unverified'>): void {
 	const busy = new Set<NodeId>();
 	const waiting: {
 		readonly partition: Partition;
@@ -106,8 +103,12 @@ export function verifyCandidates(
 		readonly candidate: Candidate;
 	}[] = [];
 	let running = 0;
-	for (const partition of partitions) {
-		if (resultsOf(state, partition).candidates.size === 0) continue;
+	for (const id of state.unverified.keys()) {
+		const partition = state.partitions.get(id);
+		if (partition === undefined || resultsOf(state, partition).candidates.size === 0) {
+			state.unverified.delete(id);
+			continue;
+		}
 		const by = isClosed(state, partition) ? LOWEST_PRIORITY : partition.item.close;
 		for (const [hash, candidate] of resultsOf(state, partition).candidates) {
 			if (!candidate.verifying) waiting.push({ partition, by, hash, candidate });
@@ -115,6 +116,7 @@ export function verifyCandidates(
 			if (candidate.verifying) busy.add(candidate.statement.envelope.from);
 		}
 	}
+	if (state.config.keys === null) return;
 	waiting.sort((a, b) => a.by - b.by);
 	for (const { partition, hash, candidate } of waiting) {
 		const { from } = candidate.statement.envelope;

@@ -56,6 +56,8 @@ export interface KnownObjection {
 
 export interface ProofsState {
 	readonly results: SortedMap<WorkId, Results>;
+	/** The partitions that have had candidates since the rules last ran. */
+	readonly unverified: SortedMap<WorkId, true>;
 	/** By partition, then by `sector/holder`. */
 	readonly objections: SortedMap<WorkId, SortedMap<string, KnownObjection>>;
 	/** The list in the last `open-ahead` effect. */
@@ -74,7 +76,7 @@ export type ProofsContext = Runtime &
 export type Uses<K extends keyof ProofsContext> = Runtime & Pick<ProofsContext, K>;
 
 export function createProofsState(): ProofsState {
-	return { results: new SortedMap(), objections: new SortedMap(), prefetching: [] };
+	return { results: new SortedMap(), unverified: new SortedMap(), objections: new SortedMap(), prefetching: [] };
 }
 
 export function resultsOf(state: Uses<'results'>, { item }: Partition): Results {

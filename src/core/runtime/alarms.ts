@@ -17,7 +17,8 @@ const EXPIRING_ALARMS: readonly AlarmCode[] = [
 
 /**
  * Raises an alarm unless it is already active. When the table is full, an alarm of the most frequent code is dropped,
- * possibly this one. So one problem in a thousand partitions neither hides other alarms nor makes them flap.
+ * possibly this one. It is one of the miner that has the most. So one problem in a thousand partitions neither hides
+ * other alarms nor makes them flap.
  */
 export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, facts: Facts = {}): void {
 	const key = `${code}/${subject}`;
@@ -27,8 +28,14 @@ export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, fac
 		return;
 	}
 	if (state.alarms.size >= limits.alarms) {
-		const [first] = mostFrequent(state.alarms.values().map((raised) => raised.alarm));
-		if (first === undefined || first.code === code) {
+		const frequent = largestGroup(
+			state.alarms.values().map((raised) => raised.alarm),
+			(alarm) => alarm.code,
+		);
+		const most = largestGroup(frequent, (alarm) => alarm.facts['miner']);
+		const own = frequent.filter((alarm) => alarm.facts['miner'] === facts['miner']);
+		const [first] = most;
+		if (first === undefined || (first.code === code && most.length <= own.length + 1)) {
 			ignore(state, 'too-many-alarms');
 			return;
 		}
@@ -47,9 +54,11 @@ export function updateAlarm(state: Runtime, code: AlarmCode, subject: string, fa
 	state.alarms.set(key, { ...known, alarm: { ...known.alarm, facts: { ...known.alarm.facts, ...facts } } });
 }
 
-function mostFrequent(alarms: readonly Alarm[]): readonly Alarm[] {
-	const byCode = [...Map.groupBy(alarms, ({ code }) => code).values()];
-	return byCode.reduce((most, some) => (some.length > most.length ? some : most), []);
+function largestGroup(alarms: readonly Alarm[], groupOf: (alarm: Alarm) => unknown): readonly Alarm[] {
+	return [...Map.groupBy(alarms, groupOf).values()].reduce(
+		(most, some) => (some.length > most.length ? some : most),
+		[],
+	);
 }
 
 export function clearAlarm(state: Runtime, code: AlarmCode, subject: string): void {

@@ -16,7 +16,7 @@ export {
 export { jitter, pseudorandom, rotate } from './jitter.ts';
 export { del, emit, type Facts, ignore, logDecision, markRecordChanged, put } from './outbox.ts';
 export { dropOrphans, onSetAside, restore, type StoreReader, storedStatements } from './restore.ts';
-export { derived, SortedMap } from './sorted-map.ts';
+export { derived, grouped, SortedMap } from './sorted-map.ts';
 export { createRuntime, type Runtime, type StatementOf } from './state.ts';
 export { keys, readNumbers, readStatement, writeNumbers, writeStatement } from './store.ts';
 export {

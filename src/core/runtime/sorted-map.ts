@@ -1,15 +1,20 @@
+type Key = string | number;
+
 /**
  * A map that iterates in key order, so that nodes decide alike whatever order they learned their facts in. Iteration
- * covers the entries that existed when it began. The sorted order is cached, because maps are read far more often than
- * they change.
+ * covers the entries that existed when it began. A change costs no sorting, because tables hold a day of partitions.
  */
-export class SortedMap<K extends string | number, V> {
+export class SortedMap<K extends Key, V> {
 	readonly #byKey = new Map<K, V>();
+	readonly #sorted: K[] = [];
+	/** Copies for iteration. */
 	#keys: readonly K[] | null = null;
 	#values: readonly V[] | null = null;
 	#entries: readonly (readonly [K, V])[] | null = null;
 	/** Cache of `derive`, by function. */
 	#derived: Map<unknown, unknown> | null = null;
+	/** The indexes of `groupBy`, by function. */
+	#indexes: Map<(value: V) => Key, SortedMap<Key, SortedMap<K, V>>> | null = null;
 
 	get size(): number {
 		return this.#byKey.size;
@@ -24,20 +29,42 @@ export class SortedMap<K extends string | number, V> {
 	}
 
 	set(key: K, value: V): void {
-		const before = this.#byKey.get(key);
-		if (before === undefined && !this.#byKey.has(key)) this.#keys = null;
-		else if (before === value) return;
+		if (!this.#byKey.has(key)) {
+			this.#sorted.splice(this.#placeOf(key), 0, key);
+			this.#keys = null;
+		} else if (this.#byKey.get(key) === value) return;
+		else this.#ungroup(key);
 		this.#invalidate();
 		this.#byKey.set(key, value);
+		for (const [groupOf, groups] of this.#indexes ?? []) groups.obtain(groupOf(value), createMap).set(key, value);
 	}
 
 	delete(key: K): boolean {
-		const existed = this.#byKey.delete(key);
-		if (existed) {
-			this.#keys = null;
-			this.#invalidate();
+		if (!this.#byKey.has(key)) return false;
+		this.#ungroup(key);
+		this.#sorted.splice(this.#placeOf(key), 1);
+		this.#keys = null;
+		this.#invalidate();
+		return this.#byKey.delete(key);
+	}
+
+	/** The number of smaller keys. */
+	#placeOf(key: K): number {
+		let [low, high] = [0, this.#sorted.length];
+		while (low < high) {
+			const middle = (low + high) >>> 1;
+			if ((this.#sorted[middle] as K) < key) low = middle + 1;
+			else high = middle;
 		}
-		return existed;
+		return low;
+	}
+
+	#ungroup(key: K): void {
+		for (const [groupOf, groups] of this.#indexes ?? []) {
+			const name = groupOf(this.#byKey.get(key) as V);
+			groups.get(name)?.delete(key);
+			if (groups.get(name)?.size === 0) groups.delete(name);
+		}
 	}
 
 	#invalidate(): void {
@@ -56,17 +83,17 @@ export class SortedMap<K extends string | number, V> {
 	}
 
 	keys(): readonly K[] {
-		this.#keys ??= [...this.#byKey.keys()].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
+		this.#keys ??= [...this.#sorted];
 		return this.#keys;
 	}
 
 	values(): readonly V[] {
-		this.#values ??= this.keys().map((key) => this.#byKey.get(key) as V);
+		this.#values ??= this.#sorted.map((key) => this.#byKey.get(key) as V);
 		return this.#values;
 	}
 
 	entries(): readonly (readonly [K, V])[] {
-		this.#entries ??= this.keys().map((key) => [key, this.#byKey.get(key) as V]);
+		this.#entries ??= this.#sorted.map((key) => [key, this.#byKey.get(key) as V]);
 		return this.#entries;
 	}
 
@@ -80,6 +107,18 @@ export class SortedMap<K extends string | number, V> {
 		return fresh;
 	}
 
+	/** The entries by group, kept up to date from the first call on. No group is empty. Callers must not change it. */
+	groupBy<G extends Key>(groupOf: (value: V) => G): SortedMap<G, SortedMap<K, V>> {
+		this.#indexes ??= new Map();
+		let groups = this.#indexes.get(groupOf);
+		if (groups === undefined) {
+			groups = new SortedMap();
+			for (const [key, value] of this) groups.obtain(groupOf(value), createMap).set(key, value);
+			this.#indexes.set(groupOf, groups);
+		}
+		return groups as SortedMap<G, SortedMap<K, V>>;
+	}
+
 	[Symbol.iterator](): Iterator<readonly [K, V]> {
 		return this.entries()[Symbol.iterator]();
 	}
@@ -89,8 +128,17 @@ export class SortedMap<K extends string | number, V> {
  * Defines a cached index over a map. The index is rebuilt only when entries are added, replaced or removed, so
  * `compute` must read only fields that never change.
  */
-export function derived<V, T>(
-	compute: (members: readonly V[]) => T,
-): <K extends string | number>(map: SortedMap<K, V>) => T {
+export function derived<V, T>(compute: (members: readonly V[]) => T): <K extends Key>(map: SortedMap<K, V>) => T {
 	return (map) => map.derive(compute);
+}
+
+/** Defines an index over a large map. A change updates only its own group. `groupOf` must read only fields that never change. */
+export function grouped<V, G extends Key>(
+	groupOf: (value: V) => G,
+): <K extends Key>(map: SortedMap<K, V>) => SortedMap<G, SortedMap<K, V>> {
+	return (map) => map.groupBy(groupOf);
+}
+
+function createMap<K extends Key, V>(): SortedMap<K, V> {
+	return new SortedMap();
 }

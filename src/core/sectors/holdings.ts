@@ -8,7 +8,17 @@ import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasRole, isNewer, membersWith } from '../membership/index.ts';
-import { del, derived, ignore, isEpochReached, keys, put, type StatementOf, writeStatement } from '../runtime/index.ts';
+import {
+	del,
+	derived,
+	grouped,
+	ignore,
+	isEpochReached,
+	keys,
+	put,
+	type StatementOf,
+	writeStatement,
+} from '../runtime/index.ts';
 import type { Uses } from './state.ts';
 
 /** Holdings may list millions of sectors, so callers only intersect them with the sectors of a partition. */
@@ -139,11 +149,14 @@ export function totalRunsWith(
 	from: NodeId,
 	{ miner, sectors }: StatementOf<'hold'>['envelope']['body'],
 ): number {
-	return state.holdings.statements.values().reduce((runs, { envelope }) => {
-		const isKept = envelope.from === from && envelope.body.miner !== miner;
-		return isKept ? runs + envelope.body.sectors.runCount : runs;
-	}, sectors.runCount);
+	const known = byAuthor(state.holdings.statements).get(from)?.values() ?? [];
+	return known.reduce(
+		(runs, { envelope: { body } }) => (body.miner === miner ? runs : runs + body.sectors.runCount),
+		sectors.runCount,
+	);
 }
+
+const byAuthor = grouped(({ envelope }: StatementOf<'hold'>) => envelope.from);
 
 /** After a roster change, discards the holdings of members that lost the storage role for a miner. */
 export function pruneHoldings(state: Uses<'roster' | 'holdings'>): void {

@@ -70,8 +70,8 @@ export function proofEstimate(state: Uses<'peers' | 'durations'>, proofType: PoS
 	if (own !== undefined) return own.estimate;
 	const reports: Estimate[] = [];
 	for (const peer of state.peers.values()) {
-		if (!isPeerPresent(state, peer)) continue;
-		const reported = peer.record?.envelope.body.estimates.filter((entry) => entry.proofType === proofType) ?? [];
+		if (!peer.record?.envelope.body.estimates.length || !isPeerPresent(state, peer)) continue;
+		const reported = peer.record.envelope.body.estimates.filter((entry) => entry.proofType === proofType);
 		// Assume the peer's slowest device, since any of them may get the partition.
 		const [slowest] = reported.toSorted((a, b) => b.p99Ms - a.p99Ms);
 		if (slowest !== undefined) reports.push(slowest);

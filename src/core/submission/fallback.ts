@@ -17,6 +17,7 @@ import { liveMessageOf } from './messages.ts';
 import { maySend } from './modes.ts';
 import { nextNonce } from './nonces.ts';
 import { type Proof, progressOf, type SubmissionContext, type Uses } from './state.ts';
+import { recentOf } from './targets.ts';
 import { mayLand } from './turns.ts';
 
 /** The best result, unless only the fallback can pay. Near the close, the fallback is also better than no proof. */
@@ -59,7 +60,7 @@ export function requestFallbacks(state: SubmissionContext): void {
 	const proofs = state.chain.views.values().flatMap((view) => {
 		const isSender = view.sender.address === senderOf(state, view.miner) && selfHasRole(state, 'submitter', view.miner);
 		if (!isSender || !maySend(view) || !view.challenges.some(({ recovering }) => recovering?.size)) return [];
-		return state.partitions.values().flatMap((partition) => wantedFallback(state, view, partition) ?? []);
+		return recentOf(state, view).flatMap((partition) => wantedFallback(state, view, partition) ?? []);
 	});
 	const isSame = ({ work, skipped }: RequestedProof, index: number): boolean =>
 		state.fallbackRequests[index]?.work.id === work.id && state.fallbackRequests[index].skipped.equals(skipped);
@@ -80,7 +81,7 @@ export function onRequestedProof(
 
 function wantedFallback(state: SubmissionContext, view: ChainView, partition: Partition): RequestedProof | null {
 	const { item, posted, localView } = partition;
-	if (item.kind !== 'post' || item.miner !== view.miner || posted || localView !== 'agrees') return null;
+	if (posted || localView !== 'agrees') return null;
 	const skipped = mayLand(view.epoch, item.close) ? fallbackSkips(state, view, partition) : null;
 	if (skipped === null || progressOf(state, partition).fallback?.skipped.equals(skipped)) return null;
 	const message = liveMessageOf(state, partition);

@@ -10,7 +10,7 @@ import type { Gas } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
 import { currentMessages, liveMessageOf, pendingMessages } from './messages.ts';
 import type { Message, Target, Uses } from './state.ts';
-import { carriesProof, isRecovery } from './targets.ts';
+import { carriesProof, isRecovery, recentOf } from './targets.ts';
 
 const EXPENSIVE_GAS = 2 * limits.postGas;
 
@@ -87,10 +87,9 @@ function availableFunds(state: Uses<'messages'>, { sender, baseFee }: ChainView,
 
 /** The miner's other due partitions that have no message in an mpool yet. */
 function countUnfunded(state: Uses<'roster' | 'partitions' | 'messages'>, view: ChainView, target: Target): number {
-	return state.partitions.values().filter((partition) => {
+	return recentOf(state, view).filter((partition) => {
 		const { item, posted, localView } = partition;
-		if (item.kind !== 'post' || item.close <= view.epoch || posted || localView !== 'agrees') return false;
-		if (partition === target || item.miner !== view.miner) return false;
+		if (partition === target || item.close <= view.epoch || posted || localView !== 'agrees') return false;
 		return liveMessageOf(state, partition)?.seenInMpool !== true;
 	}).length;
 }

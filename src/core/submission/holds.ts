@@ -3,7 +3,7 @@
 import { findShortfall, min, skippingProofGas } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
+import { type Partition, partitionsOf } from '../deadlines/index.ts';
 import { bestResult, type Hold, holdOf } from '../proofs/index.ts';
 import { firstSeen, pendingMessages } from './messages.ts';
 import { progressOf, type Uses } from './state.ts';
@@ -38,8 +38,8 @@ export function isPriceEscaping(
 }
 
 export function noteBaseFee(state: Uses<'partitions' | 'submissions'>, { miner, epoch, baseFee }: ChainView): void {
-	for (const partition of state.partitions.values()) {
-		if (partition.item.miner !== miner || partition.item.close <= epoch) continue;
+	for (const partition of partitionsOf(state, miner)) {
+		if (partition.item.close <= epoch) continue;
 		const progress = progressOf(state, partition);
 		progress.lowestBaseFee = min(progress.lowestBaseFee ?? baseFee, baseFee);
 	}

@@ -4,7 +4,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { raisePartitionAlarm } from '../deadlines/index.ts';
 import { clearAlarm, emit, type Facts, logDecision, type Runtime } from '../runtime/index.ts';
-import { isInvalid, liveMessageOf, markDead, messagesFor, messagesFrom, stuckSubject } from './messages.ts';
+import { isInvalid, liveMessageOf, markDead, messagesFor, messagesFrom, messagesOf, stuckSubject } from './messages.ts';
 import { isOpen } from './readiness.ts';
 import { type Message, progressOf, type Sender, type Target, type Uses } from './state.ts';
 import { includedAt, isDead, PENDING, statusCode } from './status.ts';
@@ -143,8 +143,8 @@ export function onSearched(
 function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message: Message): void {
 	if (!carriesProof(message)) return;
 	const { work } = message.submission;
-	for (const other of state.messages.values()) {
-		if (other === message || other.submission.work !== work) continue;
+	for (const other of messagesOf(state, work)) {
+		if (other === message) continue;
 		// The nonces of two senders say nothing about their order.
 		const isFirst = message.sender === other.sender ? message.nonce < other.nonce : includedAt(message) !== null;
 		const [first, second] = isFirst ? [message, other] : [other, message];

@@ -1,15 +1,16 @@
 /** The table of signed messages, with its indexes and status predicates. */
 
+import { minerAddress } from '../../codec/address.ts';
 import { isMisencoded, readSubmissionExtension } from '../../codec/submission.ts';
 import { resultHash, shortHash } from '../../codec/work-id.ts';
-import type { WorkId } from '../../domain/ids.ts';
+import type { ActorId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { ChainView } from '../api.ts';
 import { isReplicated } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { clearAlarm, clearAlarmsOf, del, derived, keys, type Runtime, SortedMap } from '../runtime/index.ts';
+import { clearAlarm, clearAlarmsOf, del, grouped, keys, type Runtime, SortedMap } from '../runtime/index.ts';
 import { type Message, type MessageStatement, senderAt, type Target, type Uses } from './state.ts';
 import { isDead, type MessageStatus, PENDING } from './status.ts';
 import { carriesProof, isRecovery } from './targets.ts';
@@ -21,7 +22,7 @@ export function submissionIn({ envelope }: MessageStatement): Submission | null 
 
 /** Adds an unvalidated message, or returns the identical known one. The caller enforces quotas. */
 export function addMessage(
-	state: Uses<'chain' | 'results' | 'senders' | 'messages'>,
+	state: Uses<'chain' | 'results' | 'senders' | 'messages' | 'unaccepted'>,
 	target: Target,
 	submission: Submission,
 	seenEpoch: number = viewEpoch(state, target),
@@ -57,6 +58,7 @@ export function addMessage(
 		refuted: new SortedMap(),
 	};
 	state.messages.set(cid, message);
+	state.unaccepted.set(cid, true);
 	senderAt(state, message.sender);
 	if (isRecovery(target) || bestResult(state, target)?.hash === message.hash) message.proofCheck = 'passed';
 	state.dirty = true;
@@ -117,23 +119,33 @@ export function trackedMessagesOf(state: Uses<'roster' | 'messages'>, target: Ta
 
 /** All known messages for the target, by CID. */
 export function messagesFor(state: Uses<'messages'>, target: Target): readonly Message[] {
-	return byWorkId(state.messages).get(target.item.id) ?? [];
+	return messagesOf(state, target.item.id);
+}
+
+export function messagesOf(state: Uses<'messages'>, work: WorkId): readonly Message[] {
+	return byWorkId(state.messages).get(work)?.values() ?? [];
+}
+
+/** The addresses that have sent a known message to the miner. */
+export function sendersTo(state: Uses<'messages'>, miner: ActorId): readonly string[] {
+	const messages = byReceiver(state.messages).get(minerAddress(miner));
+	return messages === undefined ? [] : bySender(messages).keys();
 }
 
 /** All known messages of the sender, in `compareMessages` order. */
 export function messagesFrom(state: Uses<'messages'>, address: string): readonly Message[] {
-	return bySender(state.messages).get(address) ?? [];
+	return bySender(state.messages).get(address)?.derive(inOrder) ?? [];
 }
 
 /** The winning live message for each nonce. */
-export function currentMessages(state: Uses<'messages'>, address: string): readonly Message[] {
-	const live = messagesFrom(state, address).filter(isLive);
+export function currentMessages(state: Uses<'messages'>, address: string, fromNonce = 0): readonly Message[] {
+	const live = messagesFrom(state, address).filter((message) => message.nonce >= fromNonce && isLive(message));
 	return live.filter((message, i) => live[i - 1]?.nonce !== message.nonce);
 }
 
 /** The sender's winning messages that the chain has not executed, in nonce order. */
 export function pendingMessages(state: Uses<'messages'>, { sender }: ChainView): readonly Message[] {
-	return currentMessages(state, sender.address).filter(({ nonce }) => nonce >= sender.nonce);
+	return currentMessages(state, sender.address, sender.nonce);
 }
 
 /** When the first live message with this nonce was seen. A replacement inherits its waiting time. */
@@ -154,30 +166,34 @@ export function compareMessages(
 	return a.submission.cid < b.submission.cid ? -1 : 1;
 }
 
-const bySender = derived((messages: readonly Message[]) =>
-	Map.groupBy([...messages].sort(compareMessages), ({ sender }) => sender),
-);
+function inOrder(messages: readonly Message[]): readonly Message[] {
+	return messages.toSorted(compareMessages);
+}
 
-const byWorkId = derived((messages: readonly Message[]) => Map.groupBy(messages, ({ submission }) => submission.work));
+const bySender = grouped(({ sender }: Message) => sender);
+const byReceiver = grouped(({ submission }: Message) => submission.signed.message.to);
+const byWorkId = grouped(({ submission }: Message) => submission.work);
+const byShortHash = grouped(({ shortHash: short }: Message) => short);
 
-export const byShortHash = derived(
-	(messages: readonly Message[]) => new Map(messages.map((message) => [message.shortHash, message])),
-);
+export function messageWithHash(state: Uses<'messages'>, short: string): Message | undefined {
+	return byShortHash(state.messages).get(short)?.values()[0];
+}
 
 /**
  * Recent messages for the heartbeat record. Omits those that peers can no longer pull, because a submitter would wait
  * for them.
  */
 export function messagesToAcknowledge(state: Uses<'partitions' | 'messages' | 'recentMessages'>): readonly string[] {
-	const known = byShortHash(state.messages);
 	return state.recentMessages.filter((short) => {
-		const partition = state.partitions.get(known.get(short)?.submission.work as WorkId);
+		const partition = state.partitions.get(messageWithHash(state, short)?.submission.work as WorkId);
 		return partition !== undefined && isReplicated(state, partition);
 	});
 }
 
 export function hasSigned(state: Uses<'senders'>): boolean {
-	return state.senders.size > 0 && state.senders.values().some(({ lastSigned }) => lastSigned !== null);
+	return (
+		state.config.roles.includes('submitter') && state.senders.values().some(({ lastSigned }) => lastSigned !== null)
+	);
 }
 
 export function noteStored(state: Uses<'recentMessages'>, message: Message): void {
@@ -190,7 +206,7 @@ export function forgetSubmissions(state: Uses<'submissions' | 'messages'>, ids: 
 		if (state.submissions.get(id)?.watched) del(state, keys.watched(id));
 		state.submissions.delete(id);
 	}
-	for (const message of ids.flatMap((id) => byWorkId(state.messages).get(id) ?? [])) {
+	for (const message of ids.flatMap((id) => messagesOf(state, id))) {
 		const { cid } = message.submission;
 		state.messages.delete(cid);
 		clearAlarmsOf(state, cid);

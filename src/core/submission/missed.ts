@@ -2,7 +2,7 @@
 
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
-import { byChallenge, markPosted, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
 import { clearAlarm, currentEpoch, del, emit, keys, put, type Runtime, writeNumbers } from '../runtime/index.ts';
 import { searchMessage } from './inclusion.ts';
 import { isInvalid, liveMessageOf, messagesFor } from './messages.ts';
@@ -14,9 +14,9 @@ const CLEARED_WHEN_POSTED = ['submission-refused', 'nothing-left-to-prove', 'cra
 
 /** Raises `deadline-missed` at the first view that is late enough to be sure, even after a restart. */
 export function detectMissed(state: Uses<'partitions' | 'submissions' | 'messages'>, view: ChainView): void {
-	for (const [id, partition] of state.partitions) {
+	for (const partition of partitionsOf(state, view.miner)) {
 		const { item, localView, posted } = partition;
-		if (item.kind !== 'post' || item.miner !== view.miner) continue;
+		const { id } = item;
 		if (posted) for (const code of CLEARED_WHEN_POSTED) clearAlarm(state, code, id);
 		if (view.epoch < item.close && localView !== 'unknown')
 			setWatched(state, partition, localView === 'agrees' && !posted);
@@ -73,7 +73,7 @@ function awaitsLookBack(state: Uses<'partitions' | 'submissions'>, view: ChainVi
 	const isLate = view.epoch >= item.close + limits.announcementGraceEpochs;
 	if (lookBack === 'answered' || (lookBack === 'failed' && isLate)) return false;
 	if (lookBack === 'asked') return true;
-	for (const other of byChallenge(state.partitions).get(item.key) ?? []) progressOf(state, other).lookBack = 'asked';
+	for (const other of partitionsIn(state, item.key)) progressOf(state, other).lookBack = 'asked';
 	emit(state, { type: 'look-back', work: item });
 	return true;
 }
@@ -82,7 +82,7 @@ export function onLookedBack(
 	state: Uses<'partitions' | 'chain' | 'submissions' | 'messages'>,
 	{ key, posted }: EventOf<'looked-back'>,
 ): void {
-	for (const partition of byChallenge(state.partitions).get(key) ?? []) {
+	for (const partition of partitionsIn(state, key)) {
 		progressOf(state, partition).lookBack = posted === null ? 'failed' : 'answered';
 		if (posted?.has(partition.item.partition) !== true) continue;
 		markPosted(partition);

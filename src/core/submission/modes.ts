@@ -3,7 +3,7 @@
 import { limits } from '../../domain/limits.ts';
 import { sendsNothing } from '../../domain/mode.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
+import { type Partition, partitionsIn } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
 import type { Uses } from './state.ts';
@@ -30,9 +30,6 @@ export function whyModeHolds(
 	if (!pendingPosts.has(item.partition) || isEpochReached(state, item.close - limits.lastEpochs)) return null;
 	// The pending message fails whole once one of its partitions has landed, so the mesh must be able to send them all.
 	const lacksProof = (other: Partition): boolean =>
-		other.item.key === item.key &&
-		pendingPosts.has(other.item.partition) &&
-		!other.posted &&
-		bestResult(state, other) === null;
-	return isUrgent && !state.partitions.values().some(lacksProof) ? null : 'pending-elsewhere';
+		pendingPosts.has(other.item.partition) && !other.posted && bestResult(state, other) === null;
+	return isUrgent && !partitionsIn(state, item.key).some(lacksProof) ? null : 'pending-elsewhere';
 }

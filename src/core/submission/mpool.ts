@@ -8,10 +8,10 @@ import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
-import { addMessage, currentMessages } from './messages.ts';
-import { type Message, progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
+import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
+import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
-import { isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
+import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
 import { landingEpochs, rankForMessage, rankStep } from './turns.ts';
 import { acceptIfValid, findMismatch, isRefuted } from './validate.ts';
 
@@ -85,10 +85,9 @@ export function noteShortfall(state: Uses<'partitions' | 'submissions'>, target:
 export function repushMissing(
 	state: Uses<'roster' | 'peers' | 'extensions' | 'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
-	sender: Sender,
 ): void {
-	for (const message of currentMessages(state, sender.address)) {
-		if (message.inMpool || message.pushing || message.nonce < view.sender.nonce) continue;
+	for (const message of pendingMessages(state, view)) {
+		if (message.inMpool || message.pushing) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;
@@ -107,9 +106,8 @@ export function applyMpool(state: SubmissionContext, view: ChainView): void {
 	if (address === undefined || address !== view.sender.address) return;
 	// An unreadable mpool may have lost every message, so treat it as empty and push them again.
 	const inMpool = new Set(pool?.map(({ cid }) => cid));
-	for (const [cid, message] of state.messages) {
-		if (message.sender !== address) continue;
-		message.inMpool = inMpool.has(cid);
+	for (const message of messagesFrom(state, address)) {
+		message.inMpool = inMpool.has(message.submission.cid);
 		message.seenInMpool ||= message.inMpool;
 	}
 	for (const waiting of pool ?? []) {
@@ -154,10 +152,10 @@ function findOpenPartition(
 	deadline: number,
 	index: number,
 ): Partition | null {
-	for (const partition of state.partitions.values()) {
+	for (const partition of recentOf(state, view)) {
 		const { item, localView } = partition;
-		const fits = item.miner === view.miner && item.deadline === deadline && item.partition === index;
-		if (fits && item.kind === 'post' && localView === 'agrees' && view.epoch < item.close) return partition;
+		const fits = item.deadline === deadline && item.partition === index;
+		if (fits && localView === 'agrees' && view.epoch < item.close) return partition;
 	}
 	return null;
 }

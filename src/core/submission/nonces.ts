@@ -7,7 +7,7 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, PoolMessage } from '../api.ts';
 import { connectedPeers, isPresent } from '../membership/index.ts';
-import { awaitsValidation, byShortHash, currentMessages, messagesFrom } from './messages.ts';
+import { awaitsValidation, currentMessages, messagesFrom, messageWithHash } from './messages.ts';
 import type { Message, Sender, Uses } from './state.ts';
 import { isDead } from './status.ts';
 
@@ -66,8 +66,7 @@ export function mayUseNextNonce(
 /** True if the peer has stored the message, and this node has validated every message that the peer has stored. */
 function isInSyncWith(state: Uses<'peers' | 'messages'>, id: NodeId, { shortHash: short }: Message): boolean {
 	const stored = state.peers.get(id)?.record?.envelope.body.submissions ?? [];
-	const known = byShortHash(state.messages);
-	return stored.includes(short) && stored.every((other) => isValidated(known.get(other)));
+	return stored.includes(short) && stored.every((other) => isValidated(messageWithHash(state, other)));
 }
 
 function isValidated(message: Message | undefined): boolean {

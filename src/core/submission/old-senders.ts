@@ -5,18 +5,17 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { clearAlarm, raiseAlarm } from '../runtime/index.ts';
 import { searchMessage } from './inclusion.ts';
-import { currentMessages, stuckSubject } from './messages.ts';
+import { currentMessages, sendersTo, stuckSubject } from './messages.ts';
 import type { Message, Uses } from './state.ts';
 import { carriesProof, isPosted, targetOf } from './targets.ts';
 
 type Tracking = Uses<'partitions' | 'recoveries' | 'senders' | 'messages'>;
 
 export function trackOldSenders(state: Tracking, view: ChainView): void {
-	for (const address of state.senders.keys()) {
+	for (const address of sendersTo(state, view.miner)) {
 		const messages = address === view.sender.address ? [] : currentMessages(state, address);
 		const [first] = messages;
-		// A sender has one miner.
-		if (first?.submission.signed.message.to === minerAddress(view.miner)) trackOldSender(state, view, first, messages);
+		if (first !== undefined) trackOldSender(state, view, first, messages);
 	}
 }
 

@@ -3,7 +3,7 @@
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
-import type { Partition } from '../deadlines/index.ts';
+import { type Partition, partitionsIn } from '../deadlines/index.ts';
 import { isSynced } from '../membership/index.ts';
 import { bestResult, isDoubtful } from '../proofs/index.ts';
 import { isEpochReached, isReached } from '../runtime/index.ts';
@@ -15,6 +15,7 @@ import { mayUseNextNonce } from './nonces.ts';
 import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { progressOf, type Sender, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { isDead } from './status.ts';
+import { recentOf } from './targets.ts';
 import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
 
 /**
@@ -34,13 +35,8 @@ export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>,
 }
 
 /** The miner's partitions that have a result and are not on chain. */
-export function unpostedOf(state: Uses<'partitions' | 'results'>, { miner }: ChainView): readonly Partition[] {
-	const isUnsent = (partition: Partition): boolean =>
-		partition.item.kind === 'post' &&
-		partition.item.miner === miner &&
-		bestResult(state, partition) !== null &&
-		!partition.posted;
-	return state.partitions.values().filter(isUnsent);
+export function unpostedOf(state: Uses<'partitions' | 'results'>, view: ChainView): readonly Partition[] {
+	return recentOf(state, view).filter((partition) => bestResult(state, partition) !== null && !partition.posted);
 }
 
 /** In the last epochs before the close, submitters stop waiting for each other. */
@@ -125,9 +121,8 @@ function hasTimeToWait(
 	epoch: number,
 ): boolean {
 	if (epoch < item.close - limits.hurryEpochs) return true;
-	const unsent = state.partitions
-		.values()
-		.filter((other) => other.item.key === item.key && bestResult(state, other) !== null && !other.posted)
+	const unsent = partitionsIn(state, item.key)
+		.filter((other) => bestResult(state, other) !== null && !other.posted)
 		.filter((other) => liveMessageOf(state, other) === undefined);
 	return unsent.length < item.close - limits.lastEpochs - epoch;
 }
@@ -149,9 +144,8 @@ const SHORT_WAITS = ['ready', 'too-early', 'roster-differs', 'better-ranked', 'l
 
 /** The partitions for which some submitter will soon sign a message, unless an earlier one was refused. */
 export function dueProofs(state: SubmissionContext, view: ChainView, sender: Sender): readonly Partition[] {
-	return state.partitions.values().filter((partition) => {
-		const { miner, kind } = partition.item;
-		if (miner !== view.miner || kind !== 'post' || progressOf(state, partition).rejections > 0) return false;
+	return recentOf(state, view).filter((partition) => {
+		if (progressOf(state, partition).rejections > 0) return false;
 		return SHORT_WAITS.includes(whyNotSign(state, partition, view, sender) ?? 'ready');
 	});
 }

@@ -11,7 +11,7 @@ import { limits } from '../../domain/limits.ts';
 import type { PostParams } from '../../domain/message.ts';
 import type { Submission } from '../../domain/submission.ts';
 import type { ChainView, EffectOf, EventOf, PoolMessage } from '../api.ts';
-import { byEarliestClose, markPosted, type Partition } from '../deadlines/index.ts';
+import { markPosted, type Partition } from '../deadlines/index.ts';
 import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
 import { emit, logDecision } from '../runtime/index.ts';
 import { isVerifiedOnChain, proofToSend } from './fallback.ts';
@@ -31,14 +31,13 @@ import { nextNonce } from './nonces.ts';
 import { mustYield } from './precedence.ts';
 import { isLastChance, whyNotSign, whyViewUnusable } from './readiness.ts';
 import { progressOf, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
-import { isRecovery, raiseTargetAlarm, targetOf } from './targets.ts';
+import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
 import { isAnySubmitterUnavailable, mayLand } from './turns.ts';
 import { acceptIfValid } from './validate.ts';
 
 /** Starts a message for the most urgent partition that is ready. */
 export function prepareNext(state: SubmissionContext, view: ChainView, sender: Sender): void {
-	for (const partition of byEarliestClose(state.partitions)) {
-		if (partition.item.miner !== view.miner || partition.item.kind !== 'post') continue;
+	for (const partition of recentOf(state, view)) {
 		const progress = progressOf(state, partition);
 		progress.reason = whyNotSign(state, partition, view, sender) ?? 'ready';
 		if (progress.reason !== 'ready') continue;

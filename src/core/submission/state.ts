@@ -132,6 +132,8 @@ export interface SubmissionState {
 	readonly recoveries: SortedMap<WorkId, Recovery>;
 	readonly senders: SortedMap<string, Sender>;
 	readonly messages: SortedMap<CidText, Message>;
+	/** The messages that were not accepted when the rules last ran, and those added since. */
+	readonly unaccepted: SortedMap<CidText, true>;
 	/** Short hashes of the messages stored last, newest first. The heartbeat record acknowledges them. */
 	recentMessages: readonly string[];
 	/** The list in the last `request-proofs` effect. */
@@ -156,6 +158,7 @@ export function createSubmissionState(): SubmissionState {
 		recoveries: new SortedMap(),
 		senders: new SortedMap(),
 		messages: new SortedMap(),
+		unaccepted: new SortedMap(),
 		recentMessages: [],
 		fallbackRequests: [],
 	};

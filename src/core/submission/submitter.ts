@@ -37,7 +37,7 @@ export function driveSubmissions(state: SubmissionContext): void {
 		trackOldSenders(state, view);
 		yieldNonces(state, view, sender);
 		const sends = maySend(view);
-		if (sends) repushMissing(state, view, sender);
+		if (sends) repushMissing(state, view);
 		// Before the first sync, peers may already have a replacement. A clone would sign at the same rank.
 		if (sends && isSynced(state) && !state.identity.cloned) {
 			replaceStuck(state, view, sender);

@@ -2,13 +2,20 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import type { WorkId } from '../../domain/ids.ts';
-import type { AlarmCode } from '../api.ts';
-import { raisePartitionAlarm } from '../deadlines/index.ts';
+import { limits } from '../../domain/limits.ts';
+import type { AlarmCode, ChainView } from '../api.ts';
+import { type Partition, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
 import { type Facts, raiseAlarm } from '../runtime/index.ts';
 import type { Message, Recovery, Target, Uses } from './state.ts';
 
 export function targetOf(state: Uses<'partitions' | 'recoveries'>, id: WorkId): Target | undefined {
 	return state.partitions.get(id) ?? state.recoveries.get(id);
+}
+
+/** The miner's partitions by close, without those that closed long before the view. */
+export function recentOf(state: Uses<'partitions'>, { miner, epoch }: ChainView): readonly Partition[] {
+	const all = partitionsOf(state, miner);
+	return all.slice(all.findLastIndex(({ item }) => epoch > item.close + limits.announcementGraceEpochs) + 1);
 }
 
 export function isRecovery(target: Target): target is Recovery {

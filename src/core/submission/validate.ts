@@ -28,7 +28,16 @@ import {
 	type Runtime,
 	writeStatement,
 } from '../runtime/index.ts';
-import { addMessage, awaitsValidation, isAccepted, markDead, noteStored, submissionIn, viewEpoch } from './messages.ts';
+import {
+	addMessage,
+	awaitsValidation,
+	isAccepted,
+	markDead,
+	messagesOf,
+	noteStored,
+	submissionIn,
+	viewEpoch,
+} from './messages.ts';
 import { noteOtherSender } from './sender-change.ts';
 import { type Message, type MessageStatement, type SubmissionContext, senderAt, type Uses } from './state.ts';
 import { PENDING } from './status.ts';
@@ -86,12 +95,20 @@ export function onSubmission(state: SubmissionContext, statement: MessageStateme
 	addMessage(state, partition, body).statement = statement;
 }
 
-function countUnvalidated(state: Uses<'messages'>, author: NodeId): number {
-	let count = 0;
-	for (const message of state.messages.values()) {
-		if (awaitsValidation(message) && message.statement?.envelope.from === author) count++;
-	}
-	return count;
+function countUnvalidated(state: Uses<'messages' | 'unaccepted'>, author: NodeId): number {
+	return unacceptedMessages(state).filter(
+		(message) => awaitsValidation(message) && message.statement?.envelope.from === author,
+	).length;
+}
+
+/** An accepted message stays accepted, so it leaves the list for good. */
+function unacceptedMessages(state: Uses<'messages' | 'unaccepted'>): readonly Message[] {
+	return state.unaccepted.keys().flatMap((cid) => {
+		const message = state.messages.get(cid);
+		if (message !== undefined && !isAccepted(message)) return message;
+		state.unaccepted.delete(cid);
+		return [];
+	});
 }
 
 /** The first field of the message that does not match the partition, or null. */
@@ -113,17 +130,19 @@ export function findMismatch(state: Uses<'roster'>, { item }: Partition, { signe
 
 /** Starts the outstanding signature checks and proof verifications. */
 export function validateMessages(state: SubmissionContext): void {
+	const messages = unacceptedMessages(state);
 	if (state.config.keys === null) return;
 	let running = 0;
 	let checking = 0;
 	const byAuthor = new Map<NodeId, number>();
-	for (const message of state.messages.values()) {
+	for (const message of messages) {
 		if (message.proofCheck === 'running') running++;
 		if (message.signatureCheck !== 'running') continue;
 		checking++;
 		byAuthor.set(authorOf(state, message), (byAuthor.get(authorOf(state, message)) ?? 0) + 1);
 	}
-	for (const [cid, known] of state.messages) {
+	for (const known of messages) {
+		const { cid } = known.submission;
 		const message = reattribute(state, known);
 		if (!awaitsValidation(message)) continue;
 		if (!isReached(state, message.retryAt)) continue;
@@ -177,15 +196,15 @@ export function onMessageChecked(state: SubmissionContext, { cid, verdict }: Eve
 
 /** Applies a verdict to every message that carries the proof. */
 export function onMessageProof(state: SubmissionContext, { work, hash, verdict }: EventOf<'verified'>): void {
-	for (const [cid, message] of state.messages) {
-		if (message.submission.work !== work || message.hash !== hash || message.proofCheck === 'passed') continue;
+	for (const message of messagesOf(state, work)) {
+		if (message.hash !== hash || message.proofCheck === 'passed') continue;
 		message.proofCheck = 'unchecked';
 		state.dirty = true;
 		if (verdict === 'unavailable') message.retryAt = state.now + limits.verifyRetryMs;
 		else if (verdict === 'bad') refute(state, message, 'proof');
 		else {
 			message.proofCheck = 'passed';
-			acceptIfValid(state, cid, message);
+			acceptIfValid(state, message.submission.cid, message);
 		}
 	}
 }

@@ -6,7 +6,7 @@ import type { Hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChallengeDigest, ChallengePull, Digest } from '../../domain/sync.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
-import { byChallenge, isConfirmed, isReplicated, type Partition } from '../deadlines/index.ts';
+import { isConfirmed, type Partition, partitionsIn, recentPartitions } from '../deadlines/index.ts';
 import { digestExtensions } from '../extensions/index.ts';
 import { resultsOf } from '../proofs/index.ts';
 import { derived, SortedMap, type StatementOf } from '../runtime/index.ts';
@@ -79,13 +79,18 @@ function isSameList<T, K>(a: readonly T[], b: readonly K[], keyOf: (member: T) =
 	return a.length === b.length && a.every((member, i) => keyOf(member) === b[i]);
 }
 
+/** A cache outside the state. */
+const openCache = new WeakMap<readonly Partition[], SortedMap<ChallengeKey, readonly Partition[]>>();
+
 /**
  * The partitions that are still replicated, by challenge. If there are too many challenges, confirmed ones come first.
  */
 export function openChallenges(state: Uses<'roster' | 'partitions'>): SortedMap<ChallengeKey, readonly Partition[]> {
-	let open = [...byChallenge(state.partitions)].filter(([, partitions]) =>
-		partitions.some((partition) => isReplicated(state, partition)),
-	);
+	const recent = recentPartitions(state);
+	const known = openCache.get(recent);
+	if (known !== undefined) return known;
+	const keys = new Set(recent.map(({ item }) => item.key));
+	let open = [...keys].map((key) => [key, partitionsIn(state, key)] as const);
 	if (open.length > limits.openChallenges) {
 		const trusted = ([, partitions]: (typeof open)[number]): boolean =>
 			partitions.some((partition) => isConfirmed(state, partition));
@@ -93,6 +98,8 @@ export function openChallenges(state: Uses<'roster' | 'partitions'>): SortedMap<
 	}
 	const exchanged = new SortedMap<ChallengeKey, readonly Partition[]>();
 	for (const [key, partitions] of open.slice(0, limits.openChallenges)) exchanged.set(key, partitions);
+	// Confirmations change without a change of the table.
+	if (open.length <= limits.openChallenges) openCache.set(recent, exchanged);
 	return exchanged;
 }
 

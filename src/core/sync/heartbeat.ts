@@ -6,14 +6,17 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { NodeRecord } from '../../domain/record.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
+import { byClose, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { ownLease } from '../leases/index.ts';
 import { isSynced, publish } from '../membership/index.ts';
 import { bestResult, ownObjections } from '../proofs/index.ts';
-import { isReached, longEpochMs, pseudorandom, type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
+import { isReached, longEpochMs, pseudorandom, type Runtime, type StatementOf } from '../runtime/index.ts';
 import { isReserve, ownEstimates, supportsProofType } from '../slots/index.ts';
 import { messagesToAcknowledge } from '../submission/index.ts';
 import { isSameHave } from './peer-records.ts';
 import type { SyncContext, Uses } from './state.ts';
+
+type Have = NodeRecord['have'][number];
 
 /** The challenge key and CBOR headers of one `have` entry. */
 const HAVE_FRAME_BYTES = 24;
@@ -127,30 +130,48 @@ function cachedHaveList(state: Uses<'partitions' | 'results' | 'heartbeat'>): No
 	return heartbeat.cachedHave.have;
 }
 
-/**
- * Lists the partition indexes for which every known variant has a verified result here. If space runs out, the latest
- * closes win.
- */
+/** Lists the verified results by challenge. If space runs out, the latest closes win. */
 function buildHaveList(state: Uses<'partitions' | 'results'>): NodeRecord['have'] {
-	const held = new SortedMap<ChallengeKey, { close: number; partitions: number[]; lacking: Set<number> }>();
-	for (const partition of state.partitions.values()) {
-		const { item } = partition;
-		const entry = held.obtain(item.key, () => ({ close: item.close, partitions: [], lacking: new Set() }));
-		if (bestResult(state, partition) === null) entry.lacking.add(item.partition);
-		else entry.partitions.push(item.partition);
-	}
-	const newest = [...held]
-		.filter(([, { partitions }]) => partitions.length > 0)
-		.sort(([, a], [, b]) => b.close - a.close)
-		.slice(0, limits.recordHave);
-	const reported: { readonly key: ChallengeKey; readonly partitions: Bitfield }[] = [];
+	const reported: Have[] = [];
 	let bytes = 0;
-	for (const [key, { partitions, lacking }] of newest) {
-		const whole = Bitfield.of(partitions.filter((partition) => !lacking.has(partition)));
-		const size = encodeMeshBitfield(whole).length;
+	for (const key of newestChallenges(state)) {
+		const { have, size } = haveOf(state, key);
+		if (have === null) continue;
 		bytes += HAVE_FRAME_BYTES + size;
-		if (bytes > limits.recordHavesBytes) break;
-		if (size <= limits.recordHaveBytes) reported.push({ key, partitions: whole });
+		if (bytes > limits.recordHavesBytes || reported.length === limits.recordHave) break;
+		if (size <= limits.recordHaveBytes) reported.push(have);
 	}
 	return reported.sort((a, b) => (a.key < b.key ? -1 : 1));
+}
+
+function* newestChallenges(state: Uses<'partitions'>): Generator<ChallengeKey> {
+	const seen = new Set<ChallengeKey>();
+	const groups = byClose(state.partitions);
+	for (const close of groups.keys().toReversed()) {
+		for (const { item } of groups.get(close)?.values() ?? []) {
+			if (!seen.has(item.key)) yield item.key;
+			seen.add(item.key);
+		}
+	}
+}
+
+/** A cache outside the state, by a challenge's partitions. A partition never loses its result, so a count detects changes. */
+const haveCache = new WeakMap<readonly Partition[], { proven: number; have: Have | null; size: number }>();
+
+/** The partition indexes for which every known variant has a verified result here. Null if none has one. */
+function haveOf(state: Uses<'partitions' | 'results'>, key: ChallengeKey): { have: Have | null; size: number } {
+	const all = partitionsIn(state, key);
+	const lacking = all.filter((partition) => bestResult(state, partition) === null);
+	const proven = all.length - lacking.length;
+	const known = haveCache.get(all);
+	if (known?.proven === proven) return known;
+	const indexes = (some: readonly Partition[]): Bitfield => Bitfield.of(some.map(({ item }) => item.partition));
+	const partitions = indexes(all).subtract(indexes(lacking));
+	const entry = {
+		proven,
+		have: proven === 0 ? null : { key, partitions },
+		size: encodeMeshBitfield(partitions).length,
+	};
+	haveCache.set(all, entry);
+	return entry;
 }

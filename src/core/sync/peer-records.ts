@@ -71,7 +71,8 @@ function isUnchanged(
 			(x, y) => estimateKey(x) === estimateKey(y) && x.p95Ms === y.p95Ms && x.p99Ms === y.p99Ms,
 		) &&
 		isEqual(a.ended, b.ended, (x, y) => x.work === y.work && x.reason === y.reason) &&
-		isSameHave(a.have, b.have) &&
+		// Only a prover waits for its results to be acknowledged.
+		(!selfHasRole(state, 'prover') || isSameHave(a.have, b.have)) &&
 		(!hasSigned(state) || isEqual(a.submissions, b.submissions, (x, y) => x === y)) &&
 		areRenewed(state, peer, a.leases, b.leases)
 	);
@@ -99,5 +100,5 @@ function isEqual<T>(a: readonly T[], b: readonly T[], same: (x: T, y: T) => bool
 }
 
 export function isSameHave(a: NodeRecord['have'], b: NodeRecord['have']): boolean {
-	return isEqual(a, b, (x, y) => x.key === y.key && x.partitions.equals(y.partitions));
+	return isEqual(a, b, (x, y) => x === y || (x.key === y.key && x.partitions.equals(y.partitions)));
 }

@@ -70,7 +70,7 @@ export type SyncContext = Runtime &
 	Pick<ExtensionsState, 'extensions'> &
 	Pick<DeadlinesState, 'partitions' | 'announcements' | 'manifests' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
-	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
+	Pick<ProofsState, 'results' | 'unverified' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'senders' | 'messages' | 'recentMessages'> &
 	Pick<SlotsState, 'slots' | 'durations'> &
 	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released' | 'reserve' | 'shadowMiners'> &

@@ -50,7 +50,7 @@ type ViewsContext = Runtime &
 	Pick<ExtensionsState, 'extensions'> &
 	Pick<DeadlinesState, 'partitions' | 'manifests' | 'chain' | 'watchedMiners'> &
 	Pick<SectorsState, 'holdings' | 'localReads' | 'refusals'> &
-	Pick<ProofsState, 'results' | 'objections' | 'prefetching'> &
+	Pick<ProofsState, 'results' | 'unverified' | 'objections' | 'prefetching'> &
 	Pick<SubmissionState, 'submissions' | 'senders' | 'messages'> &
 	Pick<SlotsState, 'slots' | 'durations'> &
 	Pick<LeasesState, 'jobs' | 'peerLeases' | 'claims' | 'provers' | 'released' | 'reserve' | 'shadowMiners'>;

@@ -22,6 +22,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/sync/anti-entropy.ts': 2,
 	'core/leases/conflicts.ts': 1,
 	'core/leases/jobs.ts': 1,
+	'core/leases/overload.ts': 1,
 	'core/leases/peer-leases.ts': 2,
 	'core/views/view.ts': 3,
 	'core/reader.ts': 1,

@@ -26,6 +26,22 @@ test('a flood of one alarm code neither hides other alarms nor flaps', () => {
 	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
 });
 
+test("one miner's flood of an alarm does not hide the same alarm of another miner", () => {
+	const { state } = new CoreBench({ self: ['prover'] });
+	const raiseAll = (): void => {
+		for (const miner of ['f01000', 'f01001', 'f01002']) {
+			const count = miner === 'f01002' ? 1 : 2 * limits.alarms;
+			for (let i = 0; i < count; i++) raiseAlarm(state, 'deadline-missed', `${miner}/${i}`, { miner });
+		}
+	};
+	raiseAll();
+	assert.ok(state.alarms.has('deadline-missed/f01002/0'));
+	assert.equal(state.alarms.size, limits.alarms);
+	state.out = { persist: [], after: [] };
+	raiseAll();
+	assert.deepEqual(state.out.after, [], 'nothing flaps');
+});
+
 test("a partition's alarms, including deadline-missed, last until it is retired", () => {
 	const { bench, id } = due();
 	raiseAlarm(bench.state, 'deadline-missed', id);
