@@ -32,6 +32,9 @@ const COMM_C = Buffer.alloc(32, 3);
 /** Poseidon(COMM_C, ROWS[10]). */
 export const ZERO_COMM_R: Hex32 = hex32('d6760e132c17bb84e682c601cf5ec90d7dfb5fc65411c72481e0b69c2cc40b0c');
 
+/** Of a 32 GiB sector. */
+export const ZERO_P_AUX = Buffer.concat([COMM_C, ROWS[LEVELS] as Buffer]);
+
 /** A 64 GiB sector has a binary level on top: comm_r_last is Poseidon(ROWS[10], ROWS[10]). */
 const TOP_ROOT = Buffer.from('f99f9b2043f2b35049dc23b9a442d58c69799a910a46bd3d034cae5e1ab82263', 'hex');
 

@@ -1,9 +1,11 @@
 /** The stages of `--fleet` before the deadline: what an idle fleet costs the full node, and how fast its reports are. */
-import { mkdir, writeFile } from 'node:fs/promises';
+import { link, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { PAGE_SECTORS } from '../../../src/codec/holdings-page.ts';
 import { cli } from '../../support/cli.ts';
-import { setModes } from '../../support/fleet.ts';
+import { fleetMiners, setModes } from '../../support/fleet.ts';
+import { ZERO_P_AUX } from '../../support/zero-sectors.ts';
 import type { Mesh } from './mesh.ts';
 import { CHAIN_NODE, fleetLayout, proverNames } from './plan.ts';
 import { note } from './report.ts';
@@ -34,6 +36,20 @@ export interface TimedReport {
 	readonly ms: number;
 	readonly lines: number;
 	readonly error: string | null;
+}
+
+/** Gives the storage nodes their copies of `p_aux`, as in a fleet in service. Making them would occupy this machine. */
+export async function seedPAuxCopies({ cluster, options, storageNodes }: Mesh) {
+	const copies = join(cluster.folder, 'p-aux-page');
+	await writeFile(copies, Buffer.alloc(PAGE_SECTORS * ZERO_P_AUX.length, ZERO_P_AUX));
+	for (const name of storageNodes) {
+		for (const { id } of fleetMiners(options)) {
+			const folder = join(cluster.node(name).home.paths.root, 'p-aux', `f0${id}`);
+			await mkdir(folder, { recursive: true, mode: 0o700 });
+			for (let page = 0; page * PAGE_SECTORS < options.sectors / options.miners; page++)
+				await link(copies, join(folder, String(page)));
+		}
+	}
 }
 
 /** Starts the provers, sets the modes, and waits until the chain node knows a holder for every sector. */

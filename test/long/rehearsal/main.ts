@@ -9,7 +9,7 @@ import { isPosterError } from '../../../src/domain/errors.ts';
 import { checkMessages } from './chain-messages.ts';
 import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
 import { loseDisk, powerOf, proveAgain, restoreDisk } from './disk.ts';
-import { measureIdleCalls, settleFleet, timeReports } from './fleet.ts';
+import { measureIdleCalls, seedPAuxCopies, settleFleet, timeReports } from './fleet.ts';
 import { Mesh } from './mesh.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
 import { FIRST_PERIOD } from './plan.ts';
@@ -28,7 +28,10 @@ async function rehearse(folder: string, options: Options, results: Results, sign
 	{
 		await using mesh = await timed('fixture', () => Mesh.create(folder, tools, options));
 		results.peaks = mesh.peaks;
-		if (options.fleet) await mesh.cluster.chain.call('Devnet.Resume');
+		if (options.fleet) {
+			await seedPAuxCopies(mesh);
+			await mesh.cluster.chain.call('Devnet.Resume');
+		}
 		results.index = await mesh.index();
 		stageMs['index'] = results.index.ms;
 		stageMs['warmRestart'] = options.loseDisk || options.fleet ? null : await mesh.warmRestart('storage-1');
