@@ -97,10 +97,7 @@ export class MinerWatch {
 		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
 		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
 		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
-		const omitted = shown.length - largest.length;
-		const all = largest
-			.map((risk) => riskAlarm(situation, risk))
-			.map((alarm, index) => (index === 0 && omitted > 0 ? { ...alarm, facts: { ...alarm.facts, omitted } } : alarm));
+		const all = largest.map((risk) => riskAlarm(situation, risk));
 		this.#riskSince = new Map(
 			all.map(({ subject, isCertain }) => [
 				subject,
@@ -108,7 +105,7 @@ export class MinerWatch {
 			]),
 		);
 		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
-		const omitted = risks.length - limits.riskAlarms;
+		const omitted = shown.length - largest.length;
 		if (raised[0] && omitted > 0) raised[0] = { ...raised[0], facts: { ...raised[0].facts, omitted } };
 		return [...raised, ...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []), ...precheckAlarms(situation)];
 	}
