@@ -8,3 +8,5 @@
 import { setFlagsFromString } from 'node:v8';
 
 setFlagsFromString('--semi-space-growth-factor=1');
+// Waking helper threads costs more than collecting so small a space.
+setFlagsFromString('--no-parallel-scavenge');
