@@ -12,6 +12,7 @@ import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
 import { examine } from '../../src/cli/doctor/examine.ts';
 import { checkClock, checkPeers } from '../../src/cli/doctor/mesh.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { withoutSender } from '../../src/domain/roster.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { SENDER } from '../support/founder.ts';
@@ -216,4 +217,14 @@ test('another version or a wrong clock is a warning', () => {
 	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a')])), ['ok']);
 	assert.deepEqual(statuses(checkClock('x', undefined, [self, member('a', { clockOffsetMs: -60_000 })])), ['warn']);
 	assert.deepEqual(statuses(checkClock('mainnet', { timestamp: Date.now() / 1000 + 3600 }, [])), ['warn']);
+});
+
+test('a submitter that waits for its first sender is a warning, which names the command that grants the role', async () => {
+	const { root: home } = await makeHome({ sender: withoutSender(MINER).sender, roles: ROLES.slice(0, 3) });
+	const roles = (await Array.fromAsync(examine({ home }, memoryLog()))).filter(({ check }) => check === 'roles');
+	assert.deepEqual(
+		roles.map(({ status }) => status),
+		['ok', 'warn'],
+	);
+	assert.match(roles[1].fix, /roster miner senders/);
 });

@@ -40,7 +40,7 @@ export async function init(options: InitOptions): Promise<void> {
 	const { joinMesh } = await import('./join.ts');
 	const { text, ...report } = await joinMesh(options, options.join, new AbortController().signal);
 	if (options.json) printJson(report);
-	else printText(`${text}\nNext, on this machine: poster-node start${homeFlag(report.home)}`);
+	else printText(`${text}\nNext, on this machine: ${startText(report.home)}`);
 }
 
 async function createMesh(options: InitOptions): Promise<void> {
@@ -107,7 +107,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	printText(renderChoices(chosen, notes));
 	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
 	printText('A spare key can replace it: poster-node roster operator add spare --out FILE');
-	printText(`Next: ${nextStep(options, config)}poster-node start${homeFlag(root)}`);
+	printText(`Next: ${nextStep(options, config)}${startText(root)}`);
 	if (attachment !== undefined) printText(renderSteps(attachment.steps));
 }
 
@@ -133,6 +133,10 @@ function blindSpots(attach: Caller, roles: readonly Role[]): string[] {
 function grantedRoles({ roles }: InitOptions, config: Config | undefined): readonly Role[] {
 	const own = roles ?? (config === undefined ? [] : configuredRoles(config));
 	return ROLES.filter((role) => own.length === 0 || own.includes(role));
+}
+
+function startText(home: string): string {
+	return `poster-node start${homeFlag(home)}\nOr, as a service: sudo poster-node service --install${homeFlag(home)}`;
 }
 
 function nextStep({ home, roles }: InitOptions, config: Config | undefined): string {

@@ -92,7 +92,7 @@ async function inviteMember(
 		[
 			`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,
 			`${node === undefined ? 'Start this node' : 'Keep this node running'}, and run this on the new machine:`,
-			`  poster-node start --bootstrap ${addresses[0] ?? 'HOST:PORT'} --invite ${invite}${flags}`,
+			`  poster-node ${addresses.length > 0 ? 'init --join' : 'start --bootstrap HOST:PORT --invite'} ${invite}${flags}`,
 		].join('\n'),
 	);
 }

@@ -1,5 +1,6 @@
 /** Compares the roles in the config with those that the roster grants. */
 import { minerAddress } from '../../../codec/address.ts';
+import { hasSender } from '../../../domain/roster.ts';
 import { missingRoles, ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import { ownEntry } from '../../base/membership/roster-file.ts';
@@ -11,12 +12,21 @@ export function* checkRoles({ home, config, roster, running }: ExaminedNode): Fi
 	// Flags of `start` may have added roles that the config file lacks. Release 0.1 reports no inactive roles.
 	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...running?.status };
 	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
-	yield inactiveRoles.length === 0
+	// `roster miner senders` enables the submitter first, and grants the role with the first sender.
+	const awaitsSender = inactiveRoles.includes('submitter') && !roster.miners.some(hasSender);
+	const refused = inactiveRoles.filter((role) => !(awaitsSender && role === 'submitter'));
+	yield refused.length === 0
 		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)
 		: fail(
-				`the roster does not grant ${inactiveRoles.join(', ')} to ${name}`,
-				set(`--roles ${[...granted, ...inactiveRoles].join()}`),
+				`the roster does not grant ${refused.join(', ')} to ${name}`,
+				set(`--roles ${[...granted, ...refused].join()}`),
 			);
+	if (awaitsSender) {
+		yield warn(
+			`${name} does not submit yet, because no miner has a sender`,
+			'Run `poster-node roster miner senders --miner all`. It prints what the owners must do, and then grants the role.',
+		);
+	}
 	for (const role of granted.filter((one) => one !== 'bootstrap' && !roles.includes(one))) {
 		yield warn(
 			`the roster grants ${role}, but the config does not enable it`,
