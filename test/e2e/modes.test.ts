@@ -47,6 +47,7 @@ test('a miner goes from shadow to standby mode', async (t) => {
 		assert.deepEqual((await node.status()).alarms, []);
 		assert.match((await run('mode', 'all', 'active')).stderr, /needs a sender, and f01101 has none/);
 		assert.match((await run('mode', 'f01100')).stdout, /^f01100: shadow/);
+		assert.match((await run('recover', '--miner', 'f01101')).stderr, /in shadow mode/);
 	});
 	await bench.rule(t, 'one command sets the mode of several miners', async () => {
 		const { miners: rows } = JSON.parse((await run('mode', 'f01100,', '1101', 'watch', '--json')).stdout);

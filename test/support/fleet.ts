@@ -7,7 +7,7 @@
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defaultCacheDir } from '../../src/adapters/native/build.ts';
 import { runNative } from '../../src/adapters/native/one-shot.ts';
@@ -195,7 +195,7 @@ if (import.meta.main) {
 	const changes = Object.fromEntries(Object.entries(given).map(([key, value]) => [key, Number(value)]));
 	const { cluster, paths, home } = await startFleet(folder, changes);
 	if (run) await cluster.chain.call('Devnet.Resume');
-	console.log(`Ready. Use --home ${home}\nFirst storage path: ${paths[0]}\nStop with: kill ${process.pid}`);
+	console.log(`Ready. Use --home ${home}\nStorage paths: ${dirname(paths[0])}\nStop with: kill ${process.pid}`);
 	await new Promise((ended) => onEnd(() => ended(undefined)));
 	await cluster.close();
 	await rm(folder, { recursive: true });

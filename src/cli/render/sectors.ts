@@ -64,7 +64,7 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 	const nodes = alike(paths, ({ node }) => node);
 	const nodeColumns: readonly Column<(typeof nodes)[number]>[] = [
 		textColumn('Node', ([{ node }]) => node),
-		numberColumn('Paths', (rows) => rows.length),
+		numberColumn('Paths in use', (rows) => rows.length),
 		numberColumn('Unavailable', (rows) => rows.filter(({ problem }) => problem !== null).length),
 		numberColumn('Sectors', (rows) => total(rows, ({ sectors }) => sectors)),
 		numberColumn('Lost if it dies', ([{ node }]) => total(miners, (miner) => soleSectors(miner, node))),

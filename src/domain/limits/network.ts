@@ -124,6 +124,8 @@ export const networkLimits = {
 	/** Concurrent outbound requests, per peer and in total. */
 	outgoingCallsPerPeer: 32,
 	outgoingCalls: 512,
+	/** Concurrent queries of one kind to one peer. Further ones wait, and their timeout starts with their turn. */
+	queriesAtOnce: 6,
 	/** Concurrent inbound requests. Each buffers at most a few hundred KiB. */
 	incomingCalls: 128,
 	/** Concurrent inbound requests per peer: `outgoingCallsPerPeer`, plus some that are still closing. */

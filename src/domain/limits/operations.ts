@@ -21,7 +21,7 @@ export const operationLimits = {
 	rosterOlderMeshKeys: 8,
 	/** How long an operator command waits for each member's confirmation. */
 	operatorAnswerMs: 5_000,
-	/** Miners on which `mode`, `recover` or `sectors give-up` works at once: half of `outgoingCallsPerPeer`. */
+	/** Miners on which `mode`, `recover` or `sectors give-up` works at once. */
 	minersPerCommand: 16,
 	/** How long a report waits for members before it answers from what this node knows. */
 	reportAnswerMs: 2_000,

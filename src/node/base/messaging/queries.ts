@@ -5,10 +5,12 @@
 import { z } from 'zod';
 import { cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { cborText } from '../../../codec/mesh-cbor.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, ROLES, type Role, type Roster, type RosterPeer } from '../../../domain/roster.ts';
+import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { Home } from '../home/home.ts';
 import { readSigningKey } from '../home/operator-key-file.ts';
@@ -60,6 +62,7 @@ export class Queries {
 	readonly #roster: () => Pick<Roster, 'peers' | 'keyChanges'>;
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
+	readonly #turns = new Map<string, Semaphore>();
 
 	/** Without a home, the node neither presents nor accepts the operator's grant. */
 	constructor(streams: Streams, self: NodeId, roster: () => Pick<Roster, 'peers' | 'keyChanges'>, home?: Home) {
@@ -109,10 +112,23 @@ export class Queries {
 		const maxResponseBytes = limits.queryResponseBytes;
 		const response = await (peer === this.#self
 			? this.#answer(peer, bytes, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
-			: this.#streams.call(peer, QUERY_PROTOCOL, bytes, { signal, timeoutMs, maxResponseBytes }));
+			: this.#inTurn(`${peer}/${query.name}`, signal, () =>
+					this.#streams.call(peer, QUERY_PROTOCOL, bytes, { signal, timeoutMs, maxResponseBytes }),
+				));
 		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, maxResponseBytes, 'response')));
 		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
 		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
+	}
+
+	/** A fleet asks a peer the same query for every miner. Sent at once, those would take all calls to that peer. */
+	async #inTurn<T>(key: string, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+		const turns = this.#turns.get(key) ?? new Semaphore(limits.queriesAtOnce);
+		setBounded(this.#turns, key, turns, limits.rosterPeers);
+		if (turns.queued >= limits.rosterMiners) throw new PosterError('stream-busy', 'too many queries are waiting');
+		const release = await turns.acquire(signal).catch((cause: unknown) => {
+			throw new PosterError('stream-aborted', 'this node cancelled the request', { cause });
+		});
+		return call().finally(release);
 	}
 
 	#member(peer: NodeId): RosterPeer | undefined {

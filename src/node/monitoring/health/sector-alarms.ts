@@ -55,7 +55,9 @@ export function riskAlarm(
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
-			advice: `${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
+			advice:
+				droppedPathAdvice(situation, Math.min(...first)) ??
+				`${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
 			miner,
 			sectors,
 			count,
@@ -153,8 +155,6 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	if (inventory === undefined) return `Add the disks of ${node} to storage.paths of a storage node.`;
 	if (inventory.outage !== null)
 		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
-	if (path !== null && !inventory.paths.some((one) => one.path === path))
-		return `On ${node}, add ${path} to storage.paths again, or the directory that has its sectors now, and run \`poster-node reload\`.`;
 	const where = `${path ?? 'the storage'} on ${node}`;
 	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
 	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);
@@ -168,6 +168,14 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	if (cause === 'unreadable') return `Check the disk of ${where} for errors (dmesg).`;
 	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
 	return repairAdvice(situation, sectors, count, copy);
+}
+
+/** Names no miner, so that one fix covers all miners of the path. */
+function droppedPathAdvice({ copies }: Situation, sector: number): string | undefined {
+	const { node, path } = copies.of(sector).at(-1) ?? {};
+	const inventory = copies.inventories.find(({ member }) => member.name === node);
+	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
+	return `On ${node}, add ${path} to storage.paths again, or the directory that has its sectors now, and run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
 }
 
 function repairAdvice(

@@ -53,6 +53,8 @@ export function startRecovery(
 		const request = await readJson(context, RecoverBody);
 		const miner = chooseMiner(minerIds(roster()), request.miner === undefined ? undefined : actorId(request.miner));
 		if (core.watchedMiners().includes(miner)) throw declaresNothing(minerAddress(miner), 'watch');
+		if (!roster().miners.some((entry) => entry.miner === miner && hasSender(entry)))
+			throw declaresNothing(minerAddress(miner), 'shadow');
 		const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
 		return context.json(await forwardRecover(queries, submitters, { ...request, miner }));
 	});

@@ -43,7 +43,7 @@ function adviceFor(node: string, { path, kind, reason }: StorageProblem, hasSect
 		return `${restore} remove it from storage.paths and run \`poster-node reload\`. If the path is new, create ${path}/sealed.`;
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
-	return `${restore} \`${giveUp}\` sends the other sectors' proofs without a wait. Then remove it from storage.paths and run \`poster-node reload\`.`;
+	return `${restore} \`${giveUp}\` sends the other sectors' proofs without a wait. Once its sectors are faulty, remove it from storage.paths and run \`poster-node reload\`.`;
 }
 
 /** Recognizes EACCES and EPERM in the worker's text. */

@@ -24,6 +24,27 @@ test('a query reaches the handler of a peer or of the node itself', async () => 
 	assert.equal(await b.ask('b', GREET, 'hello'), 'hello b');
 });
 
+test('a query for each of forty miners is answered, leaves calls free, and delays no other kind of query', async () => {
+	const SLOW = { ...GREET, name: 'slow' };
+	const gate = Promise.withResolvers();
+	let running = 0;
+	b.handle(SLOW, async (word) => {
+		running++;
+		await gate.promise;
+		return word;
+	});
+	const words = Array.from({ length: 40 }, (_, index) => `f0${index}`);
+	const answers = Promise.all(words.map((word) => a.ask('b', SLOW, word)));
+	const cancel = new AbortController();
+	const cancelled = a.ask('b', SLOW, 'late', { signal: cancel.signal });
+	assert.equal(await a.ask('b', GREET, 'hello'), 'hello a');
+	assert.equal(running, limits.queriesAtOnce);
+	cancel.abort();
+	await assert.rejects(cancelled, { code: 'stream-aborted' });
+	gate.resolve();
+	assert.deepEqual(await answers, words);
+});
+
 test('a failed query rejects with its cause', async () => {
 	await assert.rejects(a.ask('b', GREET, ''), { code: 'no-word', advice: 'Say hello.' });
 	await assert.rejects(b.ask('a', GREET, 'hello'), { code: 'query-unknown' });

@@ -213,7 +213,7 @@ test('the advice fits the cause, and names the node, the path and the sectors to
 		[failing('unreadable'), /^Check the disk of \/a on s1/],
 		[(_, store) => store.scan({ ...a, problem: 'Permission denied' }, b), /^On s1, .* `chmod -R ug\+rX \/a`/],
 		[(_, store) => store.scan({ ...a, sectors: [] }, b), repair],
-		[(_, store) => store.scan(b), /^On s1, add \/a to storage\.paths again, .* `poster-node reload`\. Then/],
+		[(_, store) => store.scan(b), /^On s1, add \/a to storage\.paths again, .* `poster-node reload`\. If they[^`]*$/],
 		[(_, store) => store.scan({ ...a, problem: 'hung' }, b), /^Restore the mount or disk of \/a on s1/],
 		[(world) => world.stores.set('s1', { reachable: false, listed: null }), /^Run `poster-node start` on s1/],
 	] as const;
