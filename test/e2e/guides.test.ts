@@ -135,7 +135,10 @@ test("the guides' commands work as written", async (t) => {
 		assert.match(await (await fetch(`http://${metrics}/metrics`)).text(), /^poster_/m);
 	});
 
-	await t.test('doctor passes', () => run(next('doctor')));
+	await t.test('doctor passes', async () => {
+		await run(next('doctor'));
+		await run(next('doctor --report'));
+	});
 
 	await t.test('recover declares faulty sectors', async () => {
 		await chain.call('Devnet.FaultSectors', ['f01000', [17, 1]]);
@@ -152,7 +155,8 @@ test("the guides' commands work as written", async (t) => {
 		await run(next('claims remove'));
 	});
 
-	await t.test('watch mode is set while every member runs', async () => {
+	await t.test('watch mode and a spare key are set while every member runs', async () => {
+		await run(next('roster operator add'));
 		await run(next('mode f01000 watch'));
 		await json('mode f01000 active');
 	});
