@@ -17,7 +17,7 @@ import { until } from '../support/until.ts';
 
 const PATIENCE_MS = 300_000;
 /** These commands disturb the others, so they run last. */
-const DISRUPTIVE = /^poster-node (stop|start$|bench|roster (remove|network|miner sender))/;
+const DISRUPTIVE = /^poster-node (stop|start$|bench|roster (remove|network|miner sender ))/;
 
 /** A shell whose `poster-node` is this checkout. It tracks which of the guides' commands have not run yet. */
 async function openShell(t: TestContext, native: string) {

@@ -43,9 +43,9 @@ test('an active and a standby miner of a fleet land their proofs although a prov
 		indexedSectors: 192,
 		provenSectors: 16,
 		missed: 0,
-		killedProver: 'prover-2',
 		disputes: { survived: 2 },
 	});
+	assert.match(report.killedProver, /^prover-/);
 	assert.ok(report.proofsStarted > 2, 'the partition of the killed prover is proven again');
 	assert.ok(report.idleCallsPerEpoch > 0);
 	assert.equal(report.targets.find(({ name }) => name.startsWith('non-prover')).met, true);

@@ -1,5 +1,5 @@
 /** Drives one deadline from the challenge to the disputes. Epochs in which nothing happens are skipped. */
-import { writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { median } from '../../../src/cli/demo/summary.ts';
 import { limits } from '../../../src/domain/limits.ts';
@@ -17,7 +17,6 @@ import {
 	proverNames,
 	STORAGE_NODES,
 	VICTIM,
-	VICTIM_PROVER,
 } from './plan.ts';
 import { note } from './report.ts';
 import { sum, usageOf } from './usage.ts';
@@ -35,7 +34,7 @@ export async function proveDeadline(mesh: Mesh) {
 	// A single partition may be a real SNARK, which should have the machine to itself.
 	const exclusive = options.partitions === 1 && !options.loseDisk;
 	const counts = watchEvents(mesh);
-	if (options.fleet) await writeFile(holdFile(cluster.folder, VICTIM_PROVER), '');
+	if (options.fleet) await Promise.all(provers.map((name) => writeFile(holdFile(cluster.folder, name), '')));
 	else if (!exclusive) await mesh.start(provers);
 	await mesh.untilConnected();
 	await mesh.sample();
@@ -225,12 +224,13 @@ async function killMidway(mesh: Mesh) {
 	return count;
 }
 
-/** The victim withholds its proofs, so it dies with an unfinished partition. */
+/** Kills the first prover that starts a proof. All withhold their proofs until then, so it dies with an unfinished one. */
 async function killProver(mesh: Mesh, proving: ReadonlySet<string>) {
-	await mesh.until(`${VICTIM_PROVER} to start a proof`, async () => proving.has(VICTIM_PROVER));
-	await mesh.end([VICTIM_PROVER], 'kill');
-	note(`Killed ${VICTIM_PROVER} during its first proof.`);
-	return VICTIM_PROVER;
+	const victim = await mesh.until('a prover to start a proof', async () => [...proving][0] ?? false);
+	await mesh.end([victim], 'kill');
+	for (const name of proverNames(mesh.options)) await rm(holdFile(mesh.cluster.folder, name));
+	note(`Killed ${victim} during its first proof.`);
+	return victim;
 }
 
 function proversOf({ cluster, options, running }: Mesh) {

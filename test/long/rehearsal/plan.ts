@@ -42,9 +42,6 @@ export const STORAGE_NODES = ['storage-1', 'storage-2', 'storage-3', VICTIM];
 /** The storage node whose disk `--lose-disk` removes. */
 export const DISK_NODE = 'storage-2';
 
-/** The prover that `--fleet` kills. */
-export const VICTIM_PROVER = 'prover-2';
-
 const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
 
 /** A single partition gets a single prover: an idle second one would start a backup copy of a slow proof. */
