@@ -72,7 +72,7 @@ test('without an answer from a chain node, the advice depends on whether the ros
 	const { onProver } = healthWorld({});
 	for (const [hasChain, advice] of [
 		[true, /a chain node is up/],
-		[false, /no chain node .*#watch-mode/],
+		[false, /no chain node .*#without-a-full-node/],
 	]) {
 		Object.assign(onProver.ports.members, { chain: () => [], hasChain: () => hasChain });
 		await assert.rejects(onProver.refresh(MINER), { code: 'chain-no-node', advice });
