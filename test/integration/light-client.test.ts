@@ -170,7 +170,7 @@ for (const [what, readBlock] of Object.entries({
 			() => devnet.node.mine(130),
 		];
 		for (const change of changes) {
-			await change();
+			change();
 			for (const step of [settle, pass, pass]) {
 				await step();
 				heads.push(devnet.node.chain.head);
