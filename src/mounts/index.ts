@@ -7,6 +7,8 @@ import { CALLS, type CallRequest, type Calls, runCall } from './calls.ts';
 import { Helper } from './helper.ts';
 
 let helper: Helper | undefined;
+/** One for each node that runs in this process. */
+const users = new Set<Disposable>();
 
 /** A call waits for as long as its mount hangs. Errors have the system's message and code. */
 export const mounts = Object.fromEntries(
@@ -19,14 +21,17 @@ export const mounts = Object.fromEntries(
 	]),
 ) as Calls;
 
-/** Sends all calls to a helper process until the result is disposed. */
+/** Sends all calls to a helper process until the result is disposed. The last user ends that process. */
 export function isolateMounts(): Disposable {
-	const own = new Helper();
-	helper = own;
-	return {
-		[Symbol.dispose]: () => {
-			if (helper === own) helper = undefined;
-			own.close();
+	const user = {
+		[Symbol.dispose]: (): void => {
+			users.delete(user);
+			if (users.size > 0) return;
+			helper?.close();
+			helper = undefined;
 		},
 	};
+	helper ??= new Helper();
+	users.add(user);
+	return user;
 }

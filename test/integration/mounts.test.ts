@@ -36,6 +36,18 @@ test('calls return values and system errors, and a helper that has died is repla
 	await until('the helper ends', async () => (await alive(helpers)).length === 0);
 });
 
+test('of two nodes in one process, the one that stops leaves the calls of the other alone', {
+	timeout: 60_000,
+}, async (t) => {
+	const file = join(await folderFor(t), 'file');
+	using _ = isolateMounts();
+	const stopping = isolateMounts();
+	const call = mounts.stat(file);
+	await new Promise(setImmediate);
+	stopping[Symbol.dispose]();
+	assert.equal((await call).size, 7);
+});
+
 test("a hung folder takes neither this process's threads nor other folders'", { skip: WITHOUT_FUSE }, async (t) => {
 	const folder = await folderFor(t);
 	await using mount = await slowMount(folder, FAST, { nameCacheSeconds: 0 });
