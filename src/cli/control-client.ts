@@ -34,22 +34,26 @@ export interface ControlClient {
 	events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>>;
 }
 
-/** Rejects `node-not-running` if no node is running in the home. */
+/** Rejects `node-not-running` if no node answers in the home. */
 export async function connectControl(home: string): Promise<ControlClient> {
-	const client = await findControl(home);
-	if (client === undefined) throw notRunning(home);
+	const bytes = await readSecretFile(homePaths(home).control, limits.keyFileBytes);
+	if (bytes === undefined) throw notRunning(home);
+	const file = parseFile(bytes.toString('utf8'), home);
+	const client = new HttpClient(file, home);
+	// A killed node leaves the file behind, and another program or node may have taken its port.
+	const status = await client.get('/status').catch((error: unknown) => {
+		throw isPosterError(error, 'control-token') ? notRunning(home, error) : error;
+	});
+	if (StatusShape.safeParse(status).data?.pid !== file.pid) throw notRunning(home);
 	return client;
 }
 
-/** Returns undefined if no node is running in the home. */
-export async function findControl(home: string): Promise<ControlClient | undefined> {
-	const paths = homePaths(home);
-	const bytes = await readSecretFile(paths.control, limits.keyFileBytes);
-	if (bytes === undefined) return undefined;
-	const file = parseFile(bytes.toString('utf8'), home);
-	const client = new HttpClient(file, home);
-	// A killed node leaves the file behind, and another program may have taken its port.
-	return (await client.isAlive()) ? client : undefined;
+/** Returns undefined if no node answers in the home. */
+export function findControl(home: string): Promise<ControlClient | undefined> {
+	return connectControl(home).catch((error: unknown) => {
+		if (!isPosterError(error, 'node-not-running')) throw error;
+		return undefined;
+	});
 }
 
 /** For `catch`: a node of an older release, which lacks the route, gives undefined. */
@@ -99,17 +103,6 @@ class HttpClient implements ControlClient {
 		return serverSentEvents(await this.#send('GET', '/events', undefined, signal));
 	}
 
-	async isAlive(): Promise<boolean> {
-		try {
-			const status = StatusShape.safeParse(await this.get('/status'));
-			return status.success && status.data.pid === this.#file.pid;
-		} catch (error) {
-			// A refused token means that another node has taken the port.
-			if (isPosterError(error, 'node-not-running', 'control-token')) return false;
-			throw error;
-		}
-	}
-
 	async #request<T>(method: string, path: string, body?: string | Buffer, timeoutMs?: number): Promise<T> {
 		const answer = parseJson(await this.#text(method, path, body, timeoutMs));
 		// A server that does not return JSON is not our node.
@@ -152,7 +145,7 @@ class HttpClient implements ControlClient {
 		const response = await new Promise<IncomingMessage>((resolve, reject) => {
 			request(url, { method, headers, signal }, resolve).on('error', reject).end(body);
 		}).catch((error: unknown) => {
-			throw notRunning(this.#home, error);
+			throw signal.aborted ? notAnswering(this.#home, this.#file.pid, error) : notRunning(this.#home, error);
 		});
 		if ((response.statusCode ?? 0) < 300) return response;
 		throw this.#controlError(parseJson(await this.#read(response)));
@@ -186,6 +179,15 @@ function notRunning(home: string, cause?: unknown): PosterError {
 	return new PosterError('node-not-running', `no running node found in ${homePaths(home).root}`, {
 		cause,
 		advice: `Start it with \`poster-node start --home ${homePaths(home).root}\`, or pass another --home.`,
+		meta: { home },
+	});
+}
+
+/** It has the code of `notRunning`, because scripts treat both cases alike. */
+function notAnswering(home: string, pid: number, cause: unknown): PosterError {
+	return new PosterError('node-not-running', `the node in ${homePaths(home).root} did not answer in time`, {
+		cause,
+		advice: `Its process ${pid} may be busy or suspended. Try again, and check its log and the machine's load.`,
 		meta: { home },
 	});
 }

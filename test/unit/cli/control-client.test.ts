@@ -50,6 +50,13 @@ for (const [what, listener] of Object.entries(others)) {
 	});
 }
 
+test('a node that does not answer in time is not said to be stopped', async (t) => {
+	const timeout = new AbortController();
+	t.mock.method(AbortSignal, 'timeout', () => timeout.signal);
+	const root = await home(t, () => timeout.abort());
+	await assert.rejects(connectControl(root), { code: 'node-not-running', message: /did not answer/, advice: /4711/ });
+});
+
 test('the client finds the node that wrote control.json and passes its errors through', async (t) => {
 	const root = await home(t, (request, response) => {
 		if (request.url === '/status') response.end('{"pid":4711}');
