@@ -18,7 +18,7 @@ const EXPIRING_ALARMS: readonly AlarmCode[] = [
 /**
  * Raises an alarm unless it is already active. When the table is full, an alarm of the most frequent code is dropped,
  * possibly this one. It is one of the miner that has the most. So one problem in a thousand partitions neither hides
- * other alarms nor makes them flap.
+ * other alarms nor makes them flap. One alarm of that code gets the fact `omitted`.
  */
 export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, facts: Facts = {}): void {
 	const key = `${code}/${subject}`;
@@ -35,6 +35,8 @@ export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, fac
 		const most = largestGroup(frequent, (alarm) => alarm.facts['miner']);
 		const own = frequent.filter((alarm) => alarm.facts['miner'] === facts['miner']);
 		const [first] = most;
+		const marked = frequent.find((alarm) => alarm !== first && 'omitted' in alarm.facts) ?? frequent.at(-1);
+		if (marked !== undefined) updateAlarm(state, marked.code, marked.subject, { omitted: 1 });
 		if (first === undefined || (first.code === code && most.length <= own.length + 1)) {
 			ignore(state, 'too-many-alarms');
 			return;

@@ -21,6 +21,8 @@ test('a flood of one alarm code neither hides other alarms nor flaps', () => {
 	);
 	assert.equal(state.alarms.size, limits.alarms);
 	assert.ok(state.alarms.has('bad-result/liar') && state.alarms.has('key-cloned/self'));
+	const marked = state.alarms.values().flatMap(({ alarm }) => (alarm.facts['omitted'] ? alarm.code : []));
+	assert.deepEqual(marked, ['submission-refused'], 'the reports can say that alarms are left out');
 	clearAlarm(state, 'submission-refused', 'item 1');
 	raiseAlarm(state, 'submission-refused', 'one more');
 	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
