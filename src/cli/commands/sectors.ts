@@ -48,7 +48,7 @@ export async function sectors(options: SectorsOptions, numbers: readonly number[
 			brief ? renderFleetCoverage(miners) : miners.map((miner) => renderCoverage(miner, epochMs)).join('\n\n'),
 		);
 	}
-	const found = await askEach(miners, (summary) => select(node, summary, filter));
+	const found = await askEach(miners, (summary) => select(node, summary, filter, brief && !options.json));
 	print(found, () =>
 		brief ? renderFleetSelection(found, filter) : found.map((one) => renderSelection(one, filter)).join('\n\n'),
 	);
@@ -96,10 +96,15 @@ async function locate(
 	return { miner, sectors: found };
 }
 
-async function select(node: ControlClient, summary: MinerSummary, filter: SectorFilter): Promise<Selection> {
+async function select(
+	node: ControlClient,
+	summary: MinerSummary,
+	filter: SectorFilter,
+	countsOnly: boolean,
+): Promise<Selection> {
 	const body = { miner: summary.minerId, filter };
 	const { deadlines } = await node.post<{ deadlines: SelectedSectors[] }>(
-		'/sectors/select',
+		`/sectors/select${countsOnly ? '?counts' : ''}`,
 		body,
 		limits.computeStartMs,
 	);

@@ -7,6 +7,9 @@ export const healthLimits = {
 	healthPollMaxMs: 15_000,
 	/** Timeout of a poll. The previous answer applies meanwhile. */
 	healthAskMs: 5_000,
+	/** The speeds of a miner's paths are fetched with every poll. Each path beyond this number adds `speedMsPerPath` to the pause. */
+	timedPaths: 32,
+	speedMsPerPath: 1_000,
 	/** Requests that a report has open at once, one for each miner or deadline. */
 	reportRequests: 8,
 	/** Deadlines and partitions that are read again per epoch, besides the open and just closed deadlines. */

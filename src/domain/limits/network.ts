@@ -126,6 +126,10 @@ export const networkLimits = {
 	outgoingCalls: 512,
 	/** Concurrent queries of one kind to one peer. Further ones wait, and their timeout starts with their turn. */
 	queriesAtOnce: 6,
+	/** Queries in one `batch`, the time in which they are collected, and the time after which slow ones are asked singly. */
+	batchQueries: 48,
+	batchCollectMs: 25,
+	batchAnswerMs: 1_000,
 	/** Concurrent inbound requests. Each buffers at most a few hundred KiB. */
 	incomingCalls: 128,
 	/** Concurrent inbound requests per peer: `outgoingCallsPerPeer`, plus some that are still closing. */

@@ -16,8 +16,9 @@ export function query<A, B>(
 	callers: NoInfer<Query<A, B>['callers']>,
 	request: z.ZodType<A>,
 	response: z.ZodType<B>,
+	options?: Pick<Query<A, B>, 'isBatched'>,
 ): Query<A, B> {
-	return { name, callers, request, response };
+	return { name, callers, request, response, ...options };
 }
 
 function branded<Plain, T extends Plain>(schema: z.ZodType<Plain, Plain>, brand: (value: Plain) => T): z.ZodType<T> {

@@ -16,6 +16,7 @@ import type { Home } from '../home/home.ts';
 import { readSigningKey } from '../home/operator-key-file.ts';
 import { operatorKeys } from '../home/operator-keys.ts';
 import { asRequest } from '../runtime/as-request.ts';
+import { answerBatch, BATCH, Batches } from './batches.ts';
 import { bytes as bytesField, text } from './bounds.ts';
 
 const QUERY_PROTOCOL = '/poster/query/1';
@@ -46,6 +47,8 @@ export interface Query<Request, Response> {
 	readonly callers: 'members' | MinerCallers<Request, Response>;
 	readonly request: z.ZodType<Request>;
 	readonly response: z.ZodType<Response>;
+	/** Requests for several miners may share a call. The handler must change nothing, because it may run twice. */
+	readonly isBatched?: boolean;
 }
 
 /** A handler has `limits.callHandlerMs`. A `PosterError` that it throws reaches the caller. */
@@ -63,6 +66,7 @@ export class Queries {
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
 	readonly #turns = new Map<string, Semaphore>();
+	readonly #batches = new Batches();
 
 	/** Without a home, the node neither presents nor accepts the operator's grant. */
 	constructor(streams: Streams, self: NodeId, roster: () => Pick<Roster, 'peers' | 'keyChanges'>, home?: Home) {
@@ -71,6 +75,7 @@ export class Queries {
 		this.#roster = roster;
 		this.#home = home;
 		streams.onCall(QUERY_PROTOCOL, limits.queryBytes, (peer, bytes, signal) => this.#answer(peer, bytes, signal));
+		this.handle(BATCH, (requests, peer, signal) => answerBatch(requests.map((one) => this.#answer(peer, one, signal))));
 	}
 
 	handle<Request, Response>(query: Query<Request, Response>, handler: Handler<Request, Response>): void {
@@ -109,26 +114,34 @@ export class Queries {
 				advice: 'Ask for fewer items at a time.',
 			});
 		}
-		const maxResponseBytes = limits.queryResponseBytes;
 		const response = await (peer === this.#self
 			? this.#answer(peer, bytes, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
-			: this.#inTurn(`${peer}/${query.name}`, signal, () =>
-					this.#streams.call(peer, QUERY_PROTOCOL, bytes, { signal, timeoutMs, maxResponseBytes }),
-				));
-		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, maxResponseBytes, 'response')));
+			: this.#call(peer, query, bytes, { signal, timeoutMs }));
+		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, limits.queryResponseBytes, 'response')));
 		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
 		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
 	}
 
-	/** A fleet asks a peer the same query for every miner. Sent at once, those would take all calls to that peer. */
-	async #inTurn<T>(key: string, signal: AbortSignal, call: () => Promise<T>): Promise<T> {
+	async #call(
+		peer: NodeId,
+		{ name, isBatched }: Pick<Query<unknown, unknown>, 'name' | 'isBatched'>,
+		bytes: Uint8Array,
+		{ signal, timeoutMs }: Required<AskOptions>,
+	): Promise<Uint8Array> {
+		const key = `${peer}/${name}`;
+		const shared =
+			isBatched &&
+			(await this.#batches.join(`${key}/${timeoutMs}`, bytes, (all) => this.ask(peer, BATCH, all, { timeoutMs })));
+		if (shared) return shared;
+		// Sent at once, the requests for all miners would take all calls to that peer.
 		const turns = this.#turns.get(key) ?? new Semaphore(limits.queriesAtOnce);
 		setBounded(this.#turns, key, turns, limits.rosterPeers);
 		if (turns.queued >= limits.rosterMiners) throw new PosterError('stream-busy', 'too many queries are waiting');
 		const release = await turns.acquire(signal).catch((cause: unknown) => {
 			throw new PosterError('stream-aborted', 'this node cancelled the request', { cause });
 		});
-		return call().finally(release);
+		const options = { signal, timeoutMs, maxResponseBytes: limits.queryResponseBytes };
+		return this.#streams.call(peer, QUERY_PROTOCOL, bytes, options).finally(release);
 	}
 
 	#member(peer: NodeId): RosterPeer | undefined {

@@ -1,10 +1,10 @@
 /** Combines the inventories of all storage nodes for one miner, one page of sector numbers at a time. */
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
-import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import type { NodeId } from '../../../domain/ids.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
 import type { PathSummary } from './api.ts';
-import { Inventory } from './inventory.ts';
+import { Inventory, type Wanted } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
 export interface Place {
@@ -35,13 +35,13 @@ export class Copies {
 	/** Returns true if anything changed. */
 	async poll(
 		queries: Queries,
-		miner: ActorId,
+		wanted: Wanted,
 		members: readonly StorageMember[],
 		signal: AbortSignal,
 	): Promise<boolean> {
 		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
 		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
-		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, miner, member, signal)));
+		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, wanted, member, signal)));
 		this.inventories = polled.map(([one]) => one);
 		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
 	}

@@ -5,7 +5,7 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
-import type { Coverage, MinerState, PathSummary } from './api.ts';
+import type { Coverage, MinerState, MinerSummary, PathSummary } from './api.ts';
 import { type Copies, type Copy, copyAt, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
 import type { LOCATE, SELECT } from './wire.ts';
 
@@ -94,24 +94,26 @@ async function countPaths({ inventories }: Copies, pages: readonly number[]): Pr
 	return all;
 }
 
+/** The counts come from the summary, so the search ends when the list is full. */
 export async function selectSectors(
-	state: MinerState,
+	{ state, summary }: { readonly state: MinerState; readonly summary: MinerSummary },
 	copies: Copies,
-	{ filter, deadline: only }: Omit<RequestOf<typeof SELECT>, 'miner'>,
+	{ filter, deadline: only, countsOnly }: Omit<RequestOf<typeof SELECT>, 'miner'>,
 ): Promise<ResponseOf<typeof SELECT>> {
-	const rows = state.deadlines.map(({ index }) => ({ deadline: index, count: 0, sectors: [] as number[] }));
+	const rows = summary.deadlines.map(({ index, noHolder, oneHolder, lostWith }) => {
+		const count = typeof filter === 'object' ? lostWith[filter.lose] : filter === 'no-holder' ? noHolder : oneHolder;
+		return { deadline: index, count: ((only ?? index) === index && count) || 0, sectors: [] as number[] };
+	});
 	const matches = (node: number, storage: number): boolean => {
 		if (filter === 'no-holder' || node === NONE) return filter === 'no-holder' && node === NONE;
 		return filter === 'one-holder' ? storage !== SEVERAL : copies.inventories[node - 1]?.member.name === filter.lose;
 	};
-	let listed = 0;
-	const deadlines = state.deadlines.filter(({ index }) => (only ?? index) === index);
-	await forEachLive({ ...state, deadlines }, copies, (sector, deadline, node, storage) => {
-		if (!matches(node, storage)) return;
-		const row = rows[deadline] as (typeof rows)[number];
-		row.count++;
-		if (listed++ < limits.sectorsListed) row.sectors.push(sector);
-	});
+	let room = countsOnly ? 0 : limits.sectorsListed;
+	const deadlines = state.deadlines.filter(({ index }) => rows[index]?.count !== 0);
+	const visit: Visit = (sector, deadline, node, storage) => {
+		if (matches(node, storage) && room-- > 0) rows[deadline]?.sectors.push(sector);
+	};
+	await forEachLive({ ...state, deadlines }, copies, visit, () => room <= 0);
 	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
 	return rows.filter(({ count }) => count > 0);
 }
@@ -133,7 +135,12 @@ export function locateSector({ deadlines }: MinerState, copies: Copies, sector: 
 }
 
 /** Returns the pages that have live sectors. */
-async function forEachLive({ deadlines }: MinerState, copies: Copies, visit: Visit): Promise<readonly number[]> {
+async function forEachLive(
+	{ deadlines }: MinerState,
+	copies: Copies,
+	visit: Visit,
+	isDone?: () => boolean,
+): Promise<readonly number[]> {
 	const byPage = new Map<number, [number, PartitionState][]>();
 	for (const { index, partitions } of deadlines) {
 		for (const partition of partitions) {
@@ -144,6 +151,7 @@ async function forEachLive({ deadlines }: MinerState, copies: Copies, visit: Vis
 		}
 	}
 	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
+		if (isDone?.()) break;
 		await ownTurn();
 		const { node, storage } = copies.page(page);
 		const range = pageRange(page);

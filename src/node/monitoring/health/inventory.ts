@@ -14,6 +14,12 @@ import type { StorageMember } from './members.ts';
 
 type Report = ResponseOf<typeof INVENTORY>;
 
+export interface Wanted {
+	readonly miner: ActorId;
+	/** False keeps the known speeds. */
+	readonly speeds: boolean;
+}
+
 /** The latest list of each storage node. The inventories of its miners share the memory. */
 const LISTS = new Map<NodeId, Report['paths']>();
 
@@ -43,22 +49,24 @@ export class Inventory {
 	}
 
 	/** Returns true if anything changed. */
-	async poll(queries: Queries, miner: ActorId, member: StorageMember, signal: AbortSignal): Promise<boolean> {
+	async poll(queries: Queries, wanted: Wanted, member: StorageMember, signal: AbortSignal): Promise<boolean> {
 		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
 		const before = facts();
 		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
 		if (isRelisted) this.#pages.clear();
 		this.member = member;
 		this.isListing &&= member.reachable;
-		this.outage = member.reachable ? await this.#fetch(queries, miner, signal) : 'the node is not connected';
+		this.outage = member.reachable ? await this.#fetch(queries, wanted, signal) : 'the node is not connected';
 		return isRelisted || !isDeepStrictEqual(before, facts());
 	}
 
 	/** Returns the outage. */
-	async #fetch(queries: Queries, miner: ActorId, signal: AbortSignal): Promise<string | null> {
+	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
 		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs };
-			const report = await queries.ask(this.member.id, INVENTORY, { miner, ...this.#cursor }, options).catch(expected);
+			const report = await queries
+				.ask(this.member.id, INVENTORY, { ...wanted, ...this.#cursor }, options)
+				.catch(expected);
 			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
 			if (report instanceof Error) {
 				if (report.code === 'query-unknown') return 'the node has no [storage] section';
@@ -71,7 +79,8 @@ export class Inventory {
 			if (report.digest !== this.#cursor.digest) this.#setPaths(report.paths);
 			this.#cursor = { run: report.run, since: report.revision, digest: report.digest ?? '' };
 			const speeds = report.speeds ?? report.paths.map(({ speed }, position) => ({ position, speed }));
-			this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
+			if (wanted.speeds)
+				this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
 			this.failed = report.failed;
 			if (!report.more) break;
 		}

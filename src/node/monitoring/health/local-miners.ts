@@ -7,6 +7,7 @@ import { locateSector, selectSectors } from './coverage.ts';
 import type { FullNodeWatch } from './full-node-watch.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
 import { explainUnseen, type HealthAlarm } from './sector-alarms.ts';
+import { type MinerAnswer, omitKnown } from './summary-lists.ts';
 import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
 export class LocalMiners {
@@ -20,10 +21,7 @@ export class LocalMiners {
 		this.fullNode = fullNode;
 		this.follows = follows;
 		const { queries } = ports;
-		queries.handle(MINER, async ({ miner, fresh }) => {
-			const { summary, alarms } = (fresh ? undefined : this.report(miner)) ?? (await this.#readNow(miner));
-			return { summary, epochMs: ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
-		});
+		queries.handle(MINER, async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests));
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
 		queries.handle(FAULTS, async ({ miner }) =>
 			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>
@@ -38,12 +36,17 @@ export class LocalMiners {
 			return sectors.map((sector) => locateSector(state, this.#watch(miner).copies, sector));
 		});
 		queries.handle(SELECT, async ({ miner, ...request }) =>
-			selectSectors((await this.#latest(miner)).state, this.#watch(miner).copies, request),
+			selectSectors(await this.#latest(miner), this.#watch(miner).copies, request),
 		);
 	}
 
 	report(miner: ActorId): MinerReport | undefined {
 		return this.follows(miner) ? this.#watches.get(miner)?.report : undefined;
+	}
+
+	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
+		const { summary, alarms } = await (fresh ? this.#readNow(miner) : this.#latest(miner));
+		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
 	}
 
 	fullNodeAlarms(): readonly HealthAlarm[] {

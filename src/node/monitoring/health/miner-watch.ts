@@ -40,6 +40,7 @@ export class MinerWatch {
 	/** When each risk was first seen, by alarm subject. */
 	#riskSince = new Map<string, number>();
 	#listingSince: number | undefined;
+	#speedsAt = Number.NEGATIVE_INFINITY;
 
 	constructor(ports: WatchPorts, miner: ActorId) {
 		this.#ports = ports;
@@ -51,12 +52,19 @@ export class MinerWatch {
 		const release = await this.#lock.acquire(signal);
 		try {
 			const state = await this.#reader.read(head, fresh);
-			const moved = await this.copies.poll(queries, state.miner, members.storage(state.miner), signal);
+			const speeds = this.#areSpeedsDue();
+			const moved = await this.copies.poll(
+				queries,
+				{ miner: state.miner, speeds },
+				members.storage(state.miner),
+				signal,
+			);
 			const changed = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
 			if (this.#coverage === undefined || moved || changed) this.#coverage = await measureCoverage(state, this.copies);
-			const paths = this.copies.withSpeeds(this.#coverage.paths);
+			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
+			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
 			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
@@ -65,6 +73,15 @@ export class MinerWatch {
 		} finally {
 			release();
 		}
+	}
+
+	/** Speeds change with every read, and each change sends the whole list of paths to every member. */
+	#areSpeedsDue(): boolean {
+		const now = this.#ports.clock.now();
+		const paths = this.#coverage?.paths.length ?? 0;
+		if (now - this.#speedsAt < (paths - limits.timedPaths) * limits.speedMsPerPath) return false;
+		this.#speedsAt = now;
+		return true;
 	}
 
 	/** The power is read again when the sectors change, and once per deadline. A failed read keeps the last value. */

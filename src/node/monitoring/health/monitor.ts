@@ -5,13 +5,13 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ResponseOf } from '../../base/messaging/fields.ts';
 import type { AskOptions, Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
 import { HEALTH_ALARMS } from './sector-alarms.ts';
+import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics'> {}
@@ -30,7 +30,7 @@ export class HealthMonitor implements Health {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
-	readonly #reports = new Map<ActorId, Omit<ResponseOf<typeof MINER>, 'epochMs'>>();
+	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'>>();
 
 	constructor(ports: MonitorPorts, local?: LocalMiners) {
 		this.ports = ports;
@@ -70,7 +70,18 @@ export class HealthMonitor implements Health {
 
 	/** Has a chain node read the miner at its head. */
 	async refresh(miner: ActorId): Promise<MinerSummary> {
-		return (await this.ask(MINER, { miner, fresh: true })).summary;
+		return (await this.read(miner, true)).summary;
+	}
+
+	/** Asks a chain node for the miner's summary and alarms. */
+	read(miner: ActorId, fresh: boolean, options?: AskOptions): Promise<MinerAnswer> {
+		const { members, queries } = this.ports;
+		return this.onChainNode(miner, async (id) => {
+			if (id === members.self && this.local !== undefined) return this.local.answer(miner, fresh);
+			const known = this.#reports.get(miner);
+			const request = { miner, fresh, ...(known?.digests && { digests: known.digests }) };
+			return restoreKnown(await queries.ask(id, MINER, request, options), known);
+		});
 	}
 
 	ask<A extends { miner: ActorId }, B>(query: Query<A, B>, request: A, options?: AskOptions): Promise<B> {
@@ -107,7 +118,7 @@ export class HealthMonitor implements Health {
 		const report =
 			isAlone || this.#healthyLocal(miner)
 				? own
-				: await this.ask(MINER, { miner, fresh: false }, { signal, timeoutMs: limits.healthAskMs });
+				: await this.read(miner, false, { signal, timeoutMs: limits.healthAskMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
 			this.#reports.set(miner, report);

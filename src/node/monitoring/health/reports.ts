@@ -6,11 +6,10 @@ import type { PartitionState } from '../../../domain/chain.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { mapAtOnce } from '../../../ports/semaphore.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
-import { FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
+import { FAULTS, LOCATE, PARTITIONS, SELECT } from './wire.ts';
 
 export interface MinersReport {
 	/** As the chain node measures it. */
@@ -103,10 +102,9 @@ export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefin
 export async function readMiners(health: HealthMonitor, wanted: ActorId | undefined): Promise<MinersReport> {
 	const { members } = health.ports;
 	const miners = wanted === undefined ? members.miners() : [chooseMiner(members.miners(), wanted)];
-	const answers = await mapAtOnce(miners, limits.reportRequests, async (miner) => ({
-		miner,
-		read: await health.ask(MINER, { miner, fresh: true }).catch(expected),
-	}));
+	const answers = await Promise.all(
+		miners.map(async (miner) => ({ miner, read: await health.read(miner, true).catch(expected) })),
+	);
 	const reads = answers.flatMap(({ read }) => (read instanceof PosterError ? [] : read));
 	const failures = answers.flatMap(({ miner, read }) => (read instanceof PosterError ? { miner, error: read } : []));
 	if (reads.length === 0 && failures[0] !== undefined) throw failures[0].error;

@@ -62,8 +62,9 @@ export function healthRoutes(
 	});
 	routes.post('/sectors/select', async (context) => {
 		const { miner, filter } = await readJson(context, SelectBody);
+		const countsOnly = context.req.query('counts') !== undefined;
 		return context.json({
-			deadlines: await health.ask(SELECT, { miner: minerOf(miner), filter: byName(roster(), filter) }),
+			deadlines: await health.ask(SELECT, { miner: minerOf(miner), filter: byName(roster(), filter), countsOnly }),
 		});
 	});
 	routes.post('/check', async (context) => {

@@ -54,19 +54,33 @@ const facts = z
 	.catchall(z.union([text, z.number()]))
 	.refine(isSmall);
 
-/** With `fresh`, the chain node first reads every deadline at its head. Every member needs the counts and alarms. */
+const digests = z.object({ deadlines: text, paths: text }).exactOptional();
+
+/**
+ * With `fresh`, the chain node first reads every deadline at its head. Every member needs the counts and alarms. A list
+ * of the summary is empty if the request has its digest.
+ */
 export const MINER = query(
 	'miner',
-	{ ...MINER_NODES, redact: (report) => ({ ...report, summary: { ...report.summary, paths: [] } }) },
-	z.object({ miner, fresh: z.boolean() }),
+	{
+		...MINER_NODES,
+		redact: ({ summary, digests, ...report }) => ({
+			...report,
+			summary: { ...summary, paths: [] },
+			...(digests && { digests: { ...digests, paths: '' } }),
+		}),
+	},
+	z.object({ miner, fresh: z.boolean(), digests }),
 	z.object({
 		summary,
+		digests,
 		epochMs: z
 			.number()
 			.min(0)
 			.max(2 ** 32),
 		alarms: list(z.object({ code: text, subject: text, facts }), limits.queryItems),
 	}),
+	{ isBatched: true },
 );
 
 /** Whether the chain node can pre-check the miner. */
@@ -137,6 +151,8 @@ export const SELECT = query(
 		miner,
 		filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]),
 		deadline: count.exactOptional(),
+		/** Releases before 0.6 list the sectors anyway. */
+		countsOnly: z.boolean().exactOptional(),
 	}),
 	list(z.object({ deadline: count, count, sectors: list(sectorId, limits.sectorsListed) }), limits.queryItems),
 );

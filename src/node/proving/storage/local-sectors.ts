@@ -109,7 +109,13 @@ export class SectorHealth {
 		return { holdings: { pages: new Map(), problems: [] }, revisions: new Map(), failed, restored };
 	}
 
-	async #inventory({ miner, run, since, digest }: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
+	async #inventory({
+		miner,
+		run,
+		since,
+		digest,
+		speeds = true,
+	}: RequestOf<typeof INVENTORY>): Promise<ResponseOf<typeof INVENTORY>> {
 		const stored = this.#miners.get(miner);
 		if (stored === undefined) {
 			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
@@ -133,7 +139,7 @@ export class SectorHealth {
 			run: this.#run,
 			revision,
 			more: bytes >= limits.inventoryBytes,
-			...this.#paths(holdings, digest),
+			...this.#paths(holdings, digest, speeds),
 			pages,
 			failed: [...Map.groupBy(ascending, ({ failure }) => failure.path).values()].map((group) => ({
 				...(group[0]?.failure as Failure),
@@ -146,12 +152,13 @@ export class SectorHealth {
 	#paths(
 		holdings: Holdings,
 		known: string | undefined,
+		withSpeeds: boolean,
 	): Pick<ResponseOf<typeof INVENTORY>, 'paths' | 'digest' | 'speeds' | 'listing'> {
 		const scans = this.#miners.values().map((stored) => stored.holdings);
 		const list = this.#lists.get(holdings.problems) ?? listPaths(holdings, scans);
 		this.#lists.set(holdings.problems, list);
 		if (known === undefined) return { paths: list.paths.map((row, at) => ({ ...holdings.paths?.[at], ...row })) };
-		const speeds = [...sectorsByPath(holdings).keys()].flatMap((position) => {
+		const speeds = [...(withSpeeds ? sectorsByPath(holdings).keys() : [])].flatMap((position) => {
 			const speed = holdings.paths?.[position]?.speed;
 			return speed === undefined ? [] : [{ position, speed }];
 		});

@@ -13,7 +13,7 @@ export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.n
 export const INVENTORY = query(
 	'inventory',
 	MINER_NODES,
-	z.object({ miner, run: text, since: count, digest: text.exactOptional() }),
+	z.object({ miner, run: text, since: count, digest: text.exactOptional(), speeds: z.boolean().exactOptional() }),
 	z.object({
 		run: text,
 		revision: count,
@@ -24,7 +24,7 @@ export const INVENTORY = query(
 			limits.queryItems,
 		),
 		digest: text.exactOptional(),
-		/** Replaces `speed` if the request has a digest. Only for the paths that have sectors of the miner. */
+		/** Replaces `speed` if the request has a digest. Only for the paths that have sectors of the miner, and empty if declined. */
 		speeds: list(z.object({ position: count, speed }), limits.queryItems).exactOptional(),
 		/** A path may have sectors that the node has not listed yet. */
 		listing: z.boolean().exactOptional(),
@@ -33,6 +33,7 @@ export const INVENTORY = query(
 		/** By path. The cause and detail are those of one of the sectors. */
 		failed: list(failure.extend({ sectors: bitfield(limits.failedSectors) }), limits.queryItems),
 	}),
+	{ isBatched: true },
 );
 
 /** A challenge that a storage node could not answer. */

@@ -7,6 +7,7 @@ import { z } from 'zod';
 import { makeMeshHomes } from '../../../../../src/cli/demo/mesh-homes.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { BATCH } from '../../../../../src/node/base/messaging/batches.ts';
 import { sectorId, text } from '../../../../../src/node/base/messaging/bounds.ts';
 import { MINER_NODES, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
@@ -43,6 +44,40 @@ test('a query for each of forty miners is answered, leaves calls free, and delay
 	await assert.rejects(cancelled, { code: 'stream-aborted' });
 	gate.resolve();
 	assert.deepEqual(await answers, words);
+});
+
+/** Asks the peer for forty miners at once. `answer` gets the miner's number. */
+async function askFleet(t, name, answer) {
+	const each = { name, callers: 'members', request: z.int(), response: z.string(), isBatched: true };
+	b.handle(each, answer);
+	const call = t.mock.method(streams.get('a'), 'call');
+	const answers = Array.from({ length: 40 }, (_, miner) => a.ask('b', each, miner).catch(({ code }) => code));
+	return { answers, calls: () => call.mock.callCount() };
+}
+const NUMBERS = Array.from({ length: 40 }, (_, miner) => String(miner));
+
+test('batched queries share a call, and each gets its own answer or error', async (t) => {
+	const { answers, calls } = await askFleet(t, 'each', (miner) => {
+		if (miner === 7) throw new PosterError('no-miner', 'no such miner');
+		return String(miner);
+	});
+	assert.deepEqual(await Promise.all(answers), NUMBERS.with(7, 'no-miner'));
+	assert.equal(calls(), 2);
+});
+
+test('a slow miner does not hold up its batch, and large answers arrive whole', async (t) => {
+	const gate = Promise.withResolvers();
+	const large = 'x'.repeat(limits.queryResponseBytes / 3);
+	const expected = NUMBERS.map((text, miner) => (miner >= 36 ? large : text));
+	const { answers } = await askFleet(t, 'uneven', (miner) => (miner === 7 ? gate.promise : expected[miner]));
+	assert.deepEqual(await Promise.all(answers.toSpliced(7, 1)), expected.toSpliced(7, 1));
+	gate.resolve('late');
+	assert.equal(await answers[7], 'late');
+});
+
+test('a peer that knows no batches is asked for each miner', async (t) => {
+	b.handle(BATCH, () => Promise.reject(new PosterError('query-unknown', 'the node does not answer batch requests')));
+	assert.deepEqual(await Promise.all((await askFleet(t, 'older', String)).answers), NUMBERS);
 });
 
 test('a failed query rejects with its cause', async () => {

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeId } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
 import { storagePaths } from '../../../../../src/node/base/config/config.ts';
+import { SELECT } from '../../../../../src/node/monitoring/health/wire.ts';
 import { INVENTORY } from '../../../../../src/node/proving/storage/sector-queries.ts';
 import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
 
@@ -35,6 +37,49 @@ test('an inventory repeats its paths only for a caller without their digest', as
 	const again = await ask({ digest });
 	assert.deepEqual([again.paths, again.speeds], [[], [{ position: 7, speed }]]);
 	assert.partialDeepStrictEqual((await ask({})).paths[1999], { path: '/disk-1999', problem: null, speed });
+});
+
+test('a member gets the lists of a summary only when they change, and the speeds of many paths less often', async (t) => {
+	const numbers = Array.from({ length: 400 }, (_, i) => i);
+	const world = healthWorld({ 2: [partition(numbers)] });
+	const filled = (change) => numbers.map((i) => ({ path: `/disk-${i}`, sectors: [i], speed, ...(i === 7 && change) }));
+	const store = world.storage('s1', ...filled({}));
+	await world.pass(1);
+	const ask = t.mock.method(world.onProver.ports.queries, 'ask');
+	const pass = async (epochs) => {
+		await world.pass(epochs);
+		assert.deepEqual(world.onProver.summaries(), world.onChain.summaries());
+		const { summary } = await ask.mock.calls.at(-1).result;
+		return [summary.deadlines.length, summary.paths.length];
+	};
+	const slow = { readMs: 900, sectorsPerSecond: 0.1 };
+	store.scan(...filled({ speed: slow }));
+	assert.deepEqual(await pass(1), [0, 0]);
+	await pass(12);
+	assert.deepEqual(world.onProver.summaries()[0].paths[7].speed, slow);
+	store.scan(...filled({ problem: 'not mounted' }));
+	assert.deepEqual(await pass(1), [48, 400]);
+});
+
+test('a selection counts all sectors, although it lists only the first or none', async () => {
+	const numbers = Array.from({ length: 3 * limits.sectorsListed }, (_, i) => i);
+	const world = healthWorld({ 2: [partition(numbers.slice(0, -1))], 3: [partition(numbers.slice(-1))] });
+	world.storage('s1', { path: '/a', sectors: numbers });
+	await world.pass(1);
+	const select = async (extra) =>
+		(await world.onProver.ask(SELECT, { miner: MINER, filter: { lose: 's1' }, ...extra })).map((row) => [
+			row.count,
+			row.sectors.length,
+		]);
+	assert.deepEqual(await select({}), [
+		[numbers.length - 1, limits.sectorsListed],
+		[1, 0],
+	]);
+	assert.deepEqual(await select({ countsOnly: true }), [
+		[numbers.length - 1, 0],
+		[1, 0],
+	]);
+	assert.deepEqual(await select({ deadline: 3 }), [[1, 1]]);
 });
 
 test('sectors that a node has yet to list raise an alarm only after ten minutes, and it says so', async () => {

@@ -1,0 +1,73 @@
+/**
+ * A fleet asks a peer the same query for every miner, and a stream costs far more than such an answer. So the requests
+ * that closely follow another one share a call.
+ */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { raceSignal } from 'race-signal';
+import { z } from 'zod';
+import { isPosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { bytes, list } from './bounds.ts';
+
+/** An encoded response, or null if its request must be sent by itself. */
+type Answer = Uint8Array | null;
+type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[]>;
+
+/** The items are whole requests and responses of the query protocol. Releases before 0.6 do not answer it. */
+export const BATCH = {
+	name: 'batch',
+	callers: 'members',
+	request: list(bytes, limits.batchQueries),
+	response: list(z.union([bytes, z.null()]), limits.batchQueries),
+} as const;
+
+interface Waiting extends PromiseWithResolvers<Answer> {
+	readonly request: Uint8Array;
+}
+
+export class Batches {
+	/** The requests that have arrived since the last one was sent. */
+	readonly #waiting = new Map<string, Waiting[]>();
+
+	/** Requests with the same key may share a call of `send`. The first one does not wait. */
+	join(key: string, request: Uint8Array, send: Send): Promise<Answer> {
+		const waiting = this.#waiting.get(key);
+		if (waiting === undefined) {
+			void this.#collect(key, send);
+			return Promise.resolve(null);
+		}
+		const answer = Promise.withResolvers<Answer>();
+		waiting.push({ ...answer, request });
+		return answer.promise;
+	}
+
+	async #collect(key: string, send: Send): Promise<void> {
+		const waiting: Waiting[] = [];
+		this.#waiting.set(key, waiting);
+		await sleep(limits.batchCollectMs);
+		this.#waiting.delete(key);
+		while (waiting.length > 0) void settle(waiting.splice(0, limits.batchQueries), send);
+	}
+}
+
+async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
+	try {
+		const answers = batch.length === 1 ? [] : await send(batch.map(({ request }) => request));
+		for (const [index, { resolve }] of batch.entries()) resolve(answers[index] ?? null);
+	} catch (error) {
+		// The other errors are those of the connection, which each request would meet too.
+		const isOfBatch = isPosterError(error, 'query-unknown', 'query-too-long', 'batch-refused');
+		for (const { resolve, reject } of batch) isOfBatch ? resolve(null) : reject(error);
+	}
+}
+
+/** Leaves out the answers that are late, fail or do not fit, so that one miner cannot hold up the others. */
+export async function answerBatch(answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
+	const late = AbortSignal.timeout(limits.batchAnswerMs);
+	let room = limits.queryResponseBytes / 2;
+	const take = (answer: Uint8Array): Answer => {
+		room -= answer.length;
+		return room >= 0 ? answer : null;
+	};
+	return Promise.all(answers.map((answer) => raceSignal(answer, late).then(take, () => null)));
+}
