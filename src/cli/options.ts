@@ -43,9 +43,9 @@ export function jsonOption(): Option {
 	return new Option('--json', 'print the result as JSON');
 }
 
-/** For a command that runs with `forMiners`. */
-export function minersOption(): Option {
-	return new Option('--miner <list>', 'miners, or "all" (required if the roster has several)').argParser(minerList);
+/** The default help is that of a command that runs with `forMiners`. */
+export function minersOption(help = 'miners, or "all" (required if the roster has several)'): Option {
+	return new Option('--miner <list>', help).argParser(minerList);
 }
 
 /** For a command that takes one miner, although `--miner` is parsed as a list. */
@@ -58,7 +58,7 @@ export function oneMiner(command: Command): ActorId | undefined {
 /** Adds the flags with which a report shows details instead of a summary of several miners. */
 export function withScope(command: Command, minerHelp = 'show the details of these miners'): Command {
 	return command
-		.option('--miner <list>', `${minerHelp}, such as f01000,f01001`, minerList)
+		.addOption(minersOption(`${minerHelp}, such as f01000,f01001`))
 		.option('--all', 'show the details of every miner');
 }
 

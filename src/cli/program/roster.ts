@@ -10,6 +10,7 @@ import {
 	minerId,
 	minerIds,
 	minerList,
+	minersOption,
 	nameText,
 	networkText,
 	operatorKeyOption,
@@ -176,7 +177,7 @@ function addFleetCommands(miner: Command): void {
 		.command('senders')
 		.description('create the missing sender keys, print what each owner must do, and put ready senders into the roster')
 		.addOption(homeOption())
-		.requiredOption('--miner <list>', 'miners, or "all"', minerList)
+		.addOption(minersOption('miners, or "all"').makeOptionMandatory())
 		.option('--keys <dir>', "directory of the key files (default: the submitter's, or keys/ in the home)", pathText)
 		.addOption(
 			new Option('--tool <name>', "program in the owners' commands (default: that of the attached system)").choices([
